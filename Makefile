@@ -17,6 +17,8 @@ export GOFLAGS := $(shell go env GOFLAGS) -trimpath -gcflags=all=-dwarf=false -t
 export CGO_ENABLED := 0
 # Trade memory for CPU time in the compiler, the linker, the linters and the tests.
 demo install verify test test-%: export GOGC ?= 300
+# Compiles packages and runs nothing. The compiler then collects garbage only near the limit.
+COMPILE := GOGC=off GOMEMLIMIT=1GiB go list -export
 
 BIN := bin
 TOOL := go tool -modfile=internal/tools/tools.mod
@@ -28,6 +30,15 @@ GOLANGCI_LINT := $(BIN)/tools/golangci-lint
 DEMO_CONTROL_PLANES ?= 1
 # With false, make demo only creates the cluster, and leaves the changes to the reader of docs/tutorial.md.
 DEMO_TOUR ?= true
+
+# With false, make demo and make test build the pinned Kubernetes, as every other target does, instead of using any supported one.
+ANY_KUBERNETES ?= true
+demo test: export ICHOR_TEST_KUBERNETES = $(if $(filter true,$(ANY_KUBERNETES)),$(abspath $(BIN)/kubernetes))
+
+# $(call while-finding-kubernetes,COMMAND) runs a command, and meanwhile fills that directory. The first build is not in the background,
+# because both go commands would then compile the same packages.
+while-finding-kubernetes = $(if $(ICHOR_TEST_KUBERNETES),\
+	go build -o $(BIN)/tools/build ./test/tools/build; $(BIN)/tools/build -link-kubernetes '$(ICHOR_TEST_KUBERNETES)' & $(1); wait $$!,$(1))
 
 VERSION ?= $(shell git describe --tags --always --dirty --match 'v*' 2>/dev/null || echo unknown)
 LDFLAGS = -s -w -X main.version=$(VERSION)
@@ -137,15 +148,14 @@ $(GOLANGCI_LINT):
 	@[ -x $@ ] || echo "building golangci-lint with kube-api-linter: some minutes, once"
 	@go -C $(GOLANGCI_LINT_DIR) build -buildvcs=false -ldflags='-s -w' -o $(abspath $@) .
 
-# Sequential regardless of -j: the last step checks the files that the others wrote.
+# Sequential regardless of -j: the later steps check the files that the first wrote.
 .PHONY: verify
 verify: ## Regenerate, check modules, links and lint rules, lint; fail if the tree is dirty afterwards
-	$(MAKE) generate
-	$(MAKE) verify-tidy
-	$(MAKE) verify-docs
-	$(MAKE) verify-lint-rules
-	$(MAKE) lint
-	$(MAKE) verify-clean
+	$(MAKE) -j1 verify-generated verify-lint-rules lint
+
+.PHONY: verify-generated
+verify-generated: ## The part of verify that rewrites files, and so must not run beside tests
+	$(MAKE) -j1 generate verify-tidy verify-docs verify-clean
 
 .PHONY: verify-tidy
 verify-tidy: ## Check that go.mod and go.sum of every module are tidy
@@ -190,8 +200,7 @@ COUNT_PACKAGES = { count=0; while IFS= read -r line; do \
 .PHONY: demo
 demo: ## Create a simulated cluster with Longhorn, upgrade Talos in place, and evacuate a worker
 	@echo "Build 1 of 3: Ichor, its libraries and the simulators. The first build takes long; later ones use the cache"
-	@go list -export -v ./test/demo 2>&1 | $(COUNT_PACKAGES)
-	@$(TOOL) -n kustomize >/dev/null
+	@$(call while-finding-kubernetes,$(COMPILE) -v ./test/demo 2>&1 | $(COUNT_PACKAGES))
 	@DEMO_CONTROL_PLANES=$(DEMO_CONTROL_PLANES) DEMO_TOUR=$(DEMO_TOUR) go run ./test/demo up
 
 .PHONY: demo-down
@@ -227,7 +236,7 @@ THIRD_PARTY := etcd kube-apiserver kube-controller-manager capi-core-manager-loo
 
 # $(call components,DIRECTORY,PLATFORM) writes that directory. Without a platform, it uses the tests' cache.
 components = mkdir -p $(1); cp NOTICE $(1); go run ./test/tools/build -output $(1) -platform "$(2)" $(THIRD_PARTY); \
-	for provider in $(MANAGERS); do $(TOOL) kustomize build config/$$provider/default >$(1)/$$provider-components.yaml; done
+	for provider in $(MANAGERS); do go run ./internal/tools/kustomize config/$$provider/default >$(1)/$$provider-components.yaml; done
 
 .PHONY: install
 install: install-cli ## Install the CLI and what its up command runs into INSTALL_DIR (default: Go's bin directory)

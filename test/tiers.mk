@@ -12,19 +12,32 @@ UNIT = $(addsuffix /...,./api ./bootstrap ./cmd ./controlplane ./infrastructure 
 E2E = ./test/e2e/...
 SCENARIO_PACKAGES = $(wildcard ./test/scenarios/*)
 VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/realtalos ./test/framework/tier
-# The integration suites that make test runs, and the tools that they start.
-SMOKE = ./test/integration/docs ./test/integration/talosconfig ./test/scenarios/evacuation
+# What make test runs besides the unit tier: stories, one suite on real servers, and the tools that it starts.
+SMOKE_STORIES = ./test/stories/storage
+SMOKE = ./test/scenarios/evacuation
 SMOKE_TOOLS = etcd kube-apiserver kube-controller-manager capi-core-manager-for-tests core-components.yaml
+STORIES = ./test/stories/... ./test/framework/bubble
+# The other suites that start no etcd or API server, and so run side by side. A suite that is in no list counts as one that does.
+SERVERLESS = ./internal/codegen/... ./internal/tools/... ./test/demo ./test/tools \
+	$(addprefix ./test/framework/,graceful invariants loopback permissions scratch tier) \
+	$(addprefix ./test/integration/,contract docs gitops) $(addprefix ./test/sim/,certmanager longhornsim/... pods)
+# The product's packages that have files with the tag integration.
+TAGGED_SERVERLESS = ./internal/cli
+TAGGED_SERVERS = $(filter-out $(TAGGED_SERVERLESS),$(call folders,'^//go:build integration'))
 
 # $(call packages,FOLDERS,EXCEPT) lists the packages that have tests, without those in EXCEPT and SKIP_PACKAGES.
 tested = $(if $(strip $(1)),$(shell go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' $(1)))
 packages = $(filter-out $(call tested,$(2) $(SKIP_PACKAGES)),$(call tested,$(1)))
 # $(call folders,ARGUMENTS) lists the folders in which git grep finds a match.
 folders = $(patsubst %/,./%,$(sort $(dir $(shell git grep --untracked -lE $(1)))))
+# $(call only-tagged,FOLDERS) is the flag that skips the folders' unit tests, which are those in files without the tag integration.
+only-tagged = -skip '^($(shell sed -nE 's/^func ((Test|Fuzz)\w+).*/\1/p' $$(grep -L '^//go:build integration' $(1:%=%/*_test.go)) | paste -sd '|'))$$'
 
 # $(call go-test,TAG) is go test. Stripped binaries link faster, and make lint runs go vet.
 go-test = go test -vet=off -ldflags='-s -w' -tags=$(TAGS),$(1),$(if $(filter true,$(LONG)),long)
 GO_TEST = $(call go-test,integration)
+# The timeout of tests that load can only slow down.
+PATIENT = -timeout 90m
 # A second thread gains little in virtual time. That clock never ends a time slice, so gRPC's retry loop could spin forever. With
 # gcstoptheworld, it yields at each collection.
 GO_TEST_VIRTUAL = $(call go-test,faketime) -exec 'env GOMAXPROCS=1 GODEBUG=tlsmlkem=0,gcshrinkstackoff=1,gcstoptheworld=1'
@@ -32,21 +45,21 @@ GO_TEST_E2E = $(call go-test,e2e) -count=1 -v
 # Link the next suite while one runs, and hold it on a lock until then. The time that go test prints includes that wait.
 ONE_AT_A_TIME = $(if $(shell command -v flock),-p 2 -exec 'flock -o "$(CURDIR)/test"',-p 1)
 
-# $(call suites,PACKAGES) runs suites that start servers. It compiles first, so that the compiler does not starve a running suite.
+# $(call suites,PACKAGES,FLAGS) runs suites that start servers. It compiles first, so that the compiler does not starve a running suite.
 define suites
-	@$(TOOL) -n kustomize >/dev/null
-	@go list -tags=$(TAGS),integration -export -test $(1) >/dev/null
-	@$(GO_TEST) $(ONE_AT_A_TIME) -timeout $(if $(filter true,$(LONG)),0,30m) $(1) $(FLAGS)
+	@$(COMPILE) -tags=$(TAGS),integration -test $(1) >/dev/null
+	@$(GO_TEST) $(ONE_AT_A_TIME) -timeout $(if $(filter true,$(LONG)),0,30m) $(1) $(2) $(FLAGS)
 endef
 
 # With false, simulated nodes of an older Talos validate configs with the current machinery, which saves two builds. CI sets it to true.
-test-unit test-smoke: export ICHOR_TEST_OLD_VALIDATORS ?= false
+test test-unit test-smoke: export ICHOR_TEST_OLD_VALIDATORS ?= false
 
 ##@ Test (test/README.md says where a new test belongs)
 
 .PHONY: test test-one test-unit test-integration test-e2e test-long
-test: ## Run the unit tier and three integration suites
-	$(MAKE) -j1 test-unit test-smoke
+test: ## Run the unit tier, the stories of an upgrade and an evacuation, and one suite on real servers
+	@$(call while-finding-kubernetes,$(call go-test) $(PATIENT) $(call packages,$(SMOKE_STORIES)) $(call packages,$(UNIT)) $(FLAGS))
+	$(MAKE) test-smoke
 
 NAMED = $(call folders,'^func $(firstword $(subst /, ,$(NAME)))\b' -- '*_test.go')
 # A story may have a scenario of the same name, which runs only if CLOCK asks for it.
@@ -61,7 +74,7 @@ test-one: ## Run one test of any tier: NAME=TestName or NAME=TestName/case
 	$(if $(ONE_VIRTUAL),@$(GO_TEST_VIRTUAL) -timeout 90m -v $(ONE_VIRTUAL) -run "^$${NAME//\//\$$/^}$$" $(FLAGS))
 
 test-unit: ## Tier 1: one package without servers; beside the product's code
-	@$(call go-test) $(call packages,$(UNIT)) $(FLAGS)
+	@$(call go-test) $(PATIENT) $(call packages,$(UNIT)) $(FLAGS)
 
 test-integration: ## Tier 2: reconcilers with servers or simulated clusters; in test/, or with the tag integration
 	$(MAKE) -j1 test-smoke test-suites test-scenarios
@@ -74,19 +87,30 @@ test-long: ## Tier 4: more seeds, larger sizes and second forms; with the tag lo
 
 # The parts of the tiers. CI runs them as separate steps.
 
-.PHONY: test-smoke test-suites test-scenarios
+.PHONY: test-smoke test-suites test-serverless test-stories test-servers test-scenarios
 test-smoke:
 	go run ./test/tools/build $(SMOKE_TOOLS)
 	$(call suites,$(call packages,$(SMOKE)))
 
-test-suites: test-tools
-	$(call suites,$(call packages,./...,$(UNIT) $(E2E) $(SMOKE) ./test/realtalos) $(call packages,$(call folders,'^//go:build integration')))
+test-suites:
+	$(MAKE) -j1 test-serverless test-stories test-servers
+
+test-serverless: test-tools
+	@$(GO_TEST) $(PATIENT) $(call packages,$(SERVERLESS)) $(FLAGS)
+	@$(GO_TEST) $(PATIENT) $(TAGGED_SERVERLESS) $(call only-tagged,$(TAGGED_SERVERLESS)) $(FLAGS)
+
+test-stories: test-tools
+	@$(GO_TEST) $(PATIENT) $(call packages,$(STORIES),$(SMOKE_STORIES)) $(FLAGS)
+
+test-servers: test-tools
+	$(call suites,$(call packages,./...,$(UNIT) $(E2E) $(SMOKE) $(STORIES) $(SERVERLESS) ./test/realtalos))
+	$(call suites,$(TAGGED_SERVERS),$(call only-tagged,$(TAGGED_SERVERS)))
 	$(if $(ICHOR_OLDEST_KUBERNETES),$(GO_TEST) ./test/integration/admission -oldest -skip Hostile $(FLAGS),@echo "SKIPPED: admission on the oldest Kubernetes needs ICHOR_OLDEST_KUBERNETES")
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
 
 # Each suite uses one core. They all start at once, so that none runs alone at the end.
 test-scenarios test-virtual: test-tools
-	$(GO_TEST_VIRTUAL) -p $(words $(VIRTUAL_PACKAGES)) -timeout 90m $(VIRTUAL_PACKAGES) $(FLAGS)
+	$(GO_TEST_VIRTUAL) -p $(words $(VIRTUAL_PACKAGES)) $(PATIENT) $(VIRTUAL_PACKAGES) $(FLAGS)
 
 # The infrastructure provider of the clusterctl life cycle (capd or sim), and how many Machines its MachineDeployment has.
 E2E_INFRA ?= capd
@@ -162,7 +186,7 @@ test-hosts test-up test-tutorial: test-tools
 ##@ Other checks
 
 # The product's packages that start a goroutine or import a package for synchronization, and the suites that test more of them.
-RACE_PACKAGES ?= ./internal/cli ./test/integration/talosconfig \
+RACE_PACKAGES ?= ./internal/cli ./test/integration/talosconfig ./test/stories/operations \
 	$(call folders,'^\s*go [a-zA-Z]|"(golang.org/x/)?sync[/"]' -- '*.go' ':!*_test.go' ':!test' ':!*/testdata/*')
 # How long each fuzz target runs, and how many attempts it makes to minimize an input. Go's default spends a minute on each.
 FUZZTIME ?= 1m

@@ -13,26 +13,45 @@ permissions:
   contents: read
 
 jobs:
-  checks:
+  # Fills the cache of the test tools once for all other jobs, and lists the parts of .ci/run.
+  tools:
     runs-on: ubuntu-latest
-    timeout-minutes: 150
+    timeout-minutes: 45
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: ./.github/actions/go
+      - run: make test-tools
+      - id: list
+        run: echo "parts=$(.ci/run --list | jq -cnR '[inputs] - ["test-tools"]')" >>"$GITHUB_OUTPUT"
+
+  checks:
+    needs: tools
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.tools.outputs.parts) }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/go
         with:
-          go-version-file: go.mod
+          job: ${{ matrix.part }}
       - uses: ./.github/actions/test-inputs
-      - run: .ci/run
+      - run: .ci/run "$PART"
+        env:
+          PART: ${{ matrix.part }}
 
   # The race detector needs its own build of every dependency.
   race:
+    needs: tools
     runs-on: ubuntu-latest
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
-        with:
-          go-version-file: go.mod
+      - uses: ./.github/actions/go
       - uses: ./.github/actions/test-inputs
       - run: make test-race
 
@@ -45,15 +64,14 @@ jobs:
           check-latest: true
 
   e2e:
+    needs: tools
     if: github.event_name == 'schedule' || github.ref_type == 'tag'
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the upgrade tests build earlier revisions
-      - uses: actions/setup-go@v6
-        with:
-          go-version-file: go.mod
+      - uses: ./.github/actions/go
       - uses: ./.github/actions/test-inputs
       - run: make test-e2e
 
@@ -76,6 +94,7 @@ jobs:
       - run: make test-ceph
 
   long:
+    needs: tools
     if: github.event_name == 'schedule'
     runs-on: ubuntu-latest
     strategy:
@@ -96,9 +115,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # the upgrade tests build earlier revisions
-      - uses: actions/setup-go@v6
-        with:
-          go-version-file: go.mod
+      - uses: ./.github/actions/go
       - uses: ./.github/actions/test-inputs
       - run: make $TARGET
         env:

@@ -1,5 +1,5 @@
 name: test-inputs
-description: Obtains the programs and CRDs that tests need from outside the repository, and makes a test fail if one is missing. Needs Go.
+description: Obtains the programs and CRDs that tests need from outside the repository, and makes a test fail if one is missing.
 
 runs:
   using: composite
@@ -13,9 +13,18 @@ runs:
       run: |
         sudo apt-get update -qq
         sudo apt-get install -y -qq --no-install-recommends age prometheus
-        go install github.com/rclone/rclone@v1.73.3
-        go install github.com/getsops/sops/v3/cmd/sops@v3.10.2
-        go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+
+        mkdir -p "$RUNNER_TEMP/programs"
+        cd "$RUNNER_TEMP/programs"
+        download() { curl -fsSL --retry 3 -o "$1" "https://github.com/$2/releases/download/$3"; }
+
+        download rclone.zip rclone/rclone v1.73.3/rclone-v1.73.3-linux-amd64.zip
+        unzip -qj rclone.zip '*/rclone'
+        download sops getsops/sops v3.10.2/sops-v3.10.2.linux.amd64
+        chmod +x sops
+        download actionlint.tar.gz rhysd/actionlint v1.7.7/actionlint_1.7.7_linux_amd64.tar.gz
+        tar -xzf actionlint.tar.gz actionlint
+        echo "$PWD" >>"$GITHUB_PATH"
 
     - name: Download the oldest supported Kubernetes
       shell: bash
