@@ -5,6 +5,7 @@ package longhornsim
 import (
 	"context"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -42,6 +43,15 @@ func (s *Sim) FailReplica(ctx context.Context, volume, node string) error {
 		}
 
 		return fmt.Errorf("volume %s has no replica on node %s", volume, node)
+	})
+}
+
+// StartTask has Longhorn attach a volume for a task, such as a backup, that takes a duration.
+func (s *Sim) StartTask(ctx context.Context, volume string, task model.Task, takes time.Duration) error {
+	return s.change(ctx, func(state *model.State) error {
+		state.StartTask(volume, task, takes)
+
+		return nil
 	})
 }
 

@@ -115,6 +115,9 @@ var conformance = map[string][]claim{
 	"rebuild":   rebuildClaims,
 	"eviction":  evictionClaims,
 	"budgets":   budgetClaims,
+	"drain":     drainClaims,
+	"tickets":   ticketClaims,
+	"v2":        v2Claims,
 	"lifecycle": lifecycleClaims,
 }
 

@@ -39,11 +39,16 @@ var volumeClaims = []claim{
 		},
 	},
 	{
-		behavior: "a user's ticket has priority over the CSI driver's", source: "Longhorn k8s/pkg/apis/longhorn/v1beta2/volumeattachment.go, priorities",
+		behavior: "a user's ticket has priority over the CSI driver's, but only for the next attachment", source: sourceTickets + ", shouldDoDetach and selectAttachmentTicketToAttach",
 		check: func(s *subject) {
 			s.create(longhornsim.NewVolume("data").On("a", "b").AttachedTo("a"))
 			s.editTickets("data", func(tickets map[string]lh.AttachmentTicket) {
 				tickets["ui"] = lh.AttachmentTicket{ID: "ui", Type: lh.AttacherAPI, NodeID: "b"}
+			})
+			s.Expect(s.volume("data").Status.CurrentNodeID).To(Equal("a"))
+
+			s.editTickets("data", func(tickets map[string]lh.AttachmentTicket) {
+				tickets["attached-to-a"] = lh.AttachmentTicket{ID: "attached-to-a", Type: lh.AttacherCSI, NodeID: "c"}
 			})
 			s.Expect(s.volume("data").Status.CurrentNodeID).To(Equal("b"))
 		},

@@ -33,19 +33,24 @@ func Offline(nodes []string, volumes ...*VolumeBuilder) (*model.State, error) {
 
 	state.Settle()
 
+	return state, AddVolumes(state, volumes...)
+}
+
+// AddVolumes adds volumes to a model without an API server, and settles it.
+func AddVolumes(state *model.State, volumes ...*VolumeBuilder) error {
 	for _, b := range volumes {
 		if err := state.AddVolume(b.spec); err != nil {
-			return nil, err
+			return err
 		}
 
 		state.Claims[b.spec.Name] = lh.KubernetesStatus{Namespace: b.claim.namespace, PVCName: b.claim.name}
 	}
 
 	if !state.Settle() {
-		return nil, errors.New("longhornsim: the model does not settle")
+		return errors.New("longhornsim: the model does not settle")
 	}
 
-	return state, nil
+	return nil
 }
 
 // Dump returns the Nodes, Longhorn objects and pods of a model in the format of kubectl get -o json.
@@ -59,7 +64,7 @@ func Dump(state *model.State) ([]byte, error) {
 
 	items := slices.Concat(byName(state.KubeNodes), byName(state.Nodes), byName(state.Volumes), byName(state.Replicas), byName(state.Engines),
 		byName(state.InstanceManagers), byName(state.BackingImages), byName(state.Shards), byName(state.ShardGroups),
-		byName(state.ShareManagers), byName(settings), byName(state.Pods))
+		byName(state.ShareManagers), byName(state.VolumeAttachments), byName(settings), byName(state.Pods))
 
 	for _, item := range items {
 		gvk, err := apiutil.GVKForObject(item, scheme())

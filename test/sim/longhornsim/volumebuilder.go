@@ -79,6 +79,34 @@ func (b *VolumeBuilder) AttachedTo(node string) *VolumeBuilder {
 	return b
 }
 
+// AttachedInUI attaches the volume to a node as Longhorn's UI does.
+func (b *VolumeBuilder) AttachedInUI(node string) *VolumeBuilder {
+	b.spec.Tickets = append(b.spec.Tickets, lh.AttachmentTicket{ID: "longhorn-ui", Type: lh.AttacherAPI, NodeID: node})
+
+	return b
+}
+
+// Standby makes it a disaster recovery volume, which Longhorn keeps attached to its owner.
+func (b *VolumeBuilder) Standby() *VolumeBuilder {
+	b.spec.Spec.Standby = true
+
+	return b
+}
+
+// WithoutOfflineRebuilding makes the volume opt out of rebuilds while it is detached.
+func (b *VolumeBuilder) WithoutOfflineRebuilding() *VolumeBuilder {
+	b.spec.Spec.OfflineRebuilding = lh.Disabled
+
+	return b
+}
+
+// Engine sets the data engine. Replicas of lh.DataEngineV2 need block disks.
+func (b *VolumeBuilder) Engine(engine lh.DataEngine) *VolumeBuilder {
+	b.spec.Spec.DataEngine = engine
+
+	return b
+}
+
 // Claim gives the volume a PersistentVolume and a bound claim. The namespace must exist.
 func (b *VolumeBuilder) Claim(namespace, name string) *VolumeBuilder {
 	b.claim = claimName{namespace, name}

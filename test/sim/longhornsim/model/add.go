@@ -75,7 +75,7 @@ func (s *State) AddVolume(spec VolumeSpec) error {
 }
 
 func (s *State) addReplicaAt(v *lh.Volume, e *lh.Engine, spec VolumeSpec, i int, node string) error {
-	uuid, err := s.firstDisk(node)
+	uuid, err := s.firstDisk(node, v.Spec.DataEngine)
 	if err != nil {
 		return err
 	}
@@ -98,19 +98,20 @@ func (s *State) addReplicaAt(v *lh.Volume, e *lh.Engine, spec VolumeSpec, i int,
 	return nil
 }
 
-// firstDisk returns the UUID of a node's first disk.
-func (s *State) firstDisk(node string) (string, error) {
+// firstDisk returns the UUID of a node's first disk for a data engine.
+func (s *State) firstDisk(node string, engine lh.DataEngine) (string, error) {
 	n := s.Nodes[node]
 	if n == nil {
 		return "", fmt.Errorf("there is no node %s", node)
 	}
 
-	disks := sorted(n.Status.DiskStatus)
-	if len(disks) == 0 || disks[0].DiskUUID == "" {
-		return "", fmt.Errorf("node %s has no disk that was ready", node)
+	for _, name := range sortedKeys(n.Spec.Disks) {
+		if uuid := n.Status.DiskStatus[name].DiskUUID; uuid != "" && engineFor(n.Spec.Disks[name]) == engine {
+			return uuid, nil
+		}
 	}
 
-	return disks[0].DiskUUID, nil
+	return "", fmt.Errorf("node %s has no disk that was ready", node)
 }
 
 // AddBackingImage adds a backing image with a complete copy on the first disk of each node.
@@ -125,7 +126,7 @@ func (s *State) AddBackingImage(name string, size int64, nodes []string) error {
 	}
 
 	for _, node := range nodes {
-		uuid, err := s.firstDisk(node)
+		uuid, err := s.firstDisk(node, lh.DataEngineV1)
 		if err != nil {
 			return err
 		}

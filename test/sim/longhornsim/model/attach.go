@@ -6,98 +6,12 @@ import (
 	"slices"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
-
-// priorities ranks tickets by attacher type. Source: k8s/pkg/apis/longhorn/v1beta2/volumeattachment.go.
-var priorities = map[string]int{
-	lh.AttacherAPI: 1000, lh.AttacherCSI: 900, lh.AttacherShareManager: 900,
-	lh.AttacherEviction: 800, lh.AttacherRebuilding: 800,
-}
 
 // salvageWindow is Longhorn's AutoSalvageTimeLimit. When all replicas of a volume have failed, only those that failed within this time of
 // the last failure are recovered.
 const salvageWindow = time.Minute
-
-func (s *State) ensureAttachment(v *lh.Volume) {
-	if s.VolumeAttachments[v.Name] == nil {
-		s.VolumeAttachments[v.Name] = &lh.VolumeAttachment{
-			ObjectMeta: metav1.ObjectMeta{Name: v.Name, Namespace: s.Namespace, Labels: map[string]string{labelVolume: v.Name}},
-			Spec:       lh.VolumeAttachmentSpec{Volume: v.Name},
-		}
-	}
-}
-
-func setTicket(va *lh.VolumeAttachment, ticket lh.AttachmentTicket) {
-	if va.Spec.AttachmentTickets == nil {
-		va.Spec.AttachmentTickets = map[string]lh.AttachmentTicket{}
-	}
-
-	va.Spec.AttachmentTickets[ticket.ID] = ticket
-}
-
-// syncAttachments chooses each volume's node. A volume stays attached while a ticket requests that node and no higher-priority ticket
-// requests another. Source: controller/volume_attachment_controller.go.
-func (s *State) syncAttachments() {
-	for _, va := range sorted(s.VolumeAttachments) {
-		v := s.Volumes[va.Spec.Volume]
-		if v == nil {
-			delete(s.VolumeAttachments, va.Name)
-
-			continue
-		}
-
-		best, here := s.ranked(v, va)
-
-		switch {
-		case best == nil:
-			v.Spec.NodeID = ""
-		case v.Spec.NodeID == "" && v.Status.State == lh.VolumeDetached:
-			v.Spec.NodeID = best.NodeID
-		case v.Spec.NodeID != "" && here < priorities[best.Type]:
-			v.Spec.NodeID = ""
-		}
-
-		va.Status.AttachmentTicketStatuses = nil
-
-		for id, ticket := range va.Spec.AttachmentTickets {
-			satisfied := v.Status.State == lh.VolumeAttached && v.Status.CurrentNodeID == ticket.NodeID
-			if served(v) && ticket.Type == lh.AttacherCSI {
-				sm := s.ShareManagers[v.Name]
-				satisfied = sm != nil && sm.Status.State == lh.ManagerRunning
-			}
-
-			if va.Status.AttachmentTicketStatuses == nil {
-				va.Status.AttachmentTicketStatuses = map[string]lh.AttachmentTicketStatus{}
-			}
-
-			va.Status.AttachmentTicketStatuses[id] = lh.AttachmentTicketStatus{ID: id, Satisfied: satisfied}
-		}
-	}
-}
-
-// ranked returns the volume's highest-priority attachment ticket, and the highest priority among the tickets for the node that the volume
-// is attached to.
-func (s *State) ranked(v *lh.Volume, va *lh.VolumeAttachment) (best *lh.AttachmentTicket, here int) {
-	for _, id := range sortedKeys(va.Spec.AttachmentTickets) {
-		ticket := va.Spec.AttachmentTickets[id]
-		if served(v) && ticket.Type == lh.AttacherCSI {
-			continue // the share manager attaches the volume
-		}
-
-		if best == nil || priorities[ticket.Type] > priorities[best.Type] {
-			best = &ticket
-		}
-
-		if ticket.NodeID == v.Spec.NodeID {
-			here = max(here, priorities[ticket.Type])
-		}
-	}
-
-	return best, here
-}
 
 // syncState moves a volume between detached and attached. Source: reconcileAttachDetachStateMachine.
 func (s *State) syncState(v *lh.Volume, e *lh.Engine) {
@@ -134,7 +48,7 @@ func (s *State) stillAttached(v *lh.Volume, e *lh.Engine) bool {
 // open performs the attachment of a volume: it starts the replicas that can start, marks the others as failed, and starts the engine once
 // the replicas run.
 func (s *State) open(v *lh.Volume, e *lh.Engine) {
-	if !s.Alive(v.Spec.NodeID) || !s.instanceManagerReady(v.Spec.NodeID) {
+	if !s.Alive(v.Spec.NodeID) || !s.instanceManagerReady(v.Spec.NodeID, v.Spec.DataEngine) {
 		return
 	}
 
@@ -204,7 +118,7 @@ func (s *State) launchable(r *lh.Replica) bool {
 }
 
 func (s *State) nodeLaunches(r *lh.Replica) bool {
-	return s.Alive(r.Spec.NodeID) && !s.downOrDeleted(r.Spec.NodeID) && s.instanceManagerReady(r.Spec.NodeID)
+	return s.Alive(r.Spec.NodeID) && !s.downOrDeleted(r.Spec.NodeID) && s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine)
 }
 
 // hangs reports whether a replica neither starts nor fails, because its node has no disk with its UUID. Source:
@@ -223,18 +137,20 @@ func (s *State) awaitsManager(r *lh.Replica) bool {
 	return n != nil && s.nodeLaunches(r) && lh.FindCondition(n.Status.DiskStatus[name].Conditions, lh.ConditionReady).Reason == lh.ReasonNodeNotReady
 }
 
-// close stops a volume's engine, and then its replicas.
+// close stops a volume's engine, and then its replicas. Source: closeVolumeDependentResources.
 func (s *State) close(v *lh.Volume, e *lh.Engine) {
 	s.Reality.Kill(e.Name)
 	e.Spec.NodeID, e.Spec.DesireState = "", lh.InstanceStopped
 	e.Status.CurrentState, e.Status.InstanceManagerName = lh.InstanceStopped, ""
 	e.Status.ReplicaModeMap, e.Status.RebuildStatus = nil, nil
 
-	for _, r := range s.replicasOf(v.Name) {
+	replicas := s.replicasOf(v.Name)
+
+	for _, r := range replicas {
 		r.Spec.DesireState = lh.InstanceStopped
 
-		// Discard a replica whose rebuild has not finished.
-		if _, making := s.Reality.rebuilds[r.Name]; making && r.Spec.HealthyAt == "" {
+		// Discard a replica whose rebuild has not finished, or not begun.
+		if r.Spec.HealthyAt == "" && !firstAttachment(replicas) {
 			s.failReplica(r)
 		}
 
@@ -272,7 +188,8 @@ func (s *State) salvage(v *lh.Volume, e *lh.Engine) {
 		s.close(v, e)
 	}
 
-	if v.Status.State == lh.VolumeDetached && s.revive(replicas) {
+	automatic := s.on(SettingAutoSalvage) && !v.Status.RestoreRequired
+	if automatic && v.Status.State == lh.VolumeDetached && s.revive(replicas) {
 		v.Status.Robustness = lh.RobustnessUnknown
 	}
 }
@@ -318,50 +235,4 @@ func (s *State) diskSchedulable(uuid string) bool {
 
 func firstAttachment(replicas []*lh.Replica) bool {
 	return !slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.HealthyAt != "" })
-}
-
-// syncRebuildingTickets attaches detached volumes that lack replicas, if offline rebuilding is enabled. Source: Longhorn 1.12
-// documentation, offline replica rebuilding; controller/volume_rebuilding_controller.go.
-func (s *State) syncRebuildingTickets() {
-	for _, v := range sorted(s.Volumes) {
-		va := s.VolumeAttachments[v.Name]
-		if va == nil {
-			continue
-		}
-
-		id := lh.AttacherRebuilding + "-" + v.Name
-		_, attachedForIt := va.Spec.AttachmentTickets[id]
-
-		if s.wantsOfflineRebuild(v, attachedForIt) {
-			setTicket(va, lh.AttachmentTicket{ID: id, Type: lh.AttacherRebuilding, NodeID: v.Status.OwnerID})
-		} else {
-			delete(va.Spec.AttachmentTickets, id)
-		}
-	}
-}
-
-func (s *State) rebuildsOffline(v *lh.Volume) bool {
-	return v.Spec.OfflineRebuilding == lh.Enabled || (v.Spec.OfflineRebuilding != lh.Disabled && s.on(SettingOfflineRebuilding))
-}
-
-func (s *State) wantsOfflineRebuild(v *lh.Volume, attachedForIt bool) bool {
-	if !s.rebuildsOffline(v) || v.Status.OwnerID == "" || v.Status.Robustness == lh.RobustnessFaulted || s.engineOf(v.Name) == nil {
-		return false
-	}
-
-	healthy := 0
-
-	for _, r := range s.replicasOf(v.Name) {
-		if (availableHealthy(r) || !s.Used(v.Name)) && s.nodeLaunches(r) {
-			healthy++
-		}
-	}
-
-	degraded := healthy > 0 && healthy < v.Spec.NumberOfReplicas
-
-	if v.Status.State == lh.VolumeDetached {
-		return degraded && (s.reuse(v, "") != nil || len(s.candidates(v, "")) > 0)
-	}
-
-	return attachedForIt && degraded && isTrue(v.Status.Conditions, lh.VolumeConditionScheduled)
 }

@@ -18,8 +18,11 @@ func (s *State) syncBudgets() {
 			continue
 		}
 
+		// For the cluster autoscaler, a schedulable node keeps its budget only while a volume depends on it.
+		dispensable := kube.Spec.Unschedulable || s.on(SettingClusterAutoscaler)
+
 		switch {
-		case kube.Spec.Unschedulable && s.mayDeleteBudget(im):
+		case dispensable && s.mayDeleteBudget(im):
 			delete(s.Budgets, im.Name)
 		case !kube.Spec.Unschedulable && s.Budgets[im.Name] == nil:
 			s.Budgets[im.Name] = &policyv1.PodDisruptionBudget{
@@ -41,15 +44,24 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 		}
 	}
 
+	policy := s.setting(SettingNodeDrainPolicy)
+	if policy == DrainAlwaysAllow {
+		return true
+	}
+
 	for _, r := range sorted(s.Replicas) {
 		if r.Spec.NodeID != node {
 			continue
 		}
 
+		if policy == DrainEvict {
+			return false
+		}
+
 		stopped := r.Spec.DesireState == lh.InstanceStopped && r.Status.CurrentState == lh.InstanceStopped
 		unused := r.Spec.HealthyAt == "" && r.Spec.FailedAt == ""
 
-		if s.setting(SettingNodeDrainPolicy) == DrainAllowIfStopped && stopped {
+		if policy == DrainAllowIfStopped && stopped {
 			continue
 		}
 
@@ -77,7 +89,7 @@ func (s *State) protectedElsewhere(volume, node string) (elsewhere, known bool) 
 			return false, false
 		}
 
-		im := s.instanceManager(r.Spec.NodeID)
+		im := s.instanceManager(r.Spec.NodeID, r.Spec.DataEngine)
 		if kube.Spec.Unschedulable || im == nil || im.Status.CurrentState != lh.ManagerRunning || s.Budgets[im.Name] == nil {
 			continue
 		}

@@ -47,6 +47,10 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 	spec := n.Spec.Disks[name]
 	uuid, size, there := s.Reality.physical(n.Name, spec.Path)
 
+	if spec.Type == lh.DiskBlock {
+		there = s.openBlockDisk(n.Name, spec.Path, there && (status.DiskUUID == "" || status.DiskUUID == uuid))
+	}
+
 	switch {
 	case !there:
 		s.setDisk(status, lh.ConditionReady, lh.ConditionFalse, lh.ReasonNoDiskInfo,
@@ -76,6 +80,34 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 	} else {
 		s.setDisk(status, lh.ConditionSchedulable, lh.ConditionTrue, "", fmt.Sprintf("Disk %s(%s) on node %s is schedulable", name, spec.Path, n.Name))
 	}
+}
+
+// engineFor returns the data engine whose replicas a disk holds.
+func engineFor(disk lh.DiskSpec) lh.DataEngine {
+	if disk.Type == lh.DiskBlock {
+		return lh.DataEngineV2
+	}
+
+	return lh.DataEngineV1
+}
+
+// openBlockDisk reports whether the node's V2 instance manager has the disk open. It is asked for the recorded UUID, so it fails on any
+// other disk, and it does not try again until it restarts. Source: controller/monitor/disk_monitor.go, collectDiskData;
+// longhorn-spdk-engine, Server.DiskCreate and addBlockDevice.
+func (s *State) openBlockDisk(node, path string, matches bool) bool {
+	key := diskKey{node: node, path: path}
+
+	if name := InstanceManagerName(node, lh.DataEngineV2); s.Pods[name] == nil || !s.instanceManagerReady(node, lh.DataEngineV2) {
+		delete(s.Reality.unopened, key)
+
+		return false
+	}
+
+	if !matches {
+		s.Reality.unopened[key] = true
+	}
+
+	return !s.Reality.unopened[key]
 }
 
 // account records in a disk's status the replicas scheduled to it and their total size. Replicas are matched by the disk's UUID, regardless

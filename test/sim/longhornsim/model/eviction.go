@@ -22,13 +22,31 @@ func (s *State) syncEvictionRequests() {
 		for _, status := range n.Status.DiskStatus {
 			for name := range status.ScheduledReplica {
 				if r := s.Replicas[name]; r != nil {
-					r.Spec.EvictionRequested = requested && !s.downOrDeleted(n.Name)
+					r.Spec.EvictionRequested = (requested || s.drainEvicts(r)) && !s.downOrDeleted(n.Name)
 				}
 			}
 
 			s.requestFileEviction(status.DiskUUID, requested)
 		}
 	}
+}
+
+// drainEvicts reports whether the drain policy moves a replica off its node. Source: controller/node_controller.go, shouldEvictReplica.
+func (s *State) drainEvicts(r *lh.Replica) bool {
+	if !s.cordoned(r.Spec.NodeID) {
+		return false
+	}
+
+	switch s.setting(SettingNodeDrainPolicy) {
+	case DrainEvict:
+		return true
+	case DrainEvictIfLastReplica:
+		elsewhere, known := s.protectedElsewhere(r.Spec.VolumeName, r.Spec.NodeID)
+
+		return known && !elsewhere
+	}
+
+	return false
 }
 
 // evictionStarted reports whether a node's manager has noticed that its eviction is requested.
@@ -56,43 +74,17 @@ func (s *State) requestFileEviction(uuid string, requested bool) {
 	}
 }
 
-// syncEvictionTickets attaches detached volumes that have replicas to evict, if each has a target disk. Otherwise the volume silently stays
-// detached. Source: controller/volume_eviction_controller.go.
-func (s *State) syncEvictionTickets() {
-	for _, v := range sorted(s.Volumes) {
-		va := s.VolumeAttachments[v.Name]
-		if va == nil {
-			continue
-		}
-
-		id := lh.AttacherEviction + "-" + v.Name
-
-		switch {
-		case !s.wantsEvictionTicket(v):
-			delete(va.Spec.AttachmentTickets, id)
-		case va.Spec.AttachmentTickets[id].NodeID != v.Status.OwnerID:
-			setTicket(va, lh.AttachmentTicket{ID: id, Type: lh.AttacherEviction, NodeID: v.Status.OwnerID})
-		}
-	}
-}
-
-func (s *State) wantsEvictionTicket(v *lh.Volume) bool {
+// syncEvictionTicket attaches a volume that has replicas to evict, if there is a target disk. Otherwise the volume silently stays as it is,
+// which can be attached. Source: controller/volume_eviction_controller.go, reconcile.
+func (s *State) syncEvictionTicket(v *lh.Volume) {
 	replicas := s.replicasOf(v.Name)
-	evicting := false
 
-	for _, r := range replicas {
-		if !r.Spec.EvictionRequested {
-			continue
-		}
-
-		evicting = true
-
-		if evictionIsUseless(v) || (!s.hasPendingReplica(replicas) && len(s.candidates(v, r.Spec.HardNodeAffinity)) == 0) {
-			return false
-		}
+	switch {
+	case !slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.EvictionRequested }):
+		s.ownTicket(v, lh.AttacherEviction, false)
+	case !evictionIsUseless(v) && (s.hasPendingReplica(replicas) || len(s.candidates(v, "")) > 0):
+		s.ownTicket(v, lh.AttacherEviction, true)
 	}
-
-	return evicting && v.Status.OwnerID != ""
 }
 
 // evictionIsUseless reports whether a volume's replica cannot move, because strict-local binds it to the engine's node.

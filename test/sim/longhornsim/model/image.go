@@ -90,7 +90,7 @@ func (s *State) evictFiles(image *lh.BackingImage) {
 }
 
 func (s *State) placeForFile(image *lh.BackingImage) string {
-	for _, p := range s.places(image.Status.RealSize, image.Status.RealSize) {
+	for _, p := range s.places(lh.DataEngineV1, image.Status.RealSize, image.Status.RealSize) {
 		if _, has := image.Spec.DiskFileSpecMap[p.uuid]; !has {
 			return p.uuid
 		}

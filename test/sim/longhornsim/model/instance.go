@@ -32,26 +32,33 @@ func InstanceManagerName(node string, engine lh.DataEngine) string {
 	return "instance-manager-" + digest("instance-manager", node, string(engine))[:32]
 }
 
-func (s *State) newInstanceManager(name, node, image string) *lh.InstanceManager {
+func (s *State) newInstanceManager(name, node, image string, engine lh.DataEngine) *lh.InstanceManager {
 	return &lh.InstanceManager{
-		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: instanceManagerLabels(node, image)},
-		Spec:       lh.InstanceManagerSpec{NodeID: node, Type: lh.InstanceManagerAllInOne, DataEngine: lh.DataEngineV1, Image: image},
+		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: s.Namespace, Labels: instanceManagerLabels(node, image, engine)},
+		Spec:       lh.InstanceManagerSpec{NodeID: node, Type: lh.InstanceManagerAllInOne, DataEngine: engine, Image: image},
 	}
 }
 
-func instanceManagerLabels(node, image string) map[string]string {
+func instanceManagerLabels(node, image string, engine lh.DataEngine) map[string]string {
 	return map[string]string{
 		LabelComponent: ComponentInstanceManager, LabelNode: node, LabelInstanceManagerType: lh.InstanceManagerAllInOne,
-		LabelDataEngine: string(lh.DataEngineV1), LabelManagedBy: ManagerApp, labelImage: "imi-" + digest(image)[:8],
+		LabelDataEngine: string(engine), LabelManagedBy: ManagerApp, labelImage: "imi-" + digest(image)[:8],
 	}
 }
 
-// syncInstanceManagers keeps an instance manager, with its pod, for each node. Source:
+// syncInstanceManagers keeps an instance manager, with its pod, for each node and data engine. Source:
 // controller/node_controller.go, syncInstanceManagers; controller/instance_manager_controller.go, syncStatusWithPod and handlePod.
 func (s *State) syncInstanceManagers() {
+	engines := []lh.DataEngine{lh.DataEngineV1}
+	if s.on(SettingV2DataEngine) {
+		engines = append(engines, lh.DataEngineV2)
+	}
+
 	for _, n := range sorted(s.Nodes) {
-		if name := InstanceManagerName(n.Name, lh.DataEngineV1); s.InstanceManagers[name] == nil && s.managerUp(n.Name) {
-			s.InstanceManagers[name] = s.newInstanceManager(name, n.Name, instanceManagerImage)
+		for _, engine := range engines {
+			if name := InstanceManagerName(n.Name, engine); s.InstanceManagers[name] == nil && s.managerUp(n.Name) {
+				s.InstanceManagers[name] = s.newInstanceManager(name, n.Name, instanceManagerImage, engine)
+			}
 		}
 	}
 
@@ -102,7 +109,7 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 		// Do not create an instance-manager pod on a cordoned node. The pod has a nodeName, so it would start despite the cordon, and a
 		// drain would never finish.
 		if !s.cordoned(im.Spec.NodeID) && s.managerUp(im.Spec.NodeID) {
-			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, instanceManagerImage))
+			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, instanceManagerImage, im.Spec.DataEngine))
 			im.Status.CurrentState = lh.ManagerStarting
 		}
 	}
@@ -129,8 +136,8 @@ func (s *State) newPod(name, node, image string, labels map[string]string) *core
 const ServiceAccount = "longhorn-service-account"
 
 // instanceManagerReady reports whether engines and replicas can start on a node.
-func (s *State) instanceManagerReady(node string) bool {
-	im := s.instanceManager(node)
+func (s *State) instanceManagerReady(node string, engine lh.DataEngine) bool {
+	im := s.instanceManager(node, engine)
 
 	return im != nil && im.Status.CurrentState == lh.ManagerRunning
 }
@@ -193,7 +200,7 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 		r.Status.CurrentState = lh.InstanceRunning
 	case r.Status.CurrentState == lh.InstanceRunning:
 		r.Status.CurrentState = lh.InstanceError // it was running and was not asked to stop
-	case r.Status.CurrentState != lh.InstanceError && s.instanceManagerReady(r.Spec.NodeID):
+	case r.Status.CurrentState != lh.InstanceError && s.instanceManagerReady(r.Spec.NodeID, r.Spec.DataEngine):
 		s.Reality.processes[r.Name] = process{node: r.Spec.NodeID, engine: r.Spec.DataEngine}
 		r.Status.CurrentState = lh.InstanceRunning
 	}

@@ -37,8 +37,8 @@ func (s *State) UpgradeLonghorn() {
 			continue
 		}
 
-		s.InstanceManagers[p.manager()] = s.newInstanceManager(p.manager(), p.node, image)
-		s.Pods[p.manager()] = s.newPod(p.manager(), p.node, image, instanceManagerLabels(p.node, image))
+		s.InstanceManagers[p.manager()] = s.newInstanceManager(p.manager(), p.node, image, p.engine)
+		s.Pods[p.manager()] = s.newPod(p.manager(), p.node, image, instanceManagerLabels(p.node, image, p.engine))
 	}
 }
 

@@ -189,7 +189,7 @@ func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 
 	s.setNode(n, lh.ConditionReady, ready, reason, message)
 
-	if kube.Spec.Unschedulable {
+	if kube.Spec.Unschedulable && s.on(SettingDisableCordonedNodes) {
 		s.setNode(n, lh.ConditionSchedulable, lh.ConditionFalse, lh.ReasonKubernetesNodeCordoned, fmt.Sprintf("Node %s is cordoned", n.Name))
 	} else {
 		s.setNode(n, lh.ConditionSchedulable, lh.ConditionTrue, "", "")

@@ -145,7 +145,7 @@ func (w *world) gentle() (string, func()) {
 		return "detach " + volume, func() { w.VolumeAttachments[volume].Spec.AttachmentTickets = nil }
 	}
 
-	policies := []string{DrainBlockIfLastReplica, DrainAllowIfStopped}
+	policies := []string{DrainBlockIfLastReplica, DrainAllowIfStopped, DrainAlwaysAllow, DrainEvict, DrainEvictIfLastReplica}
 	policy := policies[w.random.IntN(len(policies))]
 
 	return "policy " + policy, func() { w.Settings[SettingNodeDrainPolicy] = policy }

@@ -48,7 +48,11 @@ type Reality struct {
 	evictions map[string]time.Time
 	moves     map[string]time.Time
 	backoffs  map[string]backoff
+	tasks     map[taskKey]taskRun
 	names     int
+
+	// unopened holds the block disks that the V2 instance manager of their node has failed to open. Their keys have no ID.
+	unopened map[diskKey]bool
 
 	// endedPods are the pods that a reboot has ended. They are remembered, because the write that deletes them can fail.
 	endedPods map[types.UID]bool
@@ -95,7 +99,7 @@ func NewReality(pace Pace, mounted func(node, path string) (string, int64, bool)
 		machines: map[string]machine{}, wipes: map[diskKey]int{}, processes: map[string]process{},
 		rebuilds: map[string]rebuild{}, attaching: map[string]time.Time{}, moves: map[string]time.Time{},
 		backoffs: map[string]backoff{}, unpolled: map[string]time.Time{}, evictions: map[string]time.Time{},
-		endedPods: map[types.UID]bool{},
+		endedPods: map[types.UID]bool{}, tasks: map[taskKey]taskRun{}, unopened: map[diskKey]bool{},
 	}
 }
 
@@ -105,7 +109,7 @@ func (r *Reality) clone() *Reality {
 	c.machines, c.wipes, c.processes = maps.Clone(r.machines), maps.Clone(r.wipes), maps.Clone(r.processes)
 	c.rebuilds, c.attaching, c.moves = maps.Clone(r.rebuilds), maps.Clone(r.attaching), maps.Clone(r.moves)
 	c.backoffs, c.unpolled, c.evictions = maps.Clone(r.backoffs), maps.Clone(r.unpolled), maps.Clone(r.evictions)
-	c.endedPods = maps.Clone(r.endedPods)
+	c.endedPods, c.tasks, c.unopened = maps.Clone(r.endedPods), maps.Clone(r.tasks), maps.Clone(r.unopened)
 
 	return &c
 }
@@ -115,7 +119,7 @@ func (r *Reality) clone() *Reality {
 func (r *Reality) changing() map[string]any {
 	return map[string]any{
 		"machines": len(r.machines), "processes": keys(r.processes), "rebuilds": keys(r.rebuilds),
-		"attaching": keys(r.attaching), "unpolled": keys(r.unpolled), "moves": keys(r.moves), "names": r.names,
+		"attaching": keys(r.attaching), "unpolled": keys(r.unpolled), "moves": keys(r.moves), "names": r.names, "tasks": r.tasks,
 	}
 }
 

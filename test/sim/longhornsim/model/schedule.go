@@ -24,24 +24,24 @@ type place struct {
 func (s *State) candidates(v *lh.Volume, affinity string) []place {
 	used := s.usedNodes(v, s.replenishing(v))
 
-	return slices.DeleteFunc(s.places(v.Spec.Size, v.Status.ActualSize), func(p place) bool {
+	return slices.DeleteFunc(s.places(v.Spec.DataEngine, v.Spec.Size, v.Status.ActualSize), func(p place) bool {
 		return used[p.node] || (affinity != "" && p.node != affinity)
 	})
 }
 
 // places returns the disks of working nodes that have space for a size and its used part, best first. Source: ListSchedulableNodes,
 // getNodeCandidates, filterNodeDisksForReplica.
-func (s *State) places(size, used int64) []place {
+func (s *State) places(engine lh.DataEngine, size, used int64) []place {
 	var places []place
 
 	for _, n := range sorted(s.Nodes) {
-		if !s.nodeSchedulable(n) || !s.Alive(n.Name) || !s.instanceManagerReady(n.Name) {
+		if !s.nodeSchedulable(n) || !s.Alive(n.Name) || !s.instanceManagerReady(n.Name, engine) {
 			continue
 		}
 
 		for _, name := range sortedKeys(n.Status.DiskStatus) {
 			spec, status := n.Spec.Disks[name], n.Status.DiskStatus[name]
-			accepts := spec.Type != lh.DiskBlock && spec.AllowScheduling && isTrue(status.Conditions, lh.ConditionSchedulable)
+			accepts := engineFor(spec) == engine && spec.AllowScheduling && isTrue(status.Conditions, lh.ConditionSchedulable)
 
 			if accepts && s.space(spec, &status).refuses(size, used) == "" {
 				places = append(places, place{n.Name, status.DiskUUID, status.StorageAvailable - spec.StorageReserved - status.StorageScheduled})
@@ -121,7 +121,7 @@ func (s *State) reusableNow(r *lh.Replica, affinity string) bool {
 		return false
 	}
 
-	return isTrue(status.Conditions, lh.ConditionReady) && spec.AllowScheduling && s.Alive(n.Name) && s.instanceManagerReady(n.Name)
+	return isTrue(status.Conditions, lh.ConditionReady) && spec.AllowScheduling && s.Alive(n.Name) && s.instanceManagerReady(n.Name, r.Spec.DataEngine)
 }
 
 // nodeSchedulable reports whether a node accepts new replicas.

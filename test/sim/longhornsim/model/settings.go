@@ -10,6 +10,11 @@ import (
 
 // Names of settings.
 const (
+	SettingAutoSalvage              = "auto-salvage"
+	SettingClusterAutoscaler        = "kubernetes-cluster-autoscaler-enabled"
+	SettingDetachWhenCordoned       = "detach-manually-attached-volumes-when-cordoned"
+	SettingDisableCordonedNodes     = "disable-scheduling-on-cordoned-node"
+	SettingV2DataEngine             = "v2-data-engine"
 	SettingConcurrentRebuildPerNode = "concurrent-replica-rebuild-per-node-limit"
 	SettingCreateDefaultDiskLabeled = "create-default-disk-labeled-nodes"
 	SettingDefaultDataPath          = "default-data-path"
@@ -24,8 +29,11 @@ const (
 	SettingReservedPercentage       = "storage-reserved-percentage-for-default-disk"
 )
 
-// The simulated values of node-drain-policy.
+// The values of node-drain-policy.
 const (
+	DrainAlwaysAllow        = "always-allow"
+	DrainEvict              = "block-for-eviction"
+	DrainEvictIfLastReplica = "block-for-eviction-if-contains-last-replica"
 	DrainAllowIfStopped     = "allow-if-replica-is-stopped"
 	DrainBlockIfLastReplica = "block-if-contains-last-replica"
 )
@@ -33,6 +41,11 @@ const (
 // DefaultSettings holds the default of each setting that the simulation knows. Source: Longhorn 1.12 documentation, references/settings,
 // and longhorn-manager types/setting.go.
 var DefaultSettings = map[string]string{
+	SettingAutoSalvage:              "true",
+	SettingClusterAutoscaler:        "false",
+	SettingDetachWhenCordoned:       "false",
+	SettingDisableCordonedNodes:     "true",
+	SettingV2DataEngine:             "false",
 	SettingConcurrentRebuildPerNode: "5",
 	SettingCreateDefaultDiskLabeled: "false",
 	SettingDefaultDataPath:          "/var/lib/longhorn/",
@@ -50,7 +63,6 @@ var DefaultSettings = map[string]string{
 	"replica-disk-soft-anti-affinity":  "true",
 	"allow-empty-disk-selector-volume": "true",
 	"allow-empty-node-selector-volume": "true",
-	"v2-data-engine":                   "false",
 }
 
 func (s *State) setting(name string) string { return cmp.Or(s.Settings[name], DefaultSettings[name]) }

@@ -3,13 +3,14 @@
 package model
 
 import (
+	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
 
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
@@ -107,8 +108,7 @@ func (s *State) step() {
 	s.syncInstanceManagers()
 	s.syncEvictionRequests()
 	s.syncShareManagers()
-	s.syncEvictionTickets()
-	s.syncRebuildingTickets()
+	s.syncTickets()
 	s.syncAttachments()
 
 	for _, v := range sorted(s.Volumes) {
@@ -151,18 +151,20 @@ func (s *State) since(stamp string) time.Duration {
 func (s *State) replicasOf(volume string) []*lh.Replica {
 	var replicas []*lh.Replica
 
-	for _, r := range sorted(s.Replicas) {
+	for _, r := range s.Replicas {
 		if r.Spec.VolumeName == volume {
 			replicas = append(replicas, r)
 		}
 	}
+
+	slices.SortFunc(replicas, func(a, b *lh.Replica) int { return cmp.Compare(a.Name, b.Name) })
 
 	return replicas
 }
 
 // engineOf returns a volume's active engine, or nil.
 func (s *State) engineOf(volume string) *lh.Engine {
-	for _, e := range sorted(s.Engines) {
+	for _, e := range s.Engines {
 		if e.Spec.VolumeName == volume && e.Spec.Active {
 			return e
 		}
@@ -171,9 +173,9 @@ func (s *State) engineOf(volume string) *lh.Engine {
 	return nil
 }
 
-// instanceManager returns the instance manager of a node, or nil.
-func (s *State) instanceManager(node string) *lh.InstanceManager {
-	return s.InstanceManagers[InstanceManagerName(node, lh.DataEngineV1)]
+// instanceManager returns the instance manager of a node for a data engine, or nil.
+func (s *State) instanceManager(node string, engine lh.DataEngine) *lh.InstanceManager {
+	return s.InstanceManagers[InstanceManagerName(node, engine)]
 }
 
 // disk returns the node and the name of the disk that has a UUID, or nil.
@@ -215,17 +217,17 @@ func sorted[T any](all map[string]T) []T {
 
 // same reports whether two states are equal in the fields that Settle may change.
 func (s *State) same(o *State) bool {
-	return equality.Semantic.DeepEqual(s.BackingImages, o.BackingImages) &&
-		equality.Semantic.DeepEqual(s.Engines, o.Engines) &&
-		equality.Semantic.DeepEqual(s.InstanceManagers, o.InstanceManagers) &&
-		equality.Semantic.DeepEqual(s.Nodes, o.Nodes) &&
-		equality.Semantic.DeepEqual(s.Replicas, o.Replicas) &&
-		equality.Semantic.DeepEqual(s.ShareManagers, o.ShareManagers) &&
-		equality.Semantic.DeepEqual(s.Volumes, o.Volumes) &&
-		equality.Semantic.DeepEqual(s.VolumeAttachments, o.VolumeAttachments) &&
-		equality.Semantic.DeepEqual(s.Pods, o.Pods) &&
-		equality.Semantic.DeepEqual(s.Budgets, o.Budgets) &&
-		equality.Semantic.DeepEqual(s.Reality.changing(), o.Reality.changing())
+	return reflect.DeepEqual(s.BackingImages, o.BackingImages) &&
+		reflect.DeepEqual(s.Engines, o.Engines) &&
+		reflect.DeepEqual(s.InstanceManagers, o.InstanceManagers) &&
+		reflect.DeepEqual(s.Nodes, o.Nodes) &&
+		reflect.DeepEqual(s.Replicas, o.Replicas) &&
+		reflect.DeepEqual(s.ShareManagers, o.ShareManagers) &&
+		reflect.DeepEqual(s.Volumes, o.Volumes) &&
+		reflect.DeepEqual(s.VolumeAttachments, o.VolumeAttachments) &&
+		reflect.DeepEqual(s.Pods, o.Pods) &&
+		reflect.DeepEqual(s.Budgets, o.Budgets) &&
+		reflect.DeepEqual(s.Reality.changing(), o.Reality.changing())
 }
 
 // Clone returns a deep copy of the objects.

@@ -69,7 +69,8 @@ func (s *State) Inconsistent() []string {
 	faults := slices.Concat(s.wrongEngines(), s.wrongModes(), s.overfullDisks())
 
 	for _, im := range sorted(s.InstanceManagers) {
-		if im.Status.CurrentState == lh.ManagerRunning && s.Budgets[im.Name] == nil && !s.cordoned(im.Spec.NodeID) {
+		needsBudget := !s.cordoned(im.Spec.NodeID) && (!s.on(SettingClusterAutoscaler) || !s.mayDeleteBudget(im))
+		if im.Status.CurrentState == lh.ManagerRunning && s.Budgets[im.Name] == nil && needsBudget {
 			faults = append(faults, fmt.Sprintf("instance manager %s of node %s has no disruption budget", im.Name, im.Spec.NodeID))
 		}
 	}

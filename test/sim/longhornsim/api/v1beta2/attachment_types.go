@@ -11,6 +11,11 @@ const (
 	AttacherShareManager = "share-manager-controller"
 	AttacherEviction     = "volume-eviction-controller"
 	AttacherRebuilding   = "volume-rebuilding-controller"
+	AttacherRestore      = "volume-restore-controller"
+	AttacherExpansion    = "volume-expansion-controller"
+	AttacherClone        = "volume-clone-controller"
+	AttacherSnapshot     = "snapshot-controller"
+	AttacherBackup       = "backup-controller"
 )
 
 // AttachmentTicket is a request to attach a volume to a node.

@@ -141,6 +141,16 @@ type EngineStatus struct {
 	// +nullable
 	// +optional
 	RebuildStatus map[string]RebuildStatus `json:"rebuildStatus,omitempty"`
+	// PurgeStatus is keyed by the address of the replica.
+	// +nullable
+	// +optional
+	PurgeStatus map[string]PurgeStatus `json:"purgeStatus,omitempty"`
+}
+
+// PurgeStatus reports whether a replica is merging deleted snapshots.
+type PurgeStatus struct {
+	// +optional
+	IsPurging bool `json:"isPurging,omitempty"`
 }
 
 // Engine is the process through which a node reads and writes a volume.

@@ -11,6 +11,7 @@ type DataEngine string
 // Data engines.
 const (
 	DataEngineV1 DataEngine = "v1"
+	DataEngineV2 DataEngine = "v2"
 )
 
 // VolumeState is the state of a volume.
@@ -103,6 +104,15 @@ type VolumeSpec struct {
 	DataEngine DataEngine `json:"dataEngine,omitempty"`
 	// +optional
 	DataLayout *DataLayout `json:"dataLayout,omitempty"`
+	// Standby marks a disaster recovery volume, which keeps restoring the latest backup.
+	// +optional
+	Standby bool `json:"Standby,omitempty"`
+}
+
+// CloneStatus is the state of the copy into a cloned volume.
+type CloneStatus struct {
+	// +optional
+	State string `json:"state,omitempty"`
 }
 
 // KubernetesStatus holds a volume's PersistentVolume, claim and workloads.
@@ -132,6 +142,10 @@ type VolumeStatus struct {
 	Conditions []Condition `json:"conditions,omitempty"`
 	// +optional
 	ExpansionRequired bool `json:"expansionRequired,omitempty"`
+	// +optional
+	RestoreRequired bool `json:"restoreRequired,omitempty"`
+	// +optional
+	CloneStatus CloneStatus `json:"cloneStatus,omitempty"`
 	// ActualSize is how many bytes of the volume are in use.
 	// +optional
 	ActualSize int64 `json:"actualSize,omitempty"`

@@ -99,6 +99,17 @@ spec:
                 type: string
               ownerID:
                 type: string
+              purgeStatus:
+                additionalProperties:
+                  description: PurgeStatus reports whether a replica is merging deleted
+                    snapshots.
+                  properties:
+                    isPurging:
+                      type: boolean
+                  type: object
+                description: PurgeStatus is keyed by the address of the replica.
+                nullable: true
+                type: object
               rebuildStatus:
                 additionalProperties:
                   description: RebuildStatus is the progress of one replica's rebuild.

@@ -54,6 +54,10 @@ spec:
           spec:
             description: VolumeSpec is the desired state of a volume.
             properties:
+              Standby:
+                description: Standby marks a disaster recovery volume, which keeps
+                  restoring the latest backup.
+                type: boolean
               accessMode:
                 enum:
                 - rwo
@@ -122,6 +126,12 @@ spec:
                 description: ActualSize is how many bytes of the volume are in use.
                 format: int64
                 type: integer
+              cloneStatus:
+                description: CloneStatus is the state of the copy into a cloned volume.
+                properties:
+                  state:
+                    type: string
+                type: object
               conditions:
                 items:
                   description: Condition is Longhorn's own condition type, in which
@@ -174,6 +184,8 @@ spec:
                 type: string
               ownerID:
                 type: string
+              restoreRequired:
+                type: boolean
               robustness:
                 description: Robustness is the health of a volume.
                 type: string
