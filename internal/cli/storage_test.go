@@ -138,6 +138,8 @@ func TestStorageCheckReportsWhetherANodeCanBeDisrupted(t *testing.T) {
 		"single replica":                  {volumeOn("a").AttachedTo("b"), nil, "reboot", "blocked OnlyReplicaOnNode"},
 		"single replica in use":           {volumeOn("a").AttachedTo("b"), nil, "reboot --single-replica AllowStopped", "blocked OnlyReplicaOnNode"},
 		"single replica stopped":          {one, nil, "reboot --single-replica AllowStopped", "ok"},
+		"attached in the UI":              {volumeOn("a", "b", "c").AttachedInUI("a"), nil, "reboot", "blocked VolumeAttached"},
+		"attached in the UI, delete":      {volumeOn("b", "c").AttachedInUI("a"), nil, "delete", "blocked VolumeAttached Infeasible"},
 		"never used":                      {volumeOn("a").NeverUsed(), nil, "reboot", "ok"},
 		"migration source":                {volumeOn("a", "b", "c").AttachedTo("a").MigratingTo("b"), nil, "reboot", "blocked VolumeMigrating"},
 		"migration target":                {volumeOn("b", "c").AttachedTo("b").MigratingTo("a"), nil, "reboot", "blocked VolumeMigrating"},
@@ -233,7 +235,8 @@ func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 	}
 }
 
-// The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds.
+// The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds. In standby.json, a
+// volume was edited to be a standby volume.
 func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 	const staleReplicas = "give up the replicas on disk da99b4.* storage check --node lab-worker-2 --for delete\n"
 
@@ -248,6 +251,7 @@ func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 		{"same-name-new-disk", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas},
 		{"disk-added-again", "lab-worker-1 --for reboot", ExitFindings, "d3: .*" + staleReplicas},
 		{"disk-added-again", "lab-worker-2 --for reboot", ExitFine, "Warning: a Longhorn disk was wiped .*" + staleReplicas},
+		{"standby", "lab-worker-1 --for reboot", ExitFine, "Warning: A drain must leave the instance managers running.* a3 is a standby volume"},
 		{"attaching", "lab-worker-4 --for delete", ExitFindings, "VolumeBusy: sl: waiting for its attachment(?s:.*)none of Longhorn's pods"},
 	} {
 		g := NewWithT(t)

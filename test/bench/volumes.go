@@ -164,7 +164,7 @@ func (c *volumeCluster) write(ctx context.Context) error {
 // bareLists fetches what a storage check reads, in pages of the same size and without decoding it. It returns the number of bytes.
 func (c *volumeCluster) bareLists(ctx context.Context) (size int, err error) {
 	paths := []string{"/api/v1/nodes", "/api/v1/namespaces/" + longhornsim.DefaultNamespace + "/pods"}
-	for resource := range strings.FieldsSeq("settings backingimages instancemanagers shards shardgroups replicas volumes engines nodes") {
+	for resource := range strings.FieldsSeq("settings backingimages instancemanagers shards shardgroups replicas volumes engines volumeattachments nodes") {
 		paths = append(paths, longhornPath+resource)
 	}
 

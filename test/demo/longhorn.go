@@ -53,7 +53,7 @@ func serveLonghorn(ctx context.Context, s state, farm *machines.Farm) error {
 	}
 
 	if err := sim.Create(ctx,
-		longhornsim.NewVolume("pvc-7c1e").Size(2<<30, 1<<30).Claim(namespace, "postgres").On(nodes[0], nodes[1]).FailedOn(nodes[1]),
+		longhornsim.NewVolume("pvc-7c1e").Size(2<<30, 1<<30).Claim(namespace, "postgres").On(nodes[0], nodes[1]).FailedOn(nodes[1]).WithoutOfflineRebuilding(),
 		longhornsim.NewVolume("pvc-b42a").Size(2<<30, 1<<30).Claim(namespace, "uploads").On(nodes[1], nodes[2]),
 	); err != nil {
 		return err

@@ -78,7 +78,7 @@ func (s *show) startUpgrade() (err error) {
 	}
 
 	if err := s.followPlan(func(tcp *controlplanev1.TalosControlPlane) bool {
-		return tcp.Status.Plan.Reason == controlplanev1.StorageUnsafeReason && strings.Contains(tcp.Status.Plan.Message, "default/postgres")
+		return tcp.Status.Plan.Reason == controlplanev1.StorageBlockedReason && strings.Contains(tcp.Status.Plan.Message, "default/postgres")
 	}); err != nil {
 		return err
 	}
@@ -89,7 +89,7 @@ func (s *show) startUpgrade() (err error) {
 func (s *show) finishUpgrade() error {
 	section("One node has the last healthy replica of default/postgres. Let Longhorn rebuild the volume, and the upgrade continues")
 
-	if err := s.longhorn("patch", "settings.longhorn.io", "offline-replica-rebuilding", "--type", "merge", "-p", `{"value":"true"}`); err != nil {
+	if err := s.longhorn("patch", "volumes.longhorn.io", "pvc-7c1e", "--type", "merge", "-p", `{"spec":{"offlineRebuilding":"enabled"}}`); err != nil {
 		return err
 	}
 

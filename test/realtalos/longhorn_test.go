@@ -120,7 +120,7 @@ func (r *run) rebootWorkers() {
 	r.Annotate(&clusterv1.Machine{}, r.MachineOn(firstWorker), controlplanev1.RebootAnnotation, "longhorn")
 	r.Annotate(&clusterv1.Machine{}, r.MachineOn(secondWorker), controlplanev1.RebootAnnotation, "longhorn")
 
-	degraded := And(HaveField("Reason", controlplanev1.StorageUnsafeReason), HaveField("Message", ContainSubstring("claim default/"+busyClaim)))
+	degraded := And(HaveField("Reason", controlplanev1.StorageBlockedReason), HaveField("Message", ContainSubstring("claim default/"+busyClaim)))
 
 	r.Eventually(r.Summary).Should(degraded)
 	r.Consistently(r.Summary).WithTimeout(r.observation).Should(degraded)

@@ -122,6 +122,9 @@ const (
 	// StorageUnsafeReason means that the reboot would endanger a volume, or that Longhorn is unreadable.
 	StorageUnsafeReason = "StorageUnsafe"
 
+	// StorageBlockedReason means that a volume or a Longhorn setting prevents the reboot or deletion until the user changes it.
+	StorageBlockedReason = "StorageBlocked"
+
 	// WaitingForSnapshotReason means that the etcd snapshot before the upgrade has not succeeded.
 	WaitingForSnapshotReason = "WaitingForSnapshot"
 

@@ -60,7 +60,7 @@ type memo struct {
 	// checked are the joined Machines at the last search for same-name replacements.
 	checked []types.UID
 
-	// recovering is true until such a replacement is back in service.
+	// recovering is true until such a replacement is back in service, and the degraded volumes are rebuilt.
 	recovering bool
 
 	// progress is keyed by Machine name.
@@ -95,7 +95,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	err = r.syncHooks(ctx, seen)
 	if cluster.DeletionTimestamp.IsZero() {
-		err = errors.Join(err, r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverReplaced(ctx, seen))
+		err = errors.Join(err, r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverStorage(ctx, seen))
 	}
 
 	switch {
@@ -103,7 +103,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{RequeueAfter: conflictDelay}, nil
 	case err != nil:
 		return ctrl.Result{}, err
-	case len(seen.deleted) > 0, seen.memo.recovering:
+	case seen.awaitsRebuilds, seen.memo.recovering:
 		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
 	case seen.awaitsData:
 		return ctrl.Result{RequeueAfter: r.HealthInterval}, nil

@@ -46,6 +46,9 @@ type observation struct {
 	// awaitsData is true if the cluster becomes protected once it has data.
 	awaitsData bool
 
+	// awaitsRebuilds is true while a reboot or deletion may depend on the rebuild of a degraded volume.
+	awaitsRebuilds bool
+
 	// initialized is true if the control plane was ever initialized.
 	initialized bool
 }
@@ -80,6 +83,8 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	for i := range machines.Items {
 		seen.classify(&machines.Items[i], tcp, protectAll)
 	}
+
+	seen.awaitsRebuilds = len(seen.deleted) > 0 || waitsForStorage(tcp) || slices.ContainsFunc(seen.protected, heals)
 
 	slices.SortFunc(seen.deleted, func(a, b *clusterv1.Machine) int {
 		return cmp.Or(a.DeletionTimestamp.Compare(b.DeletionTimestamp.Time), cmp.Compare(a.Name, b.Name))
@@ -198,19 +203,26 @@ func isGone(machine *clusterv1.Machine) bool {
 
 // Blocker explains why the deletion of a protected Machine could not complete, or returns "". It changes nothing.
 func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) string {
+	message, _ := Obstacle(ctx, c, clients, cluster, machine)
+
+	return message
+}
+
+// Obstacle is Blocker, and also reports whether only the user can remove the cause.
+func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (message string, needsUser bool) {
 	storages, err := listStorages(ctx, c, cluster)
 	if err != nil {
-		return err.Error()
+		return err.Error(), false
 	}
 
 	request, err := requestFor(cluster, storages, machine)
 	if err != nil {
-		return err.Error()
+		return err.Error(), false
 	}
 
 	tcp, err := controlPlaneOf(ctx, c, cluster)
 	if err != nil {
-		return err.Error()
+		return err.Error(), false
 	}
 
 	reader := workload.Storage{Management: c, Clients: clients, Cluster: client.ObjectKeyFromObject(cluster)}
@@ -219,7 +231,7 @@ func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, clu
 
 	// The hooks make the full check. An unreadable state must not keep a Machine that is not linked from being replaced.
 	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes); request.Node == "" {
-		return ""
+		return "", false
 	}
 
 	verdict := state.Guards(request.Policy).Delete(request)
@@ -228,8 +240,8 @@ func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, clu
 	}
 
 	if !verdict.MayStart() {
-		return verdict.Message()
+		return verdict.Message(), verdict.NeedsUser()
 	}
 
-	return ""
+	return "", false
 }

@@ -45,7 +45,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
 		Watches(&clusterv1.Machine{}, machineEvents, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
-		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(edited)).
+		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(predicate.Or(edited, storageWaitBegins))).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.evacuatingCluster)).
 		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(edited)).
 		WatchesRawSource(source.Func(r.watchLonghorn)).
@@ -56,6 +56,13 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 
 	return nil
 }
+
+var storageWaitBegins predicate.Predicate = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+	before, _ := e.ObjectOld.(*controlplanev1.TalosControlPlane)
+	after, _ := e.ObjectNew.(*controlplanev1.TalosControlPlane)
+
+	return waitsForStorage(after) && !waitsForStorage(before)
+}}
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
@@ -85,7 +92,8 @@ func (r *Reconciler) evacuatingCluster(ctx context.Context, lease client.Object)
 	})
 }
 
-// machineChanged ignores the steps of node operations, because each reconcile reads all Machines. The lease reports their start and end.
+// machineChanged ignores the steps of node operations except Heal, because each reconcile reads all Machines. The lease reports their
+// start and end.
 func machineChanged(e event.UpdateEvent) bool {
 	before, _ := e.ObjectOld.(*clusterv1.Machine)
 	after, _ := e.ObjectNew.(*clusterv1.Machine)
@@ -93,7 +101,9 @@ func machineChanged(e event.UpdateEvent) bool {
 	edited := before.Generation != after.Generation || !maps.Equal(before.Labels, after.Labels) ||
 		!maps.Equal(withoutOperation(before.Annotations), withoutOperation(after.Annotations))
 
-	return edited || before.Status.NodeRef != after.Status.NodeRef || deletionStage(before) != deletionStage(after)
+	beginsToHeal := heals(after) && !heals(before)
+
+	return edited || beginsToHeal || before.Status.NodeRef != after.Status.NodeRef || deletionStage(before) != deletionStage(after)
 }
 
 func withoutOperation(annotations map[string]string) map[string]string {

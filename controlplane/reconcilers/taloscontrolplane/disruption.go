@@ -107,7 +107,8 @@ func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decisi
 
 	for i, m := range seen.machines {
 		if m.object.Name == action.Machine && m.hasStorageHook() {
-			seen.snapshot.Machines[i].StorageBlocker = evacuation.Blocker(ctx, r.Client, r.ClusterCache, seen.cluster, m.object)
+			blocked := &seen.snapshot.Machines[i]
+			blocked.StorageBlocker, blocked.StorageNeedsUser = evacuation.Obstacle(ctx, r.Client, r.ClusterCache, seen.cluster, m.object)
 		}
 	}
 

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// SkipInstanceManagers excludes a node's instance manager pods from Cluster API's drain. Longhorn never removes their disruption budget
-// while the node is down or holds a last replica, so the drain would not finish.
+// SkipInstanceManagers excludes a node's instance manager pods from Cluster API's drain. The drain would not finish if Longhorn
+// keeps their disruption budget.
 func SkipInstanceManagers(ctx context.Context, c client.Client, namespace, node string) error {
 	const skip = "skip"
 

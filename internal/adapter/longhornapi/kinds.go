@@ -61,6 +61,7 @@ func kinds(o *longhorn.Objects) []kind {
 		{GroupVersionKind: replicaKind, items: collect(&o.Replicas)},
 		{GroupVersionKind: volumeKind, items: collect(&o.Volumes)},
 		{GroupVersionKind: groupVersion.WithKind("Engine"), items: collect(&o.Engines)},
+		{GroupVersionKind: groupVersion.WithKind("VolumeAttachment"), items: collect(&o.Attachments), optional: true},
 		{GroupVersionKind: nodeKind, items: collect(&o.Nodes)},
 		{GroupVersionKind: kubernetesNodeKind, items: collect(&o.KubernetesNodes)},
 		{GroupVersionKind: podKind, items: collect(&o.ManagerPods), labels: labels.Set{"app": "longhorn-manager"}},

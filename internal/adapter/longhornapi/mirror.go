@@ -118,6 +118,9 @@ func (m *mirror) apply(k kind, e event) (err error) {
 	return err
 }
 
+// maxIndexAge bounds how long an unchanged state is reused. A block disk counts as failed only after some time.
+const maxIndexAge = time.Minute
+
 // state waits for the initial lists.
 func (m *mirror) state(ctx context.Context) *longhorn.State {
 	m.expiry.Reset(m.idle)
@@ -135,7 +138,9 @@ func (m *mirror) state(ctx context.Context) *longhorn.State {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if m.indexed == nil {
+	if m.indexed == nil || time.Since(m.objects.CachedAt) > maxIndexAge {
+		m.objects.CachedAt = time.Now()
+
 		snapshot := m.objects
 		for _, k := range kinds(&snapshot) {
 			k.items.detach()

@@ -20,16 +20,28 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
+func byName[T any](objects map[string]T) []T {
+	list := make([]T, 0, len(objects))
+	for _, name := range slices.Sorted(maps.Keys(objects)) {
+		list = append(list, objects[name])
+	}
+
+	return list
+}
+
 // liveState converts a model without the completeness checks of a dump.
 func liveState(g Gomega, s *model.State) *longhorn.State {
+	var settings []map[string]any
+	for name, value := range s.Settings {
+		settings = append(settings, map[string]any{"metadata": map[string]string{"name": name}, "value": value})
+	}
+
 	data, err := json.Marshal(map[string]any{
-		"KubernetesNodes": slices.Collect(maps.Values(s.KubeNodes)), "Nodes": slices.Collect(maps.Values(s.Nodes)),
-		"Volumes": slices.Collect(maps.Values(s.Volumes)), "Replicas": slices.Collect(maps.Values(s.Replicas)),
-		"Engines": slices.Collect(maps.Values(s.Engines)), "InstanceManagers": slices.Collect(maps.Values(s.InstanceManagers)),
-		"InstanceManagerPods": slices.DeleteFunc(slices.Collect(maps.Values(s.Pods)), func(pod *corev1.Pod) bool {
-			return pod.Labels[model.LabelComponent] != "instance-manager"
-		}),
-		"ManagerPods": slices.DeleteFunc(slices.Collect(maps.Values(s.Pods)), func(pod *corev1.Pod) bool { return !model.IsManagerPod(pod) }),
+		"Namespace": s.Namespace, "ReadAt": s.Now, "Settings": settings,
+		"KubernetesNodes": byName(s.KubeNodes), "Nodes": byName(s.Nodes), "Volumes": byName(s.Volumes), "Replicas": byName(s.Replicas),
+		"Engines": byName(s.Engines), "Attachments": byName(s.VolumeAttachments), "InstanceManagers": byName(s.InstanceManagers),
+		"InstanceManagerPods": slices.DeleteFunc(byName(s.Pods), func(pod *corev1.Pod) bool { return pod.Labels[model.LabelComponent] != "instance-manager" }),
+		"ManagerPods":         slices.DeleteFunc(byName(s.Pods), func(pod *corev1.Pod) bool { return !model.IsManagerPod(pod) }),
 	})
 	g.Expect(err).NotTo(HaveOccurred())
 

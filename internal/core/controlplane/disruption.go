@@ -53,7 +53,12 @@ func storageAllows(_ *planner, m *Machine) *Decision {
 		return nil
 	}
 
-	return wait(controlplanev1.StorageUnsafeReason, "Waiting to delete Machine %s: %s", m.Name, m.StorageBlocker)
+	reason := controlplanev1.StorageUnsafeReason
+	if m.StorageNeedsUser {
+		reason = controlplanev1.StorageBlockedReason
+	}
+
+	return wait(reason, "Waiting to delete Machine %s: %s", m.Name, m.StorageBlocker)
 }
 
 // needsSurge reports whether the replacement of a deleted Machine must be created first, to receive its volume replicas or to take its

@@ -88,7 +88,9 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 		"removal": {
 			"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {{change: func(s *controlplane.Snapshot) {
 				s.Machines[cp05].StorageBlocker = "1 volume blocks node cp05"
-			}, blocksWith: controlplanev1.StorageUnsafeReason}},
+			}, blocksWith: controlplanev1.StorageUnsafeReason}, {when: "only the user can help", change: func(s *controlplane.Snapshot) {
+				s.Machines[cp05].StorageBlocker, s.Machines[cp05].StorageNeedsUser = "1 volume blocks node cp05", true
+			}, blocksWith: controlplanev1.StorageBlockedReason}},
 			"Cluster deletion takes precedence.":                                    {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
 			"A pending topology version change would cause a needless replacement.": {{change: topologyWantsNewerVersion, blocksWith: controlplanev1.PlanWaitingForTopologyReason}},
 			"One machine at a time.":                                                {{change: deletedUpTo(cp01, deletionStarted), blocksWith: controlplanev1.PlanMachineDeletingReason}},

@@ -147,6 +147,9 @@ type Machine struct {
 	// observer sets it only when a plan would delete the Machine.
 	StorageBlocker string
 
+	// StorageNeedsUser is true if only the user can remove the StorageBlocker of a Machine that is not deleted yet.
+	StorageNeedsUser bool
+
 	// NeedsStorageNode is true if it is being deleted and its replicas have no node to move to.
 	NeedsStorageNode bool
 

@@ -126,6 +126,7 @@ var table = map[string]Row{
 	controlplanev1.EtcdUnsafeReason:             {Class: Wait},
 	controlplanev1.DowntimeNotAllowedReason:     {Class: NeedsUser},
 	controlplanev1.StorageUnsafeReason:          {Class: Wait, AdvisesEdit: true},
+	controlplanev1.StorageBlockedReason:         {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.WaitingForSchematicReason:    {Class: Wait},
 	controlplanev1.WaitingForSnapshotReason:     {Class: Wait, Expected: true},
 	controlplanev1.CARotationBlockedReason:      {Class: NeedsUser, AdvisesEdit: true},

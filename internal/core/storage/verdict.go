@@ -49,6 +49,7 @@ const (
 	ReasonVolumeFaulted             Reason = "VolumeFaulted"
 	ReasonVolumeMigrating           Reason = "VolumeMigrating"
 	ReasonVolumeBusy                Reason = "VolumeBusy"
+	ReasonVolumeAttached            Reason = "VolumeAttached"
 	ReasonVolumeDegraded            Reason = "VolumeDegraded"
 	ReasonShardGroupNotTolerant     Reason = "ShardGroupNotTolerant"
 	ReasonStrictLocal               Reason = "StrictLocal"
@@ -110,7 +111,7 @@ type Verdict struct {
 	// Progress is the sum of the rebuild percentages of the blocking volumes. It changes while data is being copied.
 	Progress int
 
-	// KeepsPods is true if the system will not release its pods on the node to the drain of a permitted deletion.
+	// KeepsPods is true if the system will not release its pods on the node to the drain.
 	KeepsPods bool
 }
 
@@ -130,6 +131,9 @@ type VolumeVerdict struct {
 
 	// Offline is true if the volume is permitted to go down with the node.
 	Offline bool `json:"-"`
+
+	// NeedsUser is true if only the user can remove the cause.
+	NeedsUser bool `json:"-"`
 }
 
 // String names the volume by its claim and explains its result.
@@ -175,13 +179,19 @@ func (v Verdict) NeedsNode() bool {
 	return v.Has(ReasonNoNodeLeft, ReasonNoSpace, ReasonTagMismatch, ReasonTopologyMismatch, ReasonZoneAntiAffinity)
 }
 
+// NeedsUser reports whether a volume blocks until the user acts.
+func (v Verdict) NeedsUser() bool {
+	return slices.ContainsFunc(v.Volumes, func(volume VolumeVerdict) bool { return volume.NeedsUser })
+}
+
 // Transient reports whether the storage system is expected to remove every cause by itself.
 func (v Verdict) Transient() bool {
 	transient := []Reason{
 		ReasonVolumeDegraded, ReasonRebuildInProgress, ReasonWaitingForRebuild, ReasonVolumeBusy, ReasonVolumeMigrating, ReasonCephRecovering, ReasonCephDaemonDown,
+		ReasonNoHealthyReplicaElsewhere, ReasonDiskChanged, ReasonReplicaOnNode,
 	}
 
-	return !slices.ContainsFunc(v.Reasons, func(r Reason) bool { return !slices.Contains(transient, r) })
+	return !v.NeedsUser() && !slices.ContainsFunc(v.Reasons, func(r Reason) bool { return !slices.Contains(transient, r) })
 }
 
 // Blocking returns the volumes that are not ok. If eviction is infeasible, it returns only those that make it so.
@@ -191,16 +201,24 @@ func (v Verdict) Blocking() []VolumeVerdict {
 	})
 }
 
-// Message explains the verdict and names up to five volumes. It contains no times, and progress is rounded to 10%.
+// Message explains the verdict and names up to five volumes, first those that need the user. It contains no times, and progress is
+// rounded to 10%.
 func (v Verdict) Message() string {
 	if v.OK() || len(v.Blocking()) == 0 {
 		return cmp.Or(v.Detail, "No volume blocks node "+v.Node)
 	}
 
-	var parts []string
+	var urgent, others []string
+
 	for _, volume := range v.Blocking() {
-		parts = append(parts, volume.String())
+		if volume.NeedsUser {
+			urgent = append(urgent, volume.String())
+		} else {
+			others = append(others, volume.String())
+		}
 	}
+
+	parts := slices.Concat(urgent, others)
 
 	subject := "1 volume blocks"
 	if len(parts) != 1 {

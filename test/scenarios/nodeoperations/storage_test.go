@@ -106,7 +106,7 @@ func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 	c.addVolume(sim, "single", "", "w1")
 
 	c.upgradeWorkers()
-	c.reports(controlplanev1.StorageUnsafeReason, "default/single")
+	c.reports(controlplanev1.StorageBlockedReason, "default/single")
 
 	storage := scenario.LonghornStorage()
 	storage.Spec.Reboot.Strategy = bootstrapv1.StorageStrategyEvict

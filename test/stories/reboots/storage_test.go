@@ -182,3 +182,36 @@ func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 		c.RunFor(2 * bubble.Tick)
 	})
 }
+
+// Longhorn keeps the standby volume attached to its owner, and rebuilds no detached volume.
+func TestRebootPassesAStandbyVolumeAndRestoresTheReplicaThatAJobFailed(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		sim := c.InstallLonghorn("")
+		volume := func(name string) *lh.Volume { return nodeopstest.Must(sim.State(c.Ctx)).Volumes[name] }
+
+		bubble.Must(sim.Create(c.Ctx,
+			longhornsim.NewVolume("idle").Size(256<<20, 64<<20).On("cp1", "w1").Claim(metav1.NamespaceDefault, "idle"),
+			longhornsim.NewVolume("standby").Size(256<<20, 64<<20).On("cp1", "w1").AttachedInUI("w1").Standby()))
+		c.ProtectMachines(c.API)
+
+		c.RequestReboot("w1")
+		c.Reports(controlplanev1.StorageBlockedReason, "standby: was attached to this node in Longhorn's UI", "patch volumeattachments.longhorn.io standby")
+		c.Expect(c.Cordoned("w1")).To(BeFalse())
+
+		attachment := &lh.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Namespace: sim.Namespace(), Name: "standby"}}
+		bubble.Must(sim.Client().Patch(c.Ctx, attachment, client.RawPatch(types.MergePatchType, []byte(`{"spec":{"attachmentTickets":{"longhorn-ui":null}}}`))))
+		c.RunTo("w1", nodeops.StepReboot)
+		c.Expect(volume("standby").Status.CurrentNodeID).To(Equal("w1"))
+
+		// No instance manager starts on w1 until it is uncordoned.
+		c.RunTo("w1", nodeops.StepRestore)
+		job := nodeopstest.Must(sim.Workload(c.Ctx, metav1.NamespaceDefault, "job", "cp1", "idle"))
+		c.Expect(volume("idle").Status.Robustness).To(Equal(lh.RobustnessDegraded))
+		bubble.Must(c.Kubernetes.Delete(c.Ctx, job))
+		bubble.Must(sim.Settle(c.Ctx))
+
+		c.RunUntil("Ichor enables offline rebuilding", func() bool { return volume("idle").Spec.OfflineRebuilding == lh.Enabled })
+		c.Converge()
+		c.RunUntil("Ichor restores the volume's setting", func() bool { return volume("idle").Spec.OfflineRebuilding == lh.Ignored })
+	})
+}

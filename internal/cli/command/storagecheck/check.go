@@ -130,6 +130,10 @@ func (o *Options) Run(ctx context.Context) error {
 
 	report.Warnings = append(report.Warnings, state.ChangedDisks(o.Request.Node)...)
 
+	if cause := state.KeptBudget(o.Request); cause != "" && verdict.OK() {
+		report.Warnings = append(report.Warnings, "A drain must leave the instance managers running, as Ichor does. Longhorn keeps their PodDisruptionBudget because "+cause)
+	}
+
 	if verdict.Detail != "" {
 		report.Warnings = append(report.Warnings, verdict.Detail)
 	}

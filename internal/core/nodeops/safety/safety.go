@@ -162,6 +162,10 @@ func (d Disruption) checkStorage() nodeops.Blocker {
 		return nodeops.Blocker{}
 	}
 
+	if verdict.NeedsUser() {
+		return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", verdict.Message())
+	}
+
 	return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
 }
 

@@ -64,6 +64,9 @@ type outcome struct {
 	reasons  []storage.Reason
 	eviction storage.Eviction
 	text     string
+
+	// user is whether the verdict needs the user, if the case checks that.
+	user *bool
 }
 
 func outcomeWith(result storage.Result) func(...storage.Reason) outcome {
@@ -75,16 +78,16 @@ func outcomeWith(result storage.Result) func(...storage.Reason) outcome {
 var allowed, blocked, unknown = outcomeWith(storage.ResultOK), outcomeWith(storage.ResultBlocked), outcomeWith(storage.ResultUnknown)
 
 func (o outcome) evictable() outcome {
-	return outcome{o.result, o.reasons, storage.EvictionFeasible, o.text}
+	return outcome{o.result, o.reasons, storage.EvictionFeasible, o.text, o.user}
 }
 
 func (o outcome) notEvictable() outcome {
-	return outcome{o.result, o.reasons, storage.EvictionInfeasible, o.text}
+	return outcome{o.result, o.reasons, storage.EvictionInfeasible, o.text, o.user}
 }
 
 // reporting expects a text in the message or in a warning. Without it, no warning is expected.
 func (o outcome) reporting(text string) outcome {
-	return outcome{o.result, o.reasons, o.eviction, text}
+	return outcome{o.result, o.reasons, o.eviction, text, o.user}
 }
 
 type verdictCase struct {
@@ -110,6 +113,10 @@ func checkVerdict(t *testing.T, want outcome, verdict storage.Verdict) {
 	check.Equal(t, want.reasons, verdict.Reasons, cmpopts.EquateEmpty())
 	check.Equal(t, want.eviction, verdict.Eviction)
 	check.Contains(t, strings.Join(append([]string{verdict.Message()}, verdict.Warnings...), "\n")+"\n", want.text)
+
+	if want.user != nil {
+		check.Equal(t, *want.user, verdict.NeedsUser())
+	}
 
 	if want.text == "" && len(verdict.Warnings) > 0 {
 		t.Errorf("unexpected warnings: %q", verdict.Warnings)

@@ -19,7 +19,7 @@ func (s *State) Delete(request storage.Request) storage.Verdict {
 
 	verdict := s.removal(&request, request.Policy.Delete.Strategy != bootstrapv1.StorageStrategyWaitHealthy, "delete")
 	losesData := slices.ContainsFunc(verdict.Volumes, func(v storage.VolumeVerdict) bool { return v.Reason == storage.ReasonDataLossAccepted })
-	verdict.KeepsPods = losesData || !s.Reachable(request.Node) || s.sharesVolumeWithMissingNode(request.Node)
+	verdict.KeepsPods = losesData || !s.Reachable(request.Node) || s.KeptBudget(request) != ""
 
 	return verdict
 }
@@ -77,7 +77,18 @@ func (s *State) removal(request *storage.Request, evict bool, operation string) 
 
 // check applies the strategy, and then the guard to a deletion that the strategy would permit.
 func (r *removal) check(v *volumeState) storage.VolumeVerdict {
-	result := r.acceptLoss(v.Name, r.state.ifCurrent(r.volume)(v))
+	result := r.state.ifCurrent(r.volume)(v)
+
+	// What needs the user is reported before the eviction starts.
+	if engine := r.state.checkEngine(v, r.host.name); r.operation == "delete" && engine != pass() {
+		if result.Result == storage.ResultOK || (result.Evictable && engine.NeedsUser) {
+			result = engine
+		}
+	}
+
+	result = r.acceptLoss(v.Name, result)
+	result.Evictable = result.Evictable && r.scheduler != nil
+
 	if result.Result != storage.ResultOK || r.operation != "delete" {
 		return result
 	}
@@ -146,7 +157,7 @@ func (s *State) canStart(v *volumeState, replica *Replica) bool {
 
 func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 	stored := v.storedOn(r.host.name)
-	activity := v.activity()
+	activity := r.state.activity(v, r.host.name)
 
 	switch {
 	case !stored && (v.faulted() || !r.host.reachable()):
@@ -156,7 +167,7 @@ func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 	case !r.host.reachable():
 		return r.unreachable(v)
 	case v.faulted():
-		return denyFaulted()
+		return r.state.denyFaulted(v)
 	}
 
 	result := r.reachable(v)
@@ -175,7 +186,7 @@ func (r *removal) unreachable(v *volumeState) storage.VolumeVerdict {
 
 	c := r.state.copies(v, r.request)
 	if c.elsewhere == 0 && c.unusable.Reason == "" {
-		return deny(storage.ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
+		return ask(storage.ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
 	}
 
 	return r.state.require(v, c, 1)
@@ -186,7 +197,7 @@ func (r *removal) reachable(v *volumeState) storage.VolumeVerdict {
 
 	switch {
 	case v.strictLocal():
-		return deny(storage.ReasonStrictLocal, "is strict-local and cannot be moved, so detach it and change its dataLocality, or delete it")
+		return ask(storage.ReasonStrictLocal, "is strict-local and cannot be moved, so delete it, or %s", r.state.localityAdvice(v))
 	case r.scheduler == nil && v.sharded():
 		return r.state.tolerates(v, r.request)
 	case r.scheduler == nil:
@@ -220,12 +231,12 @@ func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 		return r.state.denyLost(lost).Because("has a replica on a disk that this node no longer has")
 	case c.here > 0 && c.elsewhere == 0 && !r.host.runs(v.Spec.DataEngine):
 		return deny(storage.ReasonReplicaStranded, "has its only usable replica on this node, where no instance manager runs, so uncordon node %s and check that one starts", r.host.name)
-	case r.state.settings.of(v).number(settingRebuildLimit) == 0:
-		return deny(storage.ReasonRebuildLimitZero, "cannot be moved while the Longhorn setting %s is 0, so raise it", settingRebuildLimit)
+	case r.state.rebuildsDisabled(v):
+		return ask(storage.ReasonRebuildLimitZero, "cannot be moved, so %s", r.state.rebuildLimitAdvice())
 	case slices.ContainsFunc(v.replicas, func(replica *Replica) bool {
 		return replica.Spec.NodeID == r.host.name && r.state.cloneSources[replica.Name]
 	}):
-		return deny(storage.ReasonLinkedCloneSource, "cannot be moved while linked clones read from its replica, so delete the clones")
+		return ask(storage.ReasonLinkedCloneSource, "cannot be moved while linked clones read from its replica, so delete the clones")
 	}
 
 	if result := r.evictionStarts(v, c); result.Result != storage.ResultOK {
@@ -233,11 +244,15 @@ func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 	}
 
 	if obstacle := r.scheduler.place(v); obstacle != nil {
+		result := deny(obstacle.reason, "%s", obstacle.detail)
 		if v.Spec.NumberOfReplicas > 1 {
-			return deny(obstacle.reason, "%s, lower its numberOfReplicas, or %s", obstacle.detail, alternative)
+			result.Detail += ", lower its numberOfReplicas, or " + alternative
 		}
 
-		return deny(obstacle.reason, "%s", obstacle.detail)
+		// A rollout can add a node for a deletion, but not for a reboot.
+		result.NeedsUser = r.operation == "reboot" && r.scheduler.usesAllNodes()
+
+		return result
 	}
 
 	return pending(storage.ReasonReplicaOnNode, "its data must move to another node"+v.progressSuffix())
@@ -257,7 +272,8 @@ func (r *removal) evictionStarts(v *volumeState, c copies) storage.VolumeVerdict
 	// Longhorn's EvictReplicas counts any empty replica as the replacement, even one that cannot be scheduled.
 	needsReplacement := c.here > 0 && !c.rebuildingElsewhere && c.elsewhere < v.Spec.NumberOfReplicas
 	if needsReplacement && slices.ContainsFunc(v.replicas, (*Replica).awaitsLocalDisk) {
-		return deny(storage.ReasonLocalReplicaUnscheduled, "cannot be moved while its local replica cannot be scheduled on its pod's node, so set dataLocality to disabled, or move the pod")
+		return ask(storage.ReasonLocalReplicaUnscheduled, "cannot be moved while its local replica cannot be scheduled on its pod's node, "+
+			"so move the pod, or set dataLocality to disabled %s", r.state.specAdvice(v, "dataLocality", "disabled"))
 	}
 
 	return pass()
@@ -311,14 +327,4 @@ func (r *removal) hasOtherCopy(image *BackingImage) bool {
 	}
 
 	return false
-}
-
-// sharesVolumeWithMissingNode reports whether a volume with a replica on the node has an unfailed replica on a Node that no longer exists.
-// Longhorn's ListVolumePDBProtectedHealthyReplicasRO then fails, so the node keeps its PodDisruptionBudget.
-func (s *State) sharesVolumeWithMissingNode(node string) bool {
-	return slices.ContainsFunc(s.host(node).volumes, func(v *volumeState) bool {
-		return v.hasReplicaOn(node) && slices.ContainsFunc(v.replicas, func(r *Replica) bool {
-			return r.Spec.HealthyAt != "" && r.Spec.FailedAt == "" && s.host(r.Spec.NodeID).kubernetes == nil
-		})
-	})
 }

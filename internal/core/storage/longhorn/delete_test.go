@@ -38,7 +38,7 @@ func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 		"busy and movable":       {given{volumeOn("a b"), expanding}, blocked(storage.ReasonVolumeBusy).evictable()},
 		"busy and not movable":   {given{volumeOn("a b c"), expanding}, noNodeLeft},
 		"faulted":                {given{volumeOn("a b"), faulted}, blocked(storage.ReasonVolumeFaulted).notEvictable()},
-		"strict-local":           {given{volumeOn("a"), strictLocal}, blocked(storage.ReasonStrictLocal).notEvictable().reporting("or delete it\n")},
+		"strict-local":           {given{volumeOn("a"), strictLocal}, blocked(storage.ReasonStrictLocal).notEvictable().reporting(`{"dataLocality":"disabled"}}'` + "\n")},
 		"strategy None":          {given{volumeOn("a"), strategy("None")}, allowed()},
 		"one of two cannot move": {given{volume("x", "a b"), volume("y", "a b c")}, blocked(storage.ReasonNoNodeLeft, storage.ReasonReplicaOnNode).notEvictable().reporting("1 volume blocks node a: y:")},
 		"both can move":          {given{volume("y", "a b"), volume("x", "a c")}, waitsForEviction.reporting("2 volumes block node a: x:")},

@@ -37,7 +37,7 @@ func (s *State) otherCopy(v *volumeState, l loss) storage.VolumeVerdict {
 		return s.tolerates(v, &storage.Request{Node: l.node, Disrupted: l.disrupted})
 	}
 
-	result := deny(storage.ReasonNoHealthyReplicaElsewhere, "has no complete replica on another ready disk, so restore one")
+	result := ask(storage.ReasonNoHealthyReplicaElsewhere, "has no complete replica on another ready disk, so restore one")
 
 	for _, r := range v.replicas {
 		d := s.readyDiskOf(r)
@@ -86,7 +86,7 @@ func (s *State) erase(v *volumeState, request *storage.Request) storage.VolumeVe
 		return result
 	}
 
-	return deny(storage.ReasonDiskChanged, "may have its last replica on a disk of this node that Longhorn has not identified, so restore a replica, "+
+	return ask(storage.ReasonDiskChanged, "may have its last replica on a disk of this node that Longhorn has not identified, so restore a replica, "+
 		"or accept the loss by adding %s to the Machine annotation %s", v.Name, bootstrapv1.AcceptDataLossAnnotation)
 }
 

@@ -162,7 +162,7 @@ func (s *State) healedVolume(v *volumeState, h *host, before Baseline) storage.V
 			if v.attached() && !h.serves(r, before) {
 				return rebuilding
 			}
-		case v.attached() && (c.rebuildingElsewhere || s.willRebuild(v, r, before)):
+		case c.rebuildingElsewhere, s.willRebuild(v, r, before):
 			return rebuilding
 		default:
 			result = warn("stays degraded: Longhorn is not rebuilding its replica on this node")
@@ -172,14 +172,15 @@ func (s *State) healedVolume(v *volumeState, h *host, before Baseline) storage.V
 	return result
 }
 
-// willRebuild reports whether Longhorn can be expected to repair an unhealthy replica of an attached volume in place.
+// willRebuild reports whether Longhorn can be expected to repair an unhealthy replica in place.
 func (s *State) willRebuild(v *volumeState, r *Replica, before Baseline) bool {
-	if s.settings.of(v).number(settingRebuildLimit) == 0 {
+	staysDetached := !v.attached() && (v.faulted() || !s.rebuildsOffline(v))
+	if s.rebuildsDisabled(v) || staysDetached {
 		return false
 	}
 
 	if r.Spec.FailedAt == "" {
-		return true
+		return v.attached()
 	}
 
 	failedInReboot := r.Spec.FailedAt > before.LastFailure

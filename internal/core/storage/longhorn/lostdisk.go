@@ -32,9 +32,9 @@ type lostDisk struct {
 	unknown      storage.VolumeVerdict
 }
 
-// changed reports whether Longhorn found another file system than the recorded one. It keeps the old UUID in the status.
+// changed reports whether Longhorn did not find the recorded disk at its path. It keeps the old UUID in the status.
 func (d *disk) changed() bool {
-	return d.UUID != "" && d.Conditions.get("Ready").Reason == "DiskFilesystemChanged"
+	return d.UUID != "" && (d.unopenable || d.Conditions.get("Ready").Reason == "DiskFilesystemChanged")
 }
 
 func (s *State) indexLostDisks() {
@@ -127,17 +127,20 @@ func (l *lostDisk) harmful() bool { return l.record != nil || l.unfailed || len(
 // denyLost blocks because of a lost disk. The Detail is the remedy.
 func (s *State) denyLost(l *lostDisk) storage.VolumeVerdict {
 	mount := "mount the original disk of node " + l.host.name
+	if l.record != nil && l.record.block() {
+		mount = "connect the original block disk of node " + l.host.name + " and reboot it"
+	}
 
 	switch {
 	case len(l.lastReplicas) > 0:
-		return deny(storage.ReasonDiskChanged, "%s, restore any other storage node that is down, or accept the loss by deleting the volumes that "+
+		return ask(storage.ReasonDiskChanged, "%s, restore any other storage node that is down, or accept the loss by deleting the volumes that "+
 			"have their last replica on it: %s", mount, prose.Names(l.lastReplicas))
 	case l.needed():
 		return deny(storage.ReasonDiskChanged, "%s, or keep its replicas for now, because one of their volumes %s", mount, l.unknown.Detail)
 	case slices.Contains(l.host.previousDisks(), l.uuid):
 		return deny(storage.ReasonDiskChanged, "wait for Ichor to remove Longhorn's records of the previous disk of node %s", l.host.name)
 	case s.cached || s.dump:
-		return deny(storage.ReasonDiskChanged, "%s, or give up the replicas on disk %s with the commands that this check of the live workload "+
+		return ask(storage.ReasonDiskChanged, "%s, or give up the replicas on disk %s with the commands that this check of the live workload "+
 			"cluster prints: clusterctl ichor storage check --node %s --for delete", mount, l.uuid, l.host.name)
 	}
 
@@ -146,11 +149,16 @@ func (s *State) denyLost(l *lostDisk) storage.VolumeVerdict {
 		commands = append(commands, s.forgetCommand(l.record))
 	}
 
-	return deny(storage.ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
+	return ask(storage.ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
 }
 
 func (s *State) forgetCommand(d *disk) string {
-	return fmt.Sprintf(`kubectl -n %s patch nodes.longhorn.io %s --subresource=status --type=merge -p '%s'`, s.namespace, d.host.name, ForgetDiskPatch(d.name))
+	command := fmt.Sprintf(`kubectl -n %s patch nodes.longhorn.io %s --subresource=status --type=merge -p '%s'`, s.namespace, d.host.name, ForgetDiskPatch(d.name))
+	if d.unopenable {
+		command += " && " + s.reopenCommand(d)
+	}
+
+	return command
 }
 
 // ChangedDisks explains each disk of the node that was wiped, replaced or moved, with its remedy.
@@ -167,6 +175,10 @@ func (s *State) ChangedDisks(node string) []string {
 		if now := s.diskByID[d.UUID]; s.moved(d) {
 			problems = append(problems, fmt.Sprintf("the Longhorn disk at %s has moved to %s on node %s, so remove disk %s from the Longhorn node, "+
 				"or use its new file system with: %s", d.Path, now.Path, now.host.name, d.name, s.forgetCommand(d)))
+		}
+
+		if d.unopenable && d.UUID == "" {
+			problems = append(problems, "Longhorn cannot open a disk, so "+s.reopenAdvice(d))
 		}
 	}
 

@@ -42,6 +42,7 @@ func (s *State) indexManagers(o *Objects) {
 		// The pod of an unreachable node keeps its last status.
 		if pod := &o.ManagerPods[i]; s.Reachable(pod.Spec.NodeName) {
 			h := s.host(pod.Spec.NodeName)
+			h.hasManagerPod = true
 			h.manager = max(h.manager, min(best, pod.managerState(o.ReadAt)))
 		}
 	}
@@ -83,12 +84,14 @@ func (p *ManagerPod) managerState(readAt time.Time) managerState {
 	return managerCurrent
 }
 
-func (c PodConditions) ready() bool { return c.caughtUp(time.Time{}) }
+func (c PodConditions) ready() bool { return c.readyFor(0, time.Time{}) }
 
-// caughtUp reports whether a pod has been ready for managerCatchUp. Without a time, being ready suffices.
-func (c PodConditions) caughtUp(readAt time.Time) bool {
+func (c PodConditions) caughtUp(readAt time.Time) bool { return c.readyFor(managerCatchUp, readAt) }
+
+// readyFor reports whether a pod has been ready for a duration. Without a time, being ready suffices.
+func (c PodConditions) readyFor(duration time.Duration, now time.Time) bool {
 	return slices.ContainsFunc(c, func(condition PodCondition) bool {
-		longEnough := readAt.IsZero() || readAt.Sub(condition.LastTransitionTime.Time) >= managerCatchUp
+		longEnough := now.IsZero() || now.Sub(condition.LastTransitionTime.Time) >= duration
 
 		return condition.Type == "Ready" && condition.Status == "True" && longEnough
 	})

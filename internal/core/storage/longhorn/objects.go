@@ -24,6 +24,9 @@ type Objects struct {
 	// ReadAt is when a live read began. It is zero for a dump and for cached objects.
 	ReadAt time.Time
 
+	// CachedAt is when cached objects were taken from their watches.
+	CachedAt time.Time
+
 	KubernetesNodes     []KubernetesNode
 	ManagerPods         []ManagerPod
 	InstanceManagerPods []Pod
@@ -32,6 +35,7 @@ type Objects struct {
 	Volumes          []Volume
 	Replicas         []Replica
 	Engines          []Engine
+	Attachments      []Attachment
 	InstanceManagers []InstanceManager
 	BackingImages    []BackingImage
 	Shards           []Shard
@@ -223,10 +227,32 @@ type Volume struct {
 			State string `json:"state"`
 		} `json:"cloneStatus"`
 		KubernetesStatus struct {
-			Namespace string `json:"namespace"`
-			PVCName   string `json:"pvcName"`
+			Namespace string     `json:"namespace"`
+			PVCName   string     `json:"pvcName"`
+			Workloads []Workload `json:"workloadsStatus"`
 		} `json:"kubernetesStatus"`
 	} `json:"status"`
+}
+
+// Workload is the controller of a pod that uses a volume.
+type Workload struct {
+	Type string `json:"workloadType"`
+}
+
+// Attachment is Longhorn's VolumeAttachment. It has the name of its volume.
+type Attachment struct {
+	Metadata `json:"metadata"`
+
+	Spec struct {
+		Tickets map[string]Ticket `json:"attachmentTickets"`
+	} `json:"spec"`
+}
+
+// Ticket is a request to attach a volume to a node.
+type Ticket struct {
+	ID     string `json:"id"`
+	Type   string `json:"type"`
+	NodeID string `json:"nodeID"`
 }
 
 // TopologyTerm is a failure domain that a volume's replicas may use (Longhorn 1.13). An empty field matches every node.
@@ -291,6 +317,9 @@ type Engine struct {
 		RestoreStatus map[string]struct {
 			IsRestoring bool `json:"isRestoring"`
 		} `json:"restoreStatus"`
+		PurgeStatus map[string]struct {
+			IsPurging bool `json:"isPurging"`
+		} `json:"purgeStatus"`
 	} `json:"status"`
 }
 

@@ -11,23 +11,60 @@ import (
 
 // Reboot checks that the node may reboot now, under the policy's reboot strategy. Every volume must keep enough healthy replicas if the
 // node does not return; the health of the node itself does not matter. Strategy Evict also requires that the node has been evacuated,
-// and the verdict's Eviction then reports whether that is feasible. With strategy None the verdict is always ok.
+// and the verdict's Eviction then reports whether that is feasible.
 func (s *State) Reboot(request storage.Request) storage.Verdict {
-	if request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
-		return storage.Permit(request.Node)
+	verdict := s.reboot(&request)
+	holdsLastReplica := slices.ContainsFunc(verdict.Volumes, func(v storage.VolumeVerdict) bool { return v.Offline })
+
+	// Strategy None blocks only on what is known to hold up the drain, or to corrupt data.
+	if request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone && verdict.Result != storage.ResultBlocked {
+		verdict = storage.Permit(request.Node)
 	}
 
-	if s.EvictsBeforeReboot(request) {
-		if evacuation := s.Evacuation(request); !evacuation.OK() {
+	verdict.KeepsPods = holdsLastReplica || s.KeptBudget(request) != ""
+
+	return verdict
+}
+
+func (s *State) reboot(request *storage.Request) storage.Verdict {
+	if s.EvictsBeforeReboot(*request) {
+		if evacuation := s.Evacuation(*request); !evacuation.OK() {
 			return evacuation
 		}
 	}
 
-	return s.evaluate(request.Node, s.ifCurrent(func(v *volumeState) storage.VolumeVerdict { return s.rebootVolume(v, &request) }))
+	check := s.ifCurrent(func(v *volumeState) storage.VolumeVerdict { return s.rebootVolume(v, request) })
+	if request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
+		check = s.knownPurge
+	}
+
+	return s.evaluate(request.Node, func(v *volumeState) storage.VolumeVerdict {
+		result := check(v)
+		if result.Result != storage.ResultOK || request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip {
+			return result
+		}
+
+		for _, drain := range []storage.VolumeVerdict{s.checkEngine(v, request.Node), s.checkLastReplica(v, request)} {
+			if drain != pass() {
+				return drain
+			}
+		}
+
+		return result
+	})
+}
+
+// knownPurge ignores a status that may be outdated, for the checks that do not wait for a longhorn-manager.
+func (s *State) knownPurge(v *volumeState) storage.VolumeVerdict {
+	if s.checkStatus(v) != pass() {
+		return pass()
+	}
+
+	return v.purge()
 }
 
 // Repair checks that an unhealthy node may reboot to be repaired. Unlike Reboot it accepts degraded volumes, because the node may be why
-// they are degraded. It blocks only if an attached volume would lose the last replica that serves it.
+// they are degraded. It blocks only if an attached volume would lose the last replica that serves it, or purges snapshots.
 //
 // It uses the last known status even if no longhorn-manager runs: the change to be reverted may be what stopped them, and a reboot
 // erases no replica.
@@ -41,6 +78,8 @@ func (s *State) Repair(request storage.Request) storage.Verdict {
 		switch {
 		case !v.attached() || !s.host(request.Node).runs(v.Spec.DataEngine):
 			return pass()
+		case s.knownPurge(v) != pass():
+			return v.purge()
 		case v.sharded():
 			return s.tolerates(v, &request)
 		}
@@ -69,24 +108,21 @@ func (s *State) EvictsBeforeReboot(request storage.Request) bool {
 // SkipsInstanceManagers reports whether the drain before a reboot leaves the node's instance manager pods running. They stay by policy,
 // and where Longhorn would never remove their PodDisruptionBudget although the reboot is permitted.
 func (s *State) SkipsInstanceManagers(request storage.Request) bool {
-	holdsLastReplica := slices.ContainsFunc(s.Reboot(request).Volumes, func(v storage.VolumeVerdict) bool { return v.Offline })
-
-	return request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip ||
-		holdsLastReplica || s.sharesVolumeWithMissingNode(request.Node)
+	return request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip || s.Reboot(request).KeepsPods
 }
 
 func (s *State) rebootVolume(v *volumeState, request *storage.Request) storage.VolumeVerdict {
 	stored := v.storedOn(request.Node)
 
-	switch activity := v.activity(); {
+	switch activity := s.activity(v, request.Node); {
 	case !stored && (v.faulted() || v.detached()):
 		return pass()
 	case v.faulted():
-		return denyFaulted()
+		return s.denyFaulted(v)
 	case activity.Result != storage.ResultOK:
 		return activity
 	case s.kubernetesNodes == 1 && request.AllowDowntime:
-		return v.offline(request, storage.ReasonOnlyReplicaOnNode)
+		return s.offline(v, request, storage.ReasonOnlyReplicaOnNode)
 	case v.sharded():
 		return s.tolerates(v, request)
 	}
@@ -99,47 +135,43 @@ func (s *State) rebootVolume(v *volumeState, request *storage.Request) storage.V
 	case lost != nil && c.elsewhere == 0:
 		return s.denyLost(lost).Because("has a replica on a disk that this node no longer has")
 	case c.elsewhere == 0 && v.Spec.NumberOfReplicas <= 1:
-		return v.rebootOnlyReplica(request)
+		return s.rebootOnlyReplica(v, request)
 	}
 
 	result := s.require(v, c, s.required(v, request))
 	if result.Result != storage.ResultOK && s.kubernetesNodes == 1 {
+		result.NeedsUser = true
 		result.Detail = "has all its replicas on the only node, so add nodes or set spec.nodeOperations.allowDowntime on the TalosControlPlane"
 	}
 
 	return result
 }
 
-func (v *volumeState) rebootOnlyReplica(request *storage.Request) storage.VolumeVerdict {
+func (s *State) rebootOnlyReplica(v *volumeState, request *storage.Request) storage.VolumeVerdict {
 	switch policy := request.Policy.Reboot; {
 	case !v.strictLocal() && policy.SingleReplica == bootstrapv1.SingleReplicaAllowStopped:
-		return v.offline(request, storage.ReasonOnlyReplicaOnNode)
+		return s.offline(v, request, storage.ReasonOnlyReplicaOnNode)
 	case !v.strictLocal():
-		return deny(storage.ReasonOnlyReplicaOnNode,
-			"has its only replica on this node, so raise its numberOfReplicas or set TalosStorage spec.reboot.singleReplica to AllowStopped")
+		return ask(storage.ReasonOnlyReplicaOnNode,
+			"has its only replica on this node, so set TalosStorage spec.reboot.singleReplica to AllowStopped, or %s", s.replicasAdvice(v, 2))
 	case policy.StrictLocal != bootstrapv1.StrictLocalAllowWithAcknowledgement:
-		return deny(storage.ReasonStrictLocal,
-			"is strict-local, so change its dataLocality or set TalosStorage spec.reboot.strictLocal to AllowWithAcknowledgement")
+		return ask(storage.ReasonStrictLocal,
+			"is strict-local, so set TalosStorage spec.reboot.strictLocal to AllowWithAcknowledgement, or %s", s.localityAdvice(v))
 	case !slices.Contains(request.Acknowledged, v.Name):
-		return deny(storage.ReasonStrictLocal, "is strict-local, so acknowledge its downtime by adding %s to the Machine annotation %s",
+		return ask(storage.ReasonStrictLocal, "is strict-local, so acknowledge its downtime by adding %s to the Machine annotation %s",
 			v.Name, bootstrapv1.AcknowledgeStrictLocalAnnotation)
 	}
 
-	return v.offline(request, storage.ReasonStrictLocal)
+	return s.offline(v, request, storage.ReasonStrictLocal)
 }
 
-// offline permits a volume to go down with the node if it is detached, or if the drain is still to detach it.
-func (v *volumeState) offline(request *storage.Request, reason storage.Reason) storage.VolumeVerdict {
-	if v.detached() || (!request.Drained && v.Status.CurrentNodeID == request.Node) {
-		result := warn("will be unavailable until the node is back")
-		result.Offline = true
+func (s *State) denyFaulted(v *volumeState) storage.VolumeVerdict {
+	result := deny(storage.ReasonVolumeFaulted, "is faulted and may need the replica on this node, so salvage or delete it")
 
-		return result
-	}
+	// The crash of an engine also faults a volume, but fails no replica.
+	allFailed := !slices.ContainsFunc(v.replicas, (*Replica).intact)
+	salvagedByLonghorn := s.settings.of(v).enabled(settingAutoSalvage, "") && !v.Status.RestoreRequired
+	result.NeedsUser = allFailed && !salvagedByLonghorn
 
-	return deny(reason, "has no replica on another node and is still attached, so stop the workload that uses it")
-}
-
-func denyFaulted() storage.VolumeVerdict {
-	return deny(storage.ReasonVolumeFaulted, "is faulted and may need the replica on this node, so salvage or delete it")
+	return result
 }

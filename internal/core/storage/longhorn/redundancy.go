@@ -27,6 +27,7 @@ type volumeState struct {
 
 	replicas []*Replica
 	engines  []*Engine
+	tickets  []Ticket
 	group    *ShardGroup
 	shards   []*Shard
 }
@@ -114,13 +115,35 @@ func (v *volumeState) progressSuffix() string {
 	return ""
 }
 
-// activity blocks a volume until a transition has finished.
-func (v *volumeState) activity() storage.VolumeVerdict {
+// activity blocks the disruption of a node until a volume's transition has finished.
+func (s *State) activity(v *volumeState, node string) storage.VolumeVerdict {
 	if v.attaching() {
 		return pending(storage.ReasonVolumeBusy, "waiting for its attachment to finish")
 	}
 
+	// Longhorn attaches a volume to its owner for an operation. On a drained node, that cannot start until the disruption is over.
+	if h := s.host(node); !v.attached() && v.Status.OwnerID == node && h.cordoned() && !h.runs(v.Spec.DataEngine) {
+		return pass()
+	}
+
 	return v.operation()
+}
+
+// purge blocks a V2 volume while it purges snapshots. A reboot then can corrupt its data (longhorn#14474).
+func (v *volumeState) purge() storage.VolumeVerdict {
+	if v.Spec.DataEngine != dataEngineV2 || v.detached() {
+		return pass()
+	}
+
+	for _, e := range v.engines {
+		for _, purge := range e.Status.PurgeStatus {
+			if purge.IsPurging {
+				return pending(storage.ReasonVolumeBusy, "waiting for its snapshot purge to finish")
+			}
+		}
+	}
+
+	return pass()
 }
 
 // operation blocks a volume while it runs an operation that a disruption would break.
@@ -145,13 +168,16 @@ func (v *volumeState) operation() storage.VolumeVerdict {
 		return pending(storage.ReasonVolumeBusy, "waiting for its expansion to finish")
 	}
 
-	return pass()
+	return v.purge()
 }
 
 // copies describes the replicas of a volume from the viewpoint of one node.
 type copies struct {
 	// here counts the healthy replicas on the node, and elsewhere the distinct usable other nodes that have one.
 	here, elsewhere int
+
+	// unprovenHere counts the salvaged replicas on the node that no engine has used since.
+	unprovenHere int
 
 	// unusable explains why a healthy replica on another node does not count.
 	unusable storage.VolumeVerdict
@@ -179,6 +205,8 @@ func (s *State) copies(v *volumeState, request *storage.Request) copies {
 			} else {
 				c.rebuildingElsewhere = true
 			}
+		case node == request.Node && v.detached() && r.intact() && r.unproven():
+			c.unprovenHere++
 		case !v.healthy(r):
 			if lost := s.lostDisks[r.Spec.DiskID]; lost != nil && lost.record != nil && node != request.Node {
 				c.changedDisk = lost
@@ -265,33 +293,32 @@ func (s *State) require(v *volumeState, c copies, required int) storage.VolumeVe
 		return pass()
 	}
 
-	reason, remedy := storage.ReasonVolumeDegraded, "wait for Longhorn to rebuild it, or check why it cannot"
+	var result storage.VolumeVerdict
+
 	registered := s.storageNodes - len(s.joining)
 
 	switch {
 	case c.unusable.Reason != "":
 		return c.unusable.Because(c.count(required))
 	case c.rebuildingElsewhere:
-		reason, remedy = storage.ReasonRebuildInProgress, "wait for its rebuild to finish"+v.progressSuffix()
+		result = deny(storage.ReasonRebuildInProgress, "wait for its rebuild to finish%s", v.progressSuffix())
 	case c.changedDisk != nil:
 		return s.denyLost(c.changedDisk).Because(c.count(required))
 	case c.colocated:
-		reason, remedy = storage.ReasonColocatedReplicas, "spread the replicas that share a node"
-	case c.here+c.elsewhere >= v.Spec.NumberOfReplicas:
-		remedy = "raise its numberOfReplicas"
+		result = ask(storage.ReasonColocatedReplicas, "spread the replicas that share a node")
+	case c.here+c.unprovenHere+c.elsewhere >= v.Spec.NumberOfReplicas:
+		result = ask(storage.ReasonVolumeDegraded, "%s", s.replicasAdvice(v, c.here+c.unprovenHere+required))
 	case len(s.joining) > 0 && registered <= required:
-		remedy = "wait for Longhorn to add a disk on " + prose.Names(s.joining) + "; if this persists, check longhorn-manager there"
-	case v.detached() && c.deletedNode != "":
-		remedy = "attach it or enable offline replica rebuilding to let Longhorn replace its replica on deleted node " + c.deletedNode
-	case v.detached():
-		remedy = "attach it or enable offline replica rebuilding to let Longhorn rebuild it"
+		result = deny(storage.ReasonVolumeDegraded, "wait for Longhorn to add a disk on %s; if this persists, check longhorn-manager there", prose.Names(s.joining))
+	default:
+		result = s.awaitRebuild(v, c.deletedNode)
 	}
 
 	if c.elsewhere == 0 {
-		reason = storage.ReasonNoHealthyReplicaElsewhere
+		result.Reason = storage.ReasonNoHealthyReplicaElsewhere
 	}
 
-	return deny(reason, "%s, so %s", c.count(required), remedy)
+	return result.Because(c.count(required))
 }
 
 func (c copies) count(required int) string {

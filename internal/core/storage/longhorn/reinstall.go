@@ -10,16 +10,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-const (
-	// PreviousDisksAnnotation on a Longhorn node lists the UUIDs of the disks that it had before its Machine was replaced under the same
-	// node name, separated by commas. Ichor had permitted their loss. A UUID is removed once nothing is left to do for it.
-	PreviousDisksAnnotation = "controlplane.ichor.maesh.dev/previous-disks"
+// PreviousDisksAnnotation on a Longhorn node lists the UUIDs of the disks that it had before its Machine was replaced under the same
+// node name, separated by commas. Ichor had permitted their loss. A UUID is removed once nothing is left to do for it.
+const PreviousDisksAnnotation = "controlplane.ichor.maesh.dev/previous-disks"
 
-	// RebuildAnnotation on a Longhorn volume records that Ichor has enabled its offline rebuilding until it has all replicas again.
-	RebuildAnnotation = "controlplane.ichor.maesh.dev/offline-rebuilding"
-)
-
-// Recovery is what returns reinstalled nodes to service. Apply its fields in order.
+// Recovery is what returns reinstalled nodes to service, and degraded volumes to full redundancy. Apply its fields in order.
 type Recovery struct {
 	// Rebuild are the degraded volumes that need offline rebuilding, and Rebuilt those that no longer do.
 	Rebuild, Rebuilt []Volume
@@ -45,10 +40,10 @@ func (r Recovery) Empty() bool {
 	return len(r.Rebuild)+len(r.Rebuilt)+len(r.Replicas)+len(r.Disks)+len(r.PreviousDisks) == 0
 }
 
-// PlanRecovery decides the next changes for the nodes that have PreviousDisksAnnotation. Only a fresh state may be used to apply them.
+// PlanRecovery decides the next changes for the nodes that have PreviousDisksAnnotation, and for degraded volumes. Only a fresh state
+// may be used to apply them.
 func (s *State) PlanRecovery() Recovery {
 	recovery := Recovery{PreviousDisks: map[string]string{}, Pending: s.reason == storage.ReasonUnreadable}
-	nodeReturned := false
 
 	for _, name := range slices.Sorted(maps.Keys(s.hosts)) {
 		h := s.hosts[name]
@@ -58,28 +53,14 @@ func (s *State) PlanRecovery() Recovery {
 
 		recovery.Pending = true
 
-		if h.ready() && h.manager == managerCurrent {
-			nodeReturned = nodeReturned || h.knowsItsDisks()
+		s.forgetBlockDisks(h, &recovery)
 
+		if h.ready() && h.manager == managerCurrent {
 			s.recoverNode(h, &recovery)
 		}
 	}
 
-	for i := range s.volumes {
-		v := &s.volumes[i]
-
-		rebuilding := v.Annotations.Rebuild != ""
-		nothingToRebuild := s.intactReplicas(v) >= s.attainableReplicas(v) || v.faulted()
-
-		switch {
-		case rebuilding && nothingToRebuild:
-			recovery.Rebuilt = append(recovery.Rebuilt, *v.Volume)
-		case rebuilding:
-			recovery.Pending = true
-		case nodeReturned && s.needsOfflineRebuild(v):
-			recovery.Rebuild = append(recovery.Rebuild, *v.Volume)
-		}
-	}
+	s.planRebuilds(&recovery)
 
 	return recovery
 }
@@ -102,7 +83,7 @@ func (s *State) recoverNode(h *host, recovery *Recovery) {
 	}
 
 	for _, d := range h.disks {
-		if d.changed() && slices.Contains(previous, d.UUID) && s.mayForget(d) {
+		if d.changed() && !d.block() && slices.Contains(previous, d.UUID) && s.mayForget(d) {
 			recovery.Disks = append(recovery.Disks, NodeDisk{Node: h.name, Disk: d.name})
 		}
 	}
@@ -128,49 +109,4 @@ func (s *State) mayForget(d *disk) bool {
 	}
 
 	return !s.lostDisks[d.UUID].needed()
-}
-
-// intactReplicas counts the complete replicas on disks that a running manager reports as ready.
-func (s *State) intactReplicas(v *volumeState) int {
-	count := 0
-
-	for _, r := range v.replicas {
-		if d := s.readyDiskOf(r); v.complete(r) && d != nil && d.host.manager == managerCurrent {
-			count++
-		}
-	}
-
-	return count
-}
-
-// needsOfflineRebuild includes attached volumes, which may be detached before they are rebuilt. It respects a volume's own choice.
-// Longhorn has that field since 1.9.
-func (s *State) needsOfflineRebuild(v *volumeState) bool {
-	followsSetting := v.Spec.OfflineRebuilding == "ignored"
-	if !followsSetting || s.settings.of(v).enabled(settingOfflineRebuilding, "") || v.deleting() {
-		return false
-	}
-
-	// Longhorn counts such a replica as healthy, and does not check the volume again when it is removed (longhorn-manager,
-	// controller/volume_rebuilding_controller.go).
-	if slices.ContainsFunc(v.replicas, s.onLostDisk) {
-		return false
-	}
-
-	intact := s.intactReplicas(v)
-
-	return intact > 0 && intact < s.attainableReplicas(v)
-}
-
-// attainableReplicas allows one replica on each storage node.
-func (s *State) attainableReplicas(v *volumeState) int {
-	nodes := 0
-
-	for _, h := range s.hosts {
-		if len(h.disks) > 0 && h.kubernetes != nil && nodes < v.Spec.NumberOfReplicas {
-			nodes++
-		}
-	}
-
-	return nodes
 }

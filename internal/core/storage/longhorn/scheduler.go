@@ -61,6 +61,18 @@ func (s *scheduler) stays(h *host) bool {
 	return h.name != s.request.Node && h.ready() && !slices.Contains(s.request.Disrupted, h.name)
 }
 
+// usesAllNodes reports whether every other node that may hold replicas is in service, so that waiting adds no target.
+func (s *scheduler) usesAllNodes() bool {
+	for _, h := range s.state.hosts {
+		starting := h.manager != managerCurrent || h.joining() || slices.ContainsFunc(h.disks, func(d *disk) bool { return !d.Conditions.ready() })
+		if h.name != s.request.Node && h.mayHoldReplicas() && (starting || !h.available(s.request)) {
+			return false
+		}
+	}
+
+	return true
+}
+
 func (s *scheduler) hasSpace(size int64) bool {
 	return slices.ContainsFunc(s.targets, func(d disk) bool { return d.Conditions.schedulable() && d.StorageAvailable > size })
 }
@@ -160,7 +172,7 @@ func (p *placement) violatedRule(d *disk) int {
 	node := d.host.longhorn
 
 	switch {
-	case !d.host.runs(spec.DataEngine), (d.Type == storage.LonghornBlockDisk) != (spec.DataEngine == dataEngineV2), p.occupies(d):
+	case !d.host.runs(spec.DataEngine), d.block() != (spec.DataEngine == dataEngineV2), p.occupies(d):
 		return ruleNode
 	case !matchesTags(spec.NodeSelector, node.Spec.Tags, p.anyNode), !matchesTags(spec.DiskSelector, d.Tags, p.anyDisk):
 		return ruleTags

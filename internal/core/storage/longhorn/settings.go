@@ -18,11 +18,14 @@ const (
 	settingEmptyNodeSelector = "allow-empty-node-selector-volume"
 	settingEmptyDiskSelector = "allow-empty-disk-selector-volume"
 	settingOfflineRebuilding = "offline-replica-rebuilding"
+	settingDrainPolicy       = "node-drain-policy"
+	settingDetachOnCordon    = "detach-manually-attached-volumes-when-cordoned"
+	settingAutoSalvage       = "auto-salvage"
 )
 
 // settingDefaults are from longhorn-manager, types/setting.go.
 var settingDefaults = map[string]string{
-	settingRebuildLimit: "5", settingOverProvisioning: "100", settingMinimalAvailable: "25",
+	settingRebuildLimit: "5", settingOverProvisioning: "100", settingMinimalAvailable: "25", settingAutoSalvage: "true",
 	settingZoneSoftAffinity: "true", settingDiskSoftAffinity: "true", settingEmptyNodeSelector: "true", settingEmptyDiskSelector: "true",
 }
 

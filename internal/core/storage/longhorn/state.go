@@ -36,7 +36,8 @@ type State struct {
 	// cloneSources are the names of replicas that linked clones read from.
 	cloneSources map[string]bool
 
-	kubernetesNodes, storageNodes int
+	// replicaNodes counts the nodes that have a disk, or may be about to get one.
+	kubernetesNodes, storageNodes, replicaNodes int
 
 	// joining are the names of the storage nodes that Longhorn has yet to add.
 	joining []string
@@ -56,6 +57,9 @@ type host struct {
 	// sampledDisks is true once longhorn-manager must have looked at the disks since the node started.
 	sampledDisks bool
 
+	// hasManagerPod is true even if that pod is not ready.
+	hasManagerPod bool
+
 	// volumes have a replica, shard or engine on the node. They are sorted by name.
 	volumes []*volumeState
 
@@ -71,6 +75,9 @@ type disk struct {
 
 	name string
 	host *host
+
+	// unopenable is true for a block disk that the node's V2 instance manager has failed to open.
+	unopenable bool
 }
 
 // NotInstalled returns the state of a cluster without Longhorn. Every verdict is ok.
@@ -106,6 +113,8 @@ func NewState(objects *Objects) *State {
 	s.indexHosts(objects)
 	s.indexVolumes(objects)
 	s.indexManagers(objects)
+	s.countNodes()
+	s.indexBlockDisks(objects)
 	s.indexDisks()
 	s.indexLostDisks()
 
@@ -220,10 +229,16 @@ func (s *State) indexHosts(o *Objects) {
 			s.disks = append(s.disks, d)
 		}
 	}
+}
 
+func (s *State) countNodes() {
 	for _, h := range s.hosts {
 		if h.isStorageNode() {
 			s.storageNodes++
+		}
+
+		if h.mayHoldReplicas() {
+			s.replicaNodes++
 		}
 
 		if h.joining() {
@@ -288,6 +303,7 @@ func (s *State) indexVolumes(o *Objects) {
 		}
 	}
 
+	indexTickets(o, byName)
 	s.indexShards(o, byName)
 
 	for i := range s.volumes {
@@ -423,11 +439,17 @@ func (h *host) available(request *storage.Request) bool {
 
 func (h *host) cordoned() bool { return h.kubernetes != nil && h.kubernetes.Spec.Unschedulable }
 
-// runs reports whether an instance manager of the data engine is running. A node has several after a Longhorn upgrade.
-func (h *host) runs(dataEngine string) bool {
-	return slices.ContainsFunc(h.managers, func(m *InstanceManager) bool {
-		return m.Status.CurrentState == stateRunning && (m.Spec.DataEngine == dataEngineV2) == (dataEngine == dataEngineV2)
-	})
+func (h *host) runs(dataEngine string) bool { return h.runningManager(dataEngine) != nil }
+
+// runningManager returns a running instance manager of the data engine, or nil. A node has several after a Longhorn upgrade.
+func (h *host) runningManager(dataEngine string) *InstanceManager {
+	for _, m := range h.managers {
+		if m.Status.CurrentState == stateRunning && (m.Spec.DataEngine == dataEngineV2) == (dataEngine == dataEngineV2) {
+			return m
+		}
+	}
+
+	return nil
 }
 
 // isStorageNode ignores health, so that an outage does not lower the number of replicas that verdicts require.
@@ -439,6 +461,13 @@ func (h *host) isStorageNode() bool {
 	registered := h.kubernetes != nil && h.longhorn != nil
 
 	return registered && h.longhorn.Spec.AllowScheduling && slices.ContainsFunc(h.disks, func(d *disk) bool { return d.AllowScheduling })
+}
+
+// mayHoldReplicas includes a new Node that Longhorn has yet to register. Its manager pod is created once it is ready.
+func (h *host) mayHoldReplicas() bool {
+	registering := h.longhorn == nil && (h.hasManagerPod || !h.reachable())
+
+	return h.kubernetes != nil && (len(h.disks) > 0 || h.joining() || registering)
 }
 
 // joining reports whether the Node is labeled for a disk that Longhorn has yet to add. Longhorn registers a node only after its manager

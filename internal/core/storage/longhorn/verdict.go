@@ -18,7 +18,41 @@ func deny(reason storage.Reason, format string, arguments ...any) storage.Volume
 	return storage.VolumeVerdict{Result: storage.ResultBlocked, Reason: reason, Detail: fmt.Sprintf(format, arguments...)}
 }
 
+// ask blocks until the user applies the remedy.
+func ask(reason storage.Reason, format string, arguments ...any) storage.VolumeVerdict {
+	result := deny(reason, format, arguments...)
+	result.NeedsUser = true
+
+	return result
+}
+
 // pending blocks until Longhorn finishes work that needs no action from the user.
 func pending(reason storage.Reason, detail string) storage.VolumeVerdict {
 	return storage.VolumeVerdict{Result: storage.ResultBlocked, Reason: reason, Detail: detail, Evictable: true}
+}
+
+// patchAdvice ends a remedy with the command that applies a merge patch to one of Longhorn's objects.
+func (s *State) patchAdvice(resource, name, patch string) string {
+	return fmt.Sprintf("in the workload cluster with: kubectl -n %s patch %s.longhorn.io %s --type=merge -p '%s'", s.namespace, resource, name, patch)
+}
+
+func (s *State) specAdvice(v *volumeState, field string, value any) string {
+	return s.patchAdvice("volumes", v.Name, fmt.Sprintf(`{"spec":{%q:%#v}}`, field, value))
+}
+
+func (s *State) replicasAdvice(v *volumeState, replicas int) string {
+	return "raise its numberOfReplicas " + s.specAdvice(v, "numberOfReplicas", replicas)
+}
+
+func (s *State) localityAdvice(v *volumeState) string {
+	return "detach it and change its dataLocality " + s.specAdvice(v, "dataLocality", "disabled")
+}
+
+func (s *State) detachAdvice(v *volumeState, t Ticket) string {
+	return "detach it " + s.patchAdvice("volumeattachments", v.Name, fmt.Sprintf(`{"spec":{"attachmentTickets":{%q:null}}}`, t.ID))
+}
+
+func (s *State) rebuildLimitAdvice() string {
+	return "raise the Longhorn setting " + settingRebuildLimit + " from 0 " +
+		s.patchAdvice("settings", settingRebuildLimit, fmt.Sprintf(`{"value":%q}`, settingDefaults[settingRebuildLimit]))
 }

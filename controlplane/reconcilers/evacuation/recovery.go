@@ -6,20 +6,28 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// recoverReplaced returns the Longhorn nodes to service that a new Machine has inherited by name. It runs when the set of joined Machines
-// changes, and from then on until nothing is pending.
-func (r *Reconciler) recoverReplaced(ctx context.Context, seen *observation) error {
+// recoverStorage returns the Longhorn nodes to service that a new Machine has inherited by name, and has degraded volumes rebuilt. It
+// runs when the set of joined Machines changes or an operation awaits rebuilds, and from then on until nothing is pending.
+func (r *Reconciler) recoverStorage(ctx context.Context, seen *observation) error {
+	if seen.awaitsRebuilds {
+		seen.memo.checked = nil
+	}
+
 	joined := seen.joined()
 	if len(joined) == 0 || slices.Equal(joined, seen.memo.checked) {
 		return nil
@@ -38,14 +46,32 @@ func (r *Reconciler) recoverReplaced(ctx context.Context, seen *observation) err
 	}
 
 	if err != nil {
-		return fmt.Errorf("recover the Longhorn nodes of replaced Machines: %w", err)
+		return fmt.Errorf("recover Longhorn's nodes and volumes: %w", err)
 	}
 
-	if !seen.memo.recovering {
+	if !seen.memo.recovering && !seen.awaitsRebuilds {
 		seen.memo.checked = joined
 	}
 
 	return nil
+}
+
+// waitsForStorage reports whether storage keeps the next reboot or deletion from starting.
+func waitsForStorage(tcp *controlplanev1.TalosControlPlane) bool {
+	reason := tcp.Status.Plan.Reason
+
+	return reason == controlplanev1.StorageUnsafeReason || reason == controlplanev1.StorageBlockedReason
+}
+
+// heals reports whether a Machine has rebooted, and waits for its replicas.
+func heals(machine *clusterv1.Machine) bool {
+	if !strings.Contains(machine.Annotations[controlplanev1.OperationAnnotation], string(nodeops.StepHeal)) {
+		return false // Decoding every record would be slow in a large cluster.
+	}
+
+	state, err := nodeops.StateOf(machine)
+
+	return err == nil && state.Record.Step == nodeops.StepHeal
 }
 
 func (o *observation) joined() []types.UID {
@@ -88,13 +114,17 @@ func (r *Reconciler) advanceRecovery(ctx context.Context, seen *observation, rem
 		return err
 	}
 
+	for i := range recovery.Rebuild {
+		ctrl.LoggerFrom(ctx).Info("Enabled offline rebuilding of a degraded Longhorn volume", "volume", recovery.Rebuild[i].Name)
+	}
+
 	for _, replica := range recovery.Replicas {
 		ctrl.LoggerFrom(ctx).Info("Deleted a Longhorn replica whose disk is gone", "replica", replica.Name)
 	}
 
 	for _, disk := range recovery.Disks {
 		r.Recorder.Eventf(seen.cluster, nil, corev1.EventTypeNormal, "StorageDiskReplaced", "Recover",
-			"Node %s was reinstalled, so Longhorn now uses the new file system of its disk %s", disk.Node, disk.Disk)
+			"Node %s was reinstalled, so Longhorn now uses what it finds at the path of its disk %s", disk.Node, disk.Disk)
 	}
 
 	return nil

@@ -11,6 +11,9 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 // connectedCache is a ClusterCache with a connection to remote.
@@ -39,16 +42,16 @@ func TestSearchForReinstalledNodesRepeatsOnlyAfterAFailureOrANewlyJoinedMachine(
 	g, cache := NewWithT(t), &connectedCache{remote: unreachableAPI()}
 	notJoined := &clusterv1.Machine{}
 	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{}, protected: []*clusterv1.Machine{notJoined}}
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "no Machine has joined, so the unreachable API is not searched")
+	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed(), "no Machine has joined, so the unreachable API is not searched")
 
 	seen.protected = append(seen.protected, joinedMachine())
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(MatchError(errUnreachable), "a Machine has joined, so it is searched")
+	g.Expect(r.recoverStorage(t.Context(), seen)).To(MatchError(errUnreachable), "a Machine has joined, so it is searched")
 
 	cache.remote = newClient()
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "the failed search is repeated")
+	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed(), "the failed search is repeated")
 
 	cache.remote = unreachableAPI()
-	g.Expect(r.recoverReplaced(t.Context(), seen)).To(Succeed(), "no other Machine has joined, so it is not searched")
+	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed(), "no other Machine has joined, so it is not searched")
 }
 
 // A recovery of a reinstalled node's disks is in progress. Longhorn's state is read through the cache, which is unreachable at first.
@@ -77,4 +80,30 @@ func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T)
 
 	cache.remote = unreachableAPI()
 	g.Expect(Blocker(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())).To(ContainSubstring(errUnreachable.Error()))
+}
+
+func TestSearchForDegradedVolumesRepeatsWhileAnOperationAwaitsRebuildsAndOnceMore(t *testing.T) {
+	g, cache := NewWithT(t), &connectedCache{remote: newClient()}
+	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{}, protected: []*clusterv1.Machine{joinedMachine()}}
+	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed())
+
+	seen.awaitsRebuilds = true
+	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed())
+
+	seen.awaitsRebuilds, cache.remote = false, unreachableAPI()
+	g.Expect(r.recoverStorage(t.Context(), seen)).To(MatchError(errUnreachable), "the operation may have degraded a volume after the last search")
+}
+
+func TestPlanThatBeginsToWaitForStorageStartsAReconcile(t *testing.T) {
+	plan := func(reason string) *controlplanev1.TalosControlPlane {
+		tcp := &controlplanev1.TalosControlPlane{}
+		tcp.Status.Plan.Reason = reason
+
+		return tcp
+	}
+
+	g, running, unsafe := NewWithT(t), plan(controlplanev1.PlanOperationRunningReason), plan(controlplanev1.StorageUnsafeReason)
+	g.Expect(storageWaitBegins.Update(event.UpdateEvent{ObjectOld: running, ObjectNew: unsafe})).To(BeTrue())
+	g.Expect(storageWaitBegins.Update(event.UpdateEvent{ObjectOld: unsafe, ObjectNew: unsafe})).To(BeFalse())
+	g.Expect(storageWaitBegins.Update(event.UpdateEvent{ObjectOld: unsafe, ObjectNew: running})).To(BeFalse())
 }

@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// A block disk is opened by the V2 instance manager, which is given the recorded UUID. It therefore fails on any other disk, and it does
+// not try again until it restarts. Longhorn reports NoDiskInfo for that, but also while the instance manager is down or still opens the
+// disk (longhorn-manager, controller/monitor/disk_monitor.go; longhorn-spdk-engine, Server.DiskCreate).
+
+// blockDiskOpening is how long a ready V2 instance manager may take to open its disks.
+const blockDiskOpening = 5 * time.Minute
+
+func (d *disk) block() bool { return d.Type == storage.LonghornBlockDisk }
+
+func (s *State) indexBlockDisks(o *Objects) {
+	now := cmp.Or(o.ReadAt, o.CachedAt)
+
+	for _, d := range s.disks {
+		m := d.host.runningManager(dataEngineV2)
+		if m == nil || !d.block() || d.Conditions.get("Ready").Reason != "NoDiskInfo" {
+			continue
+		}
+
+		d.unopenable = s.lacksPods || slices.ContainsFunc(d.host.pods, func(pod *Pod) bool {
+			return pod.Name == m.Name && pod.Status.Conditions.readyFor(blockDiskOpening, now)
+		})
+	}
+}
+
+// forgetBlockDisks clears the UUIDs of a reinstalled node's block disks at once, so that its first instance manager accepts an empty
+// disk. A disk that kept its data gets its UUID back.
+func (s *State) forgetBlockDisks(h *host, recovery *Recovery) {
+	for _, d := range h.disks {
+		awaited := d.block() && !d.Conditions.ready() && slices.Contains(h.previousDisks(), d.UUID)
+
+		if awaited && !s.holdsLastReplica(d) {
+			recovery.Disks = append(recovery.Disks, NodeDisk{Node: h.name, Disk: d.name})
+		}
+	}
+}
+
+func (s *State) holdsLastReplica(d *disk) bool {
+	return slices.ContainsFunc(d.host.volumes, func(v *volumeState) bool {
+		stored := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.DiskID == d.UUID })
+
+		return stored && s.guard(v, loss{diskUUID: d.UUID}).Result != storage.ResultOK
+	})
+}
+
+// reopenAdvice is the remedy for an unopenable disk that has no recorded UUID.
+func (s *State) reopenAdvice(d *disk) string {
+	return fmt.Sprintf("check that block disk %s exists on node %s, and have Longhorn open it again with: %s", d.Path, d.host.name, s.reopenCommand(d))
+}
+
+// reopenCommand restarts the V2 instance manager. One that serves volumes is drained, which waits until Longhorn releases it.
+func (s *State) reopenCommand(d *disk) string {
+	if !d.host.usesV2() {
+		return fmt.Sprintf("kubectl -n %s delete pod %s", s.namespace, d.host.runningManager(dataEngineV2).Name)
+	}
+
+	return fmt.Sprintf("kubectl drain %s --ignore-daemonsets --delete-emptydir-data && kubectl uncordon %[1]s", d.host.name)
+}
+
+// usesV2 reports whether an engine or a replica runs in the node's V2 instance manager.
+func (h *host) usesV2() bool {
+	return slices.ContainsFunc(h.volumes, func(v *volumeState) bool {
+		serves := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.NodeID == h.name && r.Status.CurrentState == stateRunning })
+
+		return v.Spec.DataEngine == dataEngineV2 && (v.runsOn(h.name) || serves || v.sharded())
+	})
+}
+
+// unidentifiedBlockDisk returns an unopenable disk without a recorded UUID, or nil.
+func (s *State) unidentifiedBlockDisk() *disk {
+	for _, d := range s.disks {
+		if d.unopenable && d.UUID == "" {
+			return d
+		}
+	}
+
+	return nil
+}

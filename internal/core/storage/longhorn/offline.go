@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// offline permits a volume to go down with the node if it is detached, or if the drain is still to detach it.
+func (s *State) offline(v *volumeState, request *storage.Request, reason storage.Reason) storage.VolumeVerdict {
+	if result := s.staysDetached(v, reason); result != pass() {
+		return result
+	}
+
+	if v.detached() || (!request.Drained && v.Status.CurrentNodeID == request.Node) {
+		result := warn("will be unavailable until the node is back")
+		result.Offline = true
+
+		return result
+	}
+
+	inUse := slices.ContainsFunc(v.tickets, func(t Ticket) bool { return t.forWorkload() || t.Type == ticketManual })
+	if len(v.tickets) > 0 && !inUse {
+		return v.tickets[0].wait()
+	}
+
+	result := deny(reason, "has no replica on another node and is still attached, so stop the workload that uses it")
+	result.NeedsUser = inUse && !v.usedOnlyByJobs()
+
+	if !v.strictLocal() && s.kubernetesNodes > 1 {
+		result.Detail += ", or " + s.replicasAdvice(v, v.Spec.NumberOfReplicas+1)
+	}
+
+	return result
+}
+
+func (v *volumeState) usedOnlyByJobs() bool {
+	workloads := v.Status.KubernetesStatus.Workloads
+
+	return len(workloads) > 0 && !slices.ContainsFunc(workloads, func(w Workload) bool { return w.Type != "Job" })
+}
+
+// staysDetached blocks on a volume that Longhorn itself would attach while its last replica is cordoned or down, with lasting effect.
+func (s *State) staysDetached(v *volumeState, reason storage.Reason) storage.VolumeVerdict {
+	settings := s.settings.of(v)
+	cordonEvicts := settings[settingDrainPolicy] == policyEvict || settings[settingDrainPolicy] == policyEvictLastReplica
+	rebuildsOffline := settings.enabled(settingOfflineRebuilding, v.Spec.OfflineRebuilding)
+
+	switch {
+	case v.faulted():
+	case v.Spec.Standby:
+		// Longhorn never detaches a standby volume, and never salvages one.
+		return ask(reason, "is a standby volume with no replica on another node, so activate it, or %s", s.replicasAdvice(v, v.Spec.NumberOfReplicas+1))
+	case s.kubernetesNodes == 1:
+	case cordonEvicts && s.rebuildsDisabled(v):
+		return ask(reason, "would be attached for an eviction that cannot finish, so %s", s.rebuildLimitAdvice())
+	case rebuildsOffline && !settings.enabled(settingAutoSalvage, ""):
+		return ask(reason, "would be attached for an offline rebuild while its only replica is down, and stay faulted, so turn on %s %s",
+			settingAutoSalvage, s.patchAdvice("settings", settingAutoSalvage, `{"value":"true"}`))
+	}
+
+	return pass()
+}

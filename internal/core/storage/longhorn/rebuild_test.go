@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn_test
+
+import (
+	"testing"
+
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+// byDefault leaves offline rebuilding to Longhorn's setting, as a new volume does.
+var byDefault = offlineRebuilding("ignored")
+
+func TestDegradedVolumeGetsAnOfflineRebuildUnlessItOptsOut(t *testing.T) {
+	starts, nothing := recovery{StartsRebuildOf: "data", Pending: true}, recovery{}
+
+	failed := all(volumeOn("a b c"), byDefault, replicaFailedOn("a"))
+	deleted := all(volumeOn("a b c"), byDefault, nodeDeleted("a"))
+	startedByIchor := editVolume(func(v *longhorn.Volume) { v.Annotations.Rebuild = "true" })
+
+	for name, test := range map[string]struct {
+		given given
+		want  recovery
+	}{
+		"failed in a reboot":         {given{failed}, starts},
+		"one of two failed":          {given{volumeOn("a b"), byDefault, replicaFailedOn("a")}, starts},
+		"still attached":             {given{failed, attachedTo("b")}, recovery{Pending: true}},
+		"Node deleted":               {given{deleted, addNodes("d")}, starts},
+		"no node can replace it":     {given{deleted}, nothing},
+		"the replacement is new":     {given{deleted, unregisteredWithDiskLabel("d", ""), nodeDown("d")}, starts},
+		"a Node without Longhorn":    {given{deleted, unregisteredWithDiskLabel("d", "")}, nothing},
+		"its node is only down":      {given{volumeOn("a b"), byDefault, nodeDown("a")}, nothing},
+		"its source is down":         {given{volumeOn("a b"), byDefault, replicaFailedOn("a"), nodeDown("b")}, nothing},
+		"opts out":                   {given{failed, offlineRebuilding("disabled")}, nothing},
+		"opts out meanwhile":         {given{failed, startedByIchor, offlineRebuilding("disabled")}, recovery{EndsRebuildOf: "data"}},
+		"rebuilds are disabled":      {given{failed, rebuildsDisabled}, nothing},
+		"Longhorn does it by itself": {given{failed, setting("offline-replica-rebuilding", "true")}, nothing},
+	} {
+		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+	}
+}
+
+func TestRebootEndsOnlyAfterTheOfflineRebuildOfAReplicaThatItFailed(t *testing.T) {
+	for value, want := range map[string]outcome{
+		"ignored":  blocked(storage.ReasonWaitingForRebuild),
+		"enabled":  blocked(storage.ReasonWaitingForRebuild),
+		"disabled": allowed().reporting("stays degraded"),
+	} {
+		c := given{volumeOn("a b c"), offlineRebuilding(value)}.build()
+		before := c.state().Baseline("a")
+
+		c.InstanceManagerPods[0].UID = "after the reboot"
+		replicaFailedOn("a")(c)
+		checkVerdict(t, want, c.state().Healed("a", before))
+	}
+}
+
+func TestDegradedVolumeNeedsTheUserOnlyIfNoRebuildWillStart(t *testing.T) {
+	const enable = `kubectl -n longhorn-system patch volumes.longhorn.io data --type=merge -p '{"spec":{"offlineRebuilding":"enabled"}}'`
+
+	degraded := blocked(storage.ReasonVolumeDegraded)
+	failed := all(volumeOn("a b c"), byDefault, replicaFailedOn("c"))
+	missing := all(volumeOn("a b"), byDefault, wantsReplicas(3))
+	full := diskStatus("c", func(d *longhorn.DiskStatus) { d.StorageScheduled = 100 * gib })
+	salvaged := replica("a", func(r *longhorn.Replica) { r.Spec.LastFailedAt = later })
+
+	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
+		"Ichor enables it":      {given{failed}, degraded.endsByItself().reporting("wait for Ichor")},
+		"it is enabled":         {given{failed, offlineRebuilding("enabled")}, degraded.endsByItself().reporting("wait for Longhorn")},
+		"opts out":              {given{failed, offlineRebuilding("disabled")}, degraded.needsUser().reporting(enable)},
+		"opts out, attached":    {given{failed, offlineRebuilding("disabled"), attachedTo("b")}, degraded.endsByItself()},
+		"before Longhorn 1.9":   {given{failed, offlineRebuilding("")}, degraded.needsUser().reporting("attach it")},
+		"rebuilds are disabled": {given{failed, attachedTo("b"), rebuildsDisabled}, degraded.needsUser().reporting(`-p '{"value":"5"}'`)},
+		"no disk has space":     {given{missing, full}, degraded.needsUser().reporting("add capacity")},
+		"a node may come back":  {given{missing, full, addNodes("d"), nodeDown("d")}, degraded.endsByItself()},
+
+		"attached in the UI to a deleted Node": {
+			given{volumeOn("a b c"), addNodes("d"), attachedBy("longhorn-api", "c"), nodeDeleted("c")}, degraded.needsUser().reporting(`{"id":null}`),
+		},
+	})
+	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"salvaged only replica": {
+			given{volumeOn("a"), salvaged}, blocked(storage.ReasonNoHealthyReplicaElsewhere).notEvictable().needsUser().reporting(`{"numberOfReplicas":2}`),
+		},
+	})
+}
