@@ -42,7 +42,8 @@ func TestContainerdSettingsThatTakeNoEffectAreReported(t *testing.T) {
 			"v1.14", []string{customization("a", "[plugins.'io.containerd.grpc.v1.cri']\nsandbox_image = 'r.example/pause:1'")}, verdict{warning: "sets sandbox_image under"},
 		},
 		"containerd's own mirrors": {
-			"v1.14", []string{customization("a", "[plugins.'io.containerd.cri.v1.images'.registry.mirrors.'docker.io']\nendpoint = ['https://m.example']")},
+			"v1.14",
+			[]string{customization("a", "[plugins.'io.containerd.cri.v1.images'.registry.mirrors.'docker.io']\nendpoint = ['https://m.example']")},
 			verdict{err: "use spec.registries"},
 		},
 	} {

@@ -28,8 +28,10 @@ const (
 	// Any names the mirror of every host that has none of its own.
 	Any = "*"
 
-	// DockerHub is the host in image references, and DockerHubEndpoint the one that serves those images.
-	DockerHub         = "docker.io"
+	// DockerHub is the host in image references.
+	DockerHub = "docker.io"
+
+	// DockerHubEndpoint is the host that serves those images.
 	DockerHubEndpoint = "registry-1.docker.io"
 )
 
