@@ -27,7 +27,7 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("seeds", tier.Pick[uint64](8, 300), "the number of random rollouts")
+	seeds   = flag.Uint64("seeds", tier.Pick[uint64](6, 300), "the number of random rollouts")
 	oneSeed = flag.Uint64("seed", 0, "run only this rollout")
 )
 

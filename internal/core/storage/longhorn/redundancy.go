@@ -199,18 +199,8 @@ func (s *State) copies(v *volumeState, request *storage.Request) copies {
 	for _, r := range v.replicas {
 		switch node := r.Spec.NodeID; {
 		case node == "":
-		case r.empty() && v.attached():
-			if node == request.Node {
-				c.rebuildingHere = true
-			} else {
-				c.rebuildingElsewhere = true
-			}
-		case node == request.Node && v.detached() && r.intact() && r.unproven():
-			c.unprovenHere++
 		case !v.healthy(r):
-			if lost := s.lostDisks[r.Spec.DiskID]; lost != nil && lost.record != nil && node != request.Node {
-				c.changedDisk = lost
-			}
+			c.addUnhealthy(v, r, node == request.Node, s.lostDisks[r.Spec.DiskID])
 		case node == request.Node:
 			c.here++
 		case s.host(node).kubernetes == nil:
@@ -230,6 +220,22 @@ func (s *State) copies(v *volumeState, request *storage.Request) copies {
 	c.colocated = c.colocated || c.here > 1
 
 	return c
+}
+
+// addUnhealthy records a replica that does not have all data. lost is its disk if that is gone.
+func (c *copies) addUnhealthy(v *volumeState, r *Replica, here bool, lost *lostDisk) {
+	rebuilding := r.empty() && v.attached()
+
+	switch {
+	case rebuilding && here:
+		c.rebuildingHere = true
+	case rebuilding:
+		c.rebuildingElsewhere = true
+	case here && v.detached() && r.intact() && r.unproven():
+		c.unprovenHere++
+	case !here && lost != nil && lost.record != nil:
+		c.changedDisk = lost
+	}
 }
 
 // usable checks that a healthy replica can be relied on for the duration of a disruption.
@@ -321,7 +327,7 @@ func (s *State) require(v *volumeState, c copies, required int) storage.VolumeVe
 	return result.Because(c.count(required))
 }
 
-func (c copies) count(required int) string {
+func (c *copies) count(required int) string {
 	return fmt.Sprintf("has %d of %d required healthy replicas on other nodes", c.elsewhere, required)
 }
 
