@@ -206,7 +206,7 @@ const (
 	// StorageStrategyEvict moves every replica away first.
 	StorageStrategyEvict StorageStrategy = "Evict"
 
-	// StorageStrategyNone does nothing.
+	// StorageStrategyNone requires no replica on another node, and moves none.
 	StorageStrategyNone StorageStrategy = "None"
 )
 
