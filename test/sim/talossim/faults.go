@@ -48,6 +48,10 @@ type Faults struct {
 
 	// NotMounted is the ID of a volume that is not mounted yet.
 	NotMounted string
+	// ResetStopsAfterState fails a reset once it has wiped STATE, as a busy partition does. The node still boots into maintenance mode.
+	ResetStopsAfterState bool
+	// DisksBusy makes BlockDeviceWipe fail.
+	DisksBusy bool
 	// TPMFails keeps TPM keys from opening a volume and from being enrolled.
 	TPMFails bool
 

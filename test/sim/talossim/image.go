@@ -58,6 +58,8 @@ type disk struct {
 	stateKeys keySlots
 	// partitions lists the partitions of all the machine's disks.
 	partitions []partition
+	// overwritten names the disks that no longer have the content of their options.
+	overwritten []string
 }
 
 // install writes an image to the non-default entry and makes it the default. A failed boot reverts to the previous default. A second

@@ -36,12 +36,13 @@ type keptDisk struct {
 	Config         []byte
 	StateKeys      keySlots
 	Partitions     []keptPartition
+	Overwritten    []string
 }
 
 type keptPartition struct {
 	Volume, Disk string
 	Index        int
-	Size         uint64
+	Offset, Size uint64
 	Filesystem   block.FilesystemType
 	Keys         keySlots
 	UUID         string
@@ -81,11 +82,12 @@ func (n *Node) kept() (content []byte, gone bool, err error) {
 		Options: n.options, Address: n.address, UUID: n.uuid, UserData: n.userData, Boots: n.boots, On: n.on,
 		Disk: keptDisk{
 			Slots: [2]string{d.slots[0].ref, d.slots[1].ref}, Next: d.next, Fallback: d.fallback, Installed: d.installed, Config: d.config, StateKeys: d.stateKeys,
+			Overwritten: d.overwritten,
 		},
 	}
 	for _, p := range d.partitions {
 		k.Disk.Partitions = append(k.Disk.Partitions, keptPartition{
-			Volume: p.volume, Disk: p.disk, Index: p.index, Size: p.size, Filesystem: p.filesystem, Keys: p.keys, UUID: p.uuid,
+			Volume: p.volume, Disk: p.disk, Index: p.index, Offset: p.offset, Size: p.size, Filesystem: p.filesystem, Keys: p.keys, UUID: p.uuid,
 		})
 	}
 	content, err = json.Marshal(k)
@@ -162,11 +164,11 @@ func (d *disk) restore(k keptDisk) error {
 	}
 	*d = disk{
 		slots: [2]osImage{image(k.Slots[0]), image(k.Slots[1])}, next: k.Next, fallback: k.Fallback, installed: k.Installed, config: k.Config,
-		stateKeys: k.StateKeys,
+		stateKeys: k.StateKeys, overwritten: k.Overwritten,
 	}
 	for _, p := range k.Partitions {
 		d.partitions = append(d.partitions, partition{
-			volume: p.Volume, disk: p.Disk, index: p.Index, size: p.Size, filesystem: p.Filesystem, keys: p.Keys, uuid: p.UUID,
+			volume: p.Volume, disk: p.Disk, index: p.Index, offset: p.Offset, size: p.Size, filesystem: p.Filesystem, keys: p.Keys, uuid: p.UUID,
 		})
 	}
 	return errors.Join(errs...)

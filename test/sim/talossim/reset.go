@@ -99,7 +99,13 @@ func (n *Node) userTargets(request *machine.ResetRequest) (map[string]bool, erro
 func (n *Node) wipe(config *nodeConfig, mode machine.ResetRequest_WipeMode, labels, disks map[string]bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.disk.drop(func(p partition) bool { return disks[p.disk] })
+	if n.faults.ResetStopsAfterState {
+		n.disk.wipe(false, map[string]bool{constants.StatePartitionLabel: true}, n.disks()[0].Name)
+		return
+	}
+	for name := range disks {
+		n.disk.erase(name)
+	}
 	if mode == machine.ResetRequest_USER_DISKS {
 		return
 	}

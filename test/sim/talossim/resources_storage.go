@@ -3,6 +3,8 @@
 package talossim
 
 import (
+	"slices"
+
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
@@ -16,6 +18,9 @@ func (b *boot) storageResources() []resource.Resource {
 	if c := b.config(); c != nil {
 		volumes = n.provision(c)
 	}
+	n.mu.Lock()
+	stored := disk{installed: n.disk.installed, partitions: slices.Clone(n.disk.partitions), overwritten: slices.Clone(n.disk.overwritten)}
+	n.mu.Unlock()
 	var all []resource.Resource
 	for _, disk := range n.disks() {
 		r := block.NewDisk(block.NamespaceName, disk.Name)
@@ -24,29 +29,25 @@ func (b *boot) storageResources() []resource.Resource {
 		spec.SetSize(disk.Size)
 		spec.IOSize, spec.SectorSize = sectorSize, sectorSize
 		spec.Model, spec.Serial, spec.Transport, spec.Rotational = disk.Model, disk.Serial, disk.Transport, disk.Rotational
-		spec.BusPath = disk.BusPath
-		if disk.Serial != "" {
-			spec.Symlinks = []string{"/dev/disk/by-id/" + disk.Transport + "-" + disk.Serial}
-		}
-		all = append(all, r, discoveredDisk(disk), kernelDevice(disk.Name, ""))
-		if disk.MBR {
+		spec.BusPath, spec.Symlinks = disk.BusPath, disk.links()
+		all = append(all, r, discoveredDisk(disk, stored.format(disk)), kernelDevice(disk.Name, ""))
+		if stored.hasMBR(disk) {
 			all = append(all, kernelDevice(disk.Name+"1", disk.Name))
 		}
 	}
-	n.mu.Lock()
-	installed, partitions := n.disk.installed, append([]partition(nil), n.disk.partitions...)
-	n.mu.Unlock()
-	if installed {
+	if stored.installed {
 		system := block.NewSystemDisk(block.NamespaceName, block.SystemDiskID)
 		system.TypedSpec().DiskID, system.TypedSpec().DevPath = n.disks()[0].Name, "/dev/"+n.disks()[0].Name
 		all = append(all, system)
 	}
-	for _, p := range partitions {
-		all = append(all, p.discovered(), kernelDevice(p.device(), p.disk))
+	for _, p := range stored.partitions {
+		if p.index > 0 {
+			all = append(all, p.discovered(), kernelDevice(p.device(), p.disk))
+		}
 	}
 	for _, v := range volumes {
 		all = append(all, v.status())
-		if v.target != "" && v.failed == nil && v.id != n.Faults().NotMounted {
+		if v.target != "" && v.failed == nil && !v.waiting && v.id != n.Faults().NotMounted {
 			all = append(all, v.mounted())
 		}
 	}
@@ -63,17 +64,14 @@ func kernelDevice(name, parent string) resource.Resource {
 	return r
 }
 
-func discoveredDisk(disk Disk) resource.Resource {
+func discoveredDisk(disk Disk, format string) resource.Resource {
 	r := block.NewDiscoveredVolume(block.NamespaceName, disk.Name)
 	spec := r.TypedSpec()
 	spec.DevPath, spec.Type = "/dev/"+disk.Name, "disk"
 	spec.SetSize(disk.Size)
-	spec.Name, spec.SectorSize, spec.IOSize = "gpt", sectorSize, sectorSize
-	if disk.MBR {
-		spec.Name = ""
-	}
-	if disk.ISO {
-		spec.Name, spec.Label = "iso9660", "TALOS"
+	spec.Name, spec.SectorSize, spec.IOSize = format, sectorSize, sectorSize
+	if format == "iso9660" {
+		spec.Label = "TALOS"
 	}
 	return r
 }
@@ -86,12 +84,7 @@ func (p partition) discovered() resource.Resource {
 	spec.Parent, spec.ParentDevPath = p.disk, "/dev/"+p.disk
 	spec.PartitionLabel, spec.PartitionIndex, spec.PartitionUUID = p.volume, uint(p.index), p.uuid
 	spec.SectorSize, spec.IOSize = sectorSize, sectorSize
-	switch {
-	case p.encrypted():
-		spec.Name = "luks"
-	case p.filesystem != block.FilesystemTypeNone:
-		spec.Name = p.filesystem.String()
-	}
+	spec.Name, spec.Offset = p.format(), p.offset
 	return r
 }
 
@@ -118,12 +111,20 @@ func (v volume) status() resource.Resource {
 	spec.MountSpec.TargetPath = v.target
 	if v.failed != nil {
 		spec.Phase, spec.PreFailPhase, spec.ErrorMessage = block.VolumePhaseFailed, block.VolumePhaseWaiting, v.failed.Error()
-		return r
+	}
+	if v.foundOn != "" {
+		spec.Location, spec.PreFailPhase = "/dev/"+v.foundOn, block.VolumePhasePrepared
+	}
+	if v.waiting {
+		spec.Phase = block.VolumePhaseWaiting
 	}
 	if v.on == nil {
 		return r
 	}
-	spec.Location, spec.MountLocation, spec.ParentLocation = "/dev/"+v.on.device(), v.on.mountDevice(), "/dev/"+v.on.disk
+	spec.Location, spec.MountLocation = "/dev/"+v.on.device(), v.on.mountDevice()
+	if v.on.index > 0 {
+		spec.ParentLocation = "/dev/" + v.on.disk
+	}
 	spec.PartitionIndex, spec.PartitionUUID, spec.UUID = v.on.index, v.on.uuid, v.on.uuid
 	spec.SetSize(v.on.size)
 	spec.Filesystem, spec.EncryptionProvider = v.on.filesystem, v.on.encryption()

@@ -12,7 +12,7 @@ func mayCall(method string, roles role.Set) bool {
 	allowed := []role.Role{role.Admin}
 
 	switch method {
-	case "ApplyConfiguration": // The method itself limits readers to maintenance mode.
+	case "ApplyConfiguration", "StorageService/BlockDeviceWipe": // The method itself limits readers to maintenance mode.
 		allowed = append(allowed, role.Reader)
 	case "Reboot", "Shutdown", "ServiceRestart", "ImagePull", "ImageService/Pull", "EtcdAlarmDisarm":
 		allowed = append(allowed, role.Operator)

@@ -16,6 +16,7 @@ import (
 	cosiserver "github.com/cosi-project/runtime/pkg/state/protobuf/server"
 	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
+	storageapi "github.com/siderolabs/talos/pkg/machinery/api/storage"
 	timeapi "github.com/siderolabs/talos/pkg/machinery/api/time"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"google.golang.org/grpc"
@@ -36,6 +37,7 @@ func (b *boot) newServer() *grpc.Server {
 		machine.RegisterLifecycleServiceServer(server, &lifecycleService{boot: b})
 		machine.RegisterImageServiceServer(server, &imageService{boot: b})
 	}
+	storageapi.RegisterStorageServiceServer(server, &storageService{boot: b})
 	timeapi.RegisterTimeServiceServer(server, &timeService{boot: b})
 	cosiapi.RegisterStateServer(server, cosiserver.NewState(state.Filter(&encodedState{CoreState: b.state, destroyed: &b.destroyed}, b.accessRule)))
 	return server

@@ -3,16 +3,10 @@
 package talossim
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 
 	"github.com/google/uuid"
-	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
-	"github.com/siderolabs/talos/pkg/machinery/cel"
-	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
-	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
@@ -36,6 +30,9 @@ type Disk struct {
 
 	// MBR is true for a disk with one partition in an MBR, which the kernel reads and Talos does not.
 	MBR bool
+
+	// Filesystem is one that another system has made on the whole disk, such as xfs.
+	Filesystem string
 }
 
 // gib is the number of bytes in a GiB.
@@ -49,27 +46,33 @@ const (
 	efiSize   = 2200 << 20
 	metaSize  = 1 << 20
 	stateSize = 100 << 20
-	// minimumSize is a volume's default minimum size.
-	minimumSize = 2 * gib
+	// The default minimum sizes of system and data volumes.
+	minimumSize     = 2 * gib
+	minimumDataSize = 100 << 20
 )
 
-// partition is a partition of a disk.
+// partition is a partition of a disk or, with index 0, a whole-disk volume.
 type partition struct {
 	// volume is the volume's ID, which is also the partition's label: EPHEMERAL, u-longhorn.
-	volume     string
-	disk       string
-	index      int
-	size       uint64
-	filesystem block.FilesystemType
-	uuid       string
+	volume       string
+	disk         string
+	index        int
+	offset, size uint64
+	filesystem   block.FilesystemType
+	uuid         string
 	// keys are those in the LUKS header. The map is replaced, never modified.
 	keys   keySlots
 	opened opening
+	// located is the boot in which Talos last found it. Until the next one, its settings no longer matter.
+	located int
 }
 
 func (p partition) encrypted() bool { return len(p.keys) > 0 }
 
 func (p partition) device() string {
+	if p.index == 0 {
+		return p.disk
+	}
 	if last := p.disk[len(p.disk)-1]; last >= '0' && last <= '9' {
 		return p.disk + "p" + strconv.Itoa(p.index)
 	}
@@ -85,6 +88,10 @@ type volume struct {
 	on     *partition
 	// failed is the error with which provisioning failed.
 	failed error
+	// foundOn is the disk on which a whole-disk volume has failed.
+	foundOn string
+	// waiting is true if the failure of an earlier volume keeps Talos from creating it.
+	waiting bool
 }
 
 func (n *Node) disks() []Disk {
@@ -106,6 +113,7 @@ func (n *Node) provision(c *nodeConfig) []volume {
 	} {
 		if n.disk.partition(fixed.volume) == nil {
 			fixed.disk = system
+			fixed.offset, _ = n.disk.free(n.disks()[0])
 			n.disk.add(fixed)
 			_ = n.unlock(fixed.volume, fixed.keys) // it was formatted with these keys
 		}
@@ -129,111 +137,13 @@ func (n *Node) provision(c *nodeConfig) []volume {
 		}
 		all = append(all, n.place(asked))
 	}
-	for _, user := range c.UserVolumeConfigs() {
-		all = append(all, n.place(request{
-			id: constants.UserVolumePrefix + user.Name(), target: constants.UserVolumeMountPoint + "/" + user.Name(),
-			filesystem: user.Filesystem().Type(), provisioning: user.Provisioning(), keys: slotsOf(user.Encryption()),
-			kind: user.Type().ValueOr(block.VolumeTypePartition),
-		}))
-	}
-	for _, raw := range c.RawVolumeConfigs() {
-		all = append(all, n.place(request{
-			id: constants.RawVolumePrefix + raw.Name(), provisioning: raw.Provisioning(), keys: slotsOf(raw.Encryption()),
-		}))
-	}
-	for _, swap := range c.SwapVolumeConfigs() {
-		all = append(all, n.place(request{
-			id: constants.SwapVolumePrefix + swap.Name(), filesystem: block.FilesystemTypeSwap, provisioning: swap.Provisioning(), keys: slotsOf(swap.Encryption()),
-		}))
+	blocked := false
+	for _, r := range c.dataVolumes() {
+		r.blocked = blocked
+		v := n.place(r)
+		all, blocked = append(all, v), blocked || v.failed != nil
 	}
 	return all
-}
-
-// request is a volume's configured settings.
-type request struct {
-	id, target   string
-	kind         block.VolumeType
-	filesystem   block.FilesystemType
-	provisioning config.VolumeProvisioningConfig
-	keys         keySlots
-	// system marks a Talos system volume, which defaults to the system disk.
-	system bool
-}
-
-// place finds a volume, or creates it on the first matching disk with enough space. The caller holds the lock.
-func (n *Node) place(r request) volume {
-	v := volume{id: r.id, target: r.target, kind: r.kind}
-	if r.kind == block.VolumeTypeDirectory {
-		return v
-	}
-	if n.disk.partition(r.id) != nil {
-		if v.failed = n.unlock(r.id, r.keys); v.failed == nil {
-			v.on = n.disk.partition(r.id)
-		}
-		return v
-	}
-	least := r.provisioning.MinSize().ValueOr(minimumSize)
-	matched := false
-	for i, disk := range n.disks() {
-		ok, err := disk.selected(r, i == 0)
-		if err != nil {
-			v.failed = fmt.Errorf("disk selector: %w", err)
-			return v
-		}
-		if !ok {
-			continue
-		}
-		matched = true
-		size := n.disk.free(disk)
-		if r.kind == block.VolumeTypeDisk && size != disk.Size {
-			continue
-		}
-		if most, limited := maximum(r.provisioning, disk.Size, size); limited {
-			size = min(size, most)
-		}
-		if size < least {
-			continue
-		}
-		n.disk.add(partition{volume: r.id, disk: disk.Name, size: size, filesystem: r.filesystem, keys: r.keys})
-		return n.place(r)
-	}
-	v.failed = errors.New("no disks matched selector for volume")
-	if matched {
-		v.failed = errors.New("no disk that matches has enough space for the volume")
-	}
-	return v
-}
-
-func maximum(p config.VolumeProvisioningConfig, whole, free uint64) (uint64, bool) {
-	if percent, relative := p.RelativeMaxSize().Get(); relative {
-		if p.MaxSizeNegative() {
-			return free - min(free, whole*percent/100), true
-		}
-		return whole * percent / 100, true
-	}
-	most, limited := p.MaxSize().Get()
-	if limited && p.MaxSizeNegative() {
-		return free - min(free, most), true
-	}
-	return most, limited
-}
-
-// selected reports whether a volume may be placed on the disk.
-func (d Disk) selected(r request, system bool) (bool, error) {
-	selector, found := r.provisioning.DiskSelector().Get()
-	if !found || selector.IsZero() {
-		return r.system && system, nil
-	}
-	return d.matches(selector, system)
-}
-
-func (d Disk) matches(selector cel.Expression, system bool) (bool, error) {
-	return selector.EvalBool(celenv.DiskLocator(), map[string]any{
-		"disk": &blockapi.DiskSpec{
-			DevPath: "/dev/" + d.Name, Size: d.Size, Transport: d.Transport, Model: d.Model, Serial: d.Serial, BusPath: d.BusPath, Rotational: d.Rotational,
-		},
-		"system_disk": system,
-	})
 }
 
 func (d *disk) partition(volume string) *partition {
@@ -245,7 +155,7 @@ func (d *disk) partition(volume string) *partition {
 	return &found
 }
 
-// add appends a partition after the existing ones.
+// add writes a partition, over whatever the disk held in a form that Talos does not recognize.
 func (d *disk) add(p partition) {
 	p.index = 1
 	for _, other := range d.partitions {
@@ -253,19 +163,73 @@ func (d *disk) add(p partition) {
 			p.index = max(p.index, other.index+1)
 		}
 	}
-	p.uuid = uuid.NewString()
-	d.partitions = append(d.partitions, p)
+	d.write(p)
 }
 
-// free returns a disk's unpartitioned space.
-func (d *disk) free(of Disk) uint64 {
-	left := of.Size
+func (d *disk) write(p partition) {
+	p.uuid = uuid.NewString()
+	d.partitions = append(d.partitions, p)
+	d.loseContent(p.disk)
+}
+
+// loseContent ends what the options say that a disk holds.
+func (d *disk) loseContent(name string) {
+	if !slices.Contains(d.overwritten, name) {
+		d.overwritten = append(d.overwritten, name)
+	}
+}
+
+// hasMBR reports whether a disk still has the MBR of its options.
+func (d *disk) hasMBR(of Disk) bool { return of.MBR && !slices.Contains(d.overwritten, of.Name) }
+
+// format returns what Talos recognizes on a disk as a whole.
+func (d *disk) format(of Disk) string {
+	i := slices.IndexFunc(d.partitions, func(p partition) bool { return p.disk == of.Name })
+	switch {
+	case i >= 0 && d.partitions[i].index == 0:
+		return d.partitions[i].format()
+	case i >= 0:
+		return "gpt"
+	case slices.Contains(d.overwritten, of.Name):
+		return ""
+	case of.ISO:
+		return "iso9660"
+	default:
+		return of.Filesystem
+	}
+}
+
+func (p partition) format() string {
+	switch {
+	case p.encrypted():
+		return "luks"
+	case p.filesystem != block.FilesystemTypeNone:
+		return p.filesystem.String()
+	default:
+		return ""
+	}
+}
+
+// free returns a disk's largest unpartitioned space.
+func (d *disk) free(of Disk) (offset, size uint64) {
+	size = d.freeAt(of, 0)
 	for _, p := range d.partitions {
-		if p.disk == of.Name {
-			left -= min(left, p.size)
+		if end := p.offset + p.size; p.disk == of.Name && d.freeAt(of, end) > size {
+			offset, size = end, d.freeAt(of, end)
 		}
 	}
-	return left
+	return offset, size
+}
+
+// freeAt returns the unpartitioned space that begins at an offset.
+func (d *disk) freeAt(of Disk, offset uint64) uint64 {
+	end := of.Size
+	for _, p := range d.partitions {
+		if p.disk == of.Name && p.offset >= offset {
+			end = min(end, p.offset)
+		}
+	}
+	return end - min(end, offset)
 }
 
 // drop removes partitions.
