@@ -3,6 +3,8 @@
 package webhooks
 
 import (
+	"slices"
+
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -11,6 +13,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
@@ -33,13 +36,20 @@ func isOfPool(config *bootstrapv1.TalosConfig) bool {
 	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
 }
 
-// changeOfStorage allows every change, but warns that existing disk layouts stay unchanged.
+// changeOfStorage allows every change, but warns of one to a volume that nodes may have.
 func changeOfStorage(_ admission.Request, before, after *bootstrapv1.TalosStorage) (field.ErrorList, []string) {
-	if before.Spec.Preset == after.Spec.Preset && equality.Semantic.DeepEqual(before.Spec.Volume, after.Spec.Volume) {
-		return nil, nil
+	for _, old := range storage.Disks(&before.Spec) {
+		kept := slices.ContainsFunc(storage.Disks(&after.Spec), func(disk storage.Disk) bool {
+			return disk.VolumeID == old.VolumeID && equality.Semantic.DeepEqual(disk.Volume, old.Volume)
+		})
+
+		if !kept {
+			return nil, []string{"volume " + old.VolumeID + " changes: a node that lacks it gets the change, but an existing volume can only grow, " +
+				"which reboots its node; clusterctl ichor plan shows the result for each node"}
+		}
 	}
 
-	return nil, []string{"spec.volume: the change only affects new machines, because Talos does not change an existing disk layout"}
+	return nil, nil
 }
 
 // changeOfClusterConfig allows every change, but warns if a move could not recreate the object.

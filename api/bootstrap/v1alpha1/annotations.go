@@ -57,6 +57,10 @@ const (
 	// status.inputs: [{"kind":"TalosConfigPatch","name":"gpu","generation":3,"layer":"Pool"}]. Without a name it is that of the machine's
 	// TalosConfig. A patch counts as applied when it is in there with its present generation.
 	RunningInputsAnnotation = "bootstrap.ichor.maesh.dev/running-inputs"
+
+	// UnreadyVolumesAnnotation lists the node's user, raw and swap volumes that are not ready and mounted, as JSON. It is absent if there
+	// are none.
+	UnreadyVolumesAnnotation = "bootstrap.ichor.maesh.dev/unready-volumes"
 )
 
 // Annotations that you set on a Machine to override a storage verdict. Each value is a comma-separated list of names.

@@ -256,8 +256,8 @@ const (
 
 // TalosStorage's Ready condition and its reasons.
 const (
-	// TalosStorageReadyCondition is true when every governed Machine runs a config that contains this generation. It is also true if
-	// there are none, so that a GitOps tool can go on to create them.
+	// TalosStorageReadyCondition is true when every governed Machine runs a config that contains this generation, and has its
+	// volumes ready. It is also true if there are none, so that a GitOps tool can go on to create them.
 	TalosStorageReadyCondition = clusterv1.ReadyCondition
 
 	// TalosStorageReadyReason means that all governed Machines are prepared.
@@ -269,8 +269,11 @@ const (
 	// TalosStorageNoMachinesSelectedReason means that the TalosStorage governs no Machine.
 	TalosStorageNoMachinesSelectedReason = "NoMachinesSelected"
 
-	// TalosStorageMachinesNotConvergedReason means that a governed Machine has not joined or runs an older config.
+	// TalosStorageMachinesNotConvergedReason means that a governed Machine has not joined, runs an older config, or waits for a volume.
 	TalosStorageMachinesNotConvergedReason = "MachinesNotConverged"
+
+	// TalosStorageVolumeFailedReason means that Talos has failed to create or open a volume on a governed Machine.
+	TalosStorageVolumeFailedReason = "VolumeFailed"
 )
 
 // TalosStorage's informational conditions and their reasons. They do not affect Ready.

@@ -57,6 +57,15 @@ type TalosStorageSpec struct {
 	// +optional
 	StorageReserved *resource.Quantity `json:"storageReserved,omitempty"`
 
+	// additionalDisks are further Longhorn disks on each node, each on its own Talos volume. On a node that Longhorn already knows,
+	// the condition DisksReady gives the command that adds one.
+	// +optional
+	// +listType=map
+	// +listMapKey=name
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=32
+	AdditionalDisks []StorageDisk `json:"additionalDisks,omitempty"`
+
 	// namespace that the storage system runs in. Defaults to longhorn-system.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
@@ -77,6 +86,33 @@ type TalosStorageSpec struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=100
 	MaxConcurrentDisruptions int32 `json:"maxConcurrentDisruptions,omitempty"`
+}
+
+// StorageDisk is a Longhorn disk with the Talos volume under it.
+type StorageDisk struct {
+	// name identifies the disk. The Talos volume and the Longhorn disk are both named longhorn-<name>.
+	// +required
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=25
+	Name string `json:"name,omitempty"`
+
+	// volume is the Talos volume, of type Partition or Disk.
+	// +required
+	Volume StorageVolume `json:"volume,omitempty,omitzero"`
+
+	// diskTags are Longhorn tags of this disk. It does not inherit spec.diskTags.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=63
+	DiskTags []string `json:"diskTags,omitempty"`
+
+	// storageReserved is the space on this disk that Longhorn leaves free. It has the form and the default of spec.storageReserved.
+	// +optional
+	StorageReserved *resource.Quantity `json:"storageReserved,omitempty"`
 }
 
 // StorageVolumeType is the kind of Talos volume under a storage system.
@@ -106,7 +142,8 @@ type StorageVolume struct {
 	// +required
 	Type StorageVolumeType `json:"type,omitempty"`
 
-	// diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`.
+	// diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`. With
+	// type Disk, it must match exactly one disk, and cannot use system_disk.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=2048
@@ -119,13 +156,19 @@ type StorageVolume struct {
 	// +kubebuilder:validation:MaxLength=32
 	MinSize string `json:"minSize,omitempty"`
 
-	// maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk, for example "80%". Defaults to
-	// the whole disk.
+	// maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example "80%".
+	// Defaults to all of it.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$`
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
 	MaxSize string `json:"maxSize,omitempty"`
+
+	// grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it, or then raising
+	// maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset or not a percentage. Defaults to
+	// Disabled.
+	// +optional
+	Grow EnabledState `json:"grow,omitempty"`
 
 	// filesystem of the volume. Defaults to xfs. The longhorn-v2 preset has none.
 	// +optional

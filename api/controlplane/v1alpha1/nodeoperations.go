@@ -39,6 +39,10 @@ const (
 	// DropExtensionAnnotation names a system extension that an upgrade may remove although the infrastructure provider needs it.
 	DropExtensionAnnotation = "controlplane.ichor.maesh.dev/drop-extension"
 
+	// OverwriteDisksAnnotation lists the disks whose data a new volume may overwrite, separated by commas, as the plan names them. The
+	// controller removes it once the node has the volume.
+	OverwriteDisksAnnotation = "controlplane.ichor.maesh.dev/overwrite-disks"
+
 	// LastKnownNodeAnnotation holds the node's identity and addresses, as JSON, for when the infrastructure provider reports no IP address.
 	// Remove it to have it recorded again from the Machine's Node.
 	LastKnownNodeAnnotation = "controlplane.ichor.maesh.dev/last-known-node"
@@ -88,6 +92,15 @@ const (
 
 	// ConfigNotApplicableReason means that a config change is impossible or destructive on a running node.
 	ConfigNotApplicableReason = "ConfigNotApplicable"
+
+	// DiskHoldsDataReason means that a new volume would overwrite data, and waits for the overwrite-disks annotation.
+	DiskHoldsDataReason = "DiskHoldsData"
+
+	// VolumeFailedReason means that Talos has failed to create or open a volume of the node's config.
+	VolumeFailedReason = "VolumeFailed"
+
+	// VolumePendingReason means that a volume of the node's config is not yet ready and mounted.
+	VolumePendingReason = "VolumePending"
 
 	// OperationFailedReason means that an operation failed and stopped the rollout.
 	OperationFailedReason = "OperationFailed"

@@ -150,7 +150,7 @@ type BlockFilesystemSpec struct {
 }
 
 type BlockMountSpec struct {
-	// Mounts with nosuid and nodev. On by default.
+	// Mounts with nosuid and nodev, and ETCD and LOG also with noexec. On by default.
 	// +optional
 	Secure *bool `json:"secure,omitempty"`
 
@@ -203,7 +203,7 @@ type BlockUserMountSpec struct {
 	// +optional
 	DisableAccessTime *bool `json:"disableAccessTime,omitempty"`
 
-	// Mounts with nosuid and nodev. On by default.
+	// Mounts with nosuid, nodev and, since Talos 1.14, noexec. On by default.
 	// +optional
 	Secure *bool `json:"secure,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -117,10 +119,14 @@ func (o *operation) assess(ctx context.Context) error {
 	key := nodeops.Digest(o.basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
-		o.State.History.Booted, o.State.Interrupted(), o.Node.Facts(), o.takeBackTarget(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config)))
+		o.State.History.Booted, o.State.Interrupted(), node.Facts(), o.takeBackTarget(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config),
+		o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation]))
+
+	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return o.nodes.Disks(ctx, o.machine.Name) })
+	disksKey := func() string { return nodeops.Digest(fmt.Sprint(readDisks())) }
 
 	o.result = o.shared.result(o.machine.Name)
-	if o.result.key == key {
+	if o.result.key == key && (o.result.disksKey == "" || o.result.disksKey == disksKey()) {
 		return nil
 	}
 
@@ -140,7 +146,14 @@ func (o *operation) assess(ctx context.Context) error {
 		return err
 	}
 
-	var keptErr error
+	var keptErr, disksErr error
+
+	subject.Disks = func() (disks []volumes.Disk) {
+		disks, disksErr = readDisks()
+		o.result.disksKey = disksKey()
+
+		return disks
+	}
 
 	// Only a node that has had a change has kept configs.
 	if o.State.History.Trial.Rollout != "" {
@@ -154,7 +167,7 @@ func (o *operation) assess(ctx context.Context) error {
 	o.result.Assessment = assess.Assess(subject)
 	o.result.fingerprint = subject.Fingerprint
 
-	return keptErr
+	return cmp.Or(keptErr, disksErr)
 }
 
 // takeBackTarget returns the hash of the config that the node is to go back to, or "".
@@ -174,6 +187,7 @@ func (o *operation) assessedNode() nodeops.Node {
 	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light() && nodeops.Hash(node.Active) == record.Work.ConfigHash
 	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
 		node.Active = node.Persistent
+		node.Volumes = slices.DeleteFunc(slices.Clone(node.Volumes), func(v volumes.Status) bool { return slices.Contains(record.Work.Volumes, v.ID) })
 	}
 
 	return node

@@ -49,7 +49,7 @@ func (o *operation) write(ctx context.Context, next nodeops.State) error {
 		changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = o.lastKnown
 	}
 
-	if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next)); err != nil {
+	if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next), o.describeVolumes(changed.Annotations, next)); err != nil {
 		return err
 	}
 
@@ -149,6 +149,30 @@ func (o *operation) describeConfig(annotations map[string]string, next nodeops.S
 	}
 
 	return nil
+}
+
+// describeVolumes records the volumes that the node lacks, for the status of TalosStorages. It also ends a consent that has been used,
+// because a device path may name another disk after the next boot.
+func (o *operation) describeVolumes(annotations map[string]string, next nodeops.State) error {
+	if polled := o.Node.Active != nil; next.Running() || !polled {
+		return nil
+	}
+
+	if o.State.Record.Work.Formats && nodeops.Hash(o.Node.Active) == o.State.Record.Work.ConfigHash {
+		delete(annotations, controlplanev1.OverwriteDisksAnnotation)
+	}
+
+	unready := o.Node.Volumes.Unready()
+	if len(unready) == 0 {
+		delete(annotations, bootstrapv1.UnreadyVolumesAnnotation)
+
+		return nil
+	}
+
+	encoded, err := json.Marshal(unready)
+	annotations[bootstrapv1.UnreadyVolumesAnnotation] = string(encoded)
+
+	return err
 }
 
 // completeUpdate brings the specs of a control-plane Machine and its TalosConfig up to date once the node runs the new config.

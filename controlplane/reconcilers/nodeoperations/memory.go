@@ -116,6 +116,9 @@ type result struct {
 	// key covers everything that the assessment depends on. fingerprint is that of the config's inputs.
 	key, fingerprint string
 
+	// disksKey covers the node's disks, if the assessment has read them.
+	disksKey string
+
 	// generations are those of the config's inputs.
 	generations map[machineconfig.ObjectKey]int64
 
@@ -215,7 +218,7 @@ func (c *clusterMemory) remember(machine string, now result) bool {
 	before := c.results[machine]
 	c.results[machine] = now
 
-	reassessed := before.key != now.key || before.revision != now.revision || before.last != now.last
+	reassessed := before.key != now.key || before.disksKey != now.disksKey || before.revision != now.revision || before.last != now.last
 	healthChanged := before.ready != now.ready || before.problem != now.problem || before.serviceError != now.serviceError
 
 	return reassessed || healthChanged

@@ -21,6 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
@@ -93,10 +94,13 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 }
 
 // convergence returns the parts of a Machine that Ready depends on.
-func convergence(object client.Object) [2]string {
+func convergence(object client.Object) [4]string {
 	machine, _ := object.(*clusterv1.Machine)
 
-	return [2]string{machine.Status.NodeRef.Name, machine.Annotations[bootstrapv1.RunningInputsAnnotation]}
+	return [4]string{
+		machine.Status.NodeRef.Name, machine.Annotations[bootstrapv1.RunningInputsAnnotation],
+		machine.Annotations[bootstrapv1.UnreadyVolumesAnnotation], machine.Annotations[controlplanev1.OperationFailedAnnotation],
+	}
 }
 
 func (r *Reconciler) enqueue(ctx context.Context, machine client.Object, q queue) {

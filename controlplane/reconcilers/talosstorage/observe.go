@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -84,7 +85,7 @@ func (r *Reconciler) observe(ctx context.Context, object *bootstrapv1.TalosStora
 			}
 
 			if governing != nil && governing.Name == object.Name {
-				c.machines = append(c.machines, machine{Machine: m, converged: r.converged(ctx, m, object)})
+				c.machines = append(c.machines, machine{Machine: m, converged: r.converged(ctx, target, m, object)})
 			}
 		}
 
@@ -115,15 +116,18 @@ func (r *Reconciler) observeSchematics(ctx context.Context, c *cluster, target *
 }
 
 // converged reports whether the node is known to run a config that contains this generation of the TalosStorage.
-func (r *Reconciler) converged(ctx context.Context, m *clusterv1.Machine, object *bootstrapv1.TalosStorage) bool {
+func (r *Reconciler) converged(ctx context.Context, target *clusterv1.Cluster, m *clusterv1.Machine, object *bootstrapv1.TalosStorage) bool {
 	var (
 		config bootstrapv1.TalosConfig
 		err    error
 	)
 
-	if running, recorded := m.Annotations[bootstrapv1.RunningInputsAnnotation]; recorded {
+	switch running, recorded := m.Annotations[bootstrapv1.RunningInputsAnnotation]; {
+	case recorded:
 		err = json.Unmarshal([]byte(running), &config.Status.Inputs)
-	} else {
+	case target.Spec.ControlPlaneRef.APIGroup == controlplanev1.GroupVersion.Group && storage.NeedsDisk(&object.Spec):
+		return false // node operations have yet to read the node's volumes
+	default:
 		err = r.Client.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Spec.Bootstrap.ConfigRef.Name}, &config)
 	}
 

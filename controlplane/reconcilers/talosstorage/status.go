@@ -3,7 +3,7 @@
 package talosstorage
 
 import (
-	"fmt"
+	"cmp"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -78,43 +78,11 @@ func setStatus(object *bootstrapv1.TalosStorage, clusters []cluster) {
 	object.Status.ObservedGeneration = object.Generation
 	object.Status.BlockingVolumes = s.blocking[:min(len(s.blocking), maxBlockingVolumes)]
 
-	conditions.Set(object, ready(clusters))
+	conditions.Set(object, ready(&object.Spec, clusters))
 	conditions.Set(object, s.settings.condition(bootstrapv1.StorageSystemConsistentCondition, bootstrapv1.StorageSettingsMismatchReason))
 	conditions.Set(object, s.extensions.condition(bootstrapv1.ExtensionsPresentCondition, bootstrapv1.StorageMissingExtensionsReason))
 	conditions.Set(object, s.disks.condition(bootstrapv1.DisksReadyCondition, bootstrapv1.StorageDisksNotReadyReason))
 	conditions.Set(object, s.safety.condition(bootstrapv1.StorageSafeCondition, bootstrapv1.StorageVolumesBlockingReason))
-}
-
-func ready(clusters []cluster) metav1.Condition {
-	var (
-		governed int
-		waiting  []string
-	)
-
-	for _, c := range clusters {
-		for _, m := range c.machines {
-			governed++
-
-			if !m.converged && m.DeletionTimestamp.IsZero() {
-				waiting = append(waiting, m.Name)
-			}
-		}
-	}
-
-	condition := metav1.Condition{Type: bootstrapv1.TalosStorageReadyCondition, Status: metav1.ConditionTrue, Reason: bootstrapv1.TalosStorageReadyReason}
-
-	switch {
-	case len(clusters) == 0:
-		condition.Reason, condition.Message = bootstrapv1.TalosStorageClusterNotFoundReason, "No Cluster matches spec.clusterName or spec.clusterSelector yet"
-	case governed == 0:
-		condition.Reason = bootstrapv1.TalosStorageNoMachinesSelectedReason
-		condition.Message = "No Machine matches spec.machineSelector yet, or a TalosStorage that sorts earlier by name governs them"
-	case len(waiting) > 0:
-		condition.Status, condition.Reason = metav1.ConditionFalse, bootstrapv1.TalosStorageMachinesNotConvergedReason
-		condition.Message = fmt.Sprintf("Waiting for Machines to run a config with this generation: %s. For Machines that have already joined, see clusterctl ichor plan", prose.Names(waiting))
-	}
-
-	return condition
 }
 
 func (s *survey) checkPreparation(c cluster) {
@@ -137,9 +105,21 @@ func (s *survey) checkPreparation(c cluster) {
 		s.extensions.record("Node "+m.node.Name, storage.ExtensionsProblem(m.node))
 
 		if c.state.Installed() {
-			s.disks.record("Node "+m.node.Name, c.state.DiskProblem(&s.object.Spec, m.node))
+			s.disks.record("Node "+m.node.Name, s.diskProblem(c, m))
 		}
 	}
+}
+
+// diskProblem advises adding a disk to Longhorn only once its volume is mounted. Longhorn would otherwise fill the system disk.
+func (s *survey) diskProblem(c cluster, m machine) string {
+	spec := &s.object.Spec
+
+	problem := c.state.DiskProblem(spec, m.node)
+	if volumes, _ := m.volumeProblem(spec); volumes != "" || !m.converged {
+		return cmp.Or(volumes, problem)
+	}
+
+	return cmp.Or(c.state.UnaddedDisks(spec, m.node.Name), problem, c.state.AdditionalDiskProblem(spec, m.node.Name))
 }
 
 func (s *survey) checkVolumes(c cluster) {

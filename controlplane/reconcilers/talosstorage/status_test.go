@@ -14,13 +14,14 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
 
 func TestStorageIsReadyWithoutMachines(t *testing.T) {
-	NewWithT(t).Expect(ready([]cluster{{name: "c"}})).To(And(
+	NewWithT(t).Expect(ready(&bootstrapv1.TalosStorageSpec{}, []cluster{{name: "c"}})).To(And(
 		HaveField("Status", metav1.ConditionTrue), HaveField("Reason", bootstrapv1.TalosStorageNoMachinesSelectedReason)))
 }
 
@@ -99,5 +100,36 @@ func TestGenerationChangeCountsAsAnEditUnlessAMoveResetItToOne(t *testing.T) {
 		"edited after a move": {5, 2, false},
 	} {
 		NewWithT(t).Expect(sameGeneration(test.running, test.current)).To(Equal(test.want), name)
+	}
+}
+
+func TestStorageIsReadyOnlyWithItsVolumes(t *testing.T) {
+	const (
+		failed     = `[{"id":"u-longhorn-hdd","phase":"failed","error":"no disks matched"}]`
+		unmounted  = `[{"id":"u-longhorn","phase":"ready","unmounted":true}]`
+		ofAPatch   = `[{"id":"u-scratch","phase":"failed"}]`
+		tryFailed  = `{"kind":"Config","goal":"g","check":"volumes","message":"volume u-longhorn is in phase failed: no space"}`
+		otherCause = `{"kind":"Config","goal":"g","check":"kubelet","message":"it crashed"}`
+	)
+
+	spec := &bootstrapv1.TalosStorageSpec{AdditionalDisks: []bootstrapv1.StorageDisk{{Name: "hdd"}}}
+
+	for name, test := range map[string]struct{ unready, failure, reason, message string }{
+		"all are ready":          {reason: "Ready"},
+		"a patch's volume fails": {unready: ofAPatch, reason: "Ready"},
+		"one fails":              {unready: failed, reason: "VolumeFailed", message: "Machine w1: volume u-longhorn-hdd is in phase failed: no disks matched"},
+		"one is not mounted":     {unready: unmounted, reason: "MachinesNotConverged", message: "Machine w1: volume u-longhorn is ready, but not mounted"},
+		"the change was undone":  {failure: tryFailed, reason: "VolumeFailed", message: "Machine w1: volume u-longhorn is in phase failed: no space"},
+		"for another cause":      {failure: otherCause, reason: "MachinesNotConverged", message: "w1"},
+	} {
+		m := machine{Machine: &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}, converged: test.failure == ""}
+		m.Annotations = map[string]string{bootstrapv1.UnreadyVolumesAnnotation: test.unready}
+
+		if test.failure != "" {
+			m.Annotations[controlplanev1.OperationFailedAnnotation] = test.failure
+		}
+
+		NewWithT(t).Expect(ready(spec, []cluster{{machines: []machine{m}}})).To(And(
+			HaveField("Reason", test.reason), HaveField("Message", ContainSubstring(test.message))), name)
 	}
 }

@@ -31,6 +31,8 @@ func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error
 		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, s.config())
 	case hosts.Reset:
 		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks)
+	case hosts.Wipe:
+		err = talos.WipeInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, decision.Devices)
 	case hosts.Reboot:
 		err = s.nodes.Restart(ctx, s.machine.Name, s.Node.Boot)
 	case hosts.ShutDown:

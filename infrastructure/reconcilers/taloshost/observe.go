@@ -185,7 +185,16 @@ func (s *scope) probeMember(ctx context.Context) hosts.Node {
 		return hosts.Node{Problem: "failed to read its cluster's credentials: " + err.Error()}
 	}
 
-	return s.nodes.InspectHost(ctx, machine.Name)
+	node := s.nodes.InspectHost(ctx, machine.Name)
+
+	// A reset records which disks it is to wipe.
+	if node.Mode == hosts.Member && s.Claimant.HostMachine != hosts.Present && len(s.Spec.Release.WipeDisks) > 0 {
+		if err := s.nodes.ReadDisks(ctx, machine.Name, &node); err != nil {
+			return hosts.Node{Problem: talos.Message(err)}
+		}
+	}
+
+	return node
 }
 
 func (s *scope) connect(ctx context.Context, machine talos.Machine) error {

@@ -3,157 +3,114 @@
 package talos
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
-	"github.com/siderolabs/talos/pkg/machinery/cel"
-	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
-	"github.com/siderolabs/talos/pkg/machinery/config/config"
-	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
-	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/resources/block"
+	"k8s.io/utils/ptr"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// SelectedDisks returns the disks of a host in maintenance mode that a config writes to. Of the disks that a volume's selector matches,
-// Talos may choose any.
-func SelectedDisks(data []byte, node hosts.Node) (selected hosts.Disks) {
-	loaded, err := configloader.NewFromBytes(data)
-	if err != nil || loaded.Machine() == nil {
-		return selected
+// SelectedDisks returns the disks of a host in maintenance mode that a config writes to.
+func SelectedDisks(config []byte, node hosts.Node) hosts.Disks {
+	system, placements := volumes.ForInstall(config, disksOf(node))
+
+	lines := make([]string, len(placements))
+	for i, placement := range placements {
+		lines[i] = placement.String()
 	}
 
-	// Talos stays on the disk that it is installed on.
-	system := slices.IndexFunc(node.Disks, func(disk infrastructurev1.HostDisk) bool { return disk.Use == infrastructurev1.DiskSystem })
-	if system < 0 {
-		system = slices.IndexFunc(node.Disks, func(disk infrastructurev1.HostDisk) bool { return installsOn(loaded, specOf(node, disk)) })
-	}
-
-	var volumes []string
-
-	for i, disk := range node.Disks {
-		spec := specOf(node, disk)
-
-		if i == system {
-			selected.System = hosts.DescribeDisk(disk)
-		} else if slices.ContainsFunc(loaded.Documents(), func(d config.Document) bool { return hasVolumeOn(d, spec, false) }) {
-			volumes = append(volumes, hosts.DescribeDisk(disk))
-		}
-	}
-
-	selected.Volumes = strings.Join(volumes, "\n")
-
-	return selected
+	return hosts.Disks{System: system.Description, Installed: system.System, Volumes: strings.Join(lines, "\n")}
 }
 
-// NewVolumeDisks describes the disks of a running node that are selected by the volumes that a config adds or changes.
-func (n *Nodes) NewVolumeDisks(ctx context.Context, machine string, desired []byte) ([]string, error) {
+// Disks returns the disks of a running node.
+func (n *Nodes) Disks(ctx context.Context, machine string) ([]volumes.Disk, error) {
 	var node hosts.Node
 
-	probed, probeErr := n.Probe(ctx, machine)
-	disksErr := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { return readDisks(ctx, s.conn.state, &node) })
+	err := n.ReadDisks(ctx, machine, &node)
+
+	return disksOf(node), err
+}
+
+// ReadDisks adds the disks of a running node to its description.
+func (n *Nodes) ReadDisks(ctx context.Context, machine string, into *hosts.Node) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		return s.query(ctx, func(ctx context.Context) error { return readDisks(ctx, s.conn.state, into) })
+	})
+}
+
+// Placements returns what another config does to the disks of a running node.
+func (n *Nodes) Placements(ctx context.Context, machine string, desired []byte) ([]volumes.Placement, error) {
+	node, probeErr := n.Probe(ctx, machine)
+	disks, disksErr := n.Disks(ctx, machine)
 
 	if err := cmp.Or(probeErr, disksErr); err != nil {
 		return nil, err
 	}
 
-	return newVolumeDisks(probed.Active, desired, node), nil
+	return volumes.ForChange(node.Active, desired, node.Volumes, func() []volumes.Disk { return disks }), nil
 }
 
-func newVolumeDisks(active, desired []byte, node hosts.Node) (disks []string) {
-	before, beforeErr := configloader.NewFromBytes(active)
-	after, afterErr := configloader.NewFromBytes(desired)
+func disksOf(node hosts.Node) []volumes.Disk {
+	disks := make([]volumes.Disk, len(node.Disks))
 
-	if beforeErr != nil || afterErr != nil {
-		return nil
-	}
+	for i, disk := range node.Disks {
+		details, spec := node.DiskDetails[disk.Path], &blockapi.DiskSpec{}
+		_ = spec.UnmarshalVT(details.Spec) // readDisks has encoded it.
 
-	changed := slices.DeleteFunc(slices.Clone(after.Documents()), func(document config.Document) bool {
-		encoded := volumesOf(document)
-
-		return slices.ContainsFunc(before.Documents(), func(old config.Document) bool { return bytes.Equal(volumesOf(old), encoded) })
-	})
-
-	for _, disk := range node.Disks {
-		spec, system := specOf(node, disk), disk.Use == infrastructurev1.DiskSystem
-
-		if slices.ContainsFunc(changed, func(d config.Document) bool { return hasVolumeOn(d, spec, system) }) {
-			disks = append(disks, hosts.DescribeDisk(disk))
+		disks[i] = volumes.Disk{
+			Path: disk.Path, Links: spec.GetSymlinks(), Description: hosts.DescribeDisk(disk),
+			ID:   cmp.Or(node.HardwareID(disk), disk.Path),
+			Size: spec.GetSize(), System: disk.Use == infrastructurev1.DiskSystem, ReadOnly: spec.GetReadonly() || spec.GetCdrom(),
+			Format: details.Format, Partitions: details.Table, UnknownTable: details.Format == "" && len(details.Partitions) > 0,
+			Spec: spec, Volume: &blockapi.DiscoveredVolumeSpec{Type: "disk", DevPath: disk.Path, Size: spec.GetSize(), Name: details.Format},
 		}
 	}
 
 	return disks
 }
 
-// volumesOf encodes a document, or only the disks of the legacy one.
-func volumesOf(document config.Document) []byte {
-	var part any = document
-	if legacy, ok := document.(*v1alpha1.Config); ok {
-		part = legacy.Machine().Disks()
+// readVolumes reads the state of the data volumes, and the failures to enroll or remove a key on any volume.
+func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
+	statuses, err := readAll[*block.VolumeStatus](ctx, s)
+	node.FailedKeySyncs = map[string]int{}
+
+	for _, status := range statuses {
+		id, spec := status.Metadata().ID(), status.TypedSpec()
+
+		if len(spec.EncryptionFailedSyncs) > 0 {
+			node.FailedKeySyncs[id] = ptr.Deref(spec.EncryptionSlot, 0)
+		}
+
+		if volumes.IsData(id) {
+			node.Volumes = append(node.Volumes, volumes.Status{
+				ID: id, Phase: spec.Phase.String(), Error: prose.Shorten(prose.InLine(spec.ErrorMessage)),
+				Disk: cmp.Or(spec.ParentLocation, spec.Location), Size: spec.Size, Unmounted: strings.HasPrefix(id, constants.UserVolumePrefix),
+			})
+		}
 	}
 
-	encoded, _ := encoder.NewEncoder(part, encoder.WithComments(encoder.CommentsDisabled)).Encode() // It was decoded from YAML.
-
-	return encoded
-}
-
-func specOf(node hosts.Node, disk infrastructurev1.HostDisk) *blockapi.DiskSpec {
-	spec := &blockapi.DiskSpec{}
-	_ = spec.UnmarshalVT(node.DiskDetails[disk.Path].Spec) // readDisks has encoded it.
-
-	return spec
-}
-
-func installsOn(c config.Config, disk *blockapi.DiskSpec) bool {
-	if unattended := c.UnattendedInstallConfig(); unattended != nil {
-		return selects(unattended.VolumeSelector(), disk, false)
+	if err != nil || len(node.Volumes) == 0 {
+		return err
 	}
 
-	if selector, _ := c.Machine().Install().DiskMatchExpression(); selector != nil {
-		return selects(*selector, disk, false)
+	mounts, err := readAll[*block.MountStatus](ctx, s)
+
+	for _, mount := range mounts {
+		for i := range node.Volumes {
+			if node.Volumes[i].ID == mount.TypedSpec().Spec.VolumeID {
+				node.Volumes[i].Unmounted = false
+			}
+		}
 	}
 
-	return hasPath(disk, c.Machine().Install().Disk())
-}
-
-// hasVolumeOn reports whether a document makes Talos put a volume, an array or a volume group on a disk.
-func hasVolumeOn(document config.Document, disk *blockapi.DiskSpec, system bool) bool {
-	switch document := document.(type) {
-	case interface {
-		Provisioning() config.VolumeProvisioningConfig
-	}:
-		selector, set := document.Provisioning().DiskSelector().Get()
-
-		return set && selects(selector, disk, system)
-	case config.RAIDArrayConfig:
-		return selects(document.Provisioning().VolumeSelector(), disk, system)
-	case config.LVMVolumeGroupConfig:
-		return selects(document.PhysicalVolumeSelector(), disk, system)
-	case *v1alpha1.Config:
-		return slices.ContainsFunc(document.Machine().Disks(), func(legacy config.Disk) bool { return hasPath(disk, legacy.Device()) })
-	default:
-		return false
-	}
-}
-
-// selects evaluates a selector of disks, or one of the members of an array or a volume group, against a whole disk.
-func selects(selector cel.Expression, disk *blockapi.DiskSpec, system bool) bool {
-	if selector.IsZero() || disk.GetReadonly() || disk.GetCdrom() {
-		return false
-	}
-
-	volume := &blockapi.DiscoveredVolumeSpec{Type: "disk", DevPath: disk.GetDevPath(), Size: disk.GetSize()}
-	matches, err := selector.EvalBool(celenv.MemberVolumeLocator(), map[string]any{"disk": disk, "system_disk": system, "volume": volume, "volume_id": ""})
-
-	return matches && err == nil
-}
-
-func hasPath(disk *blockapi.DiskSpec, path string) bool {
-	return path == disk.GetDevPath() || slices.Contains(disk.GetSymlinks(), path)
+	return err
 }

@@ -19,6 +19,7 @@ import (
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -67,14 +68,14 @@ func readSystem(ctx context.Context, resources state.State, into *hosts.Node) er
 // readDisks reads the disks of a host in the order of their names. It leaves out empty drives and virtual devices.
 func readDisks(ctx context.Context, resources state.State, into *hosts.Node) error {
 	disks, disksErr := safe.StateListAll[*block.Disk](ctx, resources)
-	volumes, volumesErr := safe.StateListAll[*block.DiscoveredVolume](ctx, resources)
+	discovered, volumesErr := safe.StateListAll[*block.DiscoveredVolume](ctx, resources)
 	devices, devicesErr := safe.StateListAll[*block.Device](ctx, resources)
 
 	if err := cmp.Or(disksErr, volumesErr, devicesErr); err != nil {
 		return err
 	}
 
-	uses, formats := recognizedContent(volumes)
+	uses, formats := recognizedContent(discovered)
 
 	partitions := map[string][]string{}
 	for device := range devices.All() {
@@ -82,7 +83,7 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 		partitions[parent] = append(partitions[parent], reportable(device.Metadata().ID()))
 	}
 
-	into.DiskDetails = map[string]hosts.DiskDetails{}
+	into.Disks, into.DiskDetails = nil, map[string]hosts.DiskDetails{}
 
 	for disk := range disks.All() {
 		id, spec := disk.Metadata().ID(), disk.TypedSpec()
@@ -106,8 +107,11 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 			return err
 		}
 
+		format, probed := formats[id]
+
 		into.DiskDetails[path] = hosts.DiskDetails{
-			BusPath: reportable(spec.BusPath), Format: reportable(formats[id]), Partitions: firstItems(partitions[id]), Spec: encoded,
+			BusPath: reportable(spec.BusPath), Links: firstItems(spec.Symlinks), Spec: encoded,
+			Format: reportable(format), Unprobed: !probed, Partitions: firstItems(partitions[id]), Table: tableOf(id, discovered),
 		}
 		into.Disks = append(into.Disks, infrastructurev1.HostDisk{
 			Path: path, SizeBytes: int64(spec.Size), Use: uses[id],
@@ -120,11 +124,26 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 	return nil
 }
 
+// tableOf returns the partitions that Talos finds on a disk.
+func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volumes.Partition {
+	var table []volumes.Partition
+
+	for volume := range discovered.All() {
+		if spec := volume.TypedSpec(); spec.Parent == disk {
+			table = append(table, volumes.Partition{
+				Device: reportable(volume.Metadata().ID()), Label: reportable(spec.PartitionLabel), Format: reportable(spec.Name), Offset: spec.Offset, Size: spec.Size,
+			})
+		}
+	}
+
+	return firstItems(table)
+}
+
 // recognizedContent returns what Talos finds on each disk, by its ID.
-func recognizedContent(volumes safe.List[*block.DiscoveredVolume]) (uses map[string]infrastructurev1.DiskUse, formats map[string]string) {
+func recognizedContent(discovered safe.List[*block.DiscoveredVolume]) (uses map[string]infrastructurev1.DiskUse, formats map[string]string) {
 	uses, formats = map[string]infrastructurev1.DiskUse{}, map[string]string{}
 
-	for volume := range volumes.All() {
+	for volume := range discovered.All() {
 		spec := volume.TypedSpec()
 		disk := cmp.Or(spec.Parent, volume.Metadata().ID())
 		formats[volume.Metadata().ID()] = spec.Name

@@ -171,6 +171,22 @@ func (c *maintenanceConnection) readVersion(ctx context.Context, into *hosts.Nod
 // ApplyInMaintenance sends a first config to the server that has the fingerprint, and to no other. The node then installs Talos if
 // necessary, and boots. Errors never quote Talos' response, which may contain parts of the config.
 func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config []byte) error {
+	return callInMaintenance(ctx, address, fingerprint, func(ctx context.Context, conn *connection) error {
+		_, err := conn.machine.ApplyConfiguration(ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_AUTO})
+
+		return err
+	}, func(err error) error {
+		if codeOf(err) == codes.FailedPrecondition {
+			return &nodeError{ErrNotReady, "the node is applying another config"}
+		}
+
+		return &nodeError{ErrPrecondition, fmt.Sprintf(
+			"Talos rejected the config (%s); its response may contain secrets, so run talosctl apply-config --insecure --dry-run to see it", codeOf(err))}
+	})
+}
+
+// callInMaintenance makes a call only to the server that has the fingerprint. rejection describes an error that the server has sent.
+func callInMaintenance(ctx context.Context, address, fingerprint string, call func(context.Context, *connection) error, rejection func(error) error) error {
 	route := candidate{dial: nodeaddress.WithPort(address)}
 
 	conn, err := dialMaintenance(route.dial, fingerprint, DefaultTimeout)
@@ -183,17 +199,14 @@ func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config
 	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
 	defer cancel()
 
-	_, err = conn.machine.ApplyConfiguration(ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_AUTO})
+	err = call(ctx, conn.connection)
 
 	switch code := codeOf(err); code {
 	case codes.OK:
 		return nil
 	case codes.Unavailable, codes.DeadlineExceeded, codes.Canceled:
 		return conn.trace.failure().classify(code, route)
-	case codes.FailedPrecondition:
-		return &nodeError{ErrNotReady, "the node is applying another config"}
 	default:
-		return &nodeError{ErrPrecondition, fmt.Sprintf(
-			"Talos rejected the config (%s); its response may contain secrets, so run talosctl apply-config --insecure --dry-run to see it", code)}
+		return rejection(err)
 	}
 }

@@ -12,12 +12,10 @@ import (
 	cosiapi "github.com/cosi-project/runtime/api/v1alpha1"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	configapi "github.com/siderolabs/talos/pkg/machinery/api/resource/config"
-	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
-	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
@@ -36,7 +34,7 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 		reads.Go(func() (err error) { node.BootID, err = s.bootID(ctx); return err })
 		reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
 		reads.Go(func() error { return s.readExtensions(ctx, &node) })
-		reads.Go(func() (err error) { node.FailedKeySyncs, err = s.failedKeySyncs(ctx); return err })
+		reads.Go(func() error { return s.readVolumes(ctx, &node) })
 		reads.Go(func() error {
 			return read(ctx, s, runtimeres.NewSecurityStateSpec(runtimeres.NamespaceName), func(r *runtimeres.SecurityState) {
 				node.SecureBoot, node.UKI = r.TypedSpec().SecureBoot, r.TypedSpec().BootedWithUKI
@@ -137,20 +135,6 @@ func (s *session) config(ctx context.Context, id string) ([]byte, error) {
 	})
 
 	return spec.GetYamlMarshalled(), err
-}
-
-// failedKeySyncs returns the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
-func (s *session) failedKeySyncs(ctx context.Context) (map[string]int, error) {
-	volumes, err := readAll[*block.VolumeStatus](ctx, s)
-	slots := map[string]int{}
-
-	for _, volume := range volumes {
-		if spec := volume.TypedSpec(); len(spec.EncryptionFailedSyncs) > 0 {
-			slots[volume.Metadata().ID()] = ptr.Deref(spec.EncryptionSlot, 0)
-		}
-	}
-
-	return slots, err
 }
 
 // schematicExtension is the virtual extension that the Image Factory adds. Its version is the schematic's ID.

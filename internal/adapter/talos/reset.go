@@ -72,9 +72,6 @@ func (s *session) installProblem(ctx context.Context) (problem string) {
 	return problem
 }
 
-// separateVolumes are directories of EPHEMERAL, unless Talos 1.14 gives them a partition.
-var separateVolumes = []string{constants.EtcdDataVolumeID, constants.CRIContainerdVolumeID, constants.KubeletDataVolumeID, constants.LogVolumeID}
-
 // Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos stays installed. The
 // node must already be drained and out of etcd. The call is made only during the given boot, and returns before the wipe.
 func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []string) error {
@@ -148,7 +145,7 @@ func (s *session) systemPartitions(ctx context.Context) ([]*machineapi.ResetPart
 
 	volumes, err := readAll[*block.VolumeStatus](ctx, s)
 	for _, volume := range volumes {
-		if id := volume.Metadata().ID(); slices.Contains(separateVolumes, id) && volume.TypedSpec().Location != "" {
+		if id := volume.Metadata().ID(); slices.Contains(hosts.SeparateVolumes, id) && volume.TypedSpec().Location != "" {
 			partitions = append(partitions, &machineapi.ResetPartitionSpec{Label: id, Wipe: true})
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -130,6 +131,13 @@ type Node struct {
 
 	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key during this boot, each with the slot that opened it.
 	FailedKeySyncs map[string]int
+
+	// Volumes are the node's data volumes. Settled is true if Talos has had the time to find all that exist.
+	Volumes volumes.Statuses
+	Settled bool
+
+	// Disks reads the node's disks. It may be nil, or return nil.
+	Disks func() []volumes.Disk
 }
 
 // Diff returns the changes from the running to the desired config, with their effects on a node of a Talos version.

@@ -2,9 +2,14 @@
 
 package configchange
 
-import "slices"
+import (
+	"slices"
+	"strings"
 
-// notes name the Kubernetes objects that a change leaves as they are. Talos creates the objects of a manifest once and deletes none.
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// notes name what a change leaves as it is, or does unexpectedly. Talos creates the objects of a manifest once and deletes none.
 var notes = []struct {
 	at   []string
 	when func(*comparison, Change) bool
@@ -48,6 +53,31 @@ var notes = []struct {
 		func(*comparison, Change) bool { return true },
 		"the existing Node keeps the taints and labels that it registered with",
 	},
+	{
+		[]string{"/machine/nodeAnnotations", "KubeNodeConfig/annotations"},
+		editsLonghornDefaults,
+		"Longhorn reads its annotations only for a node without disks or tags, so edit existing ones in its Node object",
+	},
+	{
+		[]string{"/machine/sysctls", "SysctlConfig", "/machine/sysfs", "SysfsConfig"},
+		(*comparison).setsHugePages,
+		"the Node offers the new number of huge pages only after its kubelet restarts, so request a reboot afterwards",
+	},
+	{
+		volumeSizes,
+		(*comparison).growsPastShare,
+		"Talos ignores a maxSize in percent when it grows a volume, and takes all the free space that follows it",
+	},
+}
+
+func editsLonghornDefaults(_ *comparison, change Change) bool {
+	key := change.Path[len(change.Path)-1]
+
+	return change.Type == Modified && (key == storage.LonghornDisksConfigAnnotation || key == storage.LonghornNodeTagsAnnotation)
+}
+
+func (c *comparison) setsHugePages(change Change) bool {
+	return slices.ContainsFunc(c.partsOf(change), func(part Change) bool { return strings.HasSuffix(part.pointer(), "nr_hugepages") })
 }
 
 func (c *comparison) onControlPlane(Change) bool { return !c.desired.isWorker() }
@@ -75,7 +105,7 @@ func (c *comparison) noteFor(change Change) string {
 	return ""
 }
 
-// Notes returns a sentence for each group of existing Kubernetes objects that the changes leave as they are.
+// Notes returns a sentence for each thing that the changes leave as it is, or do unexpectedly.
 func (c Changes) Notes() []string {
 	var texts []string
 

@@ -35,9 +35,8 @@ var (
 	kernelModules   = []string{"/machine/kernel", "KernelModuleConfig"}
 	registryAuth    = []string{"/machine/registries/config/*/auth", "RegistryAuthConfig"}
 
-	dataVolumes = []string{
-		"UserVolumeConfig", "RawVolumeConfig", "SwapVolumeConfig", "LVMVolumeGroupConfig", "LVMLogicalVolumeConfig", "RAIDArrayConfig",
-	}
+	createdVolumes = []string{"UserVolumeConfig", "RawVolumeConfig", "SwapVolumeConfig"}
+	dataVolumes    = append([]string{"LVMVolumeGroupConfig", "LVMLogicalVolumeConfig", "RAIDArrayConfig"}, createdVolumes...)
 	foreignVolumes = []string{"ExistingVolumeConfig", "ExternalVolumeConfig"}
 	volumeSizes    = inVolumes("/provisioning/minSize", "/provisioning/maxSize", "/provisioning/grow")
 	volumeKeys     = append(inVolumes("/encryption/keys"), "/machine/systemDiskEncryption/*/keys")
@@ -94,6 +93,9 @@ var installRules = []rule{
 // Talos grows, unlocks and mounts a volume once per boot, and never shrinks or reformats one.
 var volumeRules = []rule{
 	{effect: Immediate, at: slices.Concat(dataVolumes, foreignVolumes), when: (*comparison).inNewDocument},
+	{effect: Immediate, at: createdVolumes, when: (*comparison).lacksVolume},
+	{effect: Immediate, at: inVolumes("/provisioning/diskSelector"), when: (*comparison).keepsDisk},
+	{effect: Immediate, at: inVolumes("/provisioning/minSize"), when: (*comparison).keepsMinSize},
 	{effect: Immediate, at: []string{
 		"VolumeConfig/trim", "VolumeConfig/scrub", "UserVolumeConfig/trim", "UserVolumeConfig/scrub", "ExistingVolumeConfig/trim",
 		"ExistingVolumeConfig/scrub", "FilesystemTrimConfig", "FilesystemScrubConfig", "ZswapConfig",

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/talos/pkg/machinery/cel"
+	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/imager/quirks"
 
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -45,42 +48,36 @@ type maxSize struct {
 
 func (s maxSize) absolute() bool { return s.bytes > 0 && !s.negative }
 
-const (
-	minDataVolumeSize = 100 << 20
-	defaultCipher     = "aes-xts-plain64"
-)
+func (s maxSize) unlimited() bool { return s == maxSize{} || s == maxSize{percent: 100} }
 
-var (
-	systemVolumes = append([]string{constants.StatePartitionLabel, constants.EphemeralPartitionLabel, constants.ImageCachePartitionLabel},
-		config.PromotableSystemVolumeNames...)
-	volumePrefixes = map[string]string{
-		"UserVolumeConfig": constants.UserVolumePrefix, "RawVolumeConfig": constants.RawVolumePrefix, "SwapVolumeConfig": constants.SwapVolumePrefix,
-	}
-)
+const defaultCipher = "aes-xts-plain64"
+
+var systemVolumes = append([]string{constants.StatePartitionLabel, constants.EphemeralPartitionLabel, constants.ImageCachePartitionLabel},
+	config.PromotableSystemVolumeNames...)
 
 // volumesOf returns the volumes by their Talos ID: EPHEMERAL, u-data.
 func volumesOf(c config.Config, talos version.Talos) map[string]volume {
-	volumes, data := map[string]volume{}, volume{MinSize: minDataVolumeSize}
+	byID, data := map[string]volume{}, volume{MinSize: volumes.MinDataSize}
 
 	for _, id := range systemVolumes {
-		volumes[id] = systemVolume(c, id, talos)
+		byID[id] = systemVolume(c, id, talos)
 	}
 
 	for _, user := range c.UserVolumeConfigs() {
 		v := data.provisioned(user.Provisioning()).encrypted(user.Encryption()).mounted(user.Filesystem(), user.Mount())
 		v.Type, v.Filesystem, v.ProjectQuota = user.Type().ValueOrZero().String(), user.Filesystem().Type().String(), user.Filesystem().ProjectQuotaSupport()
-		volumes[constants.UserVolumePrefix+user.Name()] = v
+		byID[constants.UserVolumePrefix+user.Name()] = v
 	}
 
 	for _, raw := range c.RawVolumeConfigs() {
-		volumes[constants.RawVolumePrefix+raw.Name()] = data.provisioned(raw.Provisioning()).encrypted(raw.Encryption())
+		byID[constants.RawVolumePrefix+raw.Name()] = data.provisioned(raw.Provisioning()).encrypted(raw.Encryption())
 	}
 
 	for _, swap := range c.SwapVolumeConfigs() {
-		volumes[constants.SwapVolumePrefix+swap.Name()] = data.provisioned(swap.Provisioning()).encrypted(swap.Encryption())
+		byID[constants.SwapVolumePrefix+swap.Name()] = data.provisioned(swap.Provisioning()).encrypted(swap.Encryption())
 	}
 
-	return volumes
+	return byID
 }
 
 func systemVolume(c config.Config, id string, talos version.Talos) volume {
@@ -144,7 +141,7 @@ func volumeID(change Change) string {
 		return strings.ToUpper(change.Path[2])
 	}
 
-	return volumePrefixes[change.Kind] + change.Name
+	return volumes.IDOf(change.Kind, change.Name)
 }
 
 // volumes returns both states of the volume that a change concerns. They are empty if a config cannot be loaded.
@@ -162,12 +159,69 @@ func (c *comparison) volumes(change Change) (before, after volume) {
 // grows one. Source: Talos, controllers/block/internal/volumes/grow.go.
 func (c *comparison) growsVolume(change Change) bool {
 	before, after := c.volumes(change)
-	limitLifted := after.MaxSize == maxSize{} && before.MaxSize != maxSize{}
+	limitLifted := after.MaxSize.unlimited() && !before.MaxSize.unlimited()
 	limitRaised := before.MaxSize.absolute() && after.MaxSize.absolute() && after.MaxSize.bytes > before.MaxSize.bytes
 	growthEnabled := !before.Grow && after.MaxSize == before.MaxSize
 
-	return after.Grow && (limitLifted || limitRaised || growthEnabled)
+	// Only the node knows what a percentage has come to.
+	id := volumeID(change)
+	shareReplaced := volumes.IsData(id) && before.MaxSize.percent > 0 && after.MaxSize.absolute() && after.MaxSize.bytes >= c.node.Volumes.Of(id).Size
+
+	return after.Grow && (limitLifted || limitRaised || growthEnabled || shareReplaced)
 }
+
+// growsPastShare holds if the next boot grows a partition whose limit is a percentage.
+func (c *comparison) growsPastShare(change Change) bool {
+	_, after := c.volumes(change)
+
+	return c.growsVolume(change) && after.MaxSize.percent > 0 && !after.MaxSize.unlimited()
+}
+
+// lacksVolume holds if the node has reported that it does not have the volume, so that no data depends on its settings.
+func (c *comparison) lacksVolume(change Change) bool {
+	status := c.node.Volumes.Of(volumeID(change))
+
+	return !status.Exists() && (status.Failed() || c.node.Settled)
+}
+
+// keepsMinSize holds if the node's volume is as large as the new minimum.
+func (c *comparison) keepsMinSize(change Change) bool {
+	_, after := c.volumes(change)
+
+	return c.loaded() && c.node.Volumes.Of(volumeID(change)).Size >= max(after.MinSize, 1)
+}
+
+// keepsDisk holds if the new selector matches the disk that the node's partition is on. A selector can so be widened for other nodes.
+func (c *comparison) keepsDisk(change Change) bool {
+	_, after := c.volumes(change)
+	path := c.node.Volumes.Of(volumeID(change)).Disk
+
+	// Talos finds a whole-disk volume by its selector at each boot, and a partition by its label.
+	if path == "" || c.node.Disks == nil || after.Type == "disk" {
+		return false
+	}
+
+	selector, err := cel.ParseBooleanExpression(after.DiskSelector, celenv.DiskLocator())
+
+	return err == nil && slices.ContainsFunc(c.node.Disks(), func(d volumes.Disk) bool { return d.Path == path && d.Matches(selector) })
+}
+
+// Volumes returns the IDs of the data volumes that the changes add or edit.
+func (c Changes) Volumes() []string {
+	var ids []string
+
+	for _, change := range c.Effective() {
+		removed := change.Type == Removed && len(change.Path) == 0
+		if change.under(createdVolumes...) && !removed && !slices.Contains(ids, volumeID(change)) {
+			ids = append(ids, volumeID(change))
+		}
+	}
+
+	return ids
+}
+
+// TouchDisks reports whether a change is to a data volume, an array or a volume group.
+func (c Changes) TouchDisks() bool { return c.Touch(dataVolumes...) }
 
 func (c *comparison) stopsGrowth(change Change) bool {
 	before, after := c.volumes(change)

@@ -59,7 +59,10 @@ type Disks struct {
 	// System is empty if the config selects no disk for Talos.
 	System string `json:"system,omitempty"`
 
-	// Volumes has a line for each other disk that a volume selects.
+	// Installed is true if Talos is already on that disk, which is then not erased.
+	Installed bool `json:"installed,omitempty"`
+
+	// Volumes has a line for each volume, with its disk or why it gets none.
 	Volumes string `json:"volumes,omitempty"`
 }
 

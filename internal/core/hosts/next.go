@@ -20,6 +20,9 @@ const (
 	Reboot      Call = "Reboot"
 	ShutDown    Call = "ShutDown"
 
+	// Wipe erases the Devices that a reset has left.
+	Wipe Call = "Wipe"
+
 	// DiscardData deletes the Machine's bootstrap data, which the bootstrap provider then renders again.
 	DiscardData Call = "DiscardData"
 )
@@ -30,6 +33,9 @@ type Decision struct {
 
 	// Call is empty if there is nothing to do.
 	Call Call
+
+	// Devices are the disks and partitions for Wipe.
+	Devices []string
 
 	Status
 }

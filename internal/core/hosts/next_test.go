@@ -242,7 +242,7 @@ func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
 		"duplicate address":      {given{addressUsedByTwin}, step{reason: infrastructurev1.DuplicateAddressReason}},
 		"policy changed":         {given{releasePolicy(infrastructurev1.ReleaseRetain)}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
 		"never came back":        {given{unreachable, releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: "within 5m0s (no route)"}},
-		"does not respond":       {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns within 5m0s"}},
+		"does not respond":       {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns by 00:05:00 UTC"}},
 		"came back too late":     {given{releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
 		"wiped, old Node exists": {given{inMaintenanceMode}, step{reason: infrastructurev1.ReleasingReason, message: "when Machine m is gone"}},
 		"wiped, Machine is gone": {given{inMaintenanceMode, machineGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},

@@ -46,7 +46,10 @@ type Record struct {
 	LastCall time.Time `json:"lastCall,omitzero"`
 	Released time.Time `json:"released,omitzero"`
 
-	// Wiped is true once a releasing host has been seen in maintenance mode.
+	// Erasure is what the last reset that was sent has to erase.
+	Erasure Erasure `json:"erasure,omitzero"`
+
+	// Wiped is true once a releasing host has been seen in maintenance mode, with all of that erased.
 	Wiped bool `json:"wiped,omitempty"`
 
 	// Problem is why the host rejected the last call, or why it is retained.

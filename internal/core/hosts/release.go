@@ -5,6 +5,7 @@ package hosts
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
@@ -42,10 +43,14 @@ func (s Snapshot) releasing() Decision {
 		return s.retain(why)
 	}
 
+	if s.unconfigured() {
+		return s.finishReset()
+	}
+
 	obstacle := cmp.Or(s.duplicate(), s.wrongUUID())
 
 	// A host that returns later is not reset, because its data may then be needed for a recovery.
-	if s.Now.Sub(s.Record.Released) >= s.Timing.ReleaseTimeout {
+	if s.releaseTimedOut() {
 		return s.retain(fmt.Sprintf("it did not return to maintenance mode within %s (%s)", s.Timing.ReleaseTimeout,
 			cmp.Or(obstacle.Message, s.Record.Problem, s.Node.Problem, "it is still running or rebooting")))
 	}
@@ -58,13 +63,23 @@ func (s Snapshot) releasing() Decision {
 	if s.Record.Problem != "" {
 		status = s.status(infrastructurev1.ReleasingReason, "cannot be reset: %s", s.Record.Problem)
 	} else if s.Node.Mode == Unreachable {
-		status.Message += fmt.Sprintf(", but does not respond; it is retained unless it returns within %s", s.Timing.ReleaseTimeout)
+		deadline := s.Record.Released.Add(s.Timing.ReleaseTimeout).UTC()
+		status.Message += ", but does not respond; it is retained unless it returns by " + deadline.Format(time.TimeOnly) + " UTC"
 	}
 
 	if s.Node.Mode != Member || s.Node.Busy || !s.settled() {
 		return s.stay(status)
 	}
 
+	return s.reset(status)
+}
+
+func (s Snapshot) releaseTimedOut() bool {
+	return s.Now.Sub(s.Record.Released) >= s.Timing.ReleaseTimeout
+}
+
+// reset takes the config from a host that responds as its Machine's node.
+func (s Snapshot) reset(status Status) Decision {
 	// A host that is released while it is still provisioning may register a Node before the reset.
 	s.Record.NodeName = cmp.Or(s.Node.NodeName, s.Record.NodeName)
 
@@ -86,6 +101,8 @@ func (s Snapshot) releasing() Decision {
 
 		return s.stay(s.status(infrastructurev1.ReleasingReason, "cannot be reset: %s", s.DataAtRisk))
 	}
+
+	s.Record.Erasure = s.erasure()
 
 	return s.call(Reset, status)
 }
@@ -132,6 +149,10 @@ func (s Snapshot) retained() Decision {
 }
 
 func (s Snapshot) retainedBecause(why string) Status {
+	if left := s.leftovers(); s.unconfigured() && len(left.findings) > 0 {
+		return s.retainedWith(left, why)
+	}
+
 	if s.Record.Container {
 		return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, delete the container and "+
 			"its volumes, and create it again with address %s", why, s.Spec.Address)
@@ -141,8 +162,11 @@ func (s Snapshot) retainedBecause(why string) Status {
 		"and erase the rest with: %s", why, fmt.Sprintf(resetCommand, s.Spec.Address))
 }
 
-// wiped reports whether the host itself is in maintenance mode, and no config is on its way.
-func (s Snapshot) wiped() bool {
+// wiped reports whether the host is unconfigured, and has nothing left that a reset was to erase.
+func (s Snapshot) wiped() bool { return s.unconfigured() && len(s.leftovers().findings) == 0 }
+
+// unconfigured reports whether the host itself is in maintenance mode, and no config is on its way.
+func (s Snapshot) unconfigured() bool {
 	return s.Node.Mode == Maintenance && s.settled() && !s.wrongUUID().isSet()
 }
 

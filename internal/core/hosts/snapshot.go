@@ -6,6 +6,7 @@ import (
 	"time"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
 // Snapshot is everything that the next step of a host depends on.
@@ -111,6 +112,7 @@ type Node struct {
 	Boot string
 
 	// The schematic and extensions that the host booted, its Secure Boot state, and its disks and links are set in maintenance mode.
+	// The disks are also set for a member that is being released.
 	SchematicID, SchematicYAML string
 	Extensions                 []string
 	SecureBoot                 bool
@@ -128,11 +130,20 @@ type DiskDetails struct {
 	// BusPath names the port that the disk is attached to.
 	BusPath string
 
+	// Links are its paths below /dev/disk.
+	Links []string
+
+	// Unprobed is true until Talos has read the disk. Nothing is then known about its content.
+	Unprobed bool
+
 	// Format is the partition table or file system that Talos recognizes. It recognizes neither MBR, NTFS nor exFAT.
 	Format string
 
 	// Partitions are the names of those that the kernel sees.
 	Partitions []string
+
+	// Table has those that Talos sees.
+	Table []volumes.Partition
 
 	// Spec is Talos' own description, as an encoded DiskSpec. Disk selectors are evaluated against it.
 	Spec []byte

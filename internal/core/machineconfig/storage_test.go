@@ -4,8 +4,10 @@ package machineconfig_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
+	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -73,5 +75,54 @@ func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 
 			check.EqualIn(t, fmt.Sprint(err), tc.want, got)
 		})
+	}
+}
+
+func TestWholeDiskSelectorWithSystemDiskIsAnErrorUnlessTheNodeRunsIt(t *testing.T) {
+	t.Parallel()
+
+	const finding = "Talos has no system_disk for whole-disk volume longhorn"
+
+	for _, contract := range []string{"v1.12", "v1.13", "v1.14"} {
+		g, in := NewWithT(t), input(t, contract, false)
+		without := mustRender(t, in).Bytes
+
+		withStorage(&in)
+		in.Storages[0].Spec.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDisk, DiskSelector: `disk.transport == "nvme" && !system_disk`}
+
+		running, changed, first := in, in, in
+		running.Running, changed.Running, first.FirstInstall = mustRender(t, in).Bytes, without, true
+
+		g.Expect(renderWarnings(t, running)).To(ContainSubstring(finding))
+		g.Expect(machineconfig.Render(changed)).Error().To(MatchError(ContainSubstring(finding)))
+		g.Expect(machineconfig.Render(first)).Error().To(MatchError(ContainSubstring(finding)))
+	}
+}
+
+func TestStorageThatMayNotWorkIsAWarning(t *testing.T) {
+	t.Parallel()
+
+	const (
+		disks = `nodeAnnotations: {node.longhorn.io/default-disks-config: '[{"path":"/var/mnt/a/replicas"}]'}`
+		label = "nodeLabels: {node.longhorn.io/create-default-disk: '%s'}"
+		plain = "install: {disk: /dev/sda, image: 'factory.talos.dev/metal-installer/" + machineconfig.VanillaSchematic + ":v1.13.9'}"
+	)
+
+	directory := "\n---\n" + document("UserVolumeConfig", "name: a, volumeType: directory")
+
+	for patch, want := range map[string]string{
+		"machine: {" + disks + "}" + directory: "",
+		"machine: {" + plain + "}":             "",
+		"machine: {" + disks + "}":             "no volume is mounted at /var/mnt/a/replicas",
+		"machine: {" + disks + ", " + fmt.Sprintf(label, "true") + "}" + directory:                                                             "Longhorn ignores its disks annotation",
+		"machine: {" + plain + ", " + fmt.Sprintf(label, "config") + "}":                                                                       "add siderolabs/iscsi-tools and siderolabs/util-linux-tools",
+		document("UserVolumeConfig", `name: a, volumeType: disk, provisioning: {diskSelector: {match: 'disk.serial == "a" || !system_disk'}}`): "whole-disk-selector",
+	} {
+		in := input(t, "v1.13", false)
+		in.Proposed, in.Patches = true, []*machineconfig.Patch{talosPatch(t, "storage", bootstrapv1.PatchLayerCluster, patch)}
+
+		if got := renderWarnings(t, in); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s: got %q, want %q", patch, got, want)
+		}
 	}
 }

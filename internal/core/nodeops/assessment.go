@@ -7,6 +7,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
 // Node is what a Talos node reports about itself.
@@ -25,6 +26,10 @@ type Node struct {
 
 	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
 	FailedKeySyncs map[string]int
+
+	// Volumes are its user, raw and swap volumes. VolumesUnknown is true for a node that is assumed from files, and so has all of its config.
+	Volumes        volumes.Statuses
+	VolumesUnknown bool
 
 	// Extensions are the names of the image's system extensions, such as ISCSIExtension.
 	Extensions []string
@@ -52,7 +57,7 @@ func (n Node) HasStagedConfig() bool {
 
 // Facts returns what the effect of a config change on the node depends on.
 func (n Node) Facts() configchange.Node {
-	return configchange.Node{UKI: n.UKI, FailedKeySyncs: n.FailedKeySyncs}
+	return configchange.Node{UKI: n.UKI, FailedKeySyncs: n.FailedKeySyncs, Volumes: n.Volumes, Settled: n.NotReady == "" && !n.VolumesUnknown}
 }
 
 // Assessment is the comparison of one node with its desired state.

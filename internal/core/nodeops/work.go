@@ -115,6 +115,11 @@ type Work struct {
 	// Formats is true if the config adds or changes a volume, which Talos may create on a disk.
 	Formats bool `json:"formats,omitempty"`
 
+	// Volumes are the IDs of the data volumes that the config adds or edits, which must become ready. CorrectsVolume is true if a volume
+	// of the node had failed before.
+	Volumes        []string `json:"volumes,omitempty"`
+	CorrectsVolume bool     `json:"correctsVolume,omitempty"`
+
 	// Installer is the image that installs Target.
 	Installer string `json:"installer,omitempty"`
 	Target    System `json:"target,omitzero"`

@@ -65,6 +65,24 @@ func CheckDisksConfig(value string) error {
 	return errors.Join(errs...)
 }
 
+// DiskPaths returns the paths of the file system disks in a LonghornDisksConfigAnnotation value.
+func DiskPaths(value string) []string {
+	var (
+		disks []longhornDisk
+		paths []string
+	)
+
+	_ = json.Unmarshal([]byte(value), &disks) // absent, or reported by CheckDisksConfig
+
+	for _, disk := range disks {
+		if disk.DiskType != LonghornBlockDisk {
+			paths = append(paths, cleanPath(disk.Path))
+		}
+	}
+
+	return paths
+}
+
 // UnknownDiskFields returns a message for each unknown field in a LonghornDisksConfigAnnotation value. Longhorn ignores such
 // fields, so a typo silently misconfigures the disk.
 func UnknownDiskFields(value string) []string {

@@ -65,6 +65,17 @@ func fieldError(field, format string, arguments ...any) error {
 	return &Error{Field: field, Err: fmt.Errorf(format, arguments...)}
 }
 
+// within puts a parent before the field of each Error in err.
+func within(parent string, err error) error {
+	var all []error
+
+	for _, each := range Errors(err) {
+		all = append(all, &Error{Field: parent + "." + each.Field, Err: each.Err})
+	}
+
+	return errors.Join(all...)
+}
+
 // named sets the TalosStorage name on each Error in err.
 func named(name string, err error) error {
 	var all []error

@@ -21,7 +21,7 @@ type Preparation struct {
 	// contract uses.
 	NodeLabels, NodeAnnotations map[string]string
 
-	// DiskPath is the directory or block device that the storage system uses on the node.
+	// DiskPath is the directory or block device of spec.volume on the node.
 	DiskPath string
 
 	// Warnings describe non-fatal problems.
@@ -46,10 +46,8 @@ func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pre
 	}
 
 	switch spec.Preset {
-	case bootstrapv1.StoragePresetLonghornV1:
-		return longhornV1(spec)
-	case bootstrapv1.StoragePresetLonghornV2:
-		return longhornV2(spec, contract)
+	case bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StoragePresetLonghornV2:
+		return longhorn(spec, contract)
 	default:
 		return Preparation{}, fieldError("spec.preset", "%q is not a valid preset: must be %s or %s",
 			spec.Preset, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StoragePresetLonghornV2)
@@ -58,6 +56,10 @@ func prepare(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pre
 
 // checkUnprepared rejects the settings that only a preparation could apply.
 func checkUnprepared(spec *bootstrapv1.TalosStorageSpec) error {
+	if len(spec.AdditionalDisks) > 0 || spec.Volume.Grow != "" {
+		return fieldError("spec.volume.type", "Existing prepares nothing: remove additionalDisks and volume.grow, and prepare the disks in a patch")
+	}
+
 	if len(spec.NodeTags)+len(spec.DiskTags) > 0 || spec.StorageReserved != nil {
 		return fieldError("spec.volume.type", "Existing prepares nothing: remove nodeTags, diskTags and storageReserved, and set them in Longhorn")
 	}

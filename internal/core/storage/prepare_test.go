@@ -70,6 +70,14 @@ var prepared = map[string]bootstrapv1.TalosStorageSpec{
 		Preset: bootstrapv1.StoragePresetLonghornV1,
 		Volume: bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDisk, DiskSelector: nvme},
 	},
+	"v1-several": {
+		Preset: bootstrapv1.StoragePresetLonghornV1, DiskTags: []string{"nvme"},
+		Volume: bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: "500GiB", Grow: bootstrapv1.Enabled},
+		AdditionalDisks: []bootstrapv1.StorageDisk{{
+			Name: "hdd", Volume: bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDisk, DiskSelector: "disk.rotational"},
+			DiskTags: []string{"hdd"}, StorageReserved: quantity("1Gi"),
+		}},
+	},
 	"v2-partition": {
 		Preset: bootstrapv1.StoragePresetLonghornV2,
 		Volume: bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: "80%"},

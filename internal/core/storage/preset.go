@@ -13,7 +13,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
-	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -49,48 +48,74 @@ const (
 	hugePages = "1024"
 )
 
-// Where the presets put Longhorn's disk.
-const (
-	longhornMount  = constants.UserVolumeMountPoint + "/" + longhornName
-	longhornDevice = "/dev/disk/by-partlabel/" + constants.RawVolumePrefix + longhornName
-)
-
-// DiskPath returns where a preset puts Longhorn's disk.
-func DiskPath(spec *bootstrapv1.TalosStorageSpec) string {
-	if spec.Preset == bootstrapv1.StoragePresetLonghornV2 {
-		return longhornDevice
-	}
-
-	return longhornMount
-}
-
 // longhornV2Modules lists the kernel modules that the V2 engine requires: NVMe over TCP, the userspace disk drivers, and the
 // userspace block device. Source: Longhorn's documentation, "Talos Linux support".
 var longhornV2Modules = []string{"nvme_tcp", "vfio_pci", "uio_pci_generic", "ublk_drv"}
 
-// longhornV1 prepares a volume with a file system. Longhorn's pods reach /var/mnt through the host namespace, so no kubelet
-// mount is needed. Such mounts can hide the volume or accumulate until the disk is full (talos#13053, talos#13069).
-func longhornV1(spec *bootstrapv1.TalosStorageSpec) (Preparation, error) {
-	document, volumeErr := userVolume(longhornName, spec.Volume)
+// longhorn prepares the volume of each disk, and the label and annotations by which Longhorn finds them.
+func longhorn(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Preparation, error) {
+	preparation := Preparation{NodeLabels: map[string]string{LonghornCreateDiskLabel: LonghornCreateFromConfig}, DiskPath: DiskPath(spec)}
 
-	disk, diskErr := longhornDiskOf(spec, longhornDisk{Path: longhornMount, DiskType: diskTypeFilesystem})
-	if err := errors.Join(volumeErr, diskErr); err != nil {
+	var (
+		errs    []error
+		entries []longhornDisk
+	)
+
+	for _, disk := range Disks(spec) {
+		errs = append(errs, within(disk.field, preparation.addVolume(disk)))
+		entries = append(entries, longhornDisk{
+			Name: disk.Name, Path: disk.Path, DiskType: disk.Type, AllowScheduling: true,
+			StorageReserved: disk.Reserved(), Tags: slices.Sorted(slices.Values(disk.DiskTags)),
+		})
+	}
+
+	if err := errors.Join(errors.Join(errs...), checkAdditionalDisks(spec), checkNodeSettings(spec)); err != nil {
 		return Preparation{}, err
 	}
 
-	return longhornNode(spec, disk, document.ProvisioningSpec, []config.Document{document})
+	if spec.Preset == bootstrapv1.StoragePresetLonghornV2 {
+		preparation.Documents = append(preparation.Documents, kernel(contract)...)
+	}
+
+	var err error
+
+	preparation.NodeAnnotations, err = longhornAnnotations(entries, spec.NodeTags)
+
+	return preparation, err
 }
 
-// longhornV2 prepares a raw block device, and the kernel for the V2 engine.
-func longhornV2(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Preparation, error) {
-	document, volumeErr := rawVolume(longhornName, spec.Volume)
-
-	disk, diskErr := longhornDiskOf(spec, longhornDisk{Path: longhornDevice, DiskType: LonghornBlockDisk})
-	if err := errors.Join(volumeErr, diskErr); err != nil {
-		return Preparation{}, err
+// addVolume adds the volume under a disk. The fields of its errors are relative to the disk's settings.
+//
+// Longhorn's pods reach /var/mnt through the host namespace, so no kubelet mount is needed. Such mounts can hide the volume or accumulate
+// until the disk is full (talos#13053, talos#13069). Longhorn runs its engine from /var/lib/longhorn, so the volume may be noexec.
+func (p *Preparation) addVolume(disk Disk) error {
+	document, limits, volumeErr := volumeOf(disk)
+	if err := errors.Join(volumeErr, checkDiskSettings(disk)); err != nil {
+		return err
 	}
 
-	return longhornNode(spec, disk, document.ProvisioningSpec, append([]config.Document{document}, kernel(contract)...))
+	warnings, err := checkReserved(disk, limits)
+	p.Documents, p.Warnings = append(p.Documents, document), append(p.Warnings, warnings...)
+
+	return err
+}
+
+func volumeOf(disk Disk) (config.Document, block.ProvisioningSpec, error) {
+	if disk.Type == LonghornBlockDisk {
+		document, err := rawVolume(disk.Name, disk.Volume)
+		if err != nil {
+			return nil, block.ProvisioningSpec{}, err
+		}
+
+		return document, document.ProvisioningSpec, nil
+	}
+
+	document, err := userVolume(disk.Name, disk.Volume)
+	if err != nil {
+		return nil, block.ProvisioningSpec{}, err
+	}
+
+	return document, document.ProvisioningSpec, nil
 }
 
 // kernel configures the V2 engine's modules and huge pages, using dedicated documents if the contract supports them.
@@ -129,20 +154,33 @@ func kernel(contract version.Contract) []config.Document {
 	return documents
 }
 
-// longhornDiskOf applies the spec's settings to a disk.
-func longhornDiskOf(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk) (longhornDisk, error) {
-	disk.Name = longhornName
-	disk.AllowScheduling = true
-	disk.Tags = slices.Sorted(slices.Values(spec.DiskTags))
+// checkAdditionalDisks rejects a disk without its own file system or device, and one whose name Talos would reject.
+func checkAdditionalDisks(spec *bootstrapv1.TalosStorageSpec) error {
+	var errs []error
 
+	disks := Disks(spec)
+
+	for i, disk := range disks[1:] {
+		name := spec.AdditionalDisks[i].Name
+		repeated := slices.ContainsFunc(disks[:i+1], func(earlier Disk) bool { return earlier.Name == disk.Name })
+
+		if repeated || len(disk.VolumeID) > constants.PartitionLabelLength || len(validation.IsDNS1123Label(name)) > 0 {
+			errs = append(errs, fieldError(disk.field+".name", "%q must be unique, and a DNS label of at most 25 characters", name))
+		}
+
+		if !disk.dedicated() {
+			errs = append(errs, fieldError(disk.field+".volume.type", "must be Partition or Disk, because Longhorn allows one disk per file system"))
+		}
+	}
+
+	return errors.Join(errs...)
+}
+
+func checkNodeSettings(spec *bootstrapv1.TalosStorageSpec) error {
 	var errs []error
 
 	for at, err := range invalidTags(spec.NodeTags) {
 		errs = append(errs, fieldError(fmt.Sprintf("spec.nodeTags[%d]", at), "%w", err))
-	}
-
-	for at, err := range invalidTags(spec.DiskTags) {
-		errs = append(errs, fieldError(fmt.Sprintf("spec.diskTags[%d]", at), "%w", err))
 	}
 
 	if spec.Namespace != "" {
@@ -151,28 +189,36 @@ func longhornDiskOf(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk) (long
 		}
 	}
 
-	if reserved := spec.StorageReserved; reserved != nil {
-		bytes, whole := reserved.AsInt64()
-		if !whole || bytes < 0 {
-			errs = append(errs, fieldError("spec.storageReserved", "%s must be a whole number of bytes, zero or more, for example 10Gi", reserved))
-		}
+	return errors.Join(errs...)
+}
 
-		disk.StorageReserved = bytes
+func checkDiskSettings(disk Disk) error {
+	var errs []error
+
+	for at, err := range invalidTags(disk.DiskTags) {
+		errs = append(errs, fieldError(fmt.Sprintf("diskTags[%d]", at), "%w", err))
 	}
 
-	return disk, errors.Join(errs...)
+	if reserved := disk.StorageReserved; reserved != nil {
+		if bytes, whole := reserved.AsInt64(); !whole || bytes < 0 {
+			errs = append(errs, fieldError("storageReserved", "%s must be a whole number of bytes, zero or more, for example 10Gi", reserved))
+		}
+	}
+
+	return errors.Join(errs...)
 }
 
 // checkReserved compares storageReserved with the volume's size limits. Longhorn ignores the whole annotation if the
 // reservation exceeds the disk size.
-func checkReserved(reserved *resource.Quantity, spec block.ProvisioningSpec) ([]string, error) {
+func checkReserved(disk Disk, spec block.ProvisioningSpec) ([]string, error) {
+	reserved := disk.StorageReserved
 	if reserved == nil {
 		return nil, nil
 	}
 
 	// Rendering another value for zero would change the config of existing Machines.
 	if reserved.IsZero() {
-		return []string{"spec.storageReserved 0 has the same effect as leaving it unset: Longhorn reserves its " +
+		return []string{disk.field + ".storageReserved 0 has the same effect as leaving it unset: Longhorn reserves its " +
 			"storage-reserved-percentage-for-default-disk, 30% by default; set it to 1 to reserve no space"}, nil
 	}
 
@@ -180,45 +226,33 @@ func checkReserved(reserved *resource.Quantity, spec block.ProvisioningSpec) ([]
 	least, most := spec.ProvisioningMinSize.Value(), spec.ProvisioningMaxSize.Value()
 
 	if most > 0 && bytes >= most {
-		return nil, fieldError("spec.storageReserved", "%s is not less than spec.volume.maxSize: nothing would be left for volumes", reserved)
+		return nil, fieldError("storageReserved", "%s is not less than %s.volume.maxSize: nothing would be left for volumes", reserved, disk.field)
 	}
 
 	if least > 0 && bytes >= least {
-		return []string{fmt.Sprintf("spec.storageReserved %s is not less than spec.volume.minSize: on a disk of that size Longhorn ignores its disk configuration",
-			reserved)}, nil
+		return []string{fmt.Sprintf("%[1]s.storageReserved %[2]s is not less than %[1]s.volume.minSize: on a disk of that size Longhorn ignores its disk configuration",
+			disk.field, reserved)}, nil
 	}
 
 	return nil, nil
 }
 
-// longhornNode adds the label and annotations by which Longhorn finds its disk.
-func longhornNode(spec *bootstrapv1.TalosStorageSpec, disk longhornDisk, limits block.ProvisioningSpec, documents []config.Document) (Preparation, error) {
-	warnings, err := checkReserved(spec.StorageReserved, limits)
+func longhornAnnotations(disks []longhornDisk, nodeTags []string) (map[string]string, error) {
+	encoded, err := json.Marshal(disks)
 	if err != nil {
-		return Preparation{}, err
+		return nil, fmt.Errorf("encode Longhorn's disks: %w", err)
 	}
 
-	disks, err := json.Marshal([]longhornDisk{disk})
-	if err != nil {
-		return Preparation{}, fmt.Errorf("encode Longhorn's disks: %w", err)
-	}
+	annotations := map[string]string{LonghornDisksConfigAnnotation: string(encoded)}
 
-	annotations := map[string]string{LonghornDisksConfigAnnotation: string(disks)}
-
-	if len(spec.NodeTags) > 0 {
-		tags, err := json.Marshal(slices.Sorted(slices.Values(spec.NodeTags)))
+	if len(nodeTags) > 0 {
+		tags, err := json.Marshal(slices.Sorted(slices.Values(nodeTags)))
 		if err != nil {
-			return Preparation{}, fmt.Errorf("encode Longhorn's node tags: %w", err)
+			return nil, fmt.Errorf("encode Longhorn's node tags: %w", err)
 		}
 
 		annotations[LonghornNodeTagsAnnotation] = string(tags)
 	}
 
-	return Preparation{
-		Documents:       documents,
-		NodeLabels:      map[string]string{LonghornCreateDiskLabel: LonghornCreateFromConfig},
-		NodeAnnotations: annotations,
-		DiskPath:        disk.Path,
-		Warnings:        warnings,
-	}, nil
+	return annotations, nil
 }

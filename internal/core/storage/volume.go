@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
@@ -68,7 +69,7 @@ func userVolume(name string, volume bootstrapv1.StorageVolume) (*block.UserVolum
 	var err error
 
 	document.ProvisioningSpec, err = provisioning(volume)
-	errs = append(errs, err)
+	errs = append(errs, err, setGrowth(&document.ProvisioningSpec, volume))
 
 	document.EncryptionSpec, err = encryption(volume.Encryption)
 
@@ -89,6 +90,11 @@ func rawVolume(name string, volume bootstrapv1.StorageVolume) (*block.RawVolumeC
 
 	if volume.Filesystem != "" {
 		errs = append(errs, volumeError("filesystem", "must not be set with preset %s, which uses the block device itself", bootstrapv1.StoragePresetLonghornV2))
+	}
+
+	if volume.Grow == bootstrapv1.Enabled {
+		errs = append(errs, volumeError("grow", "must not be Enabled with preset %s, because Talos would grow only the partition, not Longhorn's store in it",
+			bootstrapv1.StoragePresetLonghornV2))
 	}
 
 	// The partition label refers to the raw LUKS device, so the storage system would overwrite the LUKS header.
@@ -129,6 +135,22 @@ func provisioning(volume bootstrapv1.StorageVolume) (block.ProvisioningSpec, err
 	}
 
 	return spec, checkSizes(volume, spec)
+}
+
+// setGrowth enables growth where its result is predictable. Source: Talos, controllers/block/internal/volumes/grow.go.
+func setGrowth(spec *block.ProvisioningSpec, volume bootstrapv1.StorageVolume) error {
+	switch {
+	case volume.Grow != bootstrapv1.Enabled:
+		return nil
+	case volume.Type != bootstrapv1.StorageVolumePartition:
+		return volumeError("grow", "must not be Enabled with type Disk, which uses the whole disk")
+	case strings.HasSuffix(volume.MaxSize, "%") && volume.MaxSize != wholeDisk:
+		return volumeError("maxSize", `%q: Talos ignores a percentage when it grows a volume; give a size such as "500GiB", or remove maxSize`, volume.MaxSize)
+	}
+
+	spec.ProvisioningGrow = new(true)
+
+	return nil
 }
 
 // checkSizes rejects sizes that parse but are invalid for a partition.
@@ -234,6 +256,7 @@ func checkDirectoryFields(volume bootstrapv1.StorageVolume) error {
 		{"diskSelector", volume.DiskSelector != ""},
 		{"minSize", volume.MinSize != ""},
 		{"maxSize", volume.MaxSize != ""},
+		{"grow", volume.Grow == bootstrapv1.Enabled},
 		{"filesystem", volume.Filesystem != ""},
 		{"encryption", len(volume.Encryption.Keys) > 0},
 	} {
@@ -278,5 +301,5 @@ func setField(field, rule string, target encoding.TextUnmarshaler, text string) 
 }
 
 func volumeError(field, format string, arguments ...any) error {
-	return fieldError("spec.volume."+field, format, arguments...)
+	return fieldError("volume."+field, format, arguments...)
 }

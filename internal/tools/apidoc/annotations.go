@@ -39,6 +39,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "AbortOperationAnnotation", "Machine"},
 	{"controlplane", "OperationFailedAnnotation", "Machine"},
 	{"controlplane", "DropExtensionAnnotation", "Machine"},
+	{"controlplane", "OverwriteDisksAnnotation", "Machine"},
 	{"controlplane", "LastKnownNodeAnnotation", "Machine"},
 	{"bootstrap", "ValueAnnotationPrefix", "Machine"},
 	{"bootstrap", "AcceptDataLossAnnotation", "Machine"},

@@ -222,7 +222,7 @@ func (l *lab) declinesToOverwriteAndFormat() {
 	l.Expect(l.up(0, "--dry-run")).To(ContainSubstring("FORMAT, for a volume on lab-worker-2"))
 	l.Expect(l.up(2)).To(And(
 		ContainSubstring("May overwrite a config that was changed from elsewhere, on lab-worker-2"),
-		MatchRegexp(`FORMAT, for a volume on lab-worker-2 .*: /dev/vdb, .* serial lab-worker-2-b\n`),
+		MatchRegexp(`FORMAT, for a volume on lab-worker-2 .* of the blank disk /dev/vdb, .* serial lab-worker-2-b\n`),
 		Not(ContainSubstring("/dev/vda")),
 		ContainSubstring("--yes")))
 	l.Expect(l.changes()).To(Equal(before))

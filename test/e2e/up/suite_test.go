@@ -194,7 +194,7 @@ func (l *lab) requireConsent(name string, node *talossim.Node) {
 
 		switch blank, _ := node.Maintenance(); {
 		case method == "ApplyConfiguration" && blank:
-			question = `ERASES, to install Talos on %s .*serial %[1]s-`
+			question = `(ERASES, to install Talos|Configures the Talos that is already installed) on %s .*serial %[1]s-`
 		case method == "Reset":
 			question = `ERASES, to reset %s `
 		case method == "Reboot", method == installMethod:

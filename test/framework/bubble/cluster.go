@@ -110,6 +110,9 @@ type Shape struct {
 	// Talos defaults to TalosFirst.
 	Talos string
 
+	// Disks are those of a node, by its name. The default is only a system disk.
+	Disks map[string][]talossim.Disk
+
 	// Prepare changes the objects from which the nodes get their first config.
 	Prepare func(*Cluster)
 }
@@ -128,6 +131,8 @@ type Cluster struct {
 	World     *talossim.World
 	Network   *network
 	Audit     *audit
+
+	disks map[string][]talossim.Disk
 
 	// tasks run at each tick.
 	tasks []func()

@@ -193,14 +193,14 @@ func TestExistingRegistryErrorIsToleratedWhenTheEntryChangesIndex(t *testing.T) 
 	})).To(Succeed(), "the fixed name")
 }
 
-// Changing a TalosStorage's volume causes a warning that only new machines are affected. Changing its node tags does not.
-func TestTalosStorageVolumeChangeWarnsThatOnlyNewMachinesAreAffected(t *testing.T) {
+// Changing a TalosStorage's volume causes a warning that existing volumes can only grow. Changing its node tags does not.
+func TestTalosStorageVolumeChangeWarnsThatExistingVolumesCanOnlyGrow(t *testing.T) {
 	g := NewWithT(t)
 
 	storage := object("TalosStorage", "changed", "{clusterName: a, preset: longhorn-v1, volume: {type: Partition, diskSelector: '!system_disk'}}")
 	create(t, storage)
 
-	const want = "the change only affects new machines"
+	const want = "an existing volume can only grow"
 
 	g.Expect(admin.Patch(t.Context(), storage, mergePatch("{spec: {nodeTags: [a]}}"))).To(Succeed())
 	g.Expect(warnings()).NotTo(ContainSubstring(want))

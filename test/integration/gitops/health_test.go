@@ -138,6 +138,7 @@ func others() map[string]state {
 	states["TalosStorage"] = state{kind: "TalosStorage", want: verdicts{healthy, status.CurrentStatus, unevaluated}}
 	states["TalosStorage that is prepared"] = state{kind: "TalosStorage", status: statusOf(rolledOut("RolledOut"), condition("Ready", "True", "Ready", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
 	states["TalosStorage before its Machines"] = state{kind: "TalosStorage", status: statusOf(rolledOut("RolledOut"), condition("Ready", "True", "NoMachinesSelected", "")), want: verdicts{healthy, status.CurrentStatus, "Current"}}
+	states["TalosStorage whose volume has failed"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "VolumeFailed", "")), want: fault}
 	states["TalosStorage that is rolling out"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "MachinesNotConverged", "")), want: verdicts{healthy, status.InProgressStatus, "InProgress"}}
 	states["TalosStorage that is not"] = state{kind: "TalosStorage", status: statusOf(condition("Ready", "False", "NotReady", "")), want: fault}
 	states["TalosStorage that has changed"] = state{kind: "TalosStorage", status: strings.Replace(statusOf(rolledOut("RolledOut"), condition("Ready", "True", "Ready", "")), "observedGeneration: 2", "observedGeneration: 1", 1), want: outdated}

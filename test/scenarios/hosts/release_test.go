@@ -223,7 +223,10 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 		return func(spec *infrastructurev1.TalosHostSpec) { spec.Release = release }
 	}
 
-	l.nodes["wiped"] = l.Boot(talossim.NodeOptions{Name: "wiped", Disks: []talossim.Disk{{Name: "vda", Size: 20 << 30}, dataDisk}})
+	usedDisk := dataDisk
+	usedDisk.Filesystem = "xfs"
+
+	l.nodes["wiped"] = l.Boot(talossim.NodeOptions{Name: "wiped", Disks: []talossim.Disk{{Name: "vda", Size: 20 << 30}, usedDisk}})
 	wiped := builder.Host("wiped", l.nodes["wiped"].Address())
 	wiped.Spec.Release.WipeDisks = []string{"/dev/disk/by-id/sata-D1"}
 
@@ -258,6 +261,7 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 
 	l.Step("delete single Machines", func() {
 		l.nodes["dead"].PowerOff()
+		l.nodes["wiped"].SetFaults(talossim.Faults{ResetStopsAfterState: true})
 
 		for _, name := range []string{"wiped", "kept", "typo", "dead"} {
 			l.StartDeletion(&clusterv1.Machine{}, name)
@@ -265,6 +269,8 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 
 		l.HostIs("wiped", available, infrastructurev1.AvailableReason)
 		l.Expect(l.World().Transcript()).To(MatchRegexp("wiped: .*Reset.* mode=ALL wipes=EPHEMERAL,STATE"))
+		l.Expect(l.nodes["wiped"].CallCount("StorageService/BlockDeviceWipe")).To(Equal(1))
+		l.Expect(l.Host("wiped").Status.Disks).To(ContainElement(And(HaveField("Serial", "D1"), HaveField("Use", BeEmpty()))))
 		l.HostIs("kept", retained, infrastructurev1.RetainedReason, "policy is Retain", "talosctl reset")
 		l.HostIs("typo", retained, infrastructurev1.RetainedReason, "no disk /dev/sdz")
 		l.HostIs("dead", retained, infrastructurev1.RetainedReason, "did not return to maintenance mode", "connection refused")

@@ -62,6 +62,162 @@ spec:
           spec:
             description: spec is the desired storage configuration.
             properties:
+              additionalDisks:
+                description: |-
+                  additionalDisks are further Longhorn disks on each node, each on its own Talos volume. On a node that Longhorn already knows,
+                  the condition DisksReady gives the command that adds one.
+                items:
+                  description: StorageDisk is a Longhorn disk with the Talos volume
+                    under it.
+                  properties:
+                    diskTags:
+                      description: diskTags are Longhorn tags of this disk. It does
+                        not inherit spec.diskTags.
+                      items:
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                      maxItems: 32
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                    name:
+                      description: name identifies the disk. The Talos volume and
+                        the Longhorn disk are both named longhorn-<name>.
+                      maxLength: 25
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    storageReserved:
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      description: storageReserved is the space on this disk that
+                        Longhorn leaves free. It has the form and the default of spec.storageReserved.
+                      pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                      x-kubernetes-int-or-string: true
+                    volume:
+                      description: volume is the Talos volume, of type Partition or
+                        Disk.
+                      properties:
+                        diskSelector:
+                          description: |-
+                            diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`. With
+                            type Disk, it must match exactly one disk, and cannot use system_disk.
+                          maxLength: 2048
+                          minLength: 1
+                          type: string
+                        encryption:
+                          description: encryption of the volume.
+                          properties:
+                            keys:
+                              description: keys unlock the volume, one per slot. At
+                                least one is required.
+                              items:
+                                description: StorageEncryptionKey is one key that
+                                  opens a volume.
+                                properties:
+                                  kmsEndpoint:
+                                    description: kmsEndpoint is the address of the
+                                      network service that seals the key.
+                                    maxLength: 512
+                                    minLength: 8
+                                    pattern: ^(https|grpc)://[^@\s]+$
+                                    type: string
+                                  slot:
+                                    description: slot is the LUKS2 key slot.
+                                    format: int32
+                                    maximum: 31
+                                    minimum: 0
+                                    type: integer
+                                  source:
+                                    description: source of the key.
+                                    enum:
+                                    - NodeID
+                                    - TPM
+                                    - KMS
+                                    type: string
+                                required:
+                                - slot
+                                - source
+                                type: object
+                                x-kubernetes-validations:
+                                - message: kmsEndpoint must be set with source KMS,
+                                    and only then
+                                  rule: (self.source == 'KMS') == has(self.kmsEndpoint)
+                              maxItems: 8
+                              minItems: 1
+                              type: array
+                              x-kubernetes-list-map-keys:
+                              - slot
+                              x-kubernetes-list-type: map
+                          required:
+                          - keys
+                          type: object
+                        filesystem:
+                          description: filesystem of the volume. Defaults to xfs.
+                            The longhorn-v2 preset has none.
+                          enum:
+                          - xfs
+                          - ext4
+                          type: string
+                        grow:
+                          description: |-
+                            grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it, or then raising
+                            maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset or not a percentage. Defaults to
+                            Disabled.
+                          enum:
+                          - Enabled
+                          - Disabled
+                          type: string
+                        maxSize:
+                          description: |-
+                            maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example "80%".
+                            Defaults to all of it.
+                          maxLength: 32
+                          minLength: 1
+                          pattern: ^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
+                          type: string
+                        minSize:
+                          description: minSize is the minimum partition size, for
+                            example "10GiB".
+                          maxLength: 32
+                          minLength: 1
+                          pattern: ^[0-9]+(\.[0-9]+)? ?([kKMGTPE]i?)?B?$
+                          type: string
+                        type:
+                          description: type of the volume. With Existing, patches
+                            prepare the nodes, and the TalosStorage only protects
+                            the volumes.
+                          enum:
+                          - Directory
+                          - Partition
+                          - Disk
+                          - Existing
+                          type: string
+                      required:
+                      - type
+                      type: object
+                      x-kubernetes-validations:
+                      - message: diskSelector must be set with type Partition or Disk;
+                          type Directory has none of diskSelector, minSize, maxSize,
+                          filesystem, encryption
+                        rule: 'self.type in [''Directory'', ''Existing''] ? !has(self.diskSelector)
+                          && !has(self.minSize) && !has(self.maxSize) && !has(self.filesystem)
+                          && !has(self.encryption) : has(self.diskSelector)'
+                      - message: 'type Disk uses the whole disk: minSize and maxSize
+                          have no meaning'
+                        rule: self.type != 'Disk' || (!has(self.minSize) && !has(self.maxSize))
+                  required:
+                  - name
+                  - volume
+                  type: object
+                maxItems: 32
+                minItems: 1
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               clusterName:
                 description: clusterName is the name of the one Cluster this applies
                   to.
@@ -290,8 +446,9 @@ spec:
                   its data on.
                 properties:
                   diskSelector:
-                    description: diskSelector is a CEL expression over Talos' disk
-                      object, for example `disk.transport == "nvme" && !system_disk`.
+                    description: |-
+                      diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`. With
+                      type Disk, it must match exactly one disk, and cannot use system_disk.
                     maxLength: 2048
                     minLength: 1
                     type: string
@@ -349,10 +506,19 @@ spec:
                     - xfs
                     - ext4
                     type: string
+                  grow:
+                    description: |-
+                      grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it, or then raising
+                      maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset or not a percentage. Defaults to
+                      Disabled.
+                    enum:
+                    - Enabled
+                    - Disabled
+                    type: string
                   maxSize:
                     description: |-
-                      maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk, for example "80%". Defaults to
-                      the whole disk.
+                      maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example "80%".
+                      Defaults to all of it.
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$

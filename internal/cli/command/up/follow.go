@@ -105,11 +105,12 @@ func (f *follower) askForPending(ctx context.Context) error {
 	f.closeScreen()
 	wanted.AddResets(f.latest.machines, f.latest.hosts, f.latest.deleting())
 
-	if stored, err := manifest.LoadLive(ctx, f.client, f.Folder.Cluster.Namespace, func(string) {}); err == nil {
-		f.addVolumeDisks(ctx, wanted, stored)
+	stored, err := manifest.LoadLive(ctx, f.client, f.Folder.Cluster.Namespace, func(string) {})
+	if err != nil {
+		stored = nil // The question then names no disks.
 	}
 
-	if err := f.ask(ctx, "\nTo continue, this run also:", wanted); err != nil {
+	if err := f.askWithDisks(ctx, "\nTo continue, this run also:", wanted, stored); err != nil {
 		return fmt.Errorf("stopped before that, and the next run asks again unless you remove its cause: %w", err)
 	}
 

@@ -82,6 +82,12 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 		return nil, err
 	}
 
+	afterSide.Node = func(machine manifest.Ref) analysis.MachineDiff {
+		diff, _ := nodeDiff(pending, now.machineOf(machine))
+
+		return diff
+	}
+
 	if len(p.lines) > 0 {
 		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true), now, pending)
 	}

@@ -130,7 +130,8 @@ func (p *preview) addKubernetesUpgrades(now snapshot) {
 	}
 }
 
-// addReplacement adds the deletion of a Machine, and another install on the disks that its host has used.
+// addReplacement adds the deletion of a Machine, and another config for the Talos that its reset leaves. The gate asks for the volumes
+// once the host shows what they will find.
 func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 	p.inPlace[consent.HostOf(m)] = false
 
@@ -140,7 +141,7 @@ func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 	}
 
 	if record, _ := hosts.RecordOf(host); record.Disks.System != "" && record.WillBeReset(host.Spec.Release.Policy, false) {
-		p.disruptions.AddInstall(host, record.Disks, record.Container)
+		p.disruptions.AddInstall(host, hosts.Disks{System: record.Disks.System, Installed: true}, record.Container)
 	}
 }
 

@@ -5,6 +5,10 @@ package up
 import (
 	"context"
 	"fmt"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
@@ -38,6 +42,35 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 	return nil
 }
 
+// overwrites holds, by Machine, the disks whose data a question has announced to overwrite.
+type overwrites map[string][]string
+
+// askWithDisks is ask for the disruptions of some objects. It names the disks of new volumes, and passes the consent to overwrite
+// data on to the controller.
+func (r *run) askWithDisks(ctx context.Context, heading string, disruptions consent.Set, objects *manifest.Set) error {
+	lost := r.addVolumeDisks(ctx, disruptions, objects)
+
+	if err := r.ask(ctx, heading, disruptions); err != nil || r.DryRun {
+		return err
+	}
+
+	for i := range r.latest.machines {
+		m := &r.latest.machines[i]
+		if len(lost[m.Name]) == 0 {
+			continue
+		}
+
+		annotated := m.DeepCopy()
+		metav1.SetMetaDataAnnotation(&annotated.ObjectMeta, controlplanev1.OverwriteDisksAnnotation, strings.Join(lost[m.Name], ","))
+
+		if err := r.client.Patch(ctx, annotated, client.MergeFrom(m)); err != nil {
+			return fmt.Errorf("annotate Machine %s: %w", m.Name, err)
+		}
+	}
+
+	return nil
+}
+
 // cancelHints returns a line for each disruption that a command has requested. No edit of the folder would end the question.
 func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	for i := range s.machines {
@@ -61,10 +94,10 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	return lines
 }
 
-// addVolumeDisks names the disks that the new volumes of running nodes select. The question still names a node that does not respond.
-func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objects *manifest.Set) {
-	if len(disruptions.Subjects(consent.Formats)) == 0 {
-		return
+// addVolumeDisks names the disks that the new volumes of running nodes get. The question still names a node that does not respond.
+func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objects *manifest.Set) overwrites {
+	if objects == nil || len(disruptions.Subjects(consent.Formats)) == 0 {
+		return nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
@@ -75,10 +108,10 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 
 	nodes, err := analysis.ConnectNodes(ctx, r.client, pool, r.latest.cluster)
 	if err != nil {
-		return
+		return nil
 	}
 
-	renderer := inventory.NewPreviewRenderer(objects)
+	renderer, lost := inventory.NewPreviewRenderer(objects), overwrites{}
 
 	for _, subject := range analysis.NewFindings(objects).Subjects(func(string) {}) {
 		m := r.latest.machineOf(subject.Ref)
@@ -87,9 +120,21 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 		}
 
 		config, err := renderer.Render(subject, false)
-		if host := r.latest.host(consent.HostOf(m)); err == nil && host != nil {
-			disks, _ := nodes.NewVolumeDisks(ctx, m.Name, config.Bytes) // An error leaves none.
-			disruptions.AddVolumes(host, disks)
+		host := r.latest.host(consent.HostOf(m))
+
+		if err != nil || host == nil {
+			continue
+		}
+
+		placements, _ := nodes.Placements(ctx, m.Name, config.Bytes) // An error leaves none.
+		for _, placement := range placements {
+			disruptions.AddVolume(host, placement.String())
+
+			if placement.Overwrites {
+				lost[m.Name] = append(lost[m.Name], placement.Disk.ID)
+			}
 		}
 	}
+
+	return lost
 }

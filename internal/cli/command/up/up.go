@@ -284,7 +284,6 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []s
 	p.disruptions.Add(consent.Undoes, doubtful...)
 	p.disruptions.Add(consent.Drifted, r.overwritten...)
 	p.addInstalls(ctx, r.Inspect)
-	r.addVolumeDisks(ctx, p.disruptions, p.after)
 
 	if len(p.disruptions) > 0 {
 		for _, warning := range r.newWarnings() {
@@ -292,7 +291,7 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []s
 		}
 	}
 
-	if err := r.ask(ctx, "This run:", p.disruptions); err != nil {
+	if err := r.askWithDisks(ctx, "This run:", p.disruptions, p.after); err != nil {
 		return fmt.Errorf("nothing was applied: %w", err)
 	}
 

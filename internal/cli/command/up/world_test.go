@@ -183,7 +183,13 @@ func (w *world) inspect(_ context.Context, address string) hosts.Node {
 
 	for _, path := range []string{"/dev/sda", "/dev/sdb"} {
 		spec, _ := (&blockapi.DiskSpec{DevPath: path}).MarshalVT()
-		node.Disks, node.DiskDetails[path] = append(node.Disks, diskOf(address, path)), hosts.DiskDetails{Spec: spec}
+		disk := diskOf(address, path)
+
+		if w.servers[address].systemDisk == path {
+			disk.Use = infrastructurev1.DiskSystem
+		}
+
+		node.Disks, node.DiskDetails[path] = append(node.Disks, disk), hosts.DiskDetails{Spec: spec}
 	}
 
 	return node
@@ -340,7 +346,12 @@ func (w *world) reconcileHost(ctx context.Context, host *infrastructurev1.TalosH
 
 	switch server := w.servers[host.Spec.Address]; decision.Call { //nolint:exhaustive // The other calls erase nothing.
 	case hosts.ApplyConfig:
-		w.disrupts("installed", "ERASES, to install Talos on "+named, host.Name, host.Spec.Address, disk)
+		question := "ERASES, to install Talos on "
+		if server.systemDisk == disk {
+			question = "Configures the Talos that is already installed on "
+		}
+
+		w.disrupts("installed", question+named, host.Name, host.Spec.Address, disk)
 		server.machine, server.systemDisk = m.Name, disk
 	case hosts.Reset:
 		w.disrupts("reset", "ERASES, to reset "+named, host.Name, host.Spec.Address, server.systemDisk)
@@ -390,6 +401,7 @@ func (w *world) observeHost(ctx context.Context, host *infrastructurev1.TalosHos
 	if patch := (&bootstrapv1.TalosConfigPatch{}); w.api.Get(ctx, client.ObjectKeyFromObject(host), patch) == nil {
 		disk = *patch.Spec.Documents[0].Config.Machine.Install.Disk
 		s.Claimant.HasBootstrapData, s.Install.Disks.System = true, hosts.DescribeDisk(diskOf(host.Spec.Address, disk))
+		s.Install.Disks.Installed = w.servers[host.Spec.Address].systemDisk == disk
 	}
 
 	return s, disk

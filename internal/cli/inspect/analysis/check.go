@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 	"github.com/maesh-dev/ichor/internal/core/text/suggest"
 	"github.com/maesh-dev/ichor/internal/core/validation"
@@ -81,11 +82,8 @@ func (fs *Findings) warnUnused(subjects []*inventory.Subject) {
 		}
 	}
 
-	for _, storage := range fs.set.TalosStorages {
-		if !selectsAnyMachine(subjects, storage.Namespace, storage.Spec.ClusterTargeting, storage.Spec.MachineTargeting, "") {
-			fs.warn(manifest.RefTo(machineconfig.KindTalosStorage, storage), "spec", "",
-				"selects no machine in the input%s", fs.unknownClusterHint(storage.Spec.ClusterTargeting, storage.Namespace))
-		}
+	for _, object := range fs.set.TalosStorages {
+		fs.warnUnusedStorage(subjects, object)
 	}
 
 	for _, patch := range fs.set.TalosConfigPatches {
@@ -102,6 +100,27 @@ func (fs *Findings) warnUnused(subjects []*inventory.Subject) {
 		if !inventory.UsesTemplate(fs.set, template) {
 			fs.warn(manifest.RefTo(inventory.KindTalosConfigTemplate, template), "", "", "no MachineDeployment or MachineSet in the input refers to it")
 		}
+	}
+}
+
+func (fs *Findings) warnUnusedStorage(subjects []*inventory.Subject, object *bootstrapv1.TalosStorage) {
+	ref := manifest.RefTo(machineconfig.KindTalosStorage, object)
+
+	var governing []string
+
+	for _, subject := range subjects {
+		if selectsAnyMachine([]*inventory.Subject{subject}, object.Namespace, object.Spec.ClusterTargeting, object.Spec.MachineTargeting, "") {
+			first, _ := storage.Select(subject.Cluster, manifest.In(fs.set.TalosStorages, object.Namespace), subject.Machine.Labels) // Rendering reports the error.
+			governing = append(governing, cmp.Or(first, object).Name)
+		}
+	}
+
+	switch {
+	case len(governing) == 0:
+		fs.warn(ref, "spec", "", "selects no machine in the input%s", fs.unknownClusterHint(object.Spec.ClusterTargeting, object.Namespace))
+	case !slices.Contains(governing, object.Name):
+		fs.warn(ref, "spec", "", "has no effect, because TalosStorage %s comes first by name and governs its machines: "+
+			"add the disk to spec.additionalDisks there, or select other machines", governing[0])
 	}
 }
 

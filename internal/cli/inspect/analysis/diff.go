@@ -48,6 +48,9 @@ type MachineDiff struct {
 
 	// running has the node's value for each changed path, if the diff is from CompareWithNodes. It may hold secrets.
 	running map[string]any
+
+	// storage is the node's, if the diff is from CompareWithNodes.
+	storage *nodeStorage
 }
 
 // FieldDiff is the change of one field or document.

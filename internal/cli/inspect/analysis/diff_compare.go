@@ -35,6 +35,9 @@ type diffSide struct {
 	// stops are the machine's versions after each hop of its upgrade path.
 	stops []upgradepath.Versions
 
+	// storage is that of the machine's node, or nil if only the files are known.
+	storage *nodeStorage
+
 	// prunes is spec.nodeOperations.pruneManifests of the control plane.
 	prunes bool
 

@@ -21,7 +21,8 @@ var changedDefaults = []struct {
 	{13, hasNameserversOfOneFamily, "drops the platform's and DHCP's nameservers of the IP family that the config has none of: list those that you need"},
 	{14, takesSearchDomainsFromDHCP, "applies the search domains of DHCP, which pods inherit, so a wildcard record can capture their lookups: " +
 		"to keep them out, set searchDomains.domains of a ResolverConfig, which may be empty"},
-	{14, usesDefaultTimeServer, "uses NTS with its default time server: allow outgoing TCP port 4460, or list your time servers"},
+	{14, hasSecureDataMount, "mounts user, existing and external volumes noexec, so that no program on them runs: " +
+		"where one must, set mount.secure: false; Longhorn's disks hold none"},
 	{14, isControlPlane, "requires TLS 1.3 from the clients of the API server and etcd"},
 	{14, servesEtcdMetricsOnClientPort, "moves etcd's metrics and health endpoints from port 2379 to 2383: update what scrapes them, and any firewall"},
 }
@@ -75,10 +76,16 @@ func takesSearchDomainsFromDHCP(c config.Config) bool {
 	return usesDHCP && !c.NetworkResolverConfig().SearchDomains().IsPresent()
 }
 
-func usesDefaultTimeServer(c config.Config) bool {
-	sync := c.NetworkTimeSyncConfig()
+// hasSecureDataMount leaves out directories, which have the options of EPHEMERAL.
+func hasSecureDataMount(c config.Config) bool {
+	user := func(v config.UserVolumeConfig) bool {
+		return v.Type().ValueOrZero().String() != "directory" && v.Mount().Secure()
+	}
+	existing := func(v config.ExistingVolumeConfig) bool { return v.Mount().Secure() }
+	external := func(v config.ExternalVolumeConfig) bool { return v.Mount().Secure() }
 
-	return sync == nil || !sync.Disabled() && len(sync.Servers()) == 0
+	return slices.ContainsFunc(c.UserVolumeConfigs(), user) || slices.ContainsFunc(c.ExistingVolumeConfigs(), existing) ||
+		slices.ContainsFunc(c.ExternalVolumeConfigs(), external)
 }
 
 func servesEtcdMetricsOnClientPort(c config.Config) bool {

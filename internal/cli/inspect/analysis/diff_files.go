@@ -37,6 +37,7 @@ type fileSide struct {
 	checks *Findings
 
 	renderer *inventory.Renderer
+	node     func(manifest.Ref) MachineDiff
 }
 
 func newFileSide(found *Findings, subjects []*inventory.Subject, complete bool) fileSide {
@@ -50,6 +51,10 @@ func newFileSide(found *Findings, subjects []*inventory.Subject, complete bool) 
 func (s fileSide) render(subject *inventory.Subject) (diffSide, error) {
 	rendered, err := renderSide(s.renderer, subject)
 	s.AddRender(subject, err)
+
+	if s.node != nil {
+		rendered.storage = s.node(subject.Ref).storage
+	}
 
 	if err == nil {
 		s.checks.AddWarnings(subject, rendered.result)
@@ -65,6 +70,9 @@ func (s fileSide) render(subject *inventory.Subject) (diffSide, error) {
 type Side struct {
 	Findings *Findings
 	Subjects []*inventory.Subject
+
+	// Node returns the result of CompareWithNodes for a machine, which tells the volumes that it really has. It may be nil.
+	Node func(manifest.Ref) MachineDiff
 }
 
 // CompareFiles compares two sets of objects, assuming that the nodes run the earlier one. complete is false if the sides have only some
@@ -74,7 +82,7 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c.paths = PathsBetween(before.Findings.set, after.Findings.set)
 	c.editedTemplates = editedTemplates(c.before.set, c.after.set)
 	c.keepEndpoints()
-	c.before.renderer.Stored = true
+	c.before.renderer.Stored, c.after.node = true, after.Node
 	c.after.renderer.Pair(c.before.renderer)
 
 	diffs := c.machines(before.Subjects, after.Subjects, complete)
@@ -294,7 +302,14 @@ func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDif
 		node.Schematic = cmp.Or(specified.Schematic, machineconfig.VanillaSchematic)
 	}
 
-	diff := s.diffFrom(object, assess.Subject{Node: node, FromFiles: true, KubeletVersion: before.input.Machine.KubernetesVersion}, before.masked)
+	running := assess.Subject{Node: node, FromFiles: true, KubeletVersion: before.input.Machine.KubernetesVersion}
+	running.Node.VolumesUnknown = s.storage == nil
+
+	if s.storage != nil {
+		running.Node.Volumes, running.Disks = s.storage.volumes, s.storage.readDisks
+	}
+
+	diff := s.diffFrom(object, running, before.masked)
 	diff.addObjects(s, node, before.input.References.SecretValues())
 
 	// The output reports what the files specify, not what was assumed.

@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
 // CompareWithNodes compares the desired config of each Machine with what its node runs. An unreachable node becomes a finding.
@@ -66,15 +67,26 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 			running.KubeletVersion = info.KubeletVersion
 		}
 
-		desired.stops = paths.Stops(subject)
+		disks, _ := clusters[subject.Cluster.Name].Disks(ctx, subject.Ref.Name) // Without them, the diff names none.
+		storage := &nodeStorage{volumes: node.Volumes, disks: disks}
+		running.Disks, desired.stops = storage.readDisks, paths.Stops(subject)
 
 		diff := desired.diffFromNode(subject.Ref, running)
+		diff.storage = storage
 		paths.describe(&diff, subject)
 		diffs = append(diffs, diff)
 	}
 
 	return diffs, nil
 }
+
+// nodeStorage is what a node has reported about its volumes and disks.
+type nodeStorage struct {
+	volumes volumes.Statuses
+	disks   []volumes.Disk
+}
+
+func (s *nodeStorage) readDisks() []volumes.Disk { return s.disks }
 
 // diffFromNode does not export the old values, because any value of a running node may be a secret.
 func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) MachineDiff {

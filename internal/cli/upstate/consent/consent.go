@@ -21,6 +21,7 @@ type Kind string
 // The kinds of disruptions. Shrinks and the kinds after it only warn, and permit nothing.
 const (
 	Installs Kind = "ERASES, to install Talos on"
+	Reuses   Kind = "Configures the Talos that is already installed on"
 	Claims   Kind = "May FORMAT, for a volume on"
 	Deletes  Kind = "Deletes the Machine of"
 	Resets   Kind = "ERASES, to reset"
@@ -74,7 +75,7 @@ func (s Set) Subjects(kind Kind) []string {
 func (s Set) String() string {
 	var text strings.Builder
 
-	for _, kind := range []Kind{Deletes, Resets, Installs, Claims} {
+	for _, kind := range []Kind{Deletes, Resets, Installs, Reuses, Claims} {
 		for _, subject := range s.Subjects(kind) {
 			fmt.Fprintf(&text, "  %s %s\n", kind, subject)
 		}
@@ -99,18 +100,21 @@ func (s Set) AddInstall(host *infrastructurev1.TalosHost, disks hosts.Disks, con
 	}
 
 	name := fmt.Sprintf("%s (%s): ", host.Name, host.Spec.AddressInMaintenance())
-	s.Add(Installs, name+cmp.Or(disks.System, "an unknown disk, because the config selects none of the host's"))
+
+	if disks.Installed {
+		s.Add(Reuses, name+disks.System)
+	} else {
+		s.Add(Installs, name+cmp.Or(disks.System, "an unknown disk, because the config selects none of the host's"))
+	}
 
 	for disk := range strings.Lines(disks.Volumes) {
 		s.Add(Claims, name+strings.TrimSpace(disk))
 	}
 }
 
-// AddVolumes adds the disks of a running node that new volumes select.
-func (s Set) AddVolumes(host *infrastructurev1.TalosHost, disks []string) {
-	for _, disk := range disks {
-		s.Add(Claims, fmt.Sprintf("%s (%s): %s", host.Name, host.Spec.Address, disk))
-	}
+// AddVolume adds what happens to a disk of a running node for a volume.
+func (s Set) AddVolume(host *infrastructurev1.TalosHost, placement string) {
+	s.Add(Claims, fmt.Sprintf("%s (%s): %s", host.Name, host.Spec.Address, placement))
 }
 
 // AddDeletion adds the deletion of a Machine, and the reset that follows. host may be nil. teardown is true if the Cluster is deleted too.

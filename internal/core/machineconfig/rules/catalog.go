@@ -71,6 +71,7 @@ const (
 	UnpinnedProxy       ID = "unpinned-proxy"
 	UnusableVolume      ID = "unusable-volume"
 	VolumeSize          ID = "volume-size"
+	WholeDiskSelector   ID = "whole-disk-selector"
 	WorkerTaint         ID = "worker-taint"
 )
 
@@ -136,6 +137,8 @@ var severities = map[ID]Severity{
 	RegistryPull:     SeverityOutage,
 	RemovedSetting:   SeverityOutage,
 	TokenIssuer:      SeverityOutage,
+
+	WholeDiskSelector: SeverityOutage,
 
 	AnonymousAuth:       SeverityWarning,
 	ClearedValue:        SeverityWarning,

@@ -105,7 +105,8 @@ func (m *Machine) nodeRules(merged *merge.Config) []Finding {
 			findings = slices.Concat(findings, tag(RestrictedLabel, forbiddenLabels(settings)), workerTaints(settings, m.Talos))
 		}
 
-		findings = append(findings, tag(LonghornSetting, longhornFindings(settings), unknownDiskFields(settings))...)
+		findings = append(findings, tag(LonghornSetting, longhornFindings(settings), unknownDiskFields(settings),
+			unusedLonghornDisks(settings, merged.Documents()), longhornOnPlainImage(settings, merged.Documents()))...)
 	}
 
 	return findings

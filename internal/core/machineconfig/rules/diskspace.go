@@ -82,19 +82,20 @@ func onSystemDisk(selector cel.Expression, documents []config.Document) bool {
 		return slices.Contains(installSelectors(documents), normalSelector(text))
 	}
 
-	parsed, err := expression.ParseBoolean(text, celenv.DiskLocator())
+	return excludes(text, false) && !excludes(text, true)
+}
+
+// excludes reports whether a selector matches no disk for a value of system_disk.
+func excludes(selector string, systemDisk bool) bool {
+	parsed, err := expression.ParseBoolean(selector, celenv.DiskLocator())
 	if err != nil {
 		return false
 	}
 
 	// Without a disk, the evaluation fails unless system_disk alone decides it.
-	excludes := func(systemDisk bool) bool {
-		matches, err := parsed.EvalBool(celenv.DiskLocator(), map[string]any{"system_disk": systemDisk})
+	matches, err := parsed.EvalBool(celenv.DiskLocator(), map[string]any{"system_disk": systemDisk})
 
-		return err == nil && !matches
-	}
-
-	return excludes(false) && !excludes(true)
+	return err == nil && !matches
 }
 
 // installSelectors returns selectors that can only mean the install disk.

@@ -28,6 +28,7 @@ func (m *Machine) outages(documents []config.Document) []Finding {
 		tag(PinnedDigest, m.retaggedDigests(documents)),
 		tag(RegistryPull, m.unlessRunning(m.failingPulls, documents)),
 		tag(ContainerdConfig, m.unlessRunning(m.badContainerdParts, documents)),
+		tag(WholeDiskSelector, m.unlessRunning(wholeDiskSelectors, documents)),
 	)
 }
 

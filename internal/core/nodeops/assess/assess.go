@@ -10,6 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -46,6 +47,9 @@ type Subject struct {
 	// if the node is to get another config.
 	Kept func() [][]byte
 
+	// Disks reads the node's disks. It is nil if they are unknown, and called only for a change of volumes.
+	Disks func() []volumes.Disk
+
 	// TakeBack is true if the node must return to its last good config.
 	TakeBack bool
 
@@ -62,6 +66,9 @@ type assessor struct {
 	active  configchange.Config
 	changes configchange.Changes
 	remarks []string
+
+	// desired is the config that the changes lead to.
+	desired []byte
 }
 
 // newAssessor sets the Problem if the node's version or config cannot be parsed.
@@ -109,6 +116,9 @@ func Assess(subject Subject) nodeops.Assessment {
 	if a.mustTakeBack() {
 		a.takeBack()
 	}
+
+	a.placeVolumes()
+	a.Problem = cmp.Or(a.Problem, a.unreadyVolumes())
 
 	if a.Work.Kind != nodeops.KindConfig {
 		a.Config = nil

@@ -88,7 +88,8 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 		return desired, err
 	}
 
-	a.changes = configchange.Diff(a.active, desired, a.running, a.Node.Facts())
+	a.desired = rendered
+	a.changes = configchange.Diff(a.active, desired, a.running, a.facts())
 	if a.changes.Effect() != configchange.None || !a.Node.HasStagedConfig() {
 		return desired, nil
 	}
@@ -98,7 +99,7 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 		return desired, err
 	}
 
-	for _, change := range configchange.Diff(persistent, desired, a.running, a.Node.Facts()).Effective() {
+	for _, change := range configchange.Diff(persistent, desired, a.running, a.facts()).Effective() {
 		a.changes = append(a.changes, configchange.Change{Kind: change.Kind, Name: change.Name, Path: change.Path, Effect: configchange.Immediate})
 	}
 
@@ -128,6 +129,8 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	work := a.configWork(stage, config)
 	risk := health.RiskOf(stage, a.Input.Machine.ControlPlane)
 	work.Contained, work.Probes, work.Elected = risk.Contained, risk.Probes, risk.Elected
+	work.Volumes = stage.Volumes()
+	work.CorrectsVolume = len(work.Volumes) > 0 && a.Node.Volumes.Failed()
 	work.Change = nodeops.Change{Revision: a.Revision, Paths: nodeops.Digest(a.changes.Effective().Paths()...)}
 
 	if health.RiskOf(a.changes, a.Input.Machine.ControlPlane).Placement {

@@ -70,6 +70,10 @@ func ForecastOf(subject Subject) Forecast {
 
 	f.Remarks = append(f.Remarks, a.timeRemarks(f.Target)...)
 
+	if config.Pending() {
+		f.Remarks = append(f.Remarks, a.volumeRemarks()...)
+	}
+
 	if a.Input.Machine.ControlPlane && health.RestartsAPIServerToo(f.Changes) {
 		f.Remarks = append(f.Remarks, "Talos also restarts the API server, which interrupts the Kubernetes API if this is the only control-plane node")
 	}
@@ -117,5 +121,5 @@ func (a *assessor) timeRemarks(target nodeops.System) []string {
 		return nil
 	}
 
-	return []string{"the default time server of this Talos also needs outbound TCP port 4460: open it, or configure a time server"}
+	return []string{"the default time server of this Talos also needs outbound TCP port 4460 for NTS: open it, or configure a time server"}
 }

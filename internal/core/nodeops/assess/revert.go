@@ -41,10 +41,10 @@ func (a *assessor) takeBack() {
 		return
 	}
 
-	target, staying := configchange.Revert(a.active, a.withCurrentCAs(previous), a.running, a.Node.Facts())
+	target, staying := configchange.Revert(a.active, a.withCurrentCAs(previous), a.running, a.facts())
 	a.Irreversible = prose.Names(staying.Paths())
 
-	changes := configchange.Diff(a.active, target, a.running, a.Node.Facts())
+	changes := configchange.Diff(a.active, target, a.running, a.facts())
 
 	a.TakenBack = changes.Effect() == configchange.None
 	if a.TakenBack {

@@ -17,6 +17,7 @@ const (
 	CheckAPIServer = "kube-apiserver"
 	CheckReadyz    = "readyz"
 	CheckWorkloads = "workloads"
+	CheckVolumes   = "volumes"
 )
 
 // Severity ranks the problems of a node. The most severe one is the most likely cause of the others.

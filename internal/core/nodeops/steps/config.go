@@ -30,12 +30,12 @@ func (o *Operation) applied() bool {
 }
 
 // tryTimeout leaves time for a restart if the change may cause one. On a control-plane node, a network change can too. A second attempt
-// leaves a slow application the time to show that it starts with the change.
+// leaves a slow application the time to show that it starts with the change. Formatting a volume takes time too.
 func (o *Operation) tryTimeout() time.Duration {
 	work := &o.State.Record.Work
 	restartsNothing := work.Light() || work.Impact == nodeops.ImpactNetwork && !o.Disruption.ControlPlane
 
-	if restartsNothing && !o.secondAttempt() {
+	if restartsNothing && !o.secondAttempt() && len(work.Volumes) == 0 {
 		return o.Timing.TryTimeout
 	}
 

@@ -19,7 +19,32 @@ func (o *Operation) health() health.Checks {
 		checks = append(checks, d.APIServers.Check(d.Machine, o.State.Record.Before.DirectAPI))
 	}
 
-	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, o.workloadsCheck())
+	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, o.volumesCheck(), o.workloadsCheck())
+}
+
+// volumesCheck requires the volumes that the work adds or edits, on every node, because each has its own disks.
+func (o *Operation) volumesCheck() health.Check {
+	work := &o.State.Record.Work
+	if len(work.Volumes) == 0 || work.Urgent() || !o.runsWork() {
+		return health.Check{Name: health.CheckVolumes}
+	}
+
+	wanted := o.Node.Volumes.Select(work.Volumes)
+	if wanted.Problem() == "" {
+		return health.Check{Name: health.CheckVolumes}
+	}
+
+	// Another volume's failure keeps Talos from creating these.
+	for _, other := range o.Node.Volumes {
+		if other.Failed() && !slices.Contains(work.Volumes, other.ID) {
+			wanted = append(wanted, other)
+		}
+	}
+
+	// Talos reports an earlier failure until it has formatted the corrected volume, which can take minutes.
+	conclusive := wanted.Failed() && !work.CorrectsVolume
+
+	return health.Check{Name: health.CheckVolumes, Problem: wanted.Problem(), Probe: conclusive}
 }
 
 // withBaseline returns the state with the node's health and config before the change.

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package analysis
+
+import (
+	"fmt"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+func storageOn(name, serial string) string {
+	return fmt.Sprintf(`{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosStorage, metadata: {name: %s},
+	  spec: {clusterName: lab, preset: longhorn-v1, volume: {type: Partition, diskSelector: 'disk.serial == "%s"'}}}`, name, serial)
+}
+
+func TestStorageThatGovernsNoMachineIsReported(t *testing.T) {
+	g := NewWithT(t)
+	side := controlPlaneWith(g, storageOn("b", "1"), storageOn("a", "2"))
+	side.Findings.warnUnused(side.Subjects)
+
+	g.Expect(side.Findings.All()).To(ConsistOf(And(HaveField("Object.Name", "b"), HaveField("Message", ContainSubstring("TalosStorage a comes first")))))
+}
+
+func TestFilesAreComparedWithTheVolumesThatANodeHas(t *testing.T) {
+	g := NewWithT(t)
+	failed := &nodeStorage{volumes: volumes.Statuses{{ID: "u-longhorn", Phase: volumes.PhaseFailed}}}
+
+	for effect, known := range map[string]*nodeStorage{"Impossible": nil, "Immediate": failed} {
+		after := controlPlaneWith(g, storageOn("a", "2"))
+		after.Node = func(manifest.Ref) MachineDiff { return MachineDiff{storage: known} }
+
+		g.Expect(CompareFiles(controlPlaneWith(g, storageOn("a", "1")), after, true)).To(ConsistOf(HaveField("Effect", effect)))
+	}
+}
+
+func TestUpgradeThatMountsAVolumeNoexecIsNoted(t *testing.T) {
+	for document, noted := range map[string]bool{
+		"kind: UserVolumeConfig":                         true,
+		"kind: ExistingVolumeConfig":                     true,
+		"kind: UserVolumeConfig, mount: {secure: false}": false,
+		"kind: UserVolumeConfig, volumeType: directory":  false,
+	} {
+		diff := MachineDiff{Current: nodeops.System{Version: "v1.13.9"}, Target: nodeops.System{Version: "v1.14.1"}}
+		diff.noteChangedDefaults([]byte("machine: {type: worker}\n---\n{apiVersion: v1alpha1, name: a, " + document + "}"))
+
+		NewWithT(t).Expect(ContainElement(ContainSubstring("noexec")).Match(diff.Notes)).To(Equal(noted), document)
+	}
+}

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package configchange_test
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestStorageChangeThatDoesLessOrMoreThanItSeemsGetsANote(t *testing.T) {
+	const volume = "---{kind: UserVolumeConfig, name: v, provisioning: {%s}}"
+
+	annotation := func(key string) edit {
+		return changeValue("machine: {nodeAnnotations: {"+key+": '%s'}}", `["a"]`, `["b"]`)
+	}
+
+	for name, test := range map[string]struct {
+		edit
+		want string
+	}{
+		"node tags":                {annotation("node.longhorn.io/default-node-tags"), "Longhorn reads its annotations only"},
+		"disks":                    {annotation("node.longhorn.io/default-disks-config"), "Longhorn reads its annotations only"},
+		"another annotation":       {annotation("example.com/a"), ""},
+		"huge pages":               {changeValue("machine: {sysctls: {vm.nr_hugepages: '%s'}}", "1", "2"), "kubelet restarts"},
+		"huge pages in a document": {edit{to: "---{kind: SysctlConfig, params: {vm.nr_hugepages: '1'}}"}, "kubelet restarts"},
+		"another sysctl":           {edit{to: "---{kind: SysctlConfig, params: {vm.swappiness: '1'}}"}, ""},
+		"growth to a share":        {changeValue(volume, "maxSize: 95%", "maxSize: 95%, grow: true"), "ignores a maxSize in percent"},
+		"growth to a size":         {changeValue(volume, "maxSize: 1GiB", "maxSize: 2GiB, grow: true"), ""},
+	} {
+		if got := strings.Join(test.diff(t).Notes(), "; "); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Talos wipes STATE first, and boots into maintenance mode even if it then fails. So that mode proves nothing about the other disks.
+
+// SeparateVolumes are directories of EPHEMERAL, unless Talos 1.14 gives them a partition. A reset wipes them too.
+var SeparateVolumes = []string{"ETCD", "CRI", "KUBELET", "LOG"}
+
+// wipeCommand erases devices of a host in maintenance mode.
+const wipeCommand = "talosctl wipe disk --insecure --nodes %s --drop-partition %s"
+
+// Erasure records a reset.
+type Erasure struct {
+	// Sent is true once Ichor has sent one.
+	Sent bool `json:"sent,omitempty"`
+
+	// Disks has a line for each entry of spec.release.wipeDisks, followed by a space and the disk's HardwareID. Device paths can change at
+	// the boot after the reset.
+	Disks string `json:"disks,omitempty"`
+}
+
+// HardwareID returns a disk's serial number or WWID, or "" if neither tells it from the host's other disks.
+func (n Node) HardwareID(disk infrastructurev1.HostDisk) string {
+	id := cmp.Or(disk.Serial, disk.WWID)
+	shared := slices.ContainsFunc(n.Disks, func(other infrastructurev1.HostDisk) bool {
+		return other.Path != disk.Path && cmp.Or(other.Serial, other.WWID) == id
+	})
+
+	if shared {
+		return ""
+	}
+
+	return id
+}
+
+// findDisk returns the disk with a HardwareID or, if that is empty, with a device path or link.
+func (n Node) findDisk(name, id string) (infrastructurev1.HostDisk, bool) {
+	for _, disk := range n.Disks {
+		named := disk.Path == name || slices.Contains(n.DiskDetails[disk.Path].Links, name)
+		if id == "" && named || id != "" && n.HardwareID(disk) == id {
+			return disk, true
+		}
+	}
+
+	return infrastructurev1.HostDisk{}, false
+}
+
+// erasure returns the record of a reset that is sent now.
+func (s Snapshot) erasure() Erasure {
+	var lines []string
+
+	for _, name := range s.Spec.Release.WipeDisks {
+		disk, _ := s.Node.findDisk(name, "") // Talos is not called if the disk is missing.
+		lines = append(lines, name+" "+s.Node.HardwareID(disk))
+	}
+
+	return Erasure{Sent: true, Disks: strings.Join(lines, "\n")}
+}
+
+// leftovers are what a reset should have erased, and has not.
+type leftovers struct {
+	// findings describe all of them. devices are those that Ichor can tell from other disks, and so may erase.
+	findings, devices []string
+}
+
+func (l *leftovers) add(format string, args ...any) {
+	l.findings = append(l.findings, fmt.Sprintf(format, args...))
+}
+
+// leftovers inspects a host in maintenance mode.
+func (s Snapshot) leftovers() leftovers {
+	var left leftovers
+
+	if s.Record.Erasure.Sent {
+		s.checkSystemVolumes(&left)
+		s.checkWipeDisks(&left)
+	}
+
+	return left
+}
+
+func (s Snapshot) checkSystemVolumes(left *leftovers) {
+	systems := 0
+
+	for _, disk := range s.Node.Disks {
+		if disk.Use == infrastructurev1.DiskSystem {
+			systems++
+		}
+	}
+
+	for _, disk := range s.Node.Disks {
+		details := s.Node.DiskDetails[disk.Path]
+		if details.Unprobed && systems == 0 && disk.Use != infrastructurev1.DiskBootMedium {
+			left.add("Talos has not read %s", disk.Path)
+		}
+
+		for _, p := range details.Table {
+			wiped := p.Label == "EPHEMERAL" || slices.Contains(SeparateVolumes, p.Label)
+			if !wiped || p.Format == "" {
+				continue
+			}
+
+			left.add("partition %s (%s) holds data", p.Device, p.Label)
+
+			// On another disk, it may belong to another installation.
+			if disk.Use == infrastructurev1.DiskSystem && systems == 1 {
+				left.devices = append(left.devices, p.Device)
+			}
+		}
+	}
+}
+
+// checkWipeDisks skips a disk that the user has since removed from the list.
+func (s Snapshot) checkWipeDisks(left *leftovers) {
+	for line := range strings.SplitSeq(s.Record.Erasure.Disks, "\n") {
+		name, id, _ := strings.Cut(line, " ")
+
+		switch disk, found := s.Node.findDisk(name, id); {
+		case !slices.Contains(s.Spec.Release.WipeDisks, name):
+		case !found:
+			left.add("disk %s is missing", name)
+		case s.Node.DiskDetails[disk.Path].Unprobed:
+			left.add("Talos has not read %s", disk.Path)
+		case disk.Use == "":
+		case id == "" || disk.Use == infrastructurev1.DiskSystem:
+			left.add("%s holds data, but has no serial number that shows whether it is still the same disk", disk.Path)
+		default:
+			left.add("%s (%s) holds data", disk.Path, id)
+			left.devices = append(left.devices, path.Base(disk.Path))
+		}
+	}
+}
+
+// finishReset erases what the reset has left on a host that is back in maintenance mode.
+func (s Snapshot) finishReset() Decision {
+	left := s.leftovers()
+	status := s.status(infrastructurev1.ReleasingReason, "is in maintenance mode, but its reset is incomplete: %s",
+		prose.JoinNonEmpty("; ", prose.InOrder(left.findings), s.Record.Problem))
+
+	if s.releaseTimedOut() {
+		return s.retain(prose.WithCause("its reset is incomplete", s.Record.Problem))
+	}
+
+	if len(left.devices) == 0 || s.duplicate().isSet() {
+		return s.stay(status)
+	}
+
+	decision := s.call(Wipe, status)
+	decision.Devices = left.devices
+
+	return decision
+}
+
+// retainedWith describes a host in maintenance mode that is retained for its leftovers.
+func (s Snapshot) retainedWith(left leftovers, why string) Status {
+	return s.status(infrastructurev1.RetainedReason, "is retained, because %s. Now %s. To reuse it, erase each device with: %s. To keep a disk's "+
+		"data, remove it from spec.release.wipeDisks", why, prose.InOrder(left.findings),
+		fmt.Sprintf(wipeCommand, s.Spec.AddressInMaintenance(), cmp.Or(strings.Join(left.devices, " "), "DEVICE")))
+}

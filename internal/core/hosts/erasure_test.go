@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+// drive is a disk of a simulated host.
+type drive struct {
+	serial  string
+	hasData bool
+}
+
+// showDisks gives the host a system disk, and the drives as /dev/sdb, /dev/sdc and so on.
+func showDisks(s *hosts.Snapshot, ephemeral bool, drives ...drive) {
+	s.Node.Disks = []infrastructurev1.HostDisk{{Path: "/dev/sda", Serial: "system", Use: infrastructurev1.DiskSystem}}
+	s.Node.DiskDetails = map[string]hosts.DiskDetails{}
+
+	if ephemeral {
+		s.Node.DiskDetails["/dev/sda"] = hosts.DiskDetails{Table: []volumes.Partition{{Device: "sda4", Label: "EPHEMERAL", Format: "xfs"}}}
+	}
+
+	for i, d := range drives {
+		disk := infrastructurev1.HostDisk{Path: "/dev/sd" + string(rune('b'+i)), Serial: d.serial}
+		if d.hasData {
+			disk.Use = infrastructurev1.DiskData
+		}
+
+		s.Node.Disks = append(s.Node.Disks, disk)
+	}
+}
+
+// afterReset returns a host that was sent a reset for /dev/sdb while it had the drives, and is back in maintenance mode.
+func afterReset(drives ...drive) hosts.Snapshot {
+	s := hostIn(infrastructurev1.HostReleasing)
+	s.Spec.Release.WipeDisks = []string{"/dev/sdb"}
+	showDisks(&s, true, drives...)
+
+	s.Record = hosts.Next(s).Record
+	s.Now, s.Node.Mode = s.Now.Add(time.Minute), hosts.Maintenance
+
+	return s
+}
+
+func TestResetEndsOnlyWhenItsDisksAreBlank(t *testing.T) {
+	used, blank, other, nameless := drive{"d", true}, drive{"d", false}, drive{"other", true}, drive{"", true}
+	unprobed := func(s *hosts.Snapshot) { s.Node.DiskDetails["/dev/sdb"] = hosts.DiskDetails{Unprobed: true} }
+
+	for name, test := range map[string]struct {
+		before, after []drive
+		ephemeral     bool
+		change        change
+		wipes         []string
+		message       string
+	}{
+		"complete":                    {before: []drive{used, other}, after: []drive{blank, other}, message: "has been reset"},
+		"failed after STATE":          {before: []drive{used}, after: []drive{used}, ephemeral: true, wipes: []string{"sda4", "sdb"}, message: "partition sda4 (EPHEMERAL) holds data; /dev/sdb (d) holds data"},
+		"failed, and paths changed":   {before: []drive{used, other}, after: []drive{other, used}, wipes: []string{"sdc"}},
+		"complete, and paths changed": {before: []drive{used, other}, after: []drive{other, blank}, message: "has been reset"},
+		"no serial number":            {before: []drive{nameless}, after: []drive{nameless}, message: "has no serial number"},
+		"a shared serial number":      {before: []drive{used, used}, after: []drive{used, used}, message: "has no serial number"},
+		"the disk is gone":            {before: []drive{used}, after: []drive{other}, message: "disk /dev/sdb is missing"},
+		"not read yet":                {before: []drive{used}, after: []drive{blank}, change: unprobed, message: "Talos has not read /dev/sdb"},
+		"another machine":             {before: []drive{used}, after: []drive{used}, change: otherHardware, message: "reports system UUID"},
+		"an address of two hosts":     {before: []drive{used}, after: []drive{used}, change: addressUsedByTwin, message: "incomplete"},
+		"too late":                    {before: []drive{used}, after: []drive{used}, change: releaseTimedOut, message: "talosctl wipe disk --insecure --nodes 192.0.2.1 --drop-partition sdb"},
+		"the policy changed":          {before: []drive{used}, after: []drive{used}, ephemeral: true, change: releasePolicy(infrastructurev1.ReleaseRetain), message: "is retained"},
+		"no longer listed":            {before: []drive{used}, after: []drive{used}, change: func(s *hosts.Snapshot) { s.Spec.Release.WipeDisks = nil }, message: "has been reset"},
+		"reset by someone else":       {before: []drive{used}, after: []drive{used}, change: func(s *hosts.Snapshot) { s.Record.Erasure = hosts.Erasure{} }, message: "has been reset"},
+	} {
+		s := afterReset(test.before...)
+		showDisks(&s, test.ephemeral, test.after...)
+
+		if test.change != nil {
+			test.change(&s)
+		}
+
+		got := hosts.Next(s)
+		check.EqualIn(t, name, test.wipes, got.Devices)
+		check.EqualIn(t, name, test.wipes != nil, got.Call == hosts.Wipe)
+		check.EqualIn(t, name, test.message == "has been reset", got.Record.Wiped)
+
+		if !strings.Contains(got.Message, test.message) {
+			t.Errorf("%s: got %q, want %q", name, got.Message, test.message)
+		}
+	}
+}
+
+// Wipes fail at random, and each reboot shuffles the device paths.
+func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
+	ends := map[infrastructurev1.HostPhase]int{}
+
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		drives, ephemeral := []drive{{"listed", true}, {"kept", true}}, true
+		s := afterReset(drives...)
+
+		for range 40 {
+			random.Shuffle(len(drives), func(i, j int) { drives[i], drives[j] = drives[j], drives[i] })
+			showDisks(&s, ephemeral, drives...)
+
+			decision := hosts.Next(s)
+			s.Record, s.Now = decision.Record, s.Now.Add(time.Duration(random.IntN(40))*time.Second)
+
+			for _, device := range decision.Devices {
+				switch {
+				case random.IntN(4) > 0:
+				case device == "sda4":
+					ephemeral = false
+				default:
+					drives[device[2]-'b'].hasData = false
+				}
+			}
+
+			if s.Record.Holder() == "" {
+				machineGone(&s)
+			}
+
+			hasData := ephemeral || slices.Contains(drives, drive{"listed", true})
+			if freed := s.Record.Phase == infrastructurev1.HostAvailable; freed && hasData || !slices.Contains(drives, drive{"kept", true}) {
+				t.Fatalf("seed %d: %+v with %+v", seed, s.Record, drives)
+			}
+		}
+
+		ends[s.Record.Phase]++
+	}
+
+	if ends[infrastructurev1.HostAvailable] == 0 || ends[infrastructurev1.HostRetained] == 0 || len(ends) != 2 {
+		t.Errorf("want some hosts available and the others retained, got %v", ends)
+	}
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// wholeDiskSelectors finds whole-disk volumes whose selector uses system_disk. Talos locates such a volume without that variable. The
+// failure is certain if no disk can match without it. Source: Talos, controllers/block/internal/volumes/locate.go.
+func wholeDiskSelectors(documents []config.Document) []Finding {
+	var findings []Finding
+
+	for _, volume := range merge.FindAll[*block.UserVolumeConfigV1Alpha1](documents) {
+		selector := volume.Provisioning().DiskSelector().ValueOrZero().String()
+		if volume.Type().ValueOrZero().String() != "disk" || !strings.Contains(selector, "system_disk") {
+			continue
+		}
+
+		found := findingf(merge.IDOf(volume), "/provisioning/diskSelector/match", "Talos has no system_disk for whole-disk volume %s, which then fails: "+
+			"select exactly one disk without it, for example by disk.serial, or use a partition", volume.MetaName)
+		found.Enforced = excludes(selector, true) || excludes(selector, false)
+		findings = append(findings, found)
+	}
+
+	return findings
+}
+
+// unusedLonghornDisks finds disks of Longhorn's annotation that it never reads, or that have no volume.
+func unusedLonghornDisks(settings nodeSettings, documents []config.Document) []Finding {
+	var findings []Finding
+
+	disks, annotated := settings.annotations[storage.LonghornDisksConfigAnnotation]
+	if annotated && settings.labels[storage.LonghornCreateDiskLabel] == "true" {
+		findings = append(findings, settings.finding("labels", storage.LonghornCreateDiskLabel,
+			errors.New("is true, with which Longhorn ignores its disks annotation: set config")))
+	}
+
+	machine, _ := merge.Legacy(documents)
+
+	for _, path := range storage.DiskPaths(disks) {
+		below, isUserVolume := strings.CutPrefix(path, constants.UserVolumeMountPoint+"/")
+		name, _, _ := strings.Cut(below, "/")
+
+		_, mounted := mountedVolumes(documents)[name]
+		for _, disk := range machine.Disks() {
+			mounted = mounted || slices.ContainsFunc(disk.Partitions(), func(p config.Partition) bool { return merge.Within(path, p.MountPoint()) })
+		}
+
+		if isUserVolume && !mounted {
+			findings = append(findings, settings.finding("annotations", storage.LonghornDisksConfigAnnotation,
+				fmt.Errorf("no volume is mounted at %s: correct the path, or add a UserVolumeConfig named %s", path, name)))
+		}
+	}
+
+	return findings
+}
+
+// longhornOnPlainImage finds a Longhorn node that installs the Image Factory's image without extensions.
+func longhornOnPlainImage(settings nodeSettings, documents []config.Document) []Finding {
+	if settings.labels[storage.LonghornCreateDiskLabel] == "" {
+		return nil
+	}
+
+	machine, _ := merge.Legacy(documents)
+	image := orEmpty(machine.MachineInstall).InstallImage
+
+	if install, ok := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](documents); ok {
+		image = install.Installer.Image
+	}
+
+	plain := &bootstrapv1.Schematic{}
+	if !strings.Contains(image, "/"+schematic.ID(plain)+":") {
+		return nil
+	}
+
+	return []Finding{settings.finding("labels", storage.LonghornCreateDiskLabel,
+		fmt.Errorf("a new machine installs Talos without the extensions that Longhorn needs: %s", storage.SchematicProblem(plain)))}
+}

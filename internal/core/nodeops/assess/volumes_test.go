@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package assess_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+const (
+	onNVMe = `disk.transport == "nvme" && !system_disk`
+	onSATA = `disk.transport == "sata" && !system_disk`
+)
+
+func storageWith(volume bootstrapv1.StorageVolume) []bootstrapv1.TalosStorage {
+	volume.Type = bootstrapv1.StorageVolumePartition
+
+	return []bootstrapv1.TalosStorage{{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}, Spec: bootstrapv1.TalosStorageSpec{
+		ClusterTargeting: bootstrapv1.ClusterTargeting{ClusterName: "c"}, Preset: bootstrapv1.StoragePresetLonghornV1, Volume: volume,
+	}}}
+}
+
+func withDisk(s *assess.Subject, disk volumes.Disk) {
+	disk.Path, disk.ID, disk.Size, disk.Spec = "/dev/nvme0n1", "S1", 500e9, &blockapi.DiskSpec{Transport: "nvme"}
+	s.Disks = func() []volumes.Disk { return []volumes.Disk{disk} }
+}
+
+func TestVolumeChangeIsClassifiedByWhatTheNodeHas(t *testing.T) {
+	type volume = bootstrapv1.StorageVolume
+
+	var (
+		failed  = volumes.Statuses{{ID: "u-longhorn", Phase: "failed", Error: "no disks matched selector for volume"}}
+		locked  = volumes.Statuses{{ID: "u-longhorn", Phase: "failed", Error: "no key", Disk: "/dev/nvme0n1", Size: 250e9}}
+		waiting = volumes.Statuses{{ID: "u-longhorn", Phase: "waiting"}}
+		ready   = volumes.Statuses{{ID: "u-longhorn", Phase: "ready", Disk: "/dev/nvme0n1", Size: 250e9}}
+
+		running   = storageWith(volume{DiskSelector: onNVMe, MinSize: "100GB", MaxSize: "50%"})
+		corrected = storageWith(volume{DiskSelector: onSATA, MinSize: "100GB", MaxSize: "50%"})
+	)
+
+	grown := func(size string) []bootstrapv1.TalosStorage {
+		return storageWith(volume{DiskSelector: onNVMe, MinSize: "100GB", MaxSize: size, Grow: bootstrapv1.Enabled})
+	}
+
+	const protected = controlplanev1.ConfigNotApplicableReason
+
+	for name, test := range map[string]struct {
+		node         nodeops.Node
+		desired      []bootstrapv1.TalosStorage
+		work, reason string
+	}{
+		"never reported, corrected": {desired: corrected, work: "diskSelector/match"},
+		"never reported, deleted":   {work: "UserVolumeConfig/longhorn"},
+		"failed, corrected":         {node: nodeops.Node{Volumes: failed}, desired: corrected, work: "u-longhorn gets no disk, because none matches"},
+		"failed, deleted":           {node: nodeops.Node{Volumes: failed}, work: "UserVolumeConfig/longhorn"},
+		"failed, unchanged":         {node: nodeops.Node{Volumes: failed}, desired: running, reason: controlplanev1.VolumeFailedReason},
+		"waiting, unchanged":        {node: nodeops.Node{Volumes: waiting}, desired: running, reason: controlplanev1.VolumePendingReason},
+		"still booting":             {node: nodeops.Node{Volumes: waiting, NotReady: "booting"}, desired: corrected, reason: protected},
+		"assumed from files":        {node: nodeops.Node{VolumesUnknown: true}, desired: corrected, reason: protected},
+		"locked, deleted":           {node: nodeops.Node{Volumes: locked}, reason: protected},
+		"ready, deleted":            {node: nodeops.Node{Volumes: ready}, reason: protected},
+		"ready, another disk":       {node: nodeops.Node{Volumes: ready}, desired: corrected, reason: protected},
+		"ready, corrected for other nodes": {
+			node: nodeops.Node{Volumes: ready}, desired: storageWith(volume{DiskSelector: "!system_disk", MinSize: "50GB", MaxSize: "50%"}), work: "diskSelector/match",
+		},
+		"ready, too small":    {node: nodeops.Node{Volumes: ready}, desired: storageWith(volume{DiskSelector: onNVMe, MinSize: "300GB", MaxSize: "50%"}), reason: protected},
+		"grown to a size":     {node: nodeops.Node{Volumes: ready}, desired: grown("400GB"), work: "with a reboot (u-longhorn grows from 250.0 GB to 400.0 GB on /dev/nvme0n1)"},
+		"grown without limit": {node: nodeops.Node{Volumes: ready}, desired: grown(""), work: "grows from 250.0 GB to 500.0 GB"},
+		"shrunk":              {node: nodeops.Node{Volumes: ready}, desired: grown("200GB"), reason: protected},
+	} {
+		g, s := NewWithT(t), upToDate(bundle)
+		s.Input.Storages = running
+		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+		s.Node.Volumes, s.Node.NotReady, s.Node.VolumesUnknown = test.node.Volumes, test.node.NotReady, test.node.VolumesUnknown
+		s.Input.Storages = test.desired
+
+		withDisk(s, volumes.Disk{})
+
+		if s.Node.Volumes.Of("u-longhorn").Exists() {
+			withDisk(s, volumes.Disk{Format: "gpt", Partitions: []volumes.Partition{{Label: "u-longhorn", Offset: 1 << 20, Size: 250e9}}})
+		}
+
+		got := assess.Assess(*s)
+		g.Expect(got.Problem.Reason).To(Equal(test.reason), name)
+		g.Expect(got.Work.Pending()).To(Equal(test.work != ""), name)
+		g.Expect(got.Work.Summary).To(ContainSubstring(test.work), name)
+	}
+}
+
+func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
+	g, s := NewWithT(t), upToDate(bundle)
+	s.Input.Storages = storageWith(bootstrapv1.StorageVolume{DiskSelector: onNVMe})
+	withDisk(s, volumes.Disk{UnknownTable: true, Description: "/dev/nvme0n1, 500 GB"})
+
+	for consent, starts := range map[string]bool{"": false, "true": false, "S2": false, "S1": true, "S2, S1": true} {
+		s.Annotations = map[string]string{controlplanev1.OverwriteDisksAnnotation: consent}
+
+		got := assess.Assess(*s)
+		g.Expect(got.Work.Pending()).To(Equal(starts), consent)
+		g.Expect(got.Problem.Reason == controlplanev1.DiskHoldsDataReason).To(Equal(!starts), consent)
+	}
+
+	g.Expect(assess.ForecastOf(*s).Remarks).To(ContainElement(HavePrefix("u-longhorn OVERWRITES the data on /dev/nvme0n1, 500 GB")))
+}

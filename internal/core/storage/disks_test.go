@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage_test
+
+import (
+	"strings"
+	"testing"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestInvalidAdditionalDisksAndGrowthAreRejected(t *testing.T) {
+	type spec = bootstrapv1.TalosStorageSpec
+
+	const second = "spec.additionalDisks[0]."
+
+	for name, test := range map[string]struct {
+		change func(*spec)
+		field  string
+	}{
+		"valid for V2":     {func(s *spec) { s.Preset = bootstrapv1.StoragePresetLonghornV2 }, ""},
+		"the longest name": {func(s *spec) { s.AdditionalDisks[0].Name = strings.Repeat("a", 25) }, ""},
+		"a longer name":    {func(s *spec) { s.AdditionalDisks[0].Name = strings.Repeat("a", 26) }, second + "name"},
+		"a repeated name":  {func(s *spec) { s.AdditionalDisks = append(s.AdditionalDisks, s.AdditionalDisks[0]) }, "spec.additionalDisks[1].name"},
+		"a directory": {func(s *spec) {
+			s.AdditionalDisks[0].Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDirectory}
+		}, second + "volume.type"},
+		"a tag":               {func(s *spec) { s.AdditionalDisks[0].DiskTags = []string{"a b"} }, second + "diskTags[0]"},
+		"a reservation":       {func(s *spec) { s.AdditionalDisks[0].StorageReserved = quantity("1Ti") }, second + "storageReserved"},
+		"beside Existing":     {func(s *spec) { s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeExisting} }, "spec.volume.type"},
+		"growth to a share":   {func(s *spec) { s.Volume.Grow, s.Volume.MaxSize = bootstrapv1.Enabled, "95%" }, "spec.volume.maxSize"},
+		"growth of a V2 disk": {func(s *spec) { s.Volume.Grow, s.Preset = bootstrapv1.Enabled, bootstrapv1.StoragePresetLonghornV2 }, "spec.volume.grow"},
+		"growth of a directory": {func(s *spec) {
+			s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDirectory, Grow: bootstrapv1.Enabled}
+		}, "spec.volume.grow"},
+	} {
+		volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: "100GiB"}
+		s := spec{Preset: bootstrapv1.StoragePresetLonghornV1, Volume: volume, AdditionalDisks: []bootstrapv1.StorageDisk{{Name: "b", Volume: volume}}}
+		test.change(&s)
+
+		_, err := storage.Prepare(object(s), version.Newest())
+
+		var fields []string
+		for _, each := range storage.Errors(err) {
+			fields = append(fields, each.Field)
+		}
+
+		check.EqualIn(t, name, test.field, strings.Join(fields, " "))
+	}
+}

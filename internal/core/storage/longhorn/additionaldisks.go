@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+func (h *host) diskAt(at string) *disk {
+	if i := slices.IndexFunc(h.disks, func(d *disk) bool { return path.Clean(d.Path) == at }); i >= 0 {
+		return h.disks[i]
+	}
+
+	return nil
+}
+
+// UnaddedDisks gives the command that adds the prepared disks that a node lacks, or returns "". Longhorn reads the annotation only for a
+// node without any disk. Source: longhorn-manager, syncDefaultDisks.
+func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) string {
+	h := s.host(node)
+	if len(h.disks) == 0 {
+		return ""
+	}
+
+	var paths []string
+
+	missing := map[string]DiskSpec{}
+
+	for _, want := range storage.Disks(spec) {
+		if h.diskAt(want.Path) != nil {
+			continue
+		}
+
+		// The patch would otherwise change the path of the disk that has the name.
+		name := want.Name
+		for slices.ContainsFunc(h.disks, func(d *disk) bool { return d.name == name }) {
+			name += "-new"
+		}
+
+		paths = append(paths, want.Path)
+		missing[name] = DiskSpec{Path: want.Path, Type: want.Type, AllowScheduling: true, StorageReserved: want.Reserved(), Tags: append([]string{}, want.DiskTags...)}
+	}
+
+	if len(missing) == 0 {
+		return ""
+	}
+
+	patch, _ := json.Marshal(map[string]any{"spec": map[string]any{"disks": missing}}) // It has only plain values.
+
+	return fmt.Sprintf("Longhorn has no disk at %s, and adds none to a node that has disks, so run: kubectl -n %s patch nodes.longhorn.io %s --type merge -p '%s'",
+		prose.Names(paths), s.namespace, node, patch)
+}
+
+// AdditionalDiskProblem explains why Longhorn cannot use one of a node's additional disks, or returns "".
+func (s *State) AdditionalDiskProblem(spec *bootstrapv1.TalosStorageSpec, node string) string {
+	for _, want := range storage.Disks(spec) {
+		if d := s.host(node).diskAt(want.Path); d != nil && !d.Conditions.ready() {
+			return prose.WithCause("the Longhorn disk at "+want.Path+" is not ready", d.Conditions.get("Ready").Reason)
+		}
+	}
+
+	return ""
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package volumes
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Placement is what Talos will do for one volume. Source: Talos 1.12 to 1.14, controllers/block/internal/volumes.
+type Placement struct {
+	// Volume is the ID of the volume, or the location of an array or a volume group in the config.
+	Volume string
+
+	// Disk is the zero value if the volume gets none.
+	Disk Disk
+
+	// Overwrites is true if the data on the disk is lost.
+	Overwrites bool
+
+	// outcome is followed by the disk, if there is one.
+	outcome string
+}
+
+// String describes the placement with all that identifies the disk.
+func (p Placement) String() string {
+	return prose.JoinNonEmpty(" ", p.Volume, p.outcome, p.Disk.Description)
+}
+
+// Brief names only the disk's path.
+func (p Placement) Brief() string { return prose.JoinNonEmpty(" ", p.Volume, p.outcome, p.Disk.Path) }
+
+// taking returns the placement of a volume that Talos writes to a disk.
+func taking(volume string, size uint64, d Disk) Placement {
+	switch {
+	case d.UnknownTable, d.Format == "swap":
+		return Placement{Volume: volume, Disk: d, Overwrites: true, outcome: "OVERWRITES the data on"}
+	case d.holdsData():
+		return Placement{Volume: volume, Disk: d, outcome: "gets " + gigabytes(size) + " beside the data on"}
+	default:
+		return Placement{Volume: volume, Disk: d, outcome: "gets " + gigabytes(size) + " of the blank disk"}
+	}
+}
+
+func gigabytes(size uint64) string { return fmt.Sprintf("%.1f GB", float64(size)/1e9) }
+
+func (r request) without(format string, args ...any) Placement {
+	return Placement{Volume: r.id, outcome: "gets no disk, because " + fmt.Sprintf(format, args...)}
+}
+
+// layout is a node's disks, with the volumes that have been placed so far.
+type layout []Disk
+
+// place finds or creates a volume.
+func (l layout) place(r request) Placement {
+	if r.wholeDisk() {
+		return l.placeWhole(r)
+	}
+
+	if d, _, found := l.partition(r.id); found {
+		return Placement{Volume: r.id, Disk: d, outcome: "reuses its partition, with the data in it, on"}
+	}
+
+	return l.placePartition(r)
+}
+
+// partition finds a volume by its label, as Talos does before it evaluates the selector.
+func (l layout) partition(id string) (Disk, Partition, bool) {
+	for _, d := range l {
+		if i := slices.IndexFunc(d.Partitions, func(p Partition) bool { return p.Label == id }); i >= 0 {
+			return d, d.Partitions[i], true
+		}
+	}
+
+	return Disk{}, Partition{}, false
+}
+
+// placePartition takes the first selected disk that has a GPT or nothing that Talos recognizes, and enough space.
+func (l layout) placePartition(r request) Placement {
+	var rejected []string
+
+	for i, d := range l {
+		switch space := d.largestSpace(); {
+		case !r.selects(d):
+		case d.Format != "" && d.Format != formatGPT:
+			rejected = append(rejected, d.Path+" holds "+d.Format)
+		case space.Size < r.minSize():
+			rejected = append(rejected, d.Path+" has only "+gigabytes(space.Size)+" free")
+		default:
+			space.Label, space.Size = r.id, r.sizeIn(space.Size)
+			l[i].Format, l[i].UnknownTable, l[i].Partitions = formatGPT, false, append(slices.Clip(d.Partitions), space)
+
+			return taking(r.id, space.Size, d)
+		}
+	}
+
+	if len(rejected) == 0 {
+		return r.without("none matches its selector")
+	}
+
+	return r.without("%s", prose.InOrder(rejected))
+}
+
+// placeWhole takes the only selected disk. Talos counts used and read-only disks too.
+func (l layout) placeWhole(r request) Placement {
+	var (
+		paths []string
+		only  *Disk
+	)
+
+	for i, d := range l {
+		matches, err := d.matchesWhole(r.DiskSelector().ValueOrZero())
+		if err != nil {
+			return r.without("Talos cannot evaluate its selector for a whole disk: %v", err)
+		}
+
+		if matches {
+			paths, only = append(paths, d.Path), &l[i]
+		}
+	}
+
+	switch {
+	case only == nil:
+		return r.without("none matches its selector")
+	case len(paths) > 1:
+		return r.without("a whole-disk volume needs exactly one match, and its selector matches %s", prose.Names(paths))
+	case only.Format == r.format:
+		return Placement{Volume: r.id, Disk: *only, outcome: "reuses, with the data on it,"}
+	case only.Format != "" && only.Format != "swap":
+		return r.without("%s holds %s, not %s", only.Path, only.Format, r.format)
+	}
+
+	placement := taking(r.id, only.Size, *only)
+	only.Format, only.UnknownTable = r.format, false
+
+	return placement
+}
+
+// growth returns how far the next boot extends a partition, or false if the config does not ask for more.
+func (l layout) growth(r request) (Placement, bool) {
+	d, p, found := l.partition(r.id)
+	if !found || !r.grows() || p.Size >= r.limit() {
+		return Placement{}, false
+	}
+
+	space := d.spaceAt(p.Offset + p.Size)
+	if space <= tableSize {
+		return Placement{Volume: r.id, Disk: d, outcome: "cannot grow, because no free space follows it on"}, true
+	}
+
+	outcome := fmt.Sprintf("grows from %s to %s on", gigabytes(p.Size), gigabytes(min(p.Size+space, r.limit())))
+
+	return Placement{Volume: r.id, Disk: d, outcome: outcome}, true
+}

@@ -1,0 +1,176 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package volumes
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
+	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
+	"github.com/siderolabs/talos/pkg/machinery/imager/quirks"
+)
+
+// ForInstall returns the system disk of a host in maintenance mode, and the placements of its first config, except those of the system's
+// own volumes on that disk. The disk is the zero value if the config selects none. Its System field is true if Talos is already on it.
+func ForInstall(first []byte, disks []Disk) (system Disk, placements []Placement) {
+	c, err := configloader.NewFromBytes(first)
+	if err != nil || c.Machine() == nil {
+		return Disk{}, nil
+	}
+
+	l := layout(slices.Clone(disks))
+
+	// Talos stays on the disk that it is installed on.
+	if i := slices.IndexFunc(l, func(d Disk) bool { return d.System }); i >= 0 {
+		system = l[i]
+	} else if i := slices.IndexFunc(l, func(d Disk) bool { return installsOn(c, d) }); i >= 0 {
+		system = l[i]
+		sizes := quirks.New("").PartitionSizes()
+		own := Partition{Offset: tableSize, Size: sizes.UKIEFISize() + sizes.METASize() + sizes.StateSize()}
+		l[i].System, l[i].Format, l[i].UnknownTable, l[i].Partitions = true, formatGPT, false, []Partition{own}
+	}
+
+	for _, r := range requestsOf(c) {
+		if p := l.place(r); IsData(r.id) || r.DiskSelector().IsPresent() && !p.Disk.System {
+			placements = append(placements, p)
+		}
+	}
+
+	return system, append(placements, l.members(c.Documents())...)
+}
+
+func installsOn(c config.Config, d Disk) bool {
+	if d.ReadOnly {
+		return false
+	}
+
+	if unattended := c.UnattendedInstallConfig(); unattended != nil {
+		return !unattended.VolumeSelector().IsZero() && d.Matches(unattended.VolumeSelector())
+	}
+
+	if selector, _ := c.Machine().Install().DiskMatchExpression(); selector != nil {
+		return d.Matches(*selector)
+	}
+
+	return d.hasPath(c.Machine().Install().Disk())
+}
+
+// ForChange returns what another config does to the disks of a running node. It places every data volume that the node lacks, even an
+// unchanged one, because a change can unblock it. disks is called only if the configs differ in their volumes, and may return nil.
+func ForChange(running, desired []byte, has Statuses, disks func() []Disk) []Placement {
+	before, beforeErr := configloader.NewFromBytes(running)
+	after, afterErr := configloader.NewFromBytes(desired)
+
+	if beforeErr != nil || afterErr != nil {
+		return nil
+	}
+
+	changed := changedDocuments(before.Documents(), after.Documents())
+	if len(changed)+len(changedDocuments(after.Documents(), before.Documents())) == 0 {
+		return nil
+	}
+
+	l := layout(slices.Clone(disks()))
+	if len(l) == 0 {
+		return nil
+	}
+
+	var placements []Placement
+
+	for _, r := range requestsOf(after) {
+		edited := slices.ContainsFunc(changed, func(document config.Document) bool { return idOf(document) == r.id })
+
+		if IsData(r.id) && !has.Of(r.id).Exists() {
+			placements = append(placements, l.place(r))
+		} else if growth, grows := l.growth(r); grows && edited && IsData(r.id) {
+			placements = append(placements, growth)
+		}
+	}
+
+	return append(placements, l.members(changed)...)
+}
+
+func idOf(document config.Document) string {
+	if named, ok := document.(config.NamedDocument); ok {
+		return IDOf(document.Kind(), named.Name())
+	}
+
+	return ""
+}
+
+// changedDocuments returns the documents that write to disks, and that before lacks or has in another form.
+func changedDocuments(before, after []config.Document) []config.Document {
+	return slices.DeleteFunc(slices.Clone(after), func(document config.Document) bool {
+		encoded := diskSettingsOf(document)
+
+		return encoded == nil || slices.ContainsFunc(before, func(old config.Document) bool { return bytes.Equal(diskSettingsOf(old), encoded) })
+	})
+}
+
+// diskSettingsOf encodes the part of a document that makes Talos write to a disk, or returns nil.
+func diskSettingsOf(document config.Document) []byte {
+	var part any = document
+
+	switch document := document.(type) {
+	case config.UserVolumeConfig, config.RawVolumeConfig, config.SwapVolumeConfig, config.RAIDArrayConfig, config.LVMVolumeGroupConfig:
+	case *v1alpha1.Config:
+		if len(document.Machine().Disks()) == 0 {
+			return nil
+		}
+
+		part = document.Machine().Disks()
+	default:
+		return nil
+	}
+
+	encoded, _ := encoder.NewEncoder(part, encoder.WithComments(encoder.CommentsDisabled)).Encode() // It was decoded from YAML.
+
+	return encoded
+}
+
+// members returns a placement for each disk that an array, a volume group or the legacy list selects. It does not predict which of them
+// Talos rejects.
+func (l layout) members(documents []config.Document) []Placement {
+	var placements []Placement
+
+	for _, document := range documents {
+		for _, d := range l {
+			name := memberOf(document, d)
+			if name == "" {
+				continue
+			}
+
+			p := Placement{Volume: name, Disk: d, outcome: "selects the blank disk"}
+			if d.holdsData() {
+				p.outcome, p.Overwrites = "selects, and MAY OVERWRITE, the data on", d.UnknownTable
+			}
+
+			placements = append(placements, p)
+		}
+	}
+
+	return placements
+}
+
+// memberOf returns the name of what a document makes of a disk, or "".
+func memberOf(document config.Document, d Disk) string {
+	switch document := document.(type) {
+	case config.RAIDArrayConfig:
+		if d.matchesMember(document.Provisioning().VolumeSelector()) {
+			return "array " + document.Name()
+		}
+	case config.LVMVolumeGroupConfig:
+		if d.matchesMember(document.PhysicalVolumeSelector()) {
+			return "volume group " + document.Name()
+		}
+	case *v1alpha1.Config:
+		if slices.ContainsFunc(document.Machine().Disks(), func(legacy config.Disk) bool { return d.hasPath(legacy.Device()) }) {
+			return "machine.disks"
+		}
+	}
+
+	return ""
+}
