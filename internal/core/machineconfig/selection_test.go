@@ -261,7 +261,7 @@ func TestRenderInputCopiesTheFieldsOfAMachineOrMachinePool(t *testing.T) {
 	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "m", Labels: map[string]string{"pool": "a"}}, Spec: spec}
 	want := machineconfig.Machine{
 		Name: "m", Kind: machineconfig.KindMachine, Labels: map[string]string{"pool": "a"},
-		KubernetesVersion: "v1.34.2", InfrastructureName: "infra", Taints: taints,
+		KubernetesVersion: "v1.34.2", InfrastructureKind: "DockerMachine", InfrastructureName: "infra", Taints: taints,
 	}
 
 	got := machineconfig.NewMachine(machine)
@@ -279,7 +279,7 @@ func TestRenderInputCopiesTheFieldsOfAMachineOrMachinePool(t *testing.T) {
 
 	want = machineconfig.Machine{
 		Name: "p", Kind: machineconfig.KindMachinePool, Labels: map[string]string{"on": "the template"},
-		KubernetesVersion: "v1.34.2", InfrastructureName: "infra", Taints: taints,
+		KubernetesVersion: "v1.34.2", InfrastructureKind: "DockerMachine", InfrastructureName: "infra", Taints: taints,
 	}
 	check.Equal(t, want, machineconfig.NewMachinePool(pool))
 }
