@@ -102,7 +102,7 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 	tests := map[string]struct{ kind, spec, want string }{
 		"label for all machines": {"TalosConfigPatch", "{layer: Cluster, clusterName: warned, documents: [{kind: KubeNodeConfig, kubeNodeConfig: {labels: {node-role.kubernetes.io/x: ''}}}]}", "the patch selects workers too, which then get no config"},
 		"name of a secret":       {"TalosConfigPatch", "{layer: Cluster, clusterName: a, documents: [{kind: Config, config: {machine: {env: {API_TOKEN: hunter2}}}}]}", "the variable API_TOKEN appears to hold a secret"},
-		"mirror":                 {"TalosClusterConfig", "{clusterName: a, registries: [{host: docker.io, endpoints: [{url: 'https://lonely.example.com'}]}]}", "host lonely.example.com has no entry"},
+		"unverified registry":    {"TalosClusterConfig", "{clusterName: a, registries: [{host: lonely.example.com, tls: {insecureSkipVerify: true}}]}", "[lonely.example.com].tls.insecureSkipVerify: an attacker"},
 		"older pool":             {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.14.1, pools: [{name: old, version: v1.13.4, machineSelector: {}}]}}", "spec.talos.pools[old].version: Talos v1.13.4 cannot read config contract v1.14"},
 		"install in a cloud":     {"TalosConfigTemplate", "{template: {spec: {platform: Cloud, install: {disk: /dev/sda}}}}", "spec.template.spec.platform: is Cloud"},
 		"storage":                {"TalosStorage", "{clusterName: a, preset: longhorn-v1, storageReserved: 20Gi, volume: {type: Partition, diskSelector: system_disk, minSize: 10GiB}}", "spec.storageReserved 20Gi is not less than spec.volume.minSize"},
