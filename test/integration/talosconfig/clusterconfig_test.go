@@ -42,10 +42,8 @@ func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 	w.Eventually(read[corev1.Secret](w, "registry")).Should(HaveField("Labels", HaveKey(moveLabel)))
 
 	config := &bootstrapv1.TalosClusterConfig{}
-	w.change(config, "c", func() {
-		config.Spec.Registries[0].Endpoints = []bootstrapv1.RegistryEndpoint{{URL: "https://mirror.example.com"}}
-	})
-	w.reports("c", "RegistriesResolved", "True", "Resolved", ContainSubstring("host mirror.example.com has no entry"))
+	w.change(config, "c", func() { config.Spec.Registries[0].Host = "docker.io" })
+	w.reports("c", "RegistriesResolved", "True", "Resolved", ContainSubstring("registry-1.docker.io"))
 
 	w.machine("w-1", worker, "")
 	w.ready("w-1")
