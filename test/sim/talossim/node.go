@@ -109,6 +109,8 @@ type Node struct {
 	etcdStorage uint64
 	// etcdOpened is when etcd last started on its data.
 	etcdOpened time.Time
+	// failedOn has the disk on which a whole-disk volume has failed.
+	failedOn map[attempt]string
 	// snapshot is the etcd snapshot uploaded for recovery.
 	snapshot []byte
 	// labelError is why the API server rejected labels.

@@ -14,6 +14,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // This file finds, creates and grows volumes. Its errors are Talos' own. Source: Talos, controllers/block/volume_manager.go and
@@ -116,8 +118,7 @@ func (n *Node) createPartition(r request) error {
 		least = r.provisioning.MinSize().ValueOr(minimumSize)
 	}
 	tooSmall, formatted := 0, 0
-	byName := slices.SortedFunc(slices.Values(n.disks()), func(a, b Disk) int { return cmp.Compare(a.Name, b.Name) })
-	for _, disk := range byName {
+	for _, disk := range n.disksByName() {
 		selected, err := disk.selected(r, map[string]any{"system_disk": disk == n.disks()[0]})
 		format := n.disk.format(disk)
 		switch offset, free := n.disk.free(disk); {
@@ -152,16 +153,39 @@ func (r request) sizeIn(free uint64) uint64 {
 	return min(free, most)
 }
 
-// locateDisk takes the only selected disk, and formats it unless Talos recognizes something on it. The selector gets no system_disk.
+func (n *Node) disksByName() []Disk {
+	return slices.SortedFunc(slices.Values(n.disks()), func(a, b Disk) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+// attempt is a volume during one boot.
+type attempt struct {
+	volume string
+	boot   int
+}
+
+// countsMatches reports whether Talos rejects a whole-disk selector with several matches. Before 1.12.5, it takes the first.
+func (n *Node) countsMatches() bool {
+	first, _ := version.ParseTalos("v1.12.5") // It is valid.
+	return n.boot == nil || n.boot.image.version.Compare(first) >= 0
+}
+
+// locateDisk takes the only selected disk, and formats it unless Talos recognizes something on it. The selector gets no system_disk. After
+// a failure on that disk, Talos evaluates the selector again only at the next boot, or for a volume that was removed in between.
 func (n *Node) locateDisk(r request) (foundOn string, _ error) {
 	var (
 		paths []string
 		only  Disk
 	)
-	for _, disk := range n.disks() {
-		if selected, err := disk.selected(r, map[string]any{}); err != nil {
+	held := n.failedOn[attempt{r.id, n.boots}]
+	for _, disk := range n.disksByName() {
+		selected, err := disk.selected(r, map[string]any{})
+		if held != "" {
+			selected, err = disk.Name == held, nil
+		}
+		if err != nil {
 			return "", err
-		} else if selected {
+		}
+		if selected && (len(paths) == 0 || n.countsMatches()) {
 			paths, only = append(paths, "/dev/"+disk.Name), disk
 		}
 	}
@@ -171,7 +195,6 @@ func (n *Node) locateDisk(r request) (foundOn string, _ error) {
 	case len(paths) == 0:
 		return "", errNoMatch
 	case len(paths) > 1:
-		slices.Sort(paths)
 		return "", fmt.Errorf("multiple disks matched locator for disk volume; matched disks: %v", paths)
 	case format != "" && format != wanted.format() && wanted.encrypted():
 		return only.Name, fmt.Errorf("block dev type mismatch: %s != luks", format)

@@ -137,12 +137,14 @@ func (n *Node) provision(c *nodeConfig) []volume {
 		}
 		all = append(all, n.place(asked))
 	}
-	blocked := false
+	blocked, failedOn := false, map[attempt]string{}
 	for _, r := range c.dataVolumes() {
 		r.blocked = blocked
 		v := n.place(r)
 		all, blocked = append(all, v), blocked || v.failed != nil
+		failedOn[attempt{v.id, n.boots}] = v.foundOn
 	}
+	n.failedOn = failedOn
 	return all
 }
 
