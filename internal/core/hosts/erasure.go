@@ -26,8 +26,8 @@ type Erasure struct {
 	// Sent is true once Ichor has sent one.
 	Sent bool `json:"sent,omitempty"`
 
-	// Disks has a line for each entry of spec.release.wipeDisks, followed by a space and the disk's HardwareID. Device paths can change at
-	// the boot after the reset.
+	// Disks has a line for each entry of spec.release.wipeDisks, followed by a space and the disk's HardwareID, or else the link of its
+	// port. Device paths can change at the boot after the reset.
 	Disks string `json:"disks,omitempty"`
 }
 
@@ -45,11 +45,21 @@ func (n Node) HardwareID(disk infrastructurev1.HostDisk) string {
 	return id
 }
 
-// findDisk returns the disk with a HardwareID or, if that is empty, with a device path or link.
-func (n Node) findDisk(name, id string) (infrastructurev1.HostDisk, bool) {
+// portLink returns the link that names the port of a disk, or "".
+func (n Node) portLink(disk infrastructurev1.HostDisk) string {
+	for _, link := range n.DiskDetails[disk.Path].Links {
+		if strings.HasPrefix(link, "/dev/disk/by-path/") {
+			return link
+		}
+	}
+
+	return ""
+}
+
+// findDisk returns the disk with a device path, a link or a HardwareID.
+func (n Node) findDisk(name string) (infrastructurev1.HostDisk, bool) {
 	for _, disk := range n.Disks {
-		named := disk.Path == name || slices.Contains(n.DiskDetails[disk.Path].Links, name)
-		if id == "" && named || id != "" && n.HardwareID(disk) == id {
+		if disk.Path == name || slices.Contains(n.DiskDetails[disk.Path].Links, name) || n.HardwareID(disk) == name {
 			return disk, true
 		}
 	}
@@ -62,8 +72,8 @@ func (s Snapshot) erasure() Erasure {
 	var lines []string
 
 	for _, name := range s.Spec.Release.WipeDisks {
-		disk, _ := s.Node.findDisk(name, "") // Talos is not called if the disk is missing.
-		lines = append(lines, name+" "+s.Node.HardwareID(disk))
+		disk, _ := s.Node.findDisk(name) // Talos is not called if the disk is missing.
+		lines = append(lines, name+" "+cmp.Or(s.Node.HardwareID(disk), s.Node.portLink(disk)))
 	}
 
 	return Erasure{Sent: true, Disks: strings.Join(lines, "\n")}
@@ -127,14 +137,17 @@ func (s Snapshot) checkWipeDisks(left *leftovers) {
 	for line := range strings.SplitSeq(s.Record.Erasure.Disks, "\n") {
 		name, id, _ := strings.Cut(line, " ")
 
-		switch disk, found := s.Node.findDisk(name, id); {
-		case !slices.Contains(s.Spec.Release.WipeDisks, name):
+		if !slices.Contains(s.Spec.Release.WipeDisks, name) {
+			continue
+		}
+
+		switch disk, found := s.Node.findDisk(cmp.Or(id, name)); {
 		case !found:
 			left.add("disk %s is missing", name)
 		case s.Node.DiskDetails[disk.Path].Unprobed:
 			left.add("Talos has not read %s", disk.Path)
 		case disk.Use == "":
-		case id == "" || disk.Use == infrastructurev1.DiskSystem:
+		case id == "" || id != s.Node.HardwareID(disk) || disk.Use == infrastructurev1.DiskSystem:
 			left.add("%s holds data, but has no serial number that shows whether it is still the same disk", disk.Path)
 		default:
 			left.add("%s (%s) holds data", disk.Path, id)
@@ -165,7 +178,7 @@ func (s Snapshot) finishReset() Decision {
 
 // retainedWith describes a host in maintenance mode that is retained for its leftovers.
 func (s Snapshot) retainedWith(left leftovers, why string) Status {
-	return s.status(infrastructurev1.RetainedReason, "is retained, because %s. Now %s. To reuse it, erase each device with: %s. To keep a disk's "+
-		"data, remove it from spec.release.wipeDisks", why, prose.InOrder(left.findings),
+	return s.status(infrastructurev1.RetainedReason, "is retained, because %s. Now %s. To reuse it, check each device, and erase it with: %s. "+
+		"If a disk is gone or is to keep its data, remove it from spec.release.wipeDisks", why, prose.InOrder(left.findings),
 		fmt.Sprintf(wipeCommand, s.Spec.AddressInMaintenance(), cmp.Or(strings.Join(left.devices, " "), "DEVICE")))
 }

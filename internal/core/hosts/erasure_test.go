@@ -21,6 +21,9 @@ type drive struct {
 	hasData bool
 }
 
+// atPort begins the serial of a drive that has none, but has a link for its port.
+const atPort = "/dev/disk/by-path/"
+
 // showDisks gives the host a system disk, and the drives as /dev/sdb, /dev/sdc and so on.
 func showDisks(s *hosts.Snapshot, ephemeral bool, drives ...drive) {
 	s.Node.Disks = []infrastructurev1.HostDisk{{Path: "/dev/sda", Serial: "system", Use: infrastructurev1.DiskSystem}}
@@ -34,6 +37,10 @@ func showDisks(s *hosts.Snapshot, ephemeral bool, drives ...drive) {
 		disk := infrastructurev1.HostDisk{Path: "/dev/sd" + string(rune('b'+i)), Serial: d.serial}
 		if d.hasData {
 			disk.Use = infrastructurev1.DiskData
+		}
+
+		if strings.HasPrefix(d.serial, atPort) {
+			disk.Serial, s.Node.DiskDetails[disk.Path] = "", hosts.DiskDetails{Links: []string{"/dev/disk/by-diskseq/" + disk.Path, d.serial}}
 		}
 
 		s.Node.Disks = append(s.Node.Disks, disk)
@@ -54,6 +61,7 @@ func afterReset(drives ...drive) hosts.Snapshot {
 
 func TestResetEndsOnlyWhenItsDisksAreBlank(t *testing.T) {
 	used, blank, other, nameless := drive{"d", true}, drive{"d", false}, drive{"other", true}, drive{"", true}
+	usedAt1, blankAt1, usedAt2, blankAt2 := drive{atPort + "1", true}, drive{atPort + "1", false}, drive{atPort + "2", true}, drive{atPort + "2", false}
 	unprobed := func(s *hosts.Snapshot) { s.Node.DiskDetails["/dev/sdb"] = hosts.DiskDetails{Unprobed: true} }
 
 	for name, test := range map[string]struct {
@@ -68,6 +76,8 @@ func TestResetEndsOnlyWhenItsDisksAreBlank(t *testing.T) {
 		"failed, and paths changed":   {before: []drive{used, other}, after: []drive{other, used}, wipes: []string{"sdc"}},
 		"complete, and paths changed": {before: []drive{used, other}, after: []drive{other, blank}, message: "has been reset"},
 		"no serial number":            {before: []drive{nameless}, after: []drive{nameless}, message: "has no serial number"},
+		"by port, complete":           {before: []drive{usedAt1, usedAt2}, after: []drive{usedAt2, blankAt1}, message: "has been reset"},
+		"by port, failed":             {before: []drive{usedAt1, blankAt2}, after: []drive{blankAt2, usedAt1}, message: "/dev/sdc holds data, but has no serial number"},
 		"a shared serial number":      {before: []drive{used, used}, after: []drive{used, used}, message: "has no serial number"},
 		"the disk is gone":            {before: []drive{used}, after: []drive{other}, message: "disk /dev/sdb is missing"},
 		"not read yet":                {before: []drive{used}, after: []drive{blank}, change: unprobed, message: "Talos has not read /dev/sdb"},
