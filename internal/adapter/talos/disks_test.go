@@ -37,6 +37,7 @@ func TestVolumesGetThePredictedDisks(t *testing.T) {
 	all := []talossim.Disk{xfsDisk, mbrDisk, blankDisk}
 
 	for name, test := range map[string]struct {
+		image   string // of Talos 1.12, or empty for the newest
 		disks   []talossim.Disk
 		before  []string // the volumes that the node boots with
 		volumes []string
@@ -82,8 +83,14 @@ func TestVolumesGetThePredictedDisks(t *testing.T) {
 		},
 		"a whole disk needs one match": {
 			disks: []talossim.Disk{xfsDisk, blankDisk}, volumes: []string{wholeDisk("disk.size > 50u * GB")},
-			predicted: "u-a gets no disk, because a whole-disk volume needs exactly one match, and its selector matches /dev/vdb, /dev/vdd",
+			predicted: "u-a gets no disk, because a whole-disk volume needs exactly one match, and its selector matches /dev/vdb, /dev/vdd; Talos before 1.12.5 takes /dev/vdb",
 			reported:  "volume u-a is in phase failed: multiple disks matched locator for disk volume; matched disks: [/dev/vdb /dev/vdd]",
+		},
+		"an early 1.12 takes the first match": {
+			image: "ghcr.io/siderolabs/installer:v1.12.4", disks: []talossim.Disk{mbrDisk, blankDisk}, volumes: []string{wholeDisk("disk.size > 50u * GB")},
+			predicted: "u-a gets no disk, because a whole-disk volume needs exactly one match, and its selector matches /dev/vdc, /dev/vdd; " +
+				"Talos before 1.12.5 takes, and OVERWRITES the data on, /dev/vdc",
+			reported: "u-a ready /dev/vdc 100",
 		},
 		"a whole disk with partitions": {
 			volumes: []string{wholeDisk(`disk.serial == "system"`)}, predicted: "u-a gets no disk, because /dev/vda holds gpt, not xfs",
@@ -109,7 +116,11 @@ func TestVolumesGetThePredictedDisks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, talos.Options{})
-			n := w.boot(talossim.NodeOptions{Name: "cp1", Disks: append([]talossim.Disk{systemDisk}, test.disks...)}, w.config(machine.TypeControlPlane, test.before...))
+			if test.image != "" {
+				w.use("v1.12")
+			}
+
+			n := w.boot(talossim.NodeOptions{Name: "cp1", Image: test.image, Disks: append([]talossim.Disk{systemDisk}, test.disks...)}, w.config(machine.TypeControlPlane, test.before...))
 			desired := w.config(machine.TypeControlPlane, test.volumes...)
 
 			placements, err := w.open(machineOf(n)).Placements(w.ctx, "cp1", desired)

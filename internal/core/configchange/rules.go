@@ -94,6 +94,7 @@ var installRules = []rule{
 var volumeRules = []rule{
 	{effect: Immediate, at: slices.Concat(dataVolumes, foreignVolumes), when: (*comparison).inNewDocument},
 	{effect: Immediate, at: createdVolumes, when: (*comparison).lacksVolume},
+	{effect: Immediate, at: createdVolumes, when: (*comparison).removesUnformatted},
 	{effect: Immediate, at: inVolumes("/provisioning/diskSelector"), when: (*comparison).keepsDisk},
 	{effect: Immediate, at: inVolumes("/provisioning/minSize"), when: (*comparison).keepsMinSize},
 	{effect: Immediate, at: []string{
@@ -106,6 +107,7 @@ var volumeRules = []rule{
 	{effect: Immediate, at: []string{"LVMLogicalVolumeConfig/provisioning/maxSize"}, when: (*comparison).extendsLogicalVolume},
 	{effect: Reboot, at: volumeSizes, when: (*comparison).growsVolume},
 	{effect: Immediate, at: inVolumes("/provisioning/grow"), when: (*comparison).stopsGrowth},
+	{effect: Reboot, at: createdVolumes, when: (*comparison).neverFormatted},
 	{effect: Impossible, obstacle: noKeySurvives, at: volumeKeys, when: (*comparison).losesAllKeys},
 	{effect: Impossible, obstacle: keyNotEnrolled, at: volumeKeys, when: (*comparison).losesOnlyWorkingKey},
 	{effect: Reboot, at: volumeKeys, when: (*comparison).staysEncrypted},

@@ -184,6 +184,30 @@ func (c *comparison) lacksVolume(change Change) bool {
 	return !status.Exists() && (status.Failed() || c.node.Settled)
 }
 
+func (c *comparison) removesUnformatted(change Change) bool {
+	return c.desired.index(change.Kind, change.Name) < 0 && c.neverFormatted(change)
+}
+
+// neverFormatted holds if the volume has failed on a device that lacks its format, such as another system's disk, or a partition that
+// Talos could not encrypt. Talos keeps to that device until the volume is removed or the node boots.
+func (c *comparison) neverFormatted(change Change) bool {
+	before, _ := c.volumes(change)
+	status := c.node.Volumes.Of(volumeID(change))
+
+	wanted := before.Filesystem
+	if len(before.Keys) > 0 {
+		wanted = volumes.FormatLUKS
+	}
+
+	if !status.Failed() || wanted == "" || c.node.Disks == nil {
+		return false
+	}
+
+	format, known := status.FormatOn(c.node.Disks())
+
+	return known && format != wanted
+}
+
 // keepsMinSize holds if the node's volume is as large as the new minimum.
 func (c *comparison) keepsMinSize(change Change) bool {
 	_, after := c.volumes(change)

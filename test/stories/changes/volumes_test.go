@@ -88,6 +88,24 @@ var volumeStories = map[string]bubble.Story{
 		c.Converge()
 		c.Expect(c.Machine("w1").Annotations).NotTo(Or(HaveKey(bootstrapv1.UnreadyVolumesAnnotation), HaveKey(controlplanev1.OverwriteDisksAnnotation)))
 	}),
+	"volume-of-a-new-machine-selects-a-used-disk": bubble.Shape{Disks: map[string][]talossim.Disk{"w1": dataDisks}}.Story(func(c *bubble.Cluster) {
+		node := c.CreateMachine("w1", bubble.TalosFirst)
+		createStorage(c, "w", noSuchDisk)
+		editStorage(c, func(spec *bootstrapv1.TalosStorageSpec) {
+			spec.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDisk, DiskSelector: `disk.dev_path == "/dev/vda"`}
+		})
+		c.Boot(node)
+		c.Reports(controlplanev1.VolumeFailedReason, "filesystem type mismatch: gpt != xfs")
+
+		selectDisk(c, `disk.serial == "used"`)
+		c.Reports(controlplanev1.DiskHoldsDataReason)
+
+		selectDisk(c, `disk.serial == "roomy"`)
+		c.Converge()
+
+		_, size, _ := c.World.Mounted("w1", "/var/mnt/longhorn")
+		c.Expect(size).To(BeEquivalentTo(200e9))
+	}),
 }
 
 func TestVolumeChanges(t *testing.T) { bubble.Tell(t, volumeStories) }

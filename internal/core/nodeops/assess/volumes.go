@@ -85,6 +85,6 @@ func (a *assessor) unreadyVolumes() nodeops.Blocker {
 	case a.Node.Volumes.Failed():
 		return nodeops.Blocked(controlplanev1.VolumeFailedReason, "%s. Correct or remove the volume, or check the node's disks", problem)
 	default:
-		return nodeops.Blocked(controlplanev1.VolumePendingReason, "%s", problem)
+		return nodeops.Blocked(controlplanev1.VolumePendingReason, "%s; if this lasts, see the node's kernel log", problem)
 	}
 }

@@ -56,20 +56,24 @@ func TestVolumeChangeIsClassifiedByWhatTheNodeHas(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		node         nodeops.Node
+		blank        bool // the partition has no file system
 		desired      []bootstrapv1.TalosStorage
 		work, reason string
 	}{
-		"never reported, corrected": {desired: corrected, work: "diskSelector/match"},
-		"never reported, deleted":   {work: "UserVolumeConfig/longhorn"},
-		"failed, corrected":         {node: nodeops.Node{Volumes: failed}, desired: corrected, work: "u-longhorn gets no disk, because none matches"},
-		"failed, deleted":           {node: nodeops.Node{Volumes: failed}, work: "UserVolumeConfig/longhorn"},
-		"failed, unchanged":         {node: nodeops.Node{Volumes: failed}, desired: running, reason: controlplanev1.VolumeFailedReason},
-		"waiting, unchanged":        {node: nodeops.Node{Volumes: waiting}, desired: running, reason: controlplanev1.VolumePendingReason},
-		"still booting":             {node: nodeops.Node{Volumes: waiting, NotReady: "booting"}, desired: corrected, reason: protected},
-		"assumed from files":        {node: nodeops.Node{VolumesUnknown: true}, desired: corrected, reason: protected},
-		"locked, deleted":           {node: nodeops.Node{Volumes: locked}, reason: protected},
-		"ready, deleted":            {node: nodeops.Node{Volumes: ready}, reason: protected},
-		"ready, another disk":       {node: nodeops.Node{Volumes: ready}, desired: corrected, reason: protected},
+		"never reported, corrected":  {desired: corrected, work: "diskSelector/match"},
+		"never reported, deleted":    {work: "UserVolumeConfig/longhorn"},
+		"failed, corrected":          {node: nodeops.Node{Volumes: failed}, desired: corrected, work: "u-longhorn gets no disk, because none matches"},
+		"failed, deleted":            {node: nodeops.Node{Volumes: failed}, work: "UserVolumeConfig/longhorn"},
+		"failed, unchanged":          {node: nodeops.Node{Volumes: failed}, desired: running, reason: controlplanev1.VolumeFailedReason},
+		"waiting, unchanged":         {node: nodeops.Node{Volumes: waiting}, desired: running, reason: controlplanev1.VolumePendingReason},
+		"still booting":              {node: nodeops.Node{Volumes: waiting, NotReady: "booting"}, desired: corrected, reason: protected},
+		"assumed from files":         {node: nodeops.Node{VolumesUnknown: true}, desired: corrected, reason: protected},
+		"locked, deleted":            {node: nodeops.Node{Volumes: locked}, reason: protected},
+		"locked, another disk":       {node: nodeops.Node{Volumes: locked}, desired: corrected, reason: protected},
+		"never formatted, deleted":   {node: nodeops.Node{Volumes: locked}, blank: true, work: "UserVolumeConfig/longhorn"},
+		"never formatted, corrected": {node: nodeops.Node{Volumes: locked}, blank: true, desired: corrected, work: "with a reboot (u-longhorn reuses its partition"},
+		"ready, deleted":             {node: nodeops.Node{Volumes: ready}, reason: protected},
+		"ready, another disk":        {node: nodeops.Node{Volumes: ready}, desired: corrected, reason: protected},
 		"ready, corrected for other nodes": {
 			node: nodeops.Node{Volumes: ready}, desired: storageWith(volume{DiskSelector: "!system_disk", MinSize: "50GB", MaxSize: "50%"}), work: "diskSelector/match",
 		},
@@ -87,13 +91,19 @@ func TestVolumeChangeIsClassifiedByWhatTheNodeHas(t *testing.T) {
 		withDisk(s, volumes.Disk{})
 
 		if s.Node.Volumes.Of("u-longhorn").Exists() {
-			withDisk(s, volumes.Disk{Format: "gpt", Partitions: []volumes.Partition{{Label: "u-longhorn", Offset: 1 << 20, Size: 250e9}}})
+			partition := volumes.Partition{Label: "u-longhorn", Format: "xfs", Offset: 1 << 20, Size: 250e9}
+			if test.blank {
+				partition.Format = ""
+			}
+
+			withDisk(s, volumes.Disk{Format: "gpt", Partitions: []volumes.Partition{partition}})
 		}
 
 		got := assess.Assess(*s)
 		g.Expect(got.Problem.Reason).To(Equal(test.reason), name)
 		g.Expect(got.Work.Pending()).To(Equal(test.work != ""), name)
 		g.Expect(got.Work.Summary).To(ContainSubstring(test.work), name)
+		g.Expect(got.Work.Reboots() && test.desired == nil).To(BeFalse(), name)
 	}
 }
 
@@ -111,4 +121,17 @@ func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
 	}
 
 	g.Expect(assess.ForecastOf(*s).Remarks).To(ContainElement(HavePrefix("u-longhorn OVERWRITES the data on /dev/nvme0n1, 500 GB")))
+}
+
+func TestWholeDiskVolumeWithSeveralMatchesNeedsConsentForTheFirst(t *testing.T) {
+	g, s := NewWithT(t), upToDate(bundle)
+	s.Input.Storages = storageWith(bootstrapv1.StorageVolume{DiskSelector: "disk.rotational"})
+	s.Input.Storages[0].Spec.Volume.Type = bootstrapv1.StorageVolumeDisk
+
+	spec := &blockapi.DiskSpec{Rotational: true}
+	s.Disks = func() []volumes.Disk {
+		return []volumes.Disk{{Path: "/dev/sdb", ID: "S1", Spec: spec, UnknownTable: true}, {Path: "/dev/sdc", ID: "S2", Spec: spec}}
+	}
+
+	g.Expect(assess.Assess(*s).Problem.Message).To(And(ContainSubstring("Talos before 1.12.5 takes, and OVERWRITES"), HaveSuffix(`="S1"`)))
 }

@@ -43,6 +43,9 @@ type Partition struct {
 	Offset, Size uint64
 }
 
+// FormatLUKS is the format of an encrypted volume.
+const FormatLUKS = "luks"
+
 const (
 	formatGPT = "gpt"
 

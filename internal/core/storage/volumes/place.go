@@ -3,6 +3,7 @@
 package volumes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -77,6 +78,20 @@ func (l layout) partition(id string) (Disk, Partition, bool) {
 	return Disk{}, Partition{}, false
 }
 
+// FormatOn returns what Talos recognizes on the partition or the whole disk on which it has located the volume. It returns false if
+// that is not among the disks.
+func (s Status) FormatOn(disks []Disk) (string, bool) {
+	if _, p, found := layout(disks).partition(s.ID); found {
+		return p.Format, true
+	}
+
+	if i := slices.IndexFunc(disks, func(d Disk) bool { return d.Path == s.Disk }); i >= 0 {
+		return disks[i].Format, true
+	}
+
+	return "", false
+}
+
 // placePartition takes the first selected disk that has a GPT or nothing that Talos recognizes, and enough space.
 func (l layout) placePartition(r request) Placement {
 	var rejected []string
@@ -103,7 +118,7 @@ func (l layout) placePartition(r request) Placement {
 	return r.without("%s", prose.InOrder(rejected))
 }
 
-// placeWhole takes the only selected disk. Talos counts used and read-only disks too.
+// placeWhole takes the only selected disk. Talos counts used and read-only disks too. Before 1.12.5, it takes the first of several.
 func (l layout) placeWhole(r request) Placement {
 	var (
 		paths []string
@@ -117,7 +132,7 @@ func (l layout) placeWhole(r request) Placement {
 		}
 
 		if matches {
-			paths, only = append(paths, d.Path), &l[i]
+			paths, only = append(paths, d.Path), cmp.Or(only, &l[i])
 		}
 	}
 
@@ -125,7 +140,15 @@ func (l layout) placeWhole(r request) Placement {
 	case only == nil:
 		return r.without("none matches its selector")
 	case len(paths) > 1:
-		return r.without("a whole-disk volume needs exactly one match, and its selector matches %s", prose.Names(paths))
+		p := r.without("a whole-disk volume needs exactly one match, and its selector matches %s", prose.Names(paths))
+		p.Disk, p.Overwrites = *only, taking(r.id, only.Size, *only).Overwrites
+		p.outcome += "; Talos before 1.12.5 takes"
+
+		if p.Overwrites {
+			p.outcome += ", and OVERWRITES the data on,"
+		}
+
+		return p
 	case only.Format == r.format:
 		return Placement{Volume: r.id, Disk: *only, outcome: "reuses, with the data on it,"}
 	case only.Format != "" && only.Format != "swap":

@@ -46,7 +46,7 @@ func requestsOf(c config.Config) []request {
 		case kind == "directory":
 			continue
 		case kind == "disk" && user.Encryption() != nil:
-			r.format = "luks"
+			r.format = FormatLUKS
 		case kind == "disk":
 			r.format = user.Filesystem().Type().String()
 		}
