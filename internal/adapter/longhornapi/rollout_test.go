@@ -212,11 +212,9 @@ func (r *rollout) upgrade(node string) {
 
 // expectHarmlessStop requires that no V2 replica on the node purges snapshots, and that no user has a volume attached to it.
 func (r *rollout) expectHarmlessStop(node string) {
-	for _, e := range r.Engines {
-		for address, purge := range e.Status.PurgeStatus {
-			purgesHere := purge.IsPurging && strings.Contains(address, "/"+node+"/")
-			r.Expect(purgesHere && e.Spec.DataEngine == lh.DataEngineV2).To(BeFalse(), "%s stops while %s purges snapshots", node, e.Name)
-		}
+	for _, replica := range r.Replicas {
+		stops := replica.Spec.NodeID == node && replica.Spec.DataEngine == lh.DataEngineV2 && replica.Status.CurrentState == lh.InstanceRunning
+		r.Expect(stops && r.Runs(replica.Spec.VolumeName, model.Purge)).To(BeFalse(), "%s stops while %s purges snapshots", node, replica.Name)
 	}
 
 	for name, attachment := range r.VolumeAttachments {

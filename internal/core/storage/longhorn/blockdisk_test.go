@@ -98,6 +98,9 @@ func TestNoV2NodeStopsDuringASnapshotPurge(t *testing.T) {
 		"finished":         {given{volumeOn("a b c"), onV2, purge(false)}, allowed()},
 		"V1":               {given{volumeOn("a b c"), purge(true)}, allowed()},
 		"not on this node": {given{volumeOn("b c"), onV2, purge(true)}, allowed()},
+
+		"only its ticket shows it": {given{volumeOn("a b c"), onV2, attachedBy("snapshot-controller", "b")}, waits},
+		"the same on V1":           {given{volumeOn("a b c"), attachedBy("snapshot-controller", "b")}, allowed()},
 	})
 	checkNodeAOfThree(t, (*longhorn.State).Repair, map[string]verdictCase{
 		"urgent":             {given{purging}, waits},

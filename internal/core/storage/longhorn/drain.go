@@ -28,6 +28,7 @@ const (
 	ticketCSI          = "csi-attacher"
 	ticketShareManager = "share-manager-controller"
 	ticketManual       = "longhorn-api"
+	ticketSnapshot     = "snapshot-controller"
 	ticketRestore      = "volume-restore-controller"
 	ticketEviction     = "volume-eviction-controller"
 	ticketRebuild      = "volume-rebuilding-controller"

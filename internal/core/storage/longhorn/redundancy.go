@@ -143,6 +143,14 @@ func (v *volumeState) purge() storage.VolumeVerdict {
 		}
 	}
 
+	// In Longhorn 1.12, a V2 engine never reports a purge (longhorn-instance-manager, V2DataEngineProxyOps.SnapshotPurgeStatus). The
+	// deletion of a Snapshot holds a ticket until the purge ends, and so does its creation.
+	for _, t := range v.tickets {
+		if t.Type == ticketSnapshot && v.attached() {
+			return pending(storage.ReasonVolumeBusy, "waiting for its snapshot or snapshot purge to finish (attachment ticket "+t.ID+")")
+		}
+	}
+
 	return pass()
 }
 

@@ -39,6 +39,11 @@ func (s *State) StartTask(volume string, task Task, takes time.Duration) {
 	s.Reality.tasks[taskKey{volume, task}] = taskRun{takes: takes}
 }
 
+// Runs reports whether a volume's engine is working on a task, whatever its status shows.
+func (s *State) Runs(volume string, task Task) bool {
+	return !s.Reality.tasks[taskKey{volume, task}].ends.IsZero()
+}
+
 // syncTasks keeps the status and the tickets of a volume's tasks. Source: the reconcile of volume_restore_controller.go,
 // volume_expansion_controller.go and volume_clone_controller.go, and the handleAttachmentTicketCreation of backup_controller.go and
 // snapshot_controller.go.
@@ -62,8 +67,9 @@ func (s *State) syncTasks(v *lh.Volume) {
 		v.Status.CloneStatus.State = "completed"
 	}
 
+	// A V2 engine reports no purge. Source: longhorn-instance-manager, V2DataEngineProxyOps.SnapshotPurgeStatus.
 	e.Status.PurgeStatus = nil
-	if pending[Purge] && s.runs(e.Name) {
+	if s.Runs(v.Name, Purge) && v.Spec.DataEngine != lh.DataEngineV2 {
 		e.Status.PurgeStatus = map[string]lh.PurgeStatus{}
 		for _, r := range s.replicasOf(v.Name) {
 			e.Status.PurgeStatus[address(r)] = lh.PurgeStatus{IsPurging: s.runs(r.Name)}
