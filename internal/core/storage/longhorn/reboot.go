@@ -138,10 +138,18 @@ func (s *State) rebootVolume(v *volumeState, request *storage.Request) storage.V
 		return s.rebootOnlyReplica(v, request)
 	}
 
-	result := s.require(v, c, s.required(v, request))
-	if result.Result != storage.ResultOK && s.kubernetesNodes == 1 {
+	return s.adviseOnlyNode(v, s.require(v, c, s.required(v, request)))
+}
+
+// adviseOnlyNode names the downtime that lets the only node, or the only one with disks, reboot.
+func (s *State) adviseOnlyNode(v *volumeState, result storage.VolumeVerdict) storage.VolumeVerdict {
+	switch {
+	case result.Result == storage.ResultOK:
+	case s.kubernetesNodes == 1:
 		result.NeedsUser = true
 		result.Detail = "has all its replicas on the only node, so add nodes or set spec.nodeOperations.allowDowntime on the TalosControlPlane"
+	case s.replicaNodes == 1 && result.NeedsUser:
+		result.Detail += ", or set TalosStorage spec.reboot.singleReplica to AllowStopped and lower its numberOfReplicas " + s.specAdvice(v, "numberOfReplicas", 1)
 	}
 
 	return result

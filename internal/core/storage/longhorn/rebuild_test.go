@@ -60,7 +60,7 @@ func TestRebootEndsOnlyAfterTheOfflineRebuildOfAReplicaThatItFailed(t *testing.T
 func TestDegradedVolumeNeedsTheUserOnlyIfNoRebuildWillStart(t *testing.T) {
 	const enable = `kubectl -n longhorn-system patch volumes.longhorn.io data --type=merge -p '{"spec":{"offlineRebuilding":"enabled"}}'`
 
-	degraded := blocked(storage.ReasonVolumeDegraded)
+	degraded, noCopy := blocked(storage.ReasonVolumeDegraded), blocked(storage.ReasonNoHealthyReplicaElsewhere)
 	failed := all(volumeOn("a b c"), byDefault, replicaFailedOn("c"))
 	missing := all(volumeOn("a b"), byDefault, wantsReplicas(3))
 	full := diskStatus("c", func(d *longhorn.DiskStatus) { d.StorageScheduled = 100 * gib })
@@ -76,11 +76,20 @@ func TestDegradedVolumeNeedsTheUserOnlyIfNoRebuildWillStart(t *testing.T) {
 		"no disk has space":     {given{missing, full}, degraded.needsUser().reporting("add capacity")},
 		"a node may come back":  {given{missing, full, addNodes("d"), nodeDown("d")}, degraded.endsByItself()},
 
+		"the only storage node": {
+			given{diskless("b"), diskless("c"), volumeOn("a"), byDefault, wantsReplicas(3), attachedTo("b")},
+			noCopy.needsUser().reporting(`AllowStopped and lower its numberOfReplicas in the workload cluster with: kubectl`),
+		},
+		"fewer nodes than minHealthyElsewhere": {given{missing, diskless("c"), minHealthy(2)}, degraded.needsUser().reporting("add a storage node")},
+		"a deleted Node may be replaced":       {given{missing, diskless("c"), nodeDeleted("b")}, noCopy.endsByItself()},
 		"attached in the UI to a deleted Node": {
 			given{volumeOn("a b c"), addNodes("d"), attachedBy("longhorn-api", "c"), nodeDeleted("c")}, degraded.needsUser().reporting(`{"id":null}`),
 		},
 	})
 	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
+		"the only storage node": {
+			given{diskless("b"), diskless("c"), volumeOn("a"), byDefault, wantsReplicas(3), waitHealthy}, noCopy.notEvictable().needsUser().reporting("add a storage node"),
+		},
 		"salvaged only replica": {
 			given{volumeOn("a"), salvaged}, blocked(storage.ReasonNoHealthyReplicaElsewhere).notEvictable().needsUser().reporting(`{"numberOfReplicas":2}`),
 		},

@@ -324,6 +324,8 @@ func (s *State) require(v *volumeState, c copies, required int) storage.VolumeVe
 		result = ask(storage.ReasonVolumeDegraded, "%s", s.replicasAdvice(v, c.here+c.unprovenHere+required))
 	case len(s.joining) > 0 && registered <= required:
 		result = deny(storage.ReasonVolumeDegraded, "wait for Longhorn to add a disk on %s; if this persists, check longhorn-manager there", prose.Names(s.joining))
+	case c.here+c.elsewhere >= s.replicaNodes && !s.awaitsReplacementNode(v):
+		result = ask(storage.ReasonVolumeDegraded, "add a storage node, because each one has a replica already")
 	default:
 		result = s.awaitRebuild(v, c.deletedNode)
 	}
@@ -333,6 +335,11 @@ func (s *State) require(v *volumeState, c copies, required int) storage.VolumeVe
 	}
 
 	return result.Because(c.count(required))
+}
+
+// awaitsReplacementNode reports whether the volume had a replica on a deleted Node, whose successor may be about to join.
+func (s *State) awaitsReplacementNode(v *volumeState) bool {
+	return slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.NodeID != "" && s.host(r.Spec.NodeID).kubernetes == nil })
 }
 
 func (c *copies) count(required int) string {
