@@ -107,9 +107,17 @@ func (s *State) intactReplicas(v *volumeState) int {
 	return count
 }
 
-// attainableReplicas allows one replica on each node.
+// attainableReplicas allows one replica on each node, or as many as are placed already, which soft anti-affinity permits.
 func (s *State) attainableReplicas(v *volumeState) int {
-	return min(v.Spec.NumberOfReplicas, s.replicaNodes)
+	placed := 0
+
+	for _, r := range v.replicas {
+		if s.host(r.Spec.NodeID).kubernetes != nil {
+			placed++
+		}
+	}
+
+	return min(v.Spec.NumberOfReplicas, max(s.replicaNodes, placed))
 }
 
 // awaitRebuild blocks on a degraded volume. The Detail is the remedy, which needs the user if no rebuild will start.

@@ -26,6 +26,7 @@ func TestDegradedVolumeGetsAnOfflineRebuildUnlessItOptsOut(t *testing.T) {
 	}{
 		"failed in a reboot":         {given{failed}, starts},
 		"one of two failed":          {given{volumeOn("a b"), byDefault, replicaFailedOn("a")}, starts},
+		"the others share a node":    {given{onlyNodes("a b"), volumeOn("a b b"), byDefault, replicaFailedOn("a")}, starts},
 		"still attached":             {given{failed, attachedTo("b")}, recovery{Pending: true}},
 		"Node deleted":               {given{deleted, addNodes("d")}, starts},
 		"no node can replace it":     {given{deleted}, nothing},
