@@ -71,7 +71,7 @@ spec:
       annotations:
         summary: A node operation in Cluster {{ $labels.cluster }} has failed or is stuck. Run clusterctl ichor plan.
     - alert: IchorNodeOperationBlocked
-      expr: ichor_nodes{reason=~"EtcdUnsafe|StorageUnsafe|UpgradeUnsupported|ConfigInvalid"} > 0
+      expr: ichor_nodes{reason=~"EtcdUnsafe|StorageUnsafe|StorageBlocked|UpgradeUnsupported|ConfigInvalid"} > 0
       for: 2h
       labels:
         severity: warning

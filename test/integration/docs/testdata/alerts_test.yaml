@@ -51,6 +51,19 @@ tests:
       exp_annotations:
         summary: A node operation in Cluster a has failed or is stuck. Run clusterctl ichor plan.
 
+- name: a Longhorn volume needs the user
+  interval: 1m
+  input_series:
+  - series: ichor_nodes{namespace="team",cluster="a",reason="StorageBlocked"}
+    values: 1x130
+  alert_rule_test:
+  - eval_time: 125m
+    alertname: IchorNodeOperationBlocked
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a, reason: StorageBlocked}
+      exp_annotations:
+        summary: Node operations in Cluster a are blocked (StorageBlocked). Run clusterctl ichor plan.
+
 - name: an endpoint is down
   interval: 1m
   input_series:
