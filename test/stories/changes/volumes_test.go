@@ -21,8 +21,10 @@ const (
 
 // dataDisks are a system disk, one with another system's data, and two blank ones.
 var dataDisks = []talossim.Disk{
-	{Name: "vda", Size: 20e9}, {Name: "vdb", Size: 50e9, Serial: "used", MBR: true},
-	{Name: "vdc", Size: 100e9, Serial: "fast", Transport: "nvme"}, {Name: "vdd", Size: 200e9, Serial: "roomy", Transport: "sata"},
+	{Name: "vda", Size: 20e9},
+	{Name: "vdb", Size: 50e9, Serial: "used", MBR: true},
+	{Name: "vdc", Size: 100e9, Serial: "fast", Transport: "nvme"},
+	{Name: "vdd", Size: 200e9, Serial: "roomy", Transport: "sata"},
 }
 
 func createStorage(c *bubble.Cluster, machines, selector string) {
