@@ -45,6 +45,9 @@ const (
 	// ConfigUnsuitableReason means that the host gets no config, because it would be erased and then not work with it.
 	ConfigUnsuitableReason = "ConfigUnsuitable"
 
+	// TalosTooNewReason means that the host gets no config, because it runs a Talos minor that this release of Ichor does not know.
+	TalosTooNewReason = "TalosTooNew"
+
 	// WaitingForSchematicReason means that the host gets no config until the Image Factory has accepted the Cluster's schematics.
 	WaitingForSchematicReason = "WaitingForSchematic"
 

@@ -18,7 +18,7 @@ import (
 // the version is known.
 func (s Snapshot) unsuitableImage() Status {
 	if version.TooNew(s.Node.Version) {
-		return s.status(infrastructurev1.ConfigUnsuitableReason, "runs Talos %s, but this release of Ichor knows only versions up to %s; "+
+		return s.status(infrastructurev1.TalosTooNewReason, "runs Talos %s, but this release of Ichor knows only versions up to %s; "+
 			"boot an image of %[2]s or older, or upgrade Ichor", s.Node.Version, version.Newest())
 	}
 

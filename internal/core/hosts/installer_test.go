@@ -10,6 +10,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -68,8 +69,6 @@ func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) 
 		"overlay on amd64":        {given{cpu("amd64"), specified(board)}, "architecture amd64"},
 		"overlay lost":            {given{booted(board), specified(drivers)}, "overlay rpi_generic, which its installer lacks"},
 		"extensions lost":         {given{booted(drivers), plain}, "siderolabs/i915, and would lose them"},
-		"newer boot image":        {given{runs("v1.99.0"), plain}, "or older, or upgrade Ichor"},
-		"newer installed Talos":   {given{runs("v2.0.0-alpha.1"), installed}, "or older, or upgrade Ichor"},
 		"newer installer":         {given{image("r.example/own:v1.99.0")}, "would install Talos v1.99.0"},
 	} {
 		for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
@@ -81,6 +80,20 @@ func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) 
 			checkNextStep(t, phase, stepCases{name + " when " + string(phase): {append(given{inMaintenanceMode}, test.given...), want}})
 		}
 	}
+}
+
+// up adds the command that replaces the Machine to every reason that advises a deletion.
+func TestHostWithANewerTalosKeepsItsMachine(t *testing.T) {
+	for talos, disks := range map[string][]infrastructurev1.HostDisk{"v1.99.0": nil, "v2.0.0-alpha.1": {{Use: infrastructurev1.DiskSystem}}} {
+		boots := func(s *hosts.Snapshot) { s.Node.Version, s.Node.Disks = talos, disks }
+		want := step{reason: infrastructurev1.TalosTooNewReason, message: "or older, or upgrade Ichor"}
+
+		for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
+			checkNextStep(t, phase, stepCases{talos + " when " + string(phase): {given{inMaintenanceMode, boots}, want}})
+		}
+	}
+
+	check.Equal(t, false, reasons.Of(infrastructurev1.TalosTooNewReason).AdvisesDeletion)
 }
 
 // The host returns to maintenance mode in a new boot ten seconds after each config.

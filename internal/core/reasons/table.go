@@ -204,6 +204,7 @@ var table = map[string]Row{
 	infrastructurev1.WaitingForBootstrapDataReason:   {Class: Wait, Secondary: true},
 	infrastructurev1.ConfigUnsuitableReason:          {Class: NeedsUser, AdvisesDeletion: true},
 	infrastructurev1.ConfigRejectedReason:            {Class: NeedsUser, AdvisesDeletion: true},
+	infrastructurev1.TalosTooNewReason:               {Class: NeedsUser},
 	infrastructurev1.InstallFailedReason:             {Class: NeedsUser},
 	infrastructurev1.ProvisioningReason:              {Class: Progress, AdvisesDeletion: true},
 	infrastructurev1.ConfigLostReason:                {Class: NeedsUser, AdvisesDeletion: true},
