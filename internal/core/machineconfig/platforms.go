@@ -37,7 +37,7 @@ var providerPlatforms = map[string][]string{
 	"OpenStackCluster": {"openstack"},
 	"HetznerCluster":   {"hcloud", metalPlatform},
 	"ProxmoxCluster":   {"nocloud"},
-	tinkerbellCluster:  {metalPlatform},
+	tinkerbellCluster:  {metalPlatform, "nocloud"},
 	"VSphereCluster":   {"vmware"},
 }
 
@@ -50,7 +50,7 @@ func (r *render) bootsMetalImage() bool {
 	case provider == "":
 		return r.settings.Installer.Platform == metalPlatform
 	default:
-		return provider == tinkerbellCluster
+		return provider == tinkerbellCluster && cmp.Or(r.settings.Installer.Platform, metalPlatform) == metalPlatform
 	}
 }
 

@@ -3,6 +3,7 @@
 package machineconfig_test
 
 import (
+	"cmp"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -11,17 +12,18 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// No case has an install disk, and spec.talos has the installer for metal.
+// No case has an install disk, and spec.talos has the installer for metal by default.
 func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct {
-		contract, provider, machine string
-		platform                    bootstrapv1.Platform
-		running, rejected           bool
+		contract, provider, machine, installer string
+		platform                               bootstrapv1.Platform
+		running, rejected                      bool
 	}{
 		"Tinkerbell":                  {contract: "v1.13", provider: "TinkerbellCluster", rejected: true},
 		"only its machines":           {contract: "v1.12", machine: "TinkerbellMachine", rejected: true},
+		"image of another platform":   {contract: "v1.13", provider: "TinkerbellCluster", installer: "nocloud"},
 		"other machines":              {contract: "v1.12", machine: "Metal3Machine"},
 		"no provider":                 {contract: "v1.12", rejected: true},
 		"contract that needs no disk": {contract: "v1.14", provider: "TinkerbellCluster"},
@@ -40,7 +42,7 @@ func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 
 			in.Cluster.Spec.InfrastructureRef.Kind, in.TalosConfig.Spec.Platform = tc.provider, tc.platform
 			in.Machine.InfrastructureKind = tc.machine
-			clusterConfig(&in).Spec.Talos.Installer.Platform = "metal"
+			clusterConfig(&in).Spec.Talos.Installer.Platform = cmp.Or(tc.installer, "metal")
 
 			if tc.rejected {
 				g.Expect(machineconfig.Render(in)).Error().To(MatchError(ofRule("install-disk")))
