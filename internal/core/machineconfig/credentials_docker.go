@@ -77,7 +77,7 @@ func loginsFor(host string, auths map[string]dockerLogin) []dockerLogin {
 // dockerHost returns the host of a server in a Docker config, with one name for Docker Hub.
 func dockerHost(server string) string {
 	host, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(server, "https://"), "http://"), "/")
-	if host == "index.docker.io" || host == registries.DockerHubEndpoint {
+	if host == registries.DockerHubIndex || host == registries.DockerHubEndpoint {
 		return registries.DockerHub
 	}
 

@@ -33,6 +33,9 @@ const (
 
 	// DockerHubEndpoint is the host that serves those images.
 	DockerHubEndpoint = "registry-1.docker.io"
+
+	// DockerHubIndex is the host in a Docker config. A node replaces it with DockerHub in an image reference.
+	DockerHubIndex = "index.docker.io"
 )
 
 // Settings are the registry settings of a machine config, by host.
@@ -201,6 +204,10 @@ func HasUsableIdentity(settings config.RegistryTLSConfig) bool {
 
 // CheckAuth returns why Talos fails when a registry asks for a token or a password. The error quotes no value.
 func CheckAuth(auth config.RegistryAuthConfig) error {
+	if auth.Username() != "" && auth.Password() == "" {
+		return errors.New("the credentials have a username, but no password")
+	}
+
 	if auth.Username() != "" || auth.IdentityToken() != "" {
 		return nil
 	}

@@ -112,6 +112,11 @@ func (c *registryChecker) mirror(mirror string) {
 			"leaves Talos no endpoint for the images of %s, while pods still pull from the registry: add an endpoint, or remove skipFallback", mirror)
 	}
 
+	if (mirror == registries.DockerHubEndpoint || mirror == registries.DockerHubIndex) && c.Mirrors[c.MirrorFor(registries.DockerHub)] == nil {
+		c.add(c.locate(cri.RegistryMirrorConfig, mirror, ""), false, "is not used for the images of %[1]s, because a mirror belongs to the host in "+
+			"an image's name: move it to host %[1]s", registries.DockerHub)
+	}
+
 	// With skipFallback, the last endpoint is no table of hosts.toml, so it may repeat another.
 	tables := len(endpoints)
 	if c.SkipsFallback(mirror) {
@@ -178,6 +183,8 @@ func (c *registryChecker) authHost(host string) {
 	case host == registries.DockerHub && c.Auth[registries.DockerHubEndpoint] == nil:
 		c.add(at, false, "only pods use the credentials of %s, because Talos looks up the host that it contacts: move them to host %s",
 			host, registries.DockerHubEndpoint)
+	case host == registries.DockerHubIndex && !c.IsEndpoint(host) && c.Auth[registries.DockerHubEndpoint] == nil:
+		c.add(at, false, "no node contacts %s, so its credentials are never sent: move them to host %s", host, registries.DockerHubEndpoint)
 	}
 }
 
@@ -195,11 +202,23 @@ func (c *registryChecker) tlsHost(host string) {
 		c.add(at, false, "Talos rejects TLS settings for a wildcard, and then gives containerd no mirrors, credentials or TLS settings at all: "+perHost)
 	case host == registries.Any:
 		c.add(at, false, "TLS settings belong to one host, and those of a wildcard are ignored: "+perHost)
-	case host == registries.DockerHub && (fallsBack || c.TLS[registries.DockerHubEndpoint] == nil):
+	case (host == registries.DockerHub || host == registries.DockerHubIndex) && !c.IsEndpoint(host) && c.TLS[registries.DockerHubEndpoint] == nil:
 		c.add(at, false, "Talos looks up the TLS settings of the host that it contacts: set them on the mirror's host, or also on %s", registries.DockerHubEndpoint)
-	case fallsBack && !isOwnEndpoint:
+	case host == registries.DockerHubEndpoint && c.podsLackDockerHubTLS():
+		c.add(at, false, "pods pull from %s without these TLS settings: give it a mirror whose last endpoint is https://%s", registries.DockerHub, host)
+	case host != registries.DockerHub && fallsBack && !isOwnEndpoint:
 		c.add(at, false, "pods fall back to %[1]s without its TLS settings, because it has a mirror: add https://%[1]s as its last endpoint", host)
+	case c.Mirrors[host] == nil && c.SkipsFallback(registries.Any) && !c.IsEndpoint(host) && host != registries.DockerHubEndpoint:
+		c.add(at, false, "pods pull from %[1]s itself, and Talos only from the mirror for *: give %[1]s its own endpoints, or remove its TLS settings", host)
 	}
+}
+
+// podsLackDockerHubTLS reports whether pods contact Docker Hub by a hosts.toml that does not have its TLS settings.
+func (c *registryChecker) podsLackDockerHubTLS() bool {
+	mirror := c.MirrorFor(registries.DockerHub)
+	hasOwnFile := mirror != registries.DockerHub && c.TLS[registries.DockerHub] != nil
+
+	return !hasOwnFile && !c.SkipsFallback(mirror) && !registries.Contacts(c.Endpoints(mirror), registries.DockerHubEndpoint)
 }
 
 func (c *registryChecker) values() {
