@@ -188,12 +188,8 @@ func (c *registryChecker) authHost(host string) {
 	}
 }
 
-// tlsHost finds TLS settings that do not reach containerd, which reads only the hosts.toml of an image's host. Talos puts the settings of
-// the endpoints there if that host has a mirror, and else its own.
 func (c *registryChecker) tlsHost(host string) {
 	at := c.locate(cri.RegistryTLSConfig, host, "")
-	isOwnEndpoint := registries.Contacts(c.Endpoints(host), host)
-	fallsBack := c.Mirrors[host] != nil && !c.SkipsFallback(host)
 
 	const perHost = "give each host its own entry, or add the CA with a TrustedRootsConfig"
 
@@ -204,6 +200,18 @@ func (c *registryChecker) tlsHost(host string) {
 		c.add(at, false, "TLS settings belong to one host, and those of a wildcard are ignored: "+perHost)
 	case (host == registries.DockerHub || host == registries.DockerHubIndex) && !c.IsEndpoint(host) && c.TLS[registries.DockerHubEndpoint] == nil:
 		c.add(at, false, "Talos looks up the TLS settings of the host that it contacts: set them on the mirror's host, or also on %s", registries.DockerHubEndpoint)
+	default:
+		c.tlsOfPods(at, host)
+	}
+}
+
+// tlsOfPods follows containerd, which reads only the hosts.toml of an image's host. Talos puts the settings of the endpoints there if
+// that host has a mirror, and else its own.
+func (c *registryChecker) tlsOfPods(at address, host string) {
+	isOwnEndpoint := registries.Contacts(c.Endpoints(host), host)
+	fallsBack := c.Mirrors[host] != nil && !c.SkipsFallback(host)
+
+	switch {
 	case host == registries.DockerHubEndpoint && c.podsLackDockerHubTLS():
 		c.add(at, false, "pods pull from %s without these TLS settings: give it a mirror whose last endpoint is https://%s", registries.DockerHub, host)
 	case host != registries.DockerHub && fallsBack && !isOwnEndpoint:
