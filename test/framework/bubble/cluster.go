@@ -110,6 +110,9 @@ type Shape struct {
 	// Talos defaults to TalosFirst.
 	Talos string
 
+	// UKI gives the nodes sd-boot instead of GRUB.
+	UKI bool
+
 	// Disks are those of a node, by its name. The default is only a system disk.
 	Disks map[string][]talossim.Disk
 
@@ -133,6 +136,7 @@ type Cluster struct {
 	Audit     *audit
 
 	disks map[string][]talossim.Disk
+	uki   bool
 
 	// tasks run at each tick.
 	tasks []func()

@@ -84,7 +84,7 @@ func edit[T client.Object](c *Cluster, name string, object T, change func(T), ob
 
 func (c *Cluster) provision(s Shape) {
 	s.ControlPlanes, s.Talos = max(s.ControlPlanes, 1), cmp.Or(s.Talos, TalosFirst)
-	c.disks = s.Disks
+	c.disks, c.uki = s.Disks, s.UKI
 	c.createCluster(s)
 
 	for i := range s.ControlPlanes {
@@ -179,7 +179,7 @@ func (c *Cluster) kubeconfigSecret() *corev1.Secret {
 
 // CreateMachine returns the Machine's node, which is still off.
 func (c *Cluster) CreateMachine(name, talosVersion string) *talossim.Node {
-	node := nodeopstest.Must(c.World.NewNode(talossim.NodeOptions{Name: name, Image: "ghcr.io/siderolabs/installer:" + talosVersion, Disks: c.disks[name]}))
+	node := nodeopstest.Must(c.World.NewNode(talossim.NodeOptions{Name: name, Image: "ghcr.io/siderolabs/installer:" + talosVersion, Disks: c.disks[name], UKI: c.uki}))
 	node.OnCall(func(_ context.Context, method string, request any) { c.Audit.checkCall(node, method, request) })
 
 	config := &bootstrapv1.TalosConfig{ObjectMeta: c.meta(name)}

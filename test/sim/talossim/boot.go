@@ -69,6 +69,8 @@ type boot struct {
 	// confirmed is set once the node has been ready in this boot, which makes a preceding Talos upgrade permanent. An upgrade that is
 	// installed afterwards must be confirmed by the next boot.
 	confirmed bool
+	// droppedFallback is set if that has removed a fallback.
+	droppedFallback atomic.Bool
 
 	// api is nil until the node has a certificate. issuing orders the changes to it.
 	api     atomic.Pointer[apiSecrets]
@@ -130,7 +132,7 @@ func (n *Node) tryBoots(ctx context.Context) error {
 	for range bootFailures {
 		n.mu.Lock()
 		n.boots++
-		image, faults := n.disk.slots[n.disk.next], n.faults
+		image, faults := n.chooseEntry(), n.faults
 		if imageMatches(image, faults.BootHangs) {
 			n.mu.Unlock()
 			n.note("does not boot %s", image.version)

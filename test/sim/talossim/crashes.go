@@ -24,7 +24,7 @@ const lateCrash = 20 * time.Second
 // fatalError returns the error with which a component exits after running for age, or "". Talos itself accepts the configs that cause these
 // errors. Source: Kubernetes, the validation of kube-apiserver's authorization config and of the PodSecurity admission config.
 func (b *boot) fatalError(one component, age time.Duration) string {
-	if broken := b.node.Faults().ImageCrashes; broken != "" && strings.Contains(one.image, broken) {
+	if b.node.isBroken(one.image) {
 		return "the image is broken"
 	}
 
@@ -63,6 +63,10 @@ func (b *boot) kubeletError() string {
 	c := b.config()
 	if c == nil || c.K8sKubeletConfig() == nil {
 		return ""
+	}
+
+	if b.node.isBroken(c.K8sKubeletConfig().Image()) {
+		return "the image is broken"
 	}
 
 	if policy, _ := c.K8sKubeletConfig().ExtraConfig()["cpuManagerPolicy"].(string); !slices.Contains([]string{"", "none", "static"}, policy) {
@@ -114,6 +118,10 @@ func (b *boot) kubeletExits(history []*machine.ServiceEvent) []*machine.ServiceE
 // internal/pkg/containers/cri.
 func (s *machineService) Logs(request *machine.LogsRequest, stream machine.MachineService_LogsServer) error {
 	b := s.boot
+	if request.GetId() == "controller-runtime" {
+		return stream.Send(&common.Data{Bytes: []byte(b.controllerLog())})
+	}
+
 	if request.GetDriver() != common.ContainerDriver_CRI || request.GetTailLines() == 0 {
 		return notSimulated("service logs and empty tails")
 	}

@@ -59,6 +59,8 @@ type Faults struct {
 	PullFails string
 	// ImageMissing fails pulls with NotFound if the reference contains it.
 	ImageMissing string
+	// RegistryServesBroken is a part of an image's reference. A copy that is pulled meanwhile exits at once, also after the fault has ended.
+	RegistryServesBroken string
 	// SnapshotBytes replaces etcd snapshots with this many random bytes and their checksum. They cannot be restored.
 	SnapshotBytes int64
 	// PodsLinger keeps deleted pods terminating. It needs full fidelity.
@@ -87,10 +89,10 @@ type Faults struct {
 	ServiceWaits string
 	// KubeletCSRPending leaves the kubelet without a serving certificate, so Talos reports a diagnostic instead of static pod status.
 	KubeletCSRPending bool
+	// PodStatusStale keeps Talos from refreshing the status of static pods, as while the kubelet cannot authorize it. It needs UseDelays.
+	PodStatusStale bool
 	// APIServerCrashesWith is a flag with which kube-apiserver exits 20 seconds after each start.
 	APIServerCrashesWith string
-	// ImageCrashes makes a control-plane component exit at once if its image's reference contains it.
-	ImageCrashes string
 	// NodeNotReady makes the kubelet report its Node as not ready, as without a network plugin.
 	NodeNotReady bool
 }

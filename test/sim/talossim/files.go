@@ -3,8 +3,11 @@
 package talossim
 
 import (
+	"errors"
 	"io/fs"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -37,6 +40,13 @@ func (b *boot) directories() []string {
 // internal/app/machined/internal/server, List; pkg/archiver, Walker.
 func (s *machineService) List(request *machine.ListRequest, stream machine.MachineService_ListServer) error {
 	root, known := path.Clean("/"+request.GetRoot()), s.boot.directories()
+	if log := s.boot.podLogIn(root); log != "" {
+		return stream.Send(&machine.FileInfo{Name: path.Join(root, log), RelativeName: log})
+	}
+	if root == constants.KubeletPKIDir {
+		// The kubelet writes its serving certificate in every boot.
+		return stream.Send(&machine.FileInfo{Name: path.Join(root, "kubelet.crt"), RelativeName: "kubelet.crt", Modified: s.boot.begun.Unix()})
+	}
 	if !slices.Contains(known, root) {
 		return status.Errorf(codes.Unknown, "lstat %s: no such file or directory", root)
 	}
@@ -75,10 +85,14 @@ func (c *nodeConfig) filesWritable() bool {
 	return true
 }
 
-// Read serves the boot ID, kernel parameters, and machine.files, which Talos writes only at boot.
+// Read serves the database of a real etcd, the files about the boot, kernel parameters, and machine.files, which Talos writes only at boot.
 func (s *machineService) Read(request *machine.ReadRequest, stream machine.MachineService_ReadServer) error {
 	b := s.boot
-	files := map[string]string{"/proc/sys/kernel/random/boot_id": b.id + "\n"}
+	if member, isReal := b.node.member().(*realEtcd); isReal && request.GetPath() == constants.EtcdDataPath+"/member/snap/db" {
+		return sendFile(filepath.Join(member.dataDir(), "member", "snap", "db"), stream)
+	}
+	files := b.node.bootFiles()
+	files["/proc/sys/kernel/random/boot_id"] = b.id + "\n"
 	if b.initial != nil && !b.stalled {
 		for _, file := range b.initial.RawV1Alpha1().MachineConfig.MachineFiles {
 			files[file.Path()] = file.Content()
@@ -94,4 +108,14 @@ func (s *machineService) Read(request *machine.ReadRequest, stream machine.Machi
 		return status.Errorf(codes.Unknown, "stat %s: no such file or directory", request.GetPath())
 	}
 	return stream.Send(&common.Data{Bytes: []byte(content)})
+}
+
+func sendFile(name string, stream machine.MachineService_ReadServer) error {
+	const chunkSize = 1 << 20
+
+	content, err := os.ReadFile(name)
+	for chunk := range slices.Chunk(content, chunkSize) {
+		err = errors.Join(err, stream.Send(&common.Data{Bytes: chunk}))
+	}
+	return err
 }

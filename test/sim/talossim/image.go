@@ -72,13 +72,16 @@ func (d *disk) install(image osImage) {
 	d.installed = true
 }
 
-// revert makes the other entry the default.
+// revert makes the other entry the default. It leaves a fallback in place, which swaps the default again.
 func (d *disk) revert() error {
 	other := 1 - d.next
 	if d.slots[other].ref == "" {
 		return fmt.Errorf("cannot roll back: there is no other boot entry")
 	}
-	d.next, d.fallback = other, -1
+	if d.fallback >= 0 {
+		d.fallback = d.next
+	}
+	d.next = other
 	return nil
 }
 

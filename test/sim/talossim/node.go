@@ -104,6 +104,11 @@ type Node struct {
 	calls     []Call
 	observers []func(ctx context.Context, method string, request any)
 	images    map[imageKey]string // the reference that was pulled, whose tag gives an installer its version
+	// broken holds the references of the images whose copy was pulled during Faults.RegistryServesBroken.
+	broken sync.Map
+	// path and entry are how the current boot started, and nextPath how the next one will.
+	path, nextPath bootPath
+	entry          int
 	// etcdVersion is the etcd release that ran last, and etcdStorage the minor version of the data on disk.
 	etcdVersion semver.Version
 	etcdStorage uint64

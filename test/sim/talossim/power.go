@@ -109,7 +109,11 @@ func (s *machineService) Reboot(ctx context.Context, request *machine.RebootRequ
 	remark(ctx).say("mode=%s", request.GetMode())
 	reboot := rebootSequence
 	reboot.forced = request.GetMode() == machine.RebootRequest_FORCE
-	s.boot.leave(reboot, nil, s.boot.node.start)
+	path := byKexec
+	if request.GetMode() == machine.RebootRequest_POWERCYCLE {
+		path = byDefault
+	}
+	s.boot.leave(reboot, nil, s.boot.node.startBy(path))
 	return &machine.RebootResponse{Messages: []*machine.Reboot{{}}}, nil
 }
 
@@ -159,6 +163,6 @@ func (s *machineService) Rollback(context.Context, *machine.RollbackRequest) (*m
 		}
 		return nil
 	}
-	s.boot.leave(back, stopPods, n.start)
+	s.boot.leave(back, stopPods, n.startBy(byKexec))
 	return &machine.RollbackResponse{Messages: []*machine.Rollback{{}}}, nil
 }

@@ -83,7 +83,14 @@ func (n *Node) pull(store imageStore, ref string, config *nodeConfig) error {
 	for _, name := range []string{ref, pinned(ref)} {
 		n.images[imageKey{store, name}] = ref
 	}
+	n.broken.Store(ref, n.faults.RegistryServesBroken != "" && strings.Contains(ref, n.faults.RegistryServesBroken))
 	return nil
+}
+
+// isBroken reports whether the node's copy of an image exits at once.
+func (n *Node) isBroken(ref string) bool {
+	broken, _ := n.broken.Load(ref)
+	return broken == true
 }
 
 // pullForPod pulls through the CRI, which before Talos 1.14 reads registry settings only at boot.

@@ -35,19 +35,13 @@ func (b *boot) resources(stage runtime.MachineStage, unmet []runtime.UnmetCondit
 	}
 	all = append(all, b.extensions()...)
 	all = append(all, b.hardware()...)
+	all = append(all, b.node.bootResources()...)
 	all = append(all, b.networkResources()...)
 	all = append(all, b.storageResources()...)
 	if c := b.config(); c != nil {
 		all = append(all, b.configured(c)...)
 	}
 	return all
-}
-
-// confirmBoot drops the upgrade fallback. Source: Talos, DropUpgradeFallbackController.
-func (n *Node) confirmBoot() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.disk.fallback = -1
 }
 
 // hardware returns the resources for the machine's identity.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/cosi-project/runtime/pkg/resource"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -145,6 +146,8 @@ type pod struct {
 
 	containerID string
 	restarts    int
+	// started is when the container started.
+	started time.Time
 	// log is the last line of the container's log.
 	log string
 
@@ -162,10 +165,12 @@ func (p pod) container() map[string]any {
 	}
 	if p.crashes {
 		status["state"] = map[string]any{"waiting": map[string]any{"reason": "CrashLoopBackOff"}}
-		status["lastState"] = map[string]any{"terminated": map[string]any{"exitCode": 1, "reason": "Error", "containerID": p.containerURL()}}
+		status["lastState"] = map[string]any{"terminated": map[string]any{"exitCode": 1, "reason": "Error", "containerID": p.containerURL(), "startedAt": stamp(p.started)}}
 	}
 	return status
 }
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 func (p pod) containerURL() string { return "containerd://" + p.containerID }
 
@@ -218,7 +223,7 @@ func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 			"phase": "Running", "hostIP": b.node.address, "podIP": b.node.address,
 			"conditions": []any{
 				map[string]any{"type": "Initialized", "status": "True"},
-				map[string]any{"type": "Ready", "status": boolWord(pods[id].ready)},
+				map[string]any{"type": "Ready", "status": boolWord(pods[id].ready), "lastTransitionTime": stamp(pods[id].started)},
 			},
 			"containerStatuses": []any{pods[id].container()},
 		}

@@ -16,7 +16,7 @@ func mayCall(method string, roles role.Set) bool {
 		allowed = append(allowed, role.Reader)
 	case "Reboot", "Shutdown", "ServiceRestart", "ImagePull", "ImageService/Pull", "EtcdAlarmDisarm":
 		allowed = append(allowed, role.Operator)
-	case "Version", "ServiceList", "ImageList", "List", "Logs", "TimeService/TimeCheck",
+	case "Version", "ServiceList", "ImageList", "List", "Logs", "Containers", "TimeService/TimeCheck",
 		"State/Get", "State/List", "State/Watch": // accessRule further restricts access by kind.
 		allowed = append(allowed, role.Operator, role.Reader)
 	case "EtcdMemberList", "EtcdStatus", "EtcdAlarmList":

@@ -69,7 +69,7 @@ func (b *boot) publish() {
 	unmet := b.unmet()
 	if stage == runtime.MachineStageRunning && len(unmet) == 0 && !b.confirmed {
 		b.confirmed = true
-		b.node.confirmBoot()
+		b.droppedFallback.Store(b.node.dropFallback()) // Source: Talos, DropUpgradeFallbackController.
 	}
 	if !b.shown.Load() {
 		return

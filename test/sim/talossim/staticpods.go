@@ -79,7 +79,7 @@ func (b *boot) runKubernetes() {
 		if b.node.hasDelays() {
 			period = b.node.delay(time.Second)
 
-			if time.Since(refreshed) >= b.node.delay(podStatusPeriod) {
+			if time.Since(refreshed) >= b.node.delay(podStatusPeriod) && !b.node.Faults().PodStatusStale {
 				refreshed = time.Now()
 
 				b.refreshPodStatus()
@@ -253,7 +253,7 @@ func (b *boot) exitContainer(one component, r *run, fatal string) {
 }
 
 func (b *boot) podOf(one component, r *run) pod {
-	return pod{component: one, restarts: r.starts - 1, containerID: fmt.Sprintf("%x", fingerprint([]byte(b.id+r.print+strconv.Itoa(r.starts))))}
+	return pod{component: one, restarts: r.starts - 1, started: r.started, containerID: fmt.Sprintf("%x", fingerprint([]byte(b.id+r.print+strconv.Itoa(r.starts))))}
 }
 
 // print returns a fingerprint of a pod's spec.
