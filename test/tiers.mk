@@ -20,7 +20,7 @@ STORIES = ./test/stories/... ./test/framework/bubble
 # The other suites that start no etcd or API server, and so run side by side. A suite that is in no list counts as one that does.
 SERVERLESS = ./internal/codegen/... ./internal/tools/... ./test/demo ./test/tools \
 	$(addprefix ./test/framework/,graceful invariants loopback permissions scratch tier) \
-	$(addprefix ./test/integration/,contract docs gitops) $(addprefix ./test/sim/,certmanager longhornsim/... pods)
+	$(addprefix ./test/integration/,contract docs gitops messages templates) $(addprefix ./test/sim/,certmanager longhornsim/... pods)
 # The product's packages that have files with the tag integration.
 TAGGED_SERVERLESS = ./internal/cli
 TAGGED_SERVERS = $(filter-out $(TAGGED_SERVERLESS),$(call folders,'^//go:build integration'))

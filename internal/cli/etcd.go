@@ -23,6 +23,7 @@ func newEtcdCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	restore := etcdSubcommand(streams, func(e *etcdbackup.Etcd, ctx context.Context, file string) error { return e.Restore(ctx, file, options) }, &cobra.Command{
 		Use: "restore FILE", Short: "Replace the control plane with one that is restored from an etcd snapshot",
 		Long: `Create a new control plane from an etcd snapshot. Everything written after the snapshot is lost.
+The file may also be a copy of a member's database.
 
 If control-plane Machines exist, the command checks the snapshot, changes nothing and prints a value for --confirm.
 With that value, it deletes the Machines first. If the command is interrupted, run it again.` + access,
@@ -33,7 +34,9 @@ With that value, it deletes the Machines first. If the command is interrupted, r
 
 	command.AddCommand(restore, etcdSubcommand(streams, (*etcdbackup.Etcd).Snapshot, &cobra.Command{
 		Use: "snapshot FILE", Short: "Save a verified etcd snapshot to a new file",
-		Long: "Save an etcd snapshot to a new file and verify its checksum. The file holds all data of the cluster." + access,
+		Long: `Save an etcd snapshot to a new file and verify its checksum. The file holds all data of the cluster.
+
+Without quorum, the command copies and checks the database of the most advanced member that it can reach.` + access,
 	}))
 
 	return command
@@ -54,7 +57,9 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 			return err
 		}
 
-		e := &etcdbackup.Etcd{Client: c, Out: streams.Out}
+		e := &etcdbackup.Etcd{Client: c, Out: streams.Out, Flags: targetFlags(command), Kubectl: givenFlags(command, "kubeconfig", "context")}
+		e.Folder, e.ForTarget = command.Flag("dir").Value.String(), forTarget(command)
+
 		if e.Cluster, e.ControlPlane, err = input.FindControlPlane(ctx, c, namespace, *name); err != nil {
 			return err
 		}

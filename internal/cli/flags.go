@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,6 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/cli/load/secretsfile"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 const filesHelp = `FILE is a manifest with one or more YAML or JSON documents, a directory of them, or "-" for standard input. These kinds
@@ -100,6 +103,43 @@ func addConnectionFlags(command *cobra.Command) input.Connection {
 	flags.AddFlags(command.Flags())
 
 	return input.Connection{ConfigFlags: flags}
+}
+
+// targetFlags returns the flags with which another command reaches the same Cluster. It leaves out those that may hold credentials.
+func targetFlags(command *cobra.Command) string {
+	if command.Flags().Changed("dir") {
+		return givenFlags(command, "dir")
+	}
+
+	return givenFlags(command, "kubeconfig", "context", "namespace", "cluster")
+}
+
+// forTarget returns a function that makes the commands in a message reach the command's Cluster.
+func forTarget(command *cobra.Command) func(message string) string {
+	return func(message string) string {
+		message = prose.WithFlags(message, targetFlags(command))
+		if !command.Flags().Changed("dir") {
+			return message
+		}
+
+		// The flag --dir has set the kubeconfig to the one in the state of up.
+		state := filepath.Dir(command.Flag("kubeconfig").Value.String())
+
+		return prose.WithCredentials(message, filepath.Join(state, local.TalosconfigFile), filepath.Join(state, local.KubeconfigFile))
+	}
+}
+
+// givenFlags returns those of the named flags that are set, as a command line has them.
+func givenFlags(command *cobra.Command, names ...string) string {
+	var words []string
+
+	for _, name := range names {
+		if command.Flags().Changed(name) {
+			words = append(words, "--"+name, prose.ShellWord(command.Flag(name).Value.String()))
+		}
+	}
+
+	return strings.Join(words, " ")
 }
 
 // addOutputFlag adds -o, and validates it before the command runs.

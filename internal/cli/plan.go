@@ -18,7 +18,11 @@ func newPlanCommand(streams genericiooptions.IOStreams) *cobra.Command {
 		Long: `Show each node of a Cluster with its current and target Talos version, its running step and its blocker, in the order in
 which the nodes will go. The plan is read from the management cluster.`,
 		Args: cobra.NoArgs,
-		RunE: func(command *cobra.Command, _ []string) error { return o.Run(command.Context()) },
+		RunE: func(command *cobra.Command, _ []string) error {
+			o.ForTarget = forTarget(command)
+
+			return o.Run(command.Context())
+		},
 	}
 
 	command.Flags().StringVar(&o.Cluster, "cluster", "", "name of the Cluster; optional if the namespace has only one")

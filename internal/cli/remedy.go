@@ -34,7 +34,7 @@ type remedyCommand struct {
 }
 
 var remedyCommands = []remedyCommand{
-	{use: "retry [HOST]", short: "Retry the failed operation of a host, or of all hosts", args: cobra.MaximumNArgs(1), run: (*remedy.Cluster).Retry},
+	{use: "retry [HOST]", short: "Retry the failed or postponed operation of a host, or of all hosts", args: cobra.MaximumNArgs(1), run: (*remedy.Cluster).Retry},
 	{use: "abort HOST", short: "Abort the running operation of a host, and stop the rollout", args: cobra.ExactArgs(1), run: (*remedy.Cluster).Abort},
 	{
 		use: "insist ID", short: "Keep a config change that Ichor would take back; its failure names the ID", args: cobra.ExactArgs(1),

@@ -296,10 +296,10 @@ func (r *run) restore() {
 	r.Expect(r.Workload().Create(r.Ctx, marker("after"))).To(Succeed())
 
 	output, _ = r.Ichor("etcd", "restore", file)
-	_, confirmation, found := strings.Cut(strings.TrimSpace(output), "again with ")
+	_, confirmation, found := strings.Cut(strings.TrimSpace(output), "--confirm=")
 	r.Expect(found).To(BeTrue(), output)
 
-	output, exit = r.Ichor("etcd", "restore", file, confirmation, "--timeout", r.timeout.String())
+	output, exit = r.Ichor("etcd", "restore", file, "--confirm", confirmation, "--timeout", r.timeout.String())
 	r.Expect(exit).To(BeZero(), output)
 	r.settle()
 	r.Eventually(find).WithArguments("before").Should(Succeed())

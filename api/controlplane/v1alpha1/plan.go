@@ -123,6 +123,9 @@ const (
 	// PlanEtcdQuorumAtRiskReason means too few healthy etcd members would be left.
 	PlanEtcdQuorumAtRiskReason = "EtcdQuorumAtRisk"
 
+	// PlanEtcdQuorumLostReason means too few etcd members are left to elect a leader.
+	PlanEtcdQuorumLostReason = "EtcdQuorumLost"
+
 	// PlanEtcdLastMemberReason means a Machine that is being deleted has the last etcd member.
 	PlanEtcdLastMemberReason = "EtcdLastMember"
 

@@ -59,7 +59,7 @@ func (s *scope) readControlPlane(ctx context.Context, into *safetyReading, machi
 func (s *scope) queryAPIServer(ctx context.Context, node talos.Node) health.APIServer {
 	pod, _ := node.StaticPod(health.CheckAPIServer)
 	server := health.APIServer{
-		Machine: node.Machine, PodReady: pod.Ready || node.KubeletCSRPending, NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
+		Machine: node.Machine, PodReady: pod.Ready || node.PodStatusUnavailable(), NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
 	}
 
 	if node.Err != nil {

@@ -71,6 +71,7 @@ func (o *operation) evaluate(ctx context.Context, readErr error) {
 	o.result.problem = cmp.Or(o.Unreachable, o.Node.NotReady)
 	o.result.ready = o.result.problem == ""
 	o.result.otherCA = errors.Is(readErr, talos.ErrOtherCA)
+	o.result.kubeletCertificateExpires = o.Node.KubeletCertificateExpires
 	o.result.finalPoll = nil
 	o.result.revision = o.basis(o.machine)
 	o.result.last = o.State.History.Last

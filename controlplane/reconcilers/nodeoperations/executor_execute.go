@@ -59,7 +59,7 @@ func (o *operation) execute(ctx context.Context, decision steps.Decision) error 
 		o.evaluate(ctx, nil)
 
 		return o.execute(ctx, steps.Next(o.Operation))
-	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
+	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.DropFallback, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
 		steps.StartCanary, steps.StopCanary:
 	}
@@ -131,7 +131,7 @@ func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error
 
 	switch action := decision.Action.(type) {
 	case steps.Pull:
-		return o.pull(ctx)
+		return o.pull(ctx, action.Afresh)
 	case steps.Install:
 		return o.install(ctx, next)
 	case steps.Reboot:
@@ -148,6 +148,8 @@ func (o *operation) dispatch(ctx context.Context, decision steps.Decision) error
 		return o.moveVIP(ctx, action)
 	case steps.RestartKubelet:
 		return o.nodes.RestartKubelet(ctx, name)
+	case steps.DropFallback:
+		return o.nodes.DropFallback(ctx, name)
 	case steps.Try:
 		return o.try(ctx, next, action.Timeout)
 	case steps.Confirm:

@@ -40,7 +40,7 @@ func (o *operation) observeHealth(ctx context.Context) {
 	o.Health = node.Checks()
 
 	if o.Disruption.ControlPlane {
-		o.Health = append(o.Health, o.etcdCheck())
+		o.Health = append(o.withAPIServerCrash(ctx, o.Health), o.etcdCheck())
 	}
 
 	if pollSuffices {
@@ -63,6 +63,22 @@ func (o *operation) observeHealth(ctx context.Context) {
 	probing.Wait()
 
 	o.Health = slices.Concat(o.Health, kubernetes.Checks(o.Node.BootID, node.WantedPods, work.Upgraded()), probed)
+}
+
+// withAPIServerCrash asks the container runtime about an API server that does not serve, because its pod's status may be stale then.
+func (o *operation) withAPIServerCrash(ctx context.Context, checks health.Checks) health.Checks {
+	i := slices.IndexFunc(checks, func(check health.Check) bool { return check.Name == health.CheckAPIServer })
+	serves := o.Disruption.APIServers.Given(o.Verdict.EndpointFails).ServedBy(o.machine.Name)
+
+	if i < 0 || serves || checks[i].Severity == health.Crashing {
+		return checks
+	}
+
+	if crash, crashes := o.nodes.APIServerCrash(ctx, o.machine.Name); crashes {
+		checks[i] = crash
+	}
+
+	return checks
 }
 
 func (o *operation) etcdCheck() health.Check {

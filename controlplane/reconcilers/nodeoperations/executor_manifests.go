@@ -37,6 +37,9 @@ type manifestContent struct {
 	// downloads holds a digest for each manifest that Talos has downloaded, and missing has the others.
 	downloads map[string]string
 	missing   []configchange.Manifest
+
+	// address is that of the node.
+	address string
 }
 
 func anyManifest(configchange.Manifest) bool { return true }
@@ -48,13 +51,14 @@ func (m manifestContent) incomplete(selects func(configchange.Manifest) bool) er
 		return nil
 	}
 
-	return fmt.Errorf("the node has not downloaded manifest %s, or it is empty; talosctl logs controller-runtime has the cause", prose.Names(names))
+	return fmt.Errorf("the node has not downloaded manifest %s, or it is empty; %s has the cause",
+		prose.Names(names), prose.Talosctl(m.address, "logs", "controller-runtime"))
 }
 
 // readManifests reads the selected manifests of the node's active config. Inline ones come from the config itself, because Talos updates
 // its resources only after all downloads.
 func (o *operation) readManifests(ctx context.Context, selects func(configchange.Manifest) bool) (manifestContent, error) {
-	content := manifestContent{downloads: map[string]string{}}
+	content := manifestContent{downloads: map[string]string{}, address: o.Node.Address}
 
 	talos, versionErr := version.ParseTalos(o.Node.Version)
 	active, configErr := configchange.Parse(o.Node.Active)

@@ -40,6 +40,10 @@ func (o *operation) observe(ctx context.Context) error {
 		o.poll(ctx)
 	}
 
+	if o.ReadsDefaultEntry() {
+		o.DefaultEntry, _ = o.nodes.DefaultEntry(ctx, o.machine.Name, o.Node.UKI) // An error leaves it unread.
+	}
+
 	o.NoRoute = o.RunsOutside && o.Unreachable != "" && hasNoRoute(o.machine)
 	signature := cmp.Or(o.State.Record.Work.Signature, o.Assessment.Work.Signature)
 	o.Proven = o.verified[signature]

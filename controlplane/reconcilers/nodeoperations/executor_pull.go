@@ -3,13 +3,15 @@
 package nodeoperations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"sync"
 
-	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -24,13 +26,13 @@ import (
 )
 
 // pull gets the node all that it needs for the work, while a failure still costs nothing.
-func (o *operation) pull(ctx context.Context) error {
+func (o *operation) pull(ctx context.Context, afresh bool) error {
 	needs, err := o.needs()
 	if err != nil {
 		return err
 	}
 
-	if err := o.pullSideBySide(ctx, needs); err != nil {
+	if err := o.pullSideBySide(ctx, needs, afresh); err != nil {
 		return err
 	}
 
@@ -48,10 +50,12 @@ func (o *operation) pull(ctx context.Context) error {
 }
 
 // pullSideBySide lets the whole control plane pull with the first node of a Kubernetes upgrade, so that a missing image stops none midway.
-func (o *operation) pullSideBySide(ctx context.Context, own machineconfig.BootNeeds) (err error) {
+// They all have the images of a failed attempt, so they all pull afresh.
+func (o *operation) pullSideBySide(ctx context.Context, own machineconfig.BootNeeds, afresh bool) (err error) {
 	all := map[string]machineconfig.BootNeeds{}
+	isFirst := o.State.Record.Work.Component == configchange.APIServer.String() && !o.Proven
 
-	if o.State.Record.Work.Component == configchange.APIServer.String() && !o.Proven {
+	if isFirst || afresh && o.Disruption.ControlPlane {
 		if all, err = o.otherUpgrades(ctx); err != nil {
 			return err
 		}
@@ -59,20 +63,65 @@ func (o *operation) pullSideBySide(ctx context.Context, own machineconfig.BootNe
 
 	all[o.machine.Name] = own
 
-	var pulls errgroup.Group
+	var (
+		machines = slices.Sorted(maps.Keys(all))
+		errs     = make([]error, len(machines))
+		pulls    sync.WaitGroup
+	)
 
-	for machine, needs := range all {
-		pulls.Go(func() error {
-			if image, err := o.pullImages(ctx, machine, needs); err != nil {
-				return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s%s",
-					image, machine, talos.Message(err), o.assumption(image))
-			}
-
-			return nil
-		})
+	for i, machine := range machines {
+		pulls.Go(func() { errs[i] = o.pullFor(ctx, machine, all[machine], afresh) })
 	}
 
-	return pulls.Wait()
+	pulls.Wait()
+
+	// Another Machine is named only if this one has pulled everything.
+	return cmp.Or(errs[slices.Index(machines, o.machine.Name)], cmp.Or(errs...))
+}
+
+func (o *operation) pullFor(ctx context.Context, machine string, needs machineconfig.BootNeeds, afresh bool) error {
+	if afresh {
+		if err := o.removeUnused(ctx, machine, needs); err != nil {
+			return fmt.Errorf("failed to remove the images of the failed attempt from Machine %s: %s", machine, talos.Message(err))
+		}
+	}
+
+	if image, err := o.pullImages(ctx, machine, needs); err != nil {
+		return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s%s",
+			image, machine, briefly(talos.Message(err)), o.assumption(image))
+	}
+
+	return nil
+}
+
+// briefly keeps the end of a pull's error. The earlier parts repeat the image for each layer of Talos and containerd.
+func briefly(message string) string {
+	const parts = 3
+
+	chain := strings.Split(message, ": ")
+
+	return strings.Join(chain[max(len(chain)-parts, 0):], ": ")
+}
+
+// removeUnused removes those of some images that a node does not run.
+func (o *operation) removeUnused(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
+	node, err := o.nodes.Probe(ctx, machine)
+	if err != nil {
+		return err
+	}
+
+	used, err := machineconfig.BootNeedsOf(node.Active, node.Version)
+	if err != nil {
+		return err
+	}
+
+	for _, image := range nodeops.Without(slices.Concat(needs.SystemImages, needs.PodImages), slices.Concat(used.SystemImages, used.PodImages)) {
+		if err := o.nodes.RemoveImage(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
+			return err
+		}
+	}
+
+	return nil
 }
 
 // otherUpgrades returns the images that the other control-plane Machines need for a Kubernetes upgrade, by their names.

@@ -40,6 +40,8 @@ func (o *operation) save(ctx context.Context, next nodeops.State) error {
 
 // write stores a state, provided that nothing has changed the Machine since it was read.
 func (o *operation) write(ctx context.Context, next nodeops.State) error {
+	next.Record.Timeout = o.TimeoutOf(next)
+
 	changed := o.machine.DeepCopy()
 	changed.Annotations = map[string]string{}
 	maps.Copy(changed.Annotations, o.machine.Annotations)

@@ -128,6 +128,9 @@ type result struct {
 	// problem is why the node is unreachable or not ready.
 	problem string
 
+	// kubeletCertificateExpires is that of nodeops.Node.
+	kubeletCertificateExpires time.Time
+
 	// otherCA is true if the node's certificate is not from a CA of the cluster.
 	otherCA bool
 
@@ -221,7 +224,7 @@ func (c *clusterMemory) remember(machine string, now result) bool {
 	reassessed := before.key != now.key || before.disksKey != now.disksKey || before.revision != now.revision || before.last != now.last
 	healthChanged := before.ready != now.ready || before.problem != now.problem || before.serviceError != now.serviceError
 
-	return reassessed || healthChanged
+	return reassessed || healthChanged || !before.kubeletCertificateExpires.Equal(now.kubeletCertificateExpires)
 }
 
 // stateOf is nodeops.StateOf for callers that read many Machines. They must not modify the state.

@@ -164,7 +164,7 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled result, node *corev1.
 	unavailableInKubernetes := !v.Disconnected && !available
 
 	m.Unavailable = unavailableInTalos || unavailableInKubernetes
-	m.Unhealthy = polled.problem
+	m.Unhealthy, m.KubeletCertificateExpires = polled.problem, polled.kubeletCertificateExpires
 	m.OtherCA = polled.otherCA
 
 	if node != nil {

@@ -63,7 +63,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 
 	for _, alarm := range members.Alarms {
 		if !reportedAlarms[alarm.Member] {
-			problems = append(problems, fmt.Sprintf("%s has the alarm %s", alarm.Of(), alarm))
+			problems = append(problems, fmt.Sprintf("%s has the alarm %s", alarm.Of(), members.Explain(alarm)))
 		}
 	}
 

@@ -136,10 +136,10 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 			for i := range seen.snapshot.Machines {
 				seen.snapshot.Machines[i].Etcd.Alarms = []etcd.Alarm{corrupt}
 			}
-		}), etcdCluster, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.String()},
+		}), etcdCluster, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.Explain("10.0.0.1")},
 		"two alarms of a member": {combine(withCondition(member, isFalse, "", 2), func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Member: 2, Type: "NOSPACE"}, corrupt}
-		}), etcdCluster, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.String() + " and the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
+		}), etcdCluster, "False NotHealthy: Member 2 (Machine cp-2) has the alarm " + corrupt.Explain("10.0.0.1") + " and the alarm " + etcd.Alarm{Type: "NOSPACE"}.Explain("10.0.0.2")},
 		"alarm without a member ID": {func(seen *observation) {
 			seen.snapshot.Machines[0].Etcd.Alarms = []etcd.Alarm{{Type: "CORRUPT"}}
 		}, etcdCluster, "False NotHealthy: Etcd has the alarm CORRUPT (its members' data differ"},

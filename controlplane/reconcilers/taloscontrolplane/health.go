@@ -191,6 +191,9 @@ func podHealth(condition string, node talos.Node) metav1.Condition {
 		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason,
 			"Talos cannot read static pod status until the kubelet's serving certificate is approved (rotate-server-certificates): "+
 				"approve the pending CertificateSigningRequest in the workload cluster, or install an approver")
+	case node.KubeletCertificateExpired:
+		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason,
+			"Talos cannot read static pod status, because the kubelet's serving certificate has expired: to renew it, run "+prose.Command("reboot", node.Machine))
 	case !node.PodsKnown:
 		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report its static pods")
 	default:
@@ -215,10 +218,10 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	case at < 0:
 		return falseCondition(condition, controlplanev1.MachineEtcdMemberMissingReason, prose.WithCause("The machine has no etcd member", node.Etcd.Problem))
 	case own[at].Name == "":
-		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice))
+		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice(node)))
 	case own[at].Learner:
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason,
-			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", own[at].ID, stuckMemberAdvice))
+			fmt.Sprintf("Etcd member %s is a learner and cannot vote until it catches up. %s", own[at].ID, stuckMemberAdvice(node)))
 	case !own[at].Healthy():
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s", own[at].ID, own[at].Problem))
 	default:
@@ -235,7 +238,9 @@ func followsVotingLeader(node talos.Node, members etcd.Cluster) bool {
 }
 
 // stuckMemberAdvice is the advice for a member that is not promoted.
-const stuckMemberAdvice = "If this persists, check the etcd logs on the node (talosctl logs etcd), or delete the Machine to replace it"
+func stuckMemberAdvice(node talos.Node) string {
+	return "If this persists, check " + prose.Talosctl(node.Host, "logs", "etcd") + ", or delete the Machine to replace it"
+}
 
 // upToDate builds the UpToDate condition, with one difference per line as Cluster API expects.
 func upToDate(machine *clusterv1.Machine, differences []controlplane.Difference) metav1.Condition {

@@ -53,7 +53,7 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	problems = append(problems, services...)
 
 	if node.TimeSynced != nil && !*node.TimeSynced {
-		problems = append(problems, "the time is not synchronized: check that the node can reach its time servers (talosctl get timeservers)")
+		problems = append(problems, "the time is not synchronized: check that the node can reach the time servers that "+prose.Talosctl(node.Host, "get", "timeservers")+" lists")
 	}
 
 	if len(problems) == 0 {

@@ -26,7 +26,7 @@ import (
 // healthyNode returns the probe result of a fully healthy node in a single-node cluster.
 func healthyNode() talos.Node {
 	node := talos.Node{
-		Machine: "cp-1", Stage: "running", Ready: true, PodsKnown: true, TimeSynced: new(true),
+		Machine: "cp-1", Host: "10.0.0.1", Stage: "running", Ready: true, PodsKnown: true, TimeSynced: new(true),
 		Services: []talos.Service{{ID: "etcd", State: "Running", Healthy: new(true)}},
 		Etcd: etcd.View{
 			Answered: true, Data: etcd.DataPresent, Self: 1, Leader: 1, Applied: 10,
@@ -55,6 +55,9 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 		controlplanev1.MachineTalosHealthyCondition:                "True Healthy: ",
 	}
 
+	const expired = "Unknown InspectionFailed: Talos cannot read static pod status, because the kubelet's serving certificate has expired: " +
+		"to renew it, run 'clusterctl ichor reboot cp-1'"
+
 	tests := map[string]struct {
 		change func(*talos.Node)
 		want   messages
@@ -66,6 +69,11 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 			controlplanev1.MachineSchedulerPodHealthyCondition:         "Unknown NotInspected: Machine cp-1: connection refused",
 			controlplanev1.MachineEtcdMemberHealthyCondition:           "Unknown NotInspected: Machine cp-1: connection refused",
 			controlplanev1.MachineTalosHealthyCondition:                "Unknown NotInspected: Machine cp-1: connection refused",
+		}},
+		"an expired kubelet certificate": {func(n *talos.Node) { n.StaticPods, n.PodsKnown, n.KubeletCertificateExpired = nil, false, true }, messages{
+			controlplanev1.MachineAPIServerPodHealthyCondition:         expired,
+			controlplanev1.MachineControllerManagerPodHealthyCondition: expired,
+			controlplanev1.MachineSchedulerPodHealthyCondition:         expired,
 		}},
 		"a pod that is not ready": {func(n *talos.Node) {
 			for i := range n.StaticPods {
@@ -86,7 +94,7 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 		}},
 		"a member with an alarm": {
 			func(n *talos.Node) { n.Etcd.Alarms = []etcd.Alarm{{Member: 1, Type: "NOSPACE"}} },
-			messages{controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: Etcd member 1 has the alarm " + etcd.Alarm{Type: "NOSPACE"}.String()},
+			messages{controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: Etcd member 1 has the alarm " + etcd.Alarm{Type: "NOSPACE"}.Explain("10.0.0.1")},
 		},
 		"no member": {
 			func(n *talos.Node) {
@@ -112,7 +120,7 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 		},
 		"time not synchronized": {
 			func(n *talos.Node) { n.TimeSynced = new(false) },
-			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The time is not synchronized: check that the node can reach its time servers (talosctl get timeservers)"},
+			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The time is not synchronized: check that the node can reach the time servers that 'talosctl get timeservers --nodes 10.0.0.1' lists"},
 		},
 	}
 

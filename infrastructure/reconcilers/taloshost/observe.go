@@ -135,7 +135,30 @@ func (s *scope) observeHost(ctx context.Context) (err error) {
 	s.Name, s.Spec, s.Snapshot.Timing = s.host.Name, s.host.Spec, s.Reconciler.Timing
 	s.Node = s.probe(ctx)
 
+	if s.UnreachableSinceRelease() {
+		if s.HasSpare, err = s.hasSpare(ctx); err != nil {
+			return err
+		}
+	}
+
 	return s.observeInstall(ctx)
+}
+
+// hasSpare reports whether a Machine like the claim's could claim another host now.
+func (s *scope) hasSpare(ctx context.Context) (bool, error) {
+	hostMachine, all := &infrastructurev1.TalosHostMachine{}, &infrastructurev1.TalosHostList{}
+	if err := cmp.Or(s.Client.Get(ctx, s.key(s.Record.Claim.HostMachineName), hostMachine), s.Client.List(ctx, all, client.InNamespace(s.host.Namespace))); err != nil {
+		return false, client.IgnoreNotFound(err)
+	}
+
+	candidates := make([]*infrastructurev1.TalosHost, len(all.Items))
+	for i := range all.Items {
+		candidates[i] = &all.Items[i]
+	}
+
+	spare, _ := hosts.Request{HostSelection: hostMachine.Spec.HostSelection}.Choose(s.machine.Name, candidates)
+
+	return spare != nil, nil
 }
 
 // duplicate returns the first other host, in any namespace, that has one of this host's addresses.

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Apply applies and persists a config without a reboot.
@@ -87,7 +89,8 @@ func (s *session) apply(ctx context.Context, request *machineapi.ApplyConfigurat
 		case codes.FailedPrecondition:
 			return &nodeError{ErrNotReady, "the node is applying another config"}
 		default:
-			return status.Errorf(code, "Talos rejected the config (%s); its response may contain secrets, so run talosctl apply-config --dry-run to see it", code)
+			return status.Errorf(code, "Talos rejected the config (%s); its response may contain secrets, so run %s to see it, with the rendered config", code,
+				prose.Talosctl(s.route.host(), "apply-config", "--dry-run", "--file", "FILE"))
 		}
 	})
 }

@@ -4,7 +4,6 @@ package talos
 
 import (
 	"context"
-	"errors"
 	"io"
 	"time"
 
@@ -45,21 +44,13 @@ func (n *Nodes) etcdModified(ctx context.Context, machine string) (time.Time, er
 	var last int64
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		return s.query(ctx, func(ctx context.Context) error {
-			list, err := s.conn.machine.List(ctx, &machineapi.ListRequest{Root: constants.EtcdDataPath + "/member", Recurse: true})
-			for err == nil {
-				var file *machineapi.FileInfo
+		request := &machineapi.ListRequest{Root: constants.EtcdDataPath + "/member", Recurse: true}
 
-				file, err = list.Recv()
-				last = max(last, file.GetModified())
-			}
-
-			if errors.Is(err, io.EOF) && last > 0 {
-				return nil
-			}
-
+		if err := s.list(ctx, request, func(file *machineapi.FileInfo) { last = max(last, file.GetModified()) }); err != nil || last > 0 {
 			return err
-		})
+		}
+
+		return io.EOF
 	})
 
 	return time.Unix(last, 0), err

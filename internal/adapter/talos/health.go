@@ -4,6 +4,7 @@ package talos
 
 import (
 	"context"
+	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 
@@ -75,8 +76,8 @@ func (n Node) Checks() health.Checks {
 		return append(checks, health.ChecksWithoutPods(components)...)
 	}
 
-	// Talos has no pod status while the kubelet's certificate is pending. The mirror pods still do.
-	if !n.ControlPlane || n.KubeletCSRPending {
+	// The mirror pods have the status that Talos lacks.
+	if !n.ControlPlane || n.PodStatusUnavailable() {
 		return checks
 	}
 
@@ -102,8 +103,17 @@ func (s Service) check() health.Check {
 	return check
 }
 
-// podCheck gives up early only on the API server, because the other components also crash while they wait for it. It waits for the
-// error, which is gone once the change is undone.
+// apiServerStart is how long an API server may need to serve after its pod is ready, which before contract v1.14 only means that it runs.
+const apiServerStart = 30 * time.Second
+
+// exitedBesideAPIServer reports whether a component has exited although the API server had been up. Until then, the others exit too.
+func (n Node) exitedBesideAPIServer(pod StaticPod) bool {
+	server, _ := n.StaticPod(k8s.APIServerID)
+
+	return server.Ready && !server.readySince.IsZero() && pod.lastStarted.Sub(server.readySince) > apiServerStart
+}
+
+// podCheck waits for a crashing component's error, which is gone once the change is undone.
 func (n Node) podCheck(component string) health.Check {
 	check := health.Check{Name: component}
 
@@ -117,7 +127,7 @@ func (n Node) podCheck(component string) health.Check {
 		check.Problem = component + " keeps exiting: " + pod.lastError
 		check.Severity = health.Restarting
 
-		if component == k8s.APIServerID {
+		if component == k8s.APIServerID || n.exitedBesideAPIServer(pod) {
 			check.Severity = health.Crashing
 		}
 	case !pod.Ready:

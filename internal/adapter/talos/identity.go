@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -145,6 +146,9 @@ type facts struct {
 	stage        string
 	ready        bool
 	unmet        []Unmet
+
+	// booted is when Talos started, by the node's clock.
+	booted time.Time
 }
 
 // details are the facts that few operations need if the node's name identifies it. See readDetails.

@@ -6,8 +6,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -45,13 +43,9 @@ func (s *session) quoteErrors(ctx context.Context, node *Node) {
 		return
 	}
 
-	quote := func(log string) string {
-		return prose.ShortenTo(prose.InLine(redact(lastError(redact(log)))), maxQuoted)
-	}
-
 	for i, service := range node.Services {
 		if service.failing() {
-			node.Services[i].Error = quote(logOfEvent(service.lastFailure))
+			node.Services[i].Error = quote(logOfEvent(service.lastFailure), redact)
 		}
 	}
 
@@ -60,11 +54,16 @@ func (s *session) quoteErrors(ctx context.Context, node *Node) {
 			continue
 		}
 
-		if last := quote(s.podLog(ctx, pod)); last != "" {
+		if last := quote(s.podLog(ctx, pod), redact); last != "" {
 			node.StaticPods[i].lastError = last
 			node.StaticPods[i].Problem = "it keeps exiting: " + last
 		}
 	}
+}
+
+// quote returns the last error of a log without secrets.
+func quote(log string, redact func(string) string) string {
+	return prose.ShortenTo(prose.InLine(redact(lastError(redact(log)))), maxQuoted)
 }
 
 func (s *session) redactor(ctx context.Context) (func(string) string, error) {
@@ -126,15 +125,7 @@ func (s *session) containerLog(ctx context.Context, id string) string {
 	stream, err := s.conn.machine.Logs(s.outgoing(ctx), &machineapi.LogsRequest{
 		Namespace: constants.K8sContainerdNamespace, Driver: common.ContainerDriver_CRI, Id: id, TailLines: logTail,
 	})
-
-	for err == nil {
-		var data *common.Data
-
-		data, err = stream.Recv()
-		log.Write(data.GetBytes())
-	}
-
-	if !errors.Is(err, io.EOF) {
+	if err != nil || receive(&log, stream) != nil {
 		return ""
 	}
 
@@ -178,6 +169,14 @@ func lastError(log string) string {
 	}
 
 	return cmp.Or(lastErr, last)
+}
+
+// isInformational reports whether a Kubernetes component has logged a line at a level below error.
+func isInformational(line string) bool {
+	line = criPrefix.ReplaceAllString(strings.TrimSpace(line), "")
+	_, isError := parseLogLine(line)
+
+	return !isError && (klogPrefix.MatchString(line) || json.Valid([]byte(line)))
 }
 
 func parseLogLine(line string) (text string, isError bool) {

@@ -21,6 +21,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/adapter/talos/nodeaddress"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // maintenanceConnection is a connection without credentials. A node in maintenance mode serves any client with a self-signed
@@ -181,7 +182,8 @@ func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config
 		}
 
 		return &nodeError{ErrPrecondition, fmt.Sprintf(
-			"Talos rejected the config (%s); its response may contain secrets, so run talosctl apply-config --insecure --dry-run to see it", codeOf(err))}
+			"Talos rejected the config (%s); its response may contain secrets, so run %s to see it, with the rendered config",
+			codeOf(err), prose.Talosctl(address, "apply-config", "--insecure", "--dry-run", "--file", "FILE"))}
 	})
 }
 

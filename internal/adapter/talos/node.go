@@ -61,6 +61,9 @@ type Node struct {
 	// KubeletCSRPending is set if Talos has no static pod status because the kubelet's serving certificate is not approved.
 	KubeletCSRPending bool
 
+	// KubeletCertificateExpired is set if Talos' static pod status is stale because that certificate has expired.
+	KubeletCertificateExpired bool
+
 	// Learner is true while its etcd member has no vote.
 	Learner bool
 
@@ -101,6 +104,9 @@ func (n Node) StaticPod(component string) (StaticPod, bool) {
 
 	return StaticPod{}, false
 }
+
+// PodStatusUnavailable reports whether Talos cannot get the status of static pods from a healthy kubelet.
+func (n Node) PodStatusUnavailable() bool { return n.KubeletCSRPending || n.KubeletCertificateExpired }
 
 // Addresses returns the node's current addresses.
 func (n Node) Addresses() []netip.Addr { return n.addresses }

@@ -27,7 +27,7 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		node.Version, node.Platform, node.GoingDown, node.NotReady = s.facts.version, s.facts.platform, s.facts.goingDown(), s.facts.notReady()
-		node.NodeName = s.facts.nodeName
+		node.NodeName, node.Address = s.facts.nodeName, s.route.host()
 
 		var reads errgroup.Group
 
@@ -35,6 +35,7 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 		reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
 		reads.Go(func() error { return s.readExtensions(ctx, &node) })
 		reads.Go(func() error { return s.readVolumes(ctx, &node) })
+		reads.Go(func() error { node.KubeletCertificateExpires = s.kubeletCertificateExpires(ctx); return nil })
 		reads.Go(func() error {
 			return read(ctx, s, runtimeres.NewSecurityStateSpec(runtimeres.NamespaceName), func(r *runtimeres.SecurityState) {
 				node.SecureBoot, node.UKI = r.TypedSpec().SecureBoot, r.TypedSpec().BootedWithUKI
@@ -84,7 +85,7 @@ func (s *session) bootID(ctx context.Context) (string, error) {
 
 // readFile returns the trimmed content of a file that is not empty.
 func (s *session) readFile(ctx context.Context, path string) (string, error) {
-	var content []byte
+	var content strings.Builder
 
 	err := s.query(ctx, func(ctx context.Context) error {
 		stream, err := s.conn.machine.Read(ctx, &machineapi.ReadRequest{Path: path})
@@ -92,19 +93,14 @@ func (s *session) readFile(ctx context.Context, path string) (string, error) {
 			return err
 		}
 
-		for {
-			chunk, err := stream.Recv()
-			if errors.Is(err, io.EOF) && len(content) > 0 {
-				return nil
-			} else if err != nil {
-				return err
-			}
-
-			content = append(content, chunk.GetBytes()...)
+		if err := receive(&content, stream); err != nil || content.Len() > 0 {
+			return err
 		}
+
+		return io.EOF
 	})
 
-	return strings.TrimSpace(string(content)), err
+	return strings.TrimSpace(content.String()), err
 }
 
 // configs returns the node's configs. A node that booted from its disk reports no persistent config.

@@ -95,6 +95,7 @@ func (s *session) readStatus(ctx context.Context, into *facts) error {
 	into.stage, into.ready, into.unmet = "", false, nil
 
 	return read(ctx, s, runtimeres.NewMachineStatus(), func(r *runtimeres.MachineStatus) {
+		into.booted = r.Metadata().Created()
 		into.stage, into.ready = r.TypedSpec().Stage.String(), r.TypedSpec().Status.Ready
 		for _, unmet := range r.TypedSpec().Status.UnmetConditions {
 			into.unmet = append(into.unmet, Unmet{Name: unmet.Name, Reason: unmet.Reason})
@@ -175,6 +176,13 @@ func (s *session) readNode(ctx context.Context) Node {
 	if f.controlPlane {
 		reads.Go(func() { wanted = s.readWantedPods(ctx, &node) })
 		reads.Go(func() {
+			// Talos then keeps the last status that it could read.
+			if expires := s.kubeletCertificateExpires(ctx); !expires.IsZero() && expires.Before(time.Now()) {
+				node.KubeletCertificateExpired = true
+
+				return
+			}
+
 			node.StaticPods, pods = s.readStaticPods(ctx)
 			node.PodsKnown = pods == nil
 

@@ -14,6 +14,7 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // InspectHost describes the host of a Machine, as seen with its cluster's credentials.
@@ -63,7 +64,7 @@ func (s *session) installProblem(ctx context.Context) (problem string) {
 	_ = read(ctx, s, runtimeres.NewUnattendedInstallStatus(), func(r *runtimeres.UnattendedInstallStatus) {
 		switch spec := r.TypedSpec(); {
 		case spec.Phase == runtimeres.UnattendedInstallPhaseFailed:
-			problem = "its installation failed; see talosctl get unattendedinstallstatuses, correct the config, and delete the Machine"
+			problem = "its installation failed; see " + prose.Talosctl(s.route.host(), "get", "unattendedinstallstatuses") + ", correct the config, and delete the Machine"
 		case spec.Phase == runtimeres.UnattendedInstallPhasePending && spec.Error != "":
 			problem = "no disk matches its install selector; correct the selector, and delete the Machine"
 		}

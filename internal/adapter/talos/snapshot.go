@@ -13,6 +13,9 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/role"
+	"google.golang.org/grpc"
 
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
@@ -21,6 +24,9 @@ const (
 	snapshotTimeout = time.Hour
 	uploadChunk     = 1 << 20
 )
+
+// ErrNoHealthyMember means that etcd has no quorum, or that no member can be reached.
+var ErrNoHealthyMember = errors.New("no healthy etcd member is reachable through the Talos API")
 
 // Snapshot streams an etcd snapshot from a healthy voting member. A failure ends the stream with an error. Close it.
 func (n *Nodes) Snapshot(ctx context.Context) (io.ReadCloser, error) {
@@ -33,23 +39,44 @@ func (n *Nodes) Snapshot(ctx context.Context) (io.ReadCloser, error) {
 
 	healthy := etcd.Assess(hosts).LeaderCandidates(0, nil)
 	if len(healthy) == 0 {
-		return nil, errors.New("no healthy etcd member is reachable through the Talos API")
+		return nil, ErrNoHealthyMember
 	}
 
+	return n.download(ctx, healthy[0].Host, operator, func(ctx context.Context, s *session) (chunks, error) {
+		return s.conn.machine.EtcdSnapshot(ctx, &machineapi.EtcdSnapshotRequest{})
+	}), nil
+}
+
+// Database streams the database file of a Machine's member, which needs neither quorum nor a running etcd. Close it.
+func (n *Nodes) Database(ctx context.Context, machine string) io.ReadCloser {
+	return n.download(ctx, machine, admin, func(ctx context.Context, s *session) (chunks, error) {
+		return s.conn.machine.Read(ctx, &machineapi.ReadRequest{Path: constants.EtcdDataPath + "/member/snap/db"})
+	})
+}
+
+// chunks is the response to a call for a file or a log.
+type chunks = grpc.ServerStreamingClient[common.Data]
+
+func (n *Nodes) download(ctx context.Context, machine string, as role.Role, open func(context.Context, *session) (chunks, error)) io.ReadCloser {
 	reader, writer := io.Pipe()
 
 	go func() {
-		writer.CloseWithError(n.operate(ctx, healthy[0].Host, operator, func(ctx context.Context, s *session) error {
-			return s.call(ctx, snapshotTimeout, func(ctx context.Context) error { return s.download(ctx, writer) })
+		writer.CloseWithError(n.operate(ctx, machine, as, func(ctx context.Context, s *session) error {
+			return s.call(ctx, snapshotTimeout, func(ctx context.Context) error {
+				stream, err := open(ctx, s)
+				if err != nil {
+					return err
+				}
+
+				return receive(writer, stream)
+			})
 		}))
 	}()
 
-	return reader, nil
+	return reader
 }
 
-func (s *session) download(ctx context.Context, to io.Writer) error {
-	stream, err := s.conn.machine.EtcdSnapshot(ctx, &machineapi.EtcdSnapshotRequest{})
-
+func receive(to io.Writer, stream chunks) (err error) {
 	for err == nil {
 		var chunk *common.Data
 		if chunk, err = stream.Recv(); err == nil {

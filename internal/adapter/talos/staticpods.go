@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/cosi-project/runtime/pkg/safe"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -44,6 +45,9 @@ type StaticPod struct {
 
 	// exited is the ID of the last container that exited, and lastError its error, if that could be read.
 	exited, lastError string
+
+	// lastStarted is when that container started, and readySince when a ready pod became so.
+	lastStarted, readySince time.Time
 }
 
 // components are the static pods that Talos manages.
@@ -107,9 +111,12 @@ func staticPodOf(found *k8s.StaticPodStatus) (StaticPod, error) {
 		return pod, nil
 	}
 
-	pod.Ready = slices.ContainsFunc(reported.Conditions, func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue })
-	if pod.Ready {
-		return pod, nil
+	for _, condition := range reported.Conditions {
+		if condition.Type == corev1.PodReady && condition.Status == corev1.ConditionTrue {
+			pod.Ready, pod.readySince = true, condition.LastTransitionTime.Time
+
+			return pod, nil
+		}
 	}
 
 	pod.Problem = podProblem(&reported)
@@ -129,7 +136,7 @@ func (p *StaticPod) addContainer(container corev1.ContainerStatus) {
 	failedAgain := waiting.Reason == "CrashLoopBackOff" || container.State.Terminated != nil && exited.ExitCode != 0
 
 	if failedAgain && exited != nil && container.RestartCount > normalRestarts(p.Component) {
-		p.Crashing = true
+		p.Crashing, p.lastStarted = true, exited.StartedAt.Time
 		_, p.exited, _ = strings.Cut(exited.ContainerID, "://")
 	}
 }

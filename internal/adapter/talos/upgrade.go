@@ -6,11 +6,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
+	"github.com/distribution/reference"
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // imageTimeout bounds a pull or an install. Talos itself retries a pull for 20 minutes.
@@ -84,6 +88,25 @@ func (n *Nodes) Pull(ctx context.Context, machine, image string, system bool) er
 	})
 }
 
+// RemoveImage makes the next pull of an image contact the registry. It does nothing on Talos 1.12, which has no such call.
+func (n *Nodes) RemoveImage(ctx context.Context, machine, image string, system bool) error {
+	// The store has the name in full, as in docker.io/library/busybox:latest.
+	if named, err := reference.ParseDockerRef(image); err == nil {
+		image = named.String()
+	}
+
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		request := &machineapi.ImageServiceRemoveRequest{Containerd: imageStore(system), ImageRef: image}
+
+		err := send(ctx, s, imageTimeout, machineapi.NewImageServiceClient(s.conn.grpc).Remove, request)
+		if errors.Is(err, ErrNotFound) || errors.Is(err, ErrUnsupported) {
+			return nil
+		}
+
+		return err
+	})
+}
+
 // pull returns the name under which the node stores the image.
 func (s *session) pull(ctx context.Context, image string, store *common.ContainerdInstance) (name string, err error) {
 	err = s.call(ctx, imageTimeout, func(ctx context.Context) error {
@@ -103,7 +126,7 @@ func (s *session) pull(ctx context.Context, image string, store *common.Containe
 }
 
 // Install installs an image for the next boot, on Talos 1.13 or later. It pulls the image again, because Talos deletes unused images
-// after an hour. The installer's output may quote the config and is dropped.
+// after an hour. The installer's output may quote the config, so only its last error is kept, without secrets.
 func (n *Nodes) Install(ctx context.Context, machine, image string, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		name, err := s.pull(ctx, image, imageStore(true))
@@ -127,8 +150,12 @@ func (s *session) install(ctx context.Context, name string) error {
 		return err
 	}
 
+	var output strings.Builder
+
 	for started := false; ; started = true {
 		response, err := stream.Recv()
+		output.WriteString(response.GetProgress().GetMessage() + "\n")
+
 		exit, ended := response.GetProgress().GetResponse().(*machineapi.LifecycleServiceInstallProgress_ExitCode)
 
 		switch {
@@ -137,11 +164,21 @@ func (s *session) install(ctx context.Context, name string) error {
 		case err != nil:
 			return err
 		case ended && exit.ExitCode != 0:
-			return &nodeError{ErrFailed, fmt.Sprintf("the installer exited with code %d; see talosctl logs machined", exit.ExitCode)}
+			return &nodeError{ErrFailed, prose.WithCause(fmt.Sprintf("the installer exited with code %d", exit.ExitCode), s.quoteIfSafe(ctx, output.String()))}
 		case ended:
 			return nil
 		}
 	}
+}
+
+// quoteIfSafe quotes nothing without the node's config, which shows what to mask.
+func (s *session) quoteIfSafe(ctx context.Context, log string) string {
+	redact, err := s.redactor(ctx)
+	if err != nil {
+		return ""
+	}
+
+	return quote(log, redact)
 }
 
 // Installing reports whether an installer is running. Talos checks that before it rejects an Upgrade without an image.

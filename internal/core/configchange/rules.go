@@ -24,7 +24,7 @@ const (
 	fixedAtInstall  = "cannot be changed on a running node; revert the change or replace the Machine"
 	clusterIdentity = "is part of the cluster's identity and cannot be changed on a running node; revert the change"
 	noKeySurvives   = "keeps no key that opens the volume today; restore the old key, add the new key in another slot, wait for the reboot, then remove the old key"
-	keyNotEnrolled  = "removes the key that opened the volume, and Talos failed to enroll another; restore the key and see talosctl get volumestatus -o yaml"
+	keyNotEnrolled  = "removes the key that opened the volume, and Talos failed to enroll another; restore the key, and see the error in the node's VolumeStatus"
 	ignoredByUKI    = "has no effect on a node that boots a UKI; move the arguments to the schematic"
 	ignoredByGRUB   = "has no effect while GRUB takes the arguments of the image; move them to extraKernelArgs of the schematic in spec.talos"
 )

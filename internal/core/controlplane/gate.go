@@ -229,8 +229,8 @@ func anyMachineExists(p *planner, _ *Machine) *Decision {
 
 	return wait(controlplanev1.PlanControlPlaneLostReason,
 		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. "+
-			"Otherwise, restore a snapshot: clusterctl ichor etcd restore --cluster %[1]s FILE. If there is no snapshot, %s",
-		p.Cluster.Name, p.etcdLostAdvice())
+			"Otherwise, restore a snapshot with %s. If there is no snapshot, %s",
+		p.Cluster.Name, prose.Command("etcd", "restore", "--cluster", p.Cluster.Name, "FILE"), p.etcdLostAdvice())
 }
 
 func memberMayJoin(p *planner, _ *Machine) *Decision {

@@ -154,6 +154,7 @@ func (p *planner) finish(d Decision) Decision {
 		d = p.heldWaits(d)
 	}
 
+	d = p.explainLostQuorum(d)
 	d.Remediation = p.note(d)
 
 	switch _, rests := d.Action.(Rest); {

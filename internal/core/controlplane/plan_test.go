@@ -93,3 +93,27 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 
 	plansAction(t, edited(s, noMachines), controlplane.ReleaseControlPlane{})
 }
+
+func TestPlanSaysThatQuorumIsLostOnlyIfASurvivorShowsIt(t *testing.T) {
+	t.Parallel()
+
+	noLeader := func(s *controlplane.Snapshot) {
+		for i := range s.Machines {
+			s.Machines[i].Etcd.Leader = 0
+		}
+	}
+
+	for name, tc := range map[string]struct {
+		change edit
+		lost   bool
+	}{
+		"two of three are dead":    {with(unreachable(cp02, cp03), noLeader), true},
+		"one of three is dead":     {with(unreachable(cp03), noLeader), false},
+		"the manager reaches one":  {unreachable(cp02, cp03), false},
+		"the manager reaches none": {unreachable(cp01, cp02, cp03), false},
+	} {
+		d := controlplane.Plan(edited(healthyReplicas(3), tc.change))
+		check.EqualIn(t, name, tc.lost, d.Reason == controlplanev1.PlanEtcdQuorumLostReason)
+		check.EqualIn(t, name, tc.lost, strings.Contains(d.Message, "'clusterctl ichor etcd snapshot "))
+	}
+}

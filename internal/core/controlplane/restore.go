@@ -3,9 +3,12 @@
 package controlplane
 
 import (
+	"slices"
 	"strings"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // holdPrefix marks a value of EtcdRestoreAnnotation that holds the control plane.
@@ -33,4 +36,50 @@ func (p *planner) restoreHold() *Decision {
 		"Waiting for clusterctl ichor etcd restore to delete the control-plane Machines. If it was interrupted, run it again. "+
 			"To cancel the restore, remove annotation %s from TalosControlPlane %s",
 		controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
+}
+
+// explainLostQuorum replaces a wait for the members or their Machines with its cause, if that is the loss of most members.
+func (p *planner) explainLostQuorum(d Decision) Decision {
+	symptoms := []string{controlplanev1.PlanMachineUnhealthyReason, controlplanev1.PlanEtcdUnknownReason}
+	if _, waits := d.Action.(Wait); !waits || !slices.Contains(symptoms, d.Reason) {
+		return d
+	}
+
+	lost := p.membersThatCostQuorum()
+	if len(lost) == 0 {
+		return d
+	}
+
+	return *wait(controlplanev1.PlanEtcdQuorumLostReason,
+		"Etcd has lost its quorum, because these Machines are unreachable or have lost their data: %s. Start them again if you can. "+
+			"Otherwise, save the data that is left, and restore it. Begin with %s",
+		prose.Names(lost), prose.Command("etcd", "snapshot", p.Cluster.Name+"-survivor.snapshot", "--cluster", p.Cluster.Name))
+}
+
+// membersThatCostQuorum needs a survivor without a leader. The manager's own network could explain any number of unreachable nodes.
+func (p *planner) membersThatCostQuorum() (lost []string) {
+	var members, survivors int
+
+	for _, m := range p.ours {
+		hasLeftEtcd := m.Deletion != nil && !m.Hook
+
+		switch view := &m.Etcd; {
+		case len(m.RecordedMembers) == 0 || hasLeftEtcd:
+			continue
+		case view.Leader != 0:
+			return nil
+		case view.Answered && view.Data != etcd.DataAbsent:
+			survivors++
+		case m.Operation == "": // An operation reports its own node.
+			lost = append(lost, m.Name)
+		}
+
+		members++
+	}
+
+	if survivors == 0 || members-len(lost) >= etcd.Quorum(members) {
+		return nil
+	}
+
+	return lost
 }

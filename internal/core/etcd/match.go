@@ -247,7 +247,7 @@ func (c *Cluster) problem(m MemberState, farthest uint64) string {
 
 	for _, alarm := range c.Alarms {
 		if alarm.Member == m.ID {
-			alarms = append(alarms, "the alarm "+alarm.String())
+			alarms = append(alarms, "the alarm "+c.Explain(alarm))
 		}
 	}
 

@@ -5,6 +5,8 @@ package etcd
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // MemberID is the ID of an etcd member. Zero is none. A member that is removed and joins again has another one.
@@ -51,16 +53,6 @@ const (
 	corrupt = "CORRUPT"
 )
 
-// remedies explains each alarm and how to clear it, which etcd never does itself. Source: etcd, maintenance guide.
-var remedies = map[string]string{
-	noSpace: "its database has reached its quota and rejects writes: free space with talosctl etcd defrag, then run talosctl etcd alarm disarm",
-	corrupt: "its data differs from the other members': delete its Machine; when its member has left, run talosctl etcd alarm disarm",
-}
-
-// nobodys is the remedy for a CORRUPT alarm without a member.
-const nobodys = "its members' data differ, and etcd cannot tell whose is wrong: compare a snapshot of each member (talosctl etcd snapshot) and delete the Machine of the one " +
-	"that is wrong; when its member has left, run talosctl etcd alarm disarm"
-
 // Of names the alarm's subject for messages.
 func (a Alarm) Of() string {
 	if a.Member == 0 {
@@ -70,18 +62,21 @@ func (a Alarm) Of() string {
 	return "etcd member " + a.Member.String()
 }
 
-// String returns the alarm type and its remedy.
-func (a Alarm) String() string {
-	remedy := remedies[a.Type]
-	if a.Type == corrupt && a.Member == 0 {
-		remedy = nobodys
-	}
+// Explain returns the alarm's type and how to clear it through a node, which etcd never does itself. Source: etcd, maintenance guide.
+func (a Alarm) Explain(address string) string {
+	disarm := "run " + prose.Talosctl(address, "etcd", "alarm", "disarm")
 
-	if remedy != "" {
-		return a.Type + " (" + remedy + ")"
+	switch {
+	case a.Type == noSpace:
+		return a.Type + " (its database has reached its quota and rejects writes: free space with " + prose.Talosctl(address, "etcd", "defrag") + ", then " + disarm + ")"
+	case a.Type != corrupt:
+		return a.Type
+	case a.Member == 0:
+		return a.Type + " (its members' data differ, and etcd cannot tell whose is wrong: compare a snapshot of each member, and delete the Machine of the one " +
+			"that is wrong; when its member has left, " + disarm + ")"
+	default:
+		return a.Type + " (its data differs from the other members': delete its Machine; when its member has left, " + disarm + ")"
 	}
-
-	return a.Type
 }
 
 // DataState reports whether a node has etcd data on its disk.

@@ -189,10 +189,24 @@ func (c Cluster) joining(beside MemberID) string {
 func (c Cluster) alarms() string {
 	out := make([]string, 0, len(c.Alarms))
 	for _, alarm := range c.Alarms {
-		out = append(out, fmt.Sprintf("%s has the alarm %s", alarm.Of(), alarm))
+		out = append(out, fmt.Sprintf("%s has the alarm %s", alarm.Of(), c.Explain(alarm)))
 	}
 
 	return prose.InOrder(out)
+}
+
+// Explain returns an alarm with its remedy. A full database is defragmented on its own node, and a corrupt member's node goes away.
+func (c Cluster) Explain(alarm Alarm) string {
+	var address string
+
+	for _, m := range slices.Backward(c.Members) {
+		host := c.host(m.Host)
+		if suits := (m.ID == alarm.Member) == (alarm.Type == noSpace); host != nil && (suits || address == "") {
+			address = cmp.Or(append(slices.Clone(host.Addresses), host.NodeName, host.Name)...)
+		}
+	}
+
+	return alarm.Explain(address)
 }
 
 // complaints describes the unhealthy members other than beside.

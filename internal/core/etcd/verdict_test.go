@@ -110,7 +110,7 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 		},
 		"another is corrupt": {
 			hosts: edited(healthyNodes(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), remove: 2,
-			want: denied(etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm "+etcd.Alarm{Member: 3, Type: "CORRUPT"}.String()),
+			want: denied(etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm "+etcd.Alarm{Member: 3, Type: "CORRUPT"}.Explain("10.0.0.1")),
 		},
 		"the corrupt one": {
 			hosts: edited(healthyNodes(3), "cp1", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }), remove: 3, want: allowed,
@@ -125,7 +125,7 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 		"an alarm that every member's status repeats": {hosts: withAlarm(healthyNodes(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), remove: 3, want: allowed},
 		"a healthy one while another has that alarm": {
 			hosts: withAlarm(healthyNodes(3), etcd.Alarm{Member: 3, Type: "NOSPACE"}), remove: 2,
-			want: denied(etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm "+etcd.Alarm{Type: "NOSPACE"}.String()),
+			want: denied(etcd.QuorumAtRisk, "without etcd member 2 (Machine cp2), 1 of 2 voting members would be healthy and 2 are needed: 3 (Machine cp3) has the alarm "+etcd.Alarm{Type: "NOSPACE"}.Explain("10.0.0.3")),
 		},
 		"another has errors": {
 			hosts: edited(healthyNodes(3), "cp3", func(h *etcd.Host) { h.View.Errors = []string{"etcdserver: no leader"} }), remove: 2,
@@ -164,20 +164,20 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 		"while a learner exists": {withMember(healthyNodes(3), learner(4)), denied(etcd.MembersChanging, `etcd member 4 ("cp4") is still joining`)},
 		"a NOSPACE alarm": {
 			edited(healthyNodes(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 2, Type: "NOSPACE"}} }),
-			denied(etcd.AlarmRaised, "etcd member 2 has the alarm "+etcd.Alarm{Type: "NOSPACE"}.String()),
+			denied(etcd.AlarmRaised, "etcd member 2 has the alarm "+etcd.Alarm{Type: "NOSPACE"}.Explain("10.0.0.2")),
 		},
 		"alarm without a member ID": {
 			edited(healthyNodes(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Type: "CORRUPT"}} }),
-			denied(etcd.AlarmRaised, "etcd has the alarm CORRUPT (its members' data differ, and etcd cannot tell whose is wrong: compare a snapshot of each member (talosctl etcd snapshot) "+
-				"and delete the Machine of the one that is wrong; when its member has left, run talosctl etcd alarm disarm)"),
+			denied(etcd.AlarmRaised, "etcd has the alarm CORRUPT (its members' data differ, and etcd cannot tell whose is wrong: compare a snapshot of each member, "+
+				"and delete the Machine of the one that is wrong; when its member has left, run 'talosctl etcd alarm disarm --nodes 10.0.0.1')"),
 		},
 		"several alarms": {
 			edited(edited(healthyNodes(3), "cp1", func(h *etcd.Host) {
 				h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "NOSPACE"}, {Member: 2, Type: "NOSPACE"}}
 			}),
 				"cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 3, Type: "CORRUPT"}} }),
-			denied(etcd.AlarmRaised, "etcd member 2 has the alarm "+etcd.Alarm{Member: 2, Type: "NOSPACE"}.String()+"; etcd member 3 has the alarm "+
-				etcd.Alarm{Member: 3, Type: "CORRUPT"}.String()+"; etcd member 3 has the alarm "+etcd.Alarm{Member: 3, Type: "NOSPACE"}.String()),
+			denied(etcd.AlarmRaised, "etcd member 2 has the alarm "+etcd.Alarm{Member: 2, Type: "NOSPACE"}.Explain("10.0.0.2")+"; etcd member 3 has the alarm "+
+				etcd.Alarm{Member: 3, Type: "CORRUPT"}.Explain("10.0.0.1")+"; etcd member 3 has the alarm "+etcd.Alarm{Member: 3, Type: "NOSPACE"}.Explain("10.0.0.3")),
 		},
 		"a long list of alarms is capped": {
 			edited(healthyNodes(3), "cp1", func(h *etcd.Host) {
@@ -190,7 +190,7 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 		},
 		"the alarm of a member that has left": {
 			edited(healthyNodes(3), "cp2", func(h *etcd.Host) { h.View.Alarms = []etcd.Alarm{{Member: 9, Type: "CORRUPT"}} }),
-			denied(etcd.AlarmRaised, "etcd member 9 has the alarm CORRUPT (its data differs from the other members': delete its Machine; when its member has left, run talosctl etcd alarm disarm)"),
+			denied(etcd.AlarmRaised, "etcd member 9 has the alarm CORRUPT (its data differs from the other members': delete its Machine; when its member has left, run 'talosctl etcd alarm disarm --nodes 10.0.0.1')"),
 		},
 		"alarm that only an unmatched member reports": {
 			append(healthyNodes(3), etcd.Host{Name: "x", View: etcd.View{Answered: true, Self: 99, Alarms: []etcd.Alarm{{Member: 1, Type: "NOSPACE"}}}}),

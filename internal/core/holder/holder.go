@@ -106,7 +106,7 @@ func Overrules(cluster *clusterv1.Cluster) bool {
 
 // Refusal tells the user of a management cluster how to take over. The holder's name is untrusted, so it is quoted and comes last.
 func (r Record) Refusal(cluster *clusterv1.Cluster) string {
-	return fmt.Sprintf("Another manager holds the cluster, so this Cluster is paused. To manage it here instead, run: "+
+	return fmt.Sprintf("Another manager holds the cluster, so this Cluster is paused. To manage it here instead, run in this management cluster: "+
 		"kubectl annotate --overwrite --field-manager=ichor -n %s clusters.cluster.x-k8s.io %s %s=%s (if no other manager exists, use the value %s, which lasts). "+
 		"Unverified name of the holder, as stored in the workload cluster: %q",
 		cluster.Namespace, cluster.Name, controlplanev1.TakeOverAnnotation, r.Term(), cluster.UID, r.Name)

@@ -68,6 +68,8 @@ func machineGone(s *hosts.Snapshot)       { s.Claimant = hosts.Claimant{} }
 func releaseTimedOut(s *hosts.Snapshot)   { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
 func lastCallRejected(s *hosts.Snapshot)  { s.Record.Problem = "it said no" }
 
+func withSpareAMinuteLater(s *hosts.Snapshot) { s.HasSpare, s.Now = true, s.Now.Add(time.Minute) }
+
 func dataAtRisk(s *hosts.Snapshot) { s.DataAtRisk = "last replica" }
 
 func releasePolicy(releasePolicy infrastructurev1.ReleasePolicy) change {
@@ -243,6 +245,8 @@ func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
 		"policy changed":         {given{releasePolicy(infrastructurev1.ReleaseRetain)}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
 		"never came back":        {given{unreachable, releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: "within 5m0s (no route)"}},
 		"does not respond":       {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns by 00:05:00 UTC"}},
+		"dead, with a spare":     {given{unreachable, withSpareAMinuteLater}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
+		"resets, with a spare":   {given{unreachable, withSpareAMinuteLater, calledASecondAgo}, step{reason: infrastructurev1.ReleasingReason}},
 		"came back too late":     {given{releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
 		"wiped, old Node exists": {given{inMaintenanceMode}, step{reason: infrastructurev1.ReleasingReason, message: "when Machine m is gone"}},
 		"wiped, Machine is gone": {given{inMaintenanceMode, machineGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},

@@ -55,6 +55,10 @@ func (s Snapshot) releasing() Decision {
 			cmp.Or(obstacle.Message, s.Record.Problem, s.Node.Problem, "it is still running or rebooting")))
 	}
 
+	if s.HasSpare && s.UnreachableSinceRelease() {
+		return s.retain("it did not respond, and another host was free")
+	}
+
 	if obstacle.isSet() {
 		return s.stay(obstacle)
 	}
@@ -72,6 +76,14 @@ func (s Snapshot) releasing() Decision {
 	}
 
 	return s.reset(status)
+}
+
+// UnreachableSinceRelease reports whether a releasing host has been unreachable for the time of a call, without a reset that would explain it.
+func (s Snapshot) UnreachableSinceRelease() bool {
+	resetWasSent := !s.Record.LastCall.Before(s.Record.Released)
+	waited := s.Now.Sub(s.Record.Released) >= s.Timing.Retry
+
+	return s.Record.Phase == infrastructurev1.HostReleasing && s.Node.Mode == Unreachable && waited && !resetWasSent && s.Record.Problem == ""
 }
 
 func (s Snapshot) releaseTimedOut() bool {

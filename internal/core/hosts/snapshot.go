@@ -27,6 +27,9 @@ type Snapshot struct {
 	// Install is set while a claimed host's Machine has bootstrap data.
 	Install Install
 
+	// HasSpare is true if another host is available to the claim's pool. It is read only for a releasing host that is unreachable.
+	HasSpare bool
+
 	// DataAtRisk is why a reset could destroy the last copy of a volume, or empty. It is read only when the host would be reset.
 	DataAtRisk string
 }

@@ -4,6 +4,7 @@ package nodeops
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -38,6 +39,12 @@ type Node struct {
 
 	// NodeName is the name under which the kubelet registers.
 	NodeName string
+
+	// Address is the node's own, for the commands in messages.
+	Address string
+
+	// KubeletCertificateExpires is set only if the kubelet's self-signed serving certificate is close to its expiry, or past it.
+	KubeletCertificateExpires time.Time
 
 	// GoingDown is true during a reboot, shutdown, reset or legacy upgrade.
 	GoingDown bool

@@ -57,6 +57,9 @@ type Machine struct {
 	// Unhealthy is why the node is unreachable, not ready or under pressure, or empty.
 	Unhealthy string
 
+	// KubeletCertificateExpires is that of Node.
+	KubeletCertificateExpires time.Time
+
 	// OtherCA is true if the node's certificate is not from a CA of the cluster.
 	OtherCA bool
 

@@ -3,6 +3,7 @@
 package nodeops
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -30,6 +31,9 @@ type Record struct {
 	Message string `json:"message,omitempty"`
 	Stuck   bool   `json:"stuck,omitempty"`
 
+	// Timeout is how long the step may wait. It only informs the user, and is zero for a step that does not wait.
+	Timeout time.Duration `json:"timeout,omitempty"`
+
 	// Before is the node's state before the disruption.
 	Before Before `json:"before"`
 
@@ -38,6 +42,9 @@ type Record struct {
 
 	// EtcdWritten is true once etcd was seen to have written its data since the node booted the target.
 	EtcdWritten bool `json:"etcdWritten,omitempty"`
+
+	// FallbackDropped is true once Talos no longer boots the previous image by itself, because that may not read etcd's data.
+	FallbackDropped bool `json:"fallbackDropped,omitempty"`
 
 	// Aborted is true if the user has aborted the operation. Cleanup is true if the record is all that remains of one that has ended.
 	Aborted bool `json:"aborted,omitempty"`
@@ -118,6 +125,15 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	}
 
 	return nil
+}
+
+// WaitsUntil returns the deadline of the step, or the zero time if it has none or has passed it.
+func (r *Record) WaitsUntil() time.Time {
+	if r.Timeout <= 0 || r.Stuck {
+		return time.Time{}
+	}
+
+	return cmp.Or(r.Progress.Time, r.Since).Add(r.Timeout).Truncate(time.Second)
 }
 
 // Cordons reports whether the operation cordons the Node, or has taken a cordon over.
@@ -227,6 +243,13 @@ type History struct {
 	// Armed is the upgrade that the next boot starts. A second install before that would delete the rollback image.
 	Armed *Armed `json:"armed,omitempty"`
 
+	// Replaced is the image that the last install was to replace.
+	Replaced Replaced `json:"replaced,omitzero"`
+
+	// Repull is true once work with new images has failed. The next pull removes its images first, because Talos never pulls a tag again
+	// that it has, not even from another mirror.
+	Repull bool `json:"repull,omitempty"`
+
 	// Postponed is work that was undone before the reboot.
 	Postponed *Postponed `json:"postponed,omitempty"`
 
@@ -268,6 +291,29 @@ type Armed struct {
 // In reports whether there is such an upgrade, and the node is still in that boot.
 func (a *Armed) In(bootID string) bool { return a != nil && a.BootID == bootID }
 
+// Replaced is an image that an upgrade was to replace. A node that runs it again may have been started from the boot menu.
+type Replaced struct {
+	System System `json:"system"`
+
+	// BootID is the boot of the install, or the last one in which the default boot entry was read.
+	BootID string `json:"bootID"`
+
+	// NotDefault is true while the node runs the image, and the default entry is the other one. The next boot would start that, and the
+	// next install would keep it and delete the running one.
+	NotDefault bool `json:"notDefault,omitempty"`
+}
+
+// DefaultEntry is what a node shows of the entry that its boot loader starts next.
+type DefaultEntry int
+
+// The values of DefaultEntry. Talos has no call that reads GRUB's, so that is often unknown.
+const (
+	DefaultUnread DefaultEntry = iota
+	DefaultUnknown
+	DefaultIsRunning
+	DefaultIsOther
+)
+
 // Postponed delays the next attempt at a piece of work.
 type Postponed struct {
 	Key     string    `json:"key"`
@@ -299,15 +345,26 @@ type Failure struct {
 
 	// NewImages is true if the work upgraded Kubernetes components.
 	NewImages bool `json:"newImages,omitempty"`
+
+	// KeepsImages is true if the node's Talos cannot remove an image.
+	KeepsImages bool `json:"keepsImages,omitempty"`
 }
 
-// RetryAdvice returns the command that retries the work on a node, and what must precede it. Talos never pulls a tag again that it has.
+// PulledImages reports whether a faulty image may be the cause.
+func (f Failure) PulledImages() bool { return f.NewImages || f.Kind == KindUpgrade }
+
+// RetryAdvice returns the command that retries the work on a node, and what that cannot do.
 func (f Failure) RetryAdvice(node string) string {
-	if f.NewImages {
-		return prose.Command("retry", node) + ". If an image was faulty, first remove it from all nodes with 'talosctl image remove'"
+	return prose.JoinNonEmpty(". ", prose.Command("retry", node), f.ImageAdvice())
+}
+
+// ImageAdvice returns what helps against a faulty image if a retry does not, or "".
+func (f Failure) ImageAdvice() string {
+	if !f.PulledImages() || !f.KeepsImages {
+		return ""
 	}
 
-	return prose.Command("retry", node)
+	return "Talos 1.12 never pulls a tag again that it has, so if an image was faulty, choose another version, or publish the image under another tag"
 }
 
 // Retest is the result of repeating a failed check with the previous config.

@@ -47,3 +47,17 @@ func (s Step) InService() bool { return s == StepHeal || s == StepCanaryAfter ||
 func (s Step) BeforeDrain() bool {
 	return s == StepPull || s == StepCanaryBefore || s == StepBeforeHook || s == StepPrepare
 }
+
+// Awaits describes what a step waits for if it has no message of its own.
+func (s Step) Awaits() string {
+	switch s {
+	case StepPull:
+		return "waiting for the registry to serve the images"
+	case StepInstall:
+		return "waiting for the installer"
+	case StepReboot, StepRebootAgain, StepRollback:
+		return "waiting for the node to boot"
+	default:
+		return ""
+	}
+}

@@ -44,6 +44,10 @@ func (s State) At(step Step, now time.Time) State {
 		s.History.Trial = *trial
 	}
 
+	if mayBeInstalled := step == StepInstall || step == StepReboot; mayBeInstalled && s.Record.Work.Kind == KindUpgrade {
+		s.History.Replaced = Replaced{System: s.Record.Before.System, BootID: s.Record.Before.BootID}
+	}
+
 	return s.WatchedFrom(now, s.Record.Work)
 }
 
@@ -93,6 +97,7 @@ func (r Retries) Delay(first time.Duration) time.Duration {
 func (s State) WithFailure(format string, args ...any) State {
 	if work := &s.Record.Work; s.Failure.Kind != work.Kind || s.Failure.Goal != work.Goal {
 		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...)), NewImages: work.Component != ""}
+		s.Failure.KeepsImages = s.Failure.PulledImages() && !s.Record.Before.System.RemovesImages()
 	}
 
 	return s

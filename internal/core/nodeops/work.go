@@ -40,6 +40,9 @@ func (s System) String() string {
 	return fmt.Sprintf("%s (schematic %.8s)", s.Version, s.Schematic)
 }
 
+// RemovesImages reports whether this Talos has a call that removes an image.
+func (s System) RemovesImages() bool { return !strings.HasPrefix(s.Version, "v1.12.") }
+
 // Meets reports whether the system is the target. A target without a schematic accepts any.
 func (s System) Meets(target System) bool {
 	return s.Version == target.Version && (target.Schematic == "" || target.Schematic == cmp.Or(s.Schematic, machineconfig.VanillaSchematic))

@@ -105,6 +105,7 @@ var table = map[string]Row{
 	controlplanev1.PlanEtcdUnknownReason:              {Class: Wait, Secondary: true},
 	controlplanev1.PlanEtcdChangingReason:             {Class: Wait},
 	controlplanev1.PlanEtcdQuorumAtRiskReason:         {Class: Wait},
+	controlplanev1.PlanEtcdQuorumLostReason:           {Class: NeedsUser},
 	controlplanev1.PlanEtcdLastMemberReason:           {Class: Wait},
 	controlplanev1.PlanEtcdAlarmReason:                {Class: NeedsUser},
 

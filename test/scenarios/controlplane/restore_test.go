@@ -4,6 +4,7 @@ package controlplane_test
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -46,7 +47,7 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	etcd(cli.ExitFine, "snapshot")
 	s.Expect(kubernetes.Create(s.Ctx, after)).To(Succeed())
 
-	_, confirmation, _ := strings.Cut(strings.TrimSpace(etcd(cli.ExitFindings, "restore")), "again with ")
+	confirmation := regexp.MustCompile(`\S+$`).FindString(strings.TrimSpace(etcd(cli.ExitFindings, "restore")))
 	s.Expect(confirmation).To(HavePrefix("--confirm="))
 	s.Expect(s.ControlPlane().Annotations).NotTo(HaveKey(controlplanev1.EtcdRestoreAnnotation))
 
@@ -77,7 +78,7 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 
 	s.Eventually(func() error { return kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(before), before) }).Should(Succeed())
 	s.Expect(kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(after), after)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))
-	s.Expect(etcd(cli.ExitFindings, "restore", confirmation)).To(ContainSubstring("again with --confirm="), "the confirmation is used up")
+	s.Expect(etcd(cli.ExitFindings, "restore", confirmation)).To(ContainSubstring(" --confirm="), "the confirmation is used up")
 
 	for _, resume := range resumes {
 		resume()
@@ -90,5 +91,52 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 		s.Voters(last, 1)
 		s.Eventually(s.talosconfigEndpoints).Should(Equal(addressesOf(last)))
 	})
+	s.DeleteCluster()
+}
+
+func TestPrintedCommandsRestoreTheSurvivorOfALostQuorum(t *testing.T) {
+	tier.OnlyReal(t)
+
+	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
+	old, directory := s.settled(3), t.TempDir()
+
+	// paste runs the last command of Ichor in a message.
+	paste := func(message string, exit int) string {
+		commands := regexp.MustCompile(`clusterctl[ -]ichor ([^'\n]+)`).FindAllStringSubmatch(message, -1)
+		s.Expect(commands).NotTo(BeEmpty(), message)
+
+		words := strings.Fields(commands[len(commands)-1][1])
+		if !filepath.IsAbs(words[2]) {
+			words[2] = filepath.Join(directory, words[2])
+		}
+
+		output, got := s.Ichor(words...)
+		s.Expect(got).To(Equal(exit), "%s", output)
+
+		return output
+	}
+
+	for _, invariant := range []invariants.Invariant{invariants.Bootstrap, invariants.Quorum, invariants.Disturbances, invariants.Leaves} {
+		s.Watch.Pause(invariant)
+	}
+
+	kubernetes := s.Workload()
+	last := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "last"}}
+	s.Expect(kubernetes.Create(s.Ctx, last)).To(Succeed())
+
+	for _, machine := range old[1:] {
+		s.Power(machine.Name, infrav1.PowerOff)
+	}
+
+	s.Plans(controlplanev1.PlanEtcdQuorumLostReason, old[1].Name, old[2].Name)
+
+	saved := paste(s.ControlPlane().Status.Plan.Message, cli.ExitFine)
+	s.Expect(saved).To(And(ContainSubstring("database of Machine "+old[0].Name), ContainSubstring("It lacks any write")))
+
+	// One member shows the data, and the other test covers the scale-up.
+	s.change(replicas(1))
+	s.Expect(paste(paste(saved, cli.ExitFindings), cli.ExitFine)).To(ContainSubstring("Restored etcd"))
+	s.Eventually(func() error { return kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(last), last) }).Should(Succeed())
+	s.Settled(1)
 	s.DeleteCluster()
 }

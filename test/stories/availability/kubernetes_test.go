@@ -77,9 +77,9 @@ func TestCrashingSchedulerStopsTheUpgradeAtOneNodeUntilItIsRetried(t *testing.T)
 			}
 		}
 
-		setFaults(talossim.Faults{ImageCrashes: "kube-scheduler:" + bubble.KubernetesNext})
+		setFaults(talossim.Faults{RegistryServesBroken: "kube-scheduler:" + bubble.KubernetesNext})
 		upgradeInPlace(c, bubble.KubernetesNext)
-		c.Stops("kube-scheduler keeps exiting", "talosctl image remove")
+		c.Stops("kube-scheduler keeps exiting", "ichor retry")
 		c.Expect(strings.Count(c.Audit.Transcript(), "to upgrade kube-controller-manager, kube-scheduler")).To(Equal(1))
 
 		for _, node := range c.Nodes("cp") {
@@ -88,6 +88,21 @@ func TestCrashingSchedulerStopsTheUpgradeAtOneNodeUntilItIsRetried(t *testing.T)
 		}
 
 		setFaults(talossim.Faults{})
+		c.Retry()
+		awaitComponents(c, bubble.KubernetesNext)
+	})
+}
+
+// Every control-plane node has pulled the faulty image with the first.
+func TestOneRetryFinishesAnUpgradeOnceTheKubeletImageIsRepaired(t *testing.T) {
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		for _, node := range c.Nodes("cp") {
+			node.SetFaults(talossim.Faults{RegistryServesBroken: "kubelet:" + bubble.KubernetesNext})
+		}
+
+		upgradeInPlace(c, bubble.KubernetesNext)
+		c.Stops("the image is broken", "ichor retry")
+		c.Repair()
 		c.Retry()
 		awaitComponents(c, bubble.KubernetesNext)
 	})

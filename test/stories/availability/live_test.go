@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -128,6 +129,24 @@ func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOnlyAPIServerThatCrashesIsRevertedAtOnce(t *testing.T) {
+	bubble.Shape{Talos: legacyTalos}.Run(t, func(c *bubble.Cluster) {
+		node := c.Node("cp1")
+		node.UseDelays(1)
+		node.SetFaults(talossim.Faults{PodStatusStale: true})
+
+		c.Patch("harm", "cp", patchesByTalos[legacyTalos].badAdmission)
+		c.RunUntil("the API server crashes", func() bool { return !node.ServesAPI() })
+
+		crashed := time.Now()
+
+		c.RunUntil("the revert begins", func() bool { return !strings.Contains(string(node.ActiveConfig()), "enforce: strict") })
+		c.Expect(time.Since(crashed)).To(BeNumerically("<", 30*time.Second))
+		c.Stops("kube-apiserver keeps exiting", `Invalid value: "strict"`)
+		c.DeletePatch("harm")
+	})
 }
 
 // The change takes down the only API server, so the next manager must undo it without the workload cluster's Kubernetes API.

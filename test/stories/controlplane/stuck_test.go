@@ -97,7 +97,7 @@ var situations = map[string]situation{
 	"an alarm": {
 		then:      func(node *talossim.Node) { bubble.Must(node.RaiseEtcdAlarm(machineapi.EtcdMemberAlarm_NOSPACE)) },
 		condition: memberHealthy, status: metav1.ConditionFalse,
-		message: []string{"NOSPACE", "quota", "talosctl etcd alarm disarm"},
+		message: []string{"NOSPACE", "quota", "talosctl etcd alarm disarm --nodes "},
 	},
 	"a clock that nobody sets": {
 		then:      func(node *talossim.Node) { node.SetFaults(talossim.Faults{TimeUnsynced: true}) }, // it would prevent the join

@@ -52,14 +52,14 @@ var rebootStories = map[string]bubble.Story{
 	"reboot-hangs": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		c.Node("w1").SetFaults(talossim.Faults{RebootHangs: true})
 		c.SetTalos("w1", bubble.TalosNext)
-		c.Reports(bubble.Stuck, "the reboot still hangs after 1m0s; check talosctl dmesg for a stuck mount, and power-cycle the node")
+		c.Reports(bubble.Stuck, "the reboot still hangs after 1m0s; check 'talosctl dmesg --nodes "+c.Node("w1").Address()+"' for a stuck mount, and power-cycle the node")
 		c.Repair()
 		c.Upgraded("w1")
 	}),
 	"node-does-not-return": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		c.Node("w1").SetFaults(talossim.Faults{BootHangs: ":" + bubble.TalosFirst})
 		c.RequestReboot("w1")
-		c.Reports(bubble.Stuck, "the node has not returned after 1m0s; check its console and power-cycle it")
+		c.Reports(bubble.Stuck, "the node has not returned after 1m0s. Check its console, and power-cycle it")
 		c.DeleteMachine("w1")
 	}),
 	"uncordon-fails": bubble.OneWorker.Story(func(c *bubble.Cluster) {

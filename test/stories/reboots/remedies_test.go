@@ -233,7 +233,7 @@ func followRemedies(c *bubble.Cluster) {
 			run(c, command[1], command[2])
 		case strings.Contains(message, "power-cycle"):
 			bubble.Must(c.Node("cp1").Crash(c.Ctx))
-		case strings.Contains(message, "run talosctl reboot"):
+		case strings.Contains(message, "run 'talosctl reboot"):
 			c.Talosctl("cp1", func(api machineapi.MachineServiceClient) error {
 				_, err := api.Reboot(c.Ctx, &machineapi.RebootRequest{})
 

@@ -50,7 +50,7 @@ var upgradeStories = map[string]bubble.Story{
 		c.SetTalos("w1", bubble.TalosNext)
 		c.RunTo("w1", nodeops.StepRollback)
 		c.RestartManagerAfter(bubble.Tick)
-		c.Reports(bubble.Stuck, "the node did not reboot for the rollback; run talosctl reboot, and talosctl rollback only if it then still runs Talos "+bubble.TalosNext)
+		c.Reports(bubble.Stuck, "the node did not reboot for the rollback; run 'talosctl reboot --nodes ", "' only if it then still runs Talos "+bubble.TalosNext)
 		c.SetTalos("w1", bubble.TalosFirst)
 		c.DeleteMachine("w1")
 	}),

@@ -4,10 +4,12 @@ package etcdbackup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -16,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Etcd is the etcd of a Cluster, for one run of a command.
@@ -28,15 +31,30 @@ type Etcd struct {
 	// Out receives the progress.
 	Out io.Writer
 
+	// Flags are those with which another command reaches the same Cluster. Kubectl are those of kubectl for its management cluster.
+	Flags, Kubectl string
+
+	// Folder is that of up, if it keeps the management cluster. ForTarget completes the commands in a message, and may be nil.
+	Folder    string
+	ForTarget func(message string) string
+
 	lastMessage string
 }
 
 // report prints a progress message unless it repeats the last one.
 func (e *Etcd) report(format string, args ...any) {
-	if message := fmt.Sprintf(format, args...); message != e.lastMessage {
+	if message := e.forTarget(fmt.Sprintf(format, args...)); message != e.lastMessage {
 		e.lastMessage = message
 		_, _ = fmt.Fprintln(e.Out, message) // a closed terminal must not abort a restore
 	}
+}
+
+func (e *Etcd) forTarget(message string) string {
+	if e.ForTarget == nil {
+		return message
+	}
+
+	return e.ForTarget(message)
 }
 
 // Snapshot saves a verified snapshot to a new file.
@@ -54,16 +72,27 @@ func (e *Etcd) Snapshot(ctx context.Context, file string) error {
 	}
 
 	content, err := nodes.Snapshot(ctx)
-	if err != nil {
+	if errors.Is(err, talos.ErrNoHealthyMember) {
+		return e.copySurvivor(ctx, nodes, file)
+	} else if err != nil {
 		return err
 	}
 	defer content.Close() //nolint:errcheck // Closing a pipe cannot fail.
 
-	if err := (snapshot.Directory{Root: filepath.Dir(file), Path: "."}).Put(ctx, filepath.Base(file), snapshot.Verified(content)); err != nil {
+	if err := save(ctx, file, snapshot.Verified(content)); err != nil {
 		return err
 	}
 
 	e.report("Saved the etcd snapshot of Cluster %s to %s", e.Cluster.Name, file)
 
 	return nil
+}
+
+func save(ctx context.Context, file string, content io.Reader) error {
+	return snapshot.Directory{Root: filepath.Dir(file), Path: "."}.Put(ctx, filepath.Base(file), content)
+}
+
+// restoreCommand returns the command line that restores a file.
+func (e *Etcd) restoreCommand(file string, flags ...string) string {
+	return prose.JoinNonEmpty(" ", "clusterctl-ichor etcd restore "+prose.ShellWord(file), e.Flags, strings.Join(flags, " "))
 }

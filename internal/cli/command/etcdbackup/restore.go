@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"time"
 
@@ -30,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // RestoreOptions are the user's consent to a restore.
@@ -52,8 +52,7 @@ type restoration struct {
 
 	pool *talos.Pool
 
-	file     *os.File
-	size     int64
+	file     *snapshot.File
 	checksum string
 
 	// recreated is true if the restore begins while no Machine has a Node, as in a Cluster that was created again from its manifests.
@@ -62,29 +61,27 @@ type restoration struct {
 	// survivors are the workers that such a Cluster has no Machines for, under the names of their TalosHosts.
 	survivors []talos.Machine
 
-	// uploadedInBoot is the ID of the boot in which the node accepted the snapshot.
-	uploadedInBoot string
+	// uploadedInBoot is the ID of the boot in which the node accepted the snapshot, and uploadedTo the node's address.
+	uploadedInBoot, uploadedTo string
 }
 
 // Restore replaces the control plane with one that is restored from the named snapshot file, or continues an interrupted restore.
 func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions) error {
-	file, err := os.Open(name)
+	file, err := snapshot.Open(name)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; use another snapshot", err)
 	}
 	defer file.Close() //nolint:errcheck // It is only read.
 
 	hash := sha256.New()
-
-	size, err := io.Copy(hash, snapshot.Verified(file))
-	if err != nil {
-		return fmt.Errorf("%s: %w; use another snapshot", name, err)
+	if _, err := io.Copy(hash, file.Content()); err != nil {
+		return err
 	}
 
 	pool := talos.NewPool(talos.Options{})
 	defer pool.Close()
 
-	r := &restoration{Etcd: e, RestoreOptions: options, pool: pool, file: file, size: size, checksum: hex.EncodeToString(hash.Sum(nil))}
+	r := &restoration{Etcd: e, RestoreOptions: options, pool: pool, file: file, checksum: hex.EncodeToString(hash.Sum(nil))}
 
 	if err := r.findSurvivors(ctx); err != nil {
 		return err
@@ -95,7 +92,7 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	}
 
 	if err := r.poll(ctx, r.advance); err != nil {
-		return fmt.Errorf("the restore has not finished; check talosctl logs etcd, and run the command again: %w", err)
+		return fmt.Errorf("the restore has not finished; %s: %w", r.adviceIfUnfinished(), err)
 	}
 
 	if err := r.updateNodes(ctx); err != nil {
@@ -115,7 +112,13 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	return r.reportProtectedWorkers(ctx)
 }
 
-func (r *restoration) content() io.Reader { return io.NewSectionReader(r.file, 0, r.size) }
+func (r *restoration) adviceIfUnfinished() string {
+	if r.uploadedTo == "" {
+		return "run the command again"
+	}
+
+	return "check " + r.forTarget(prose.Talosctl(r.uploadedTo, "logs", "etcd")) + ", and run the command again"
+}
 
 // begin leads to a control plane without its old Machines, whose etcd is declared lost.
 func (r *restoration) begin(ctx context.Context) error {
@@ -211,11 +214,11 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 
-	if err := nodes.Recover(ctx, record.Machine, r.content()); err != nil {
+	if err := nodes.Recover(ctx, record.Machine, r.file.Content()); err != nil {
 		return false, err
 	}
 
-	r.uploadedInBoot = node.BootID
+	r.uploadedInBoot, r.uploadedTo = node.BootID, node.Address
 	r.report("Uploaded the snapshot to Machine %s", record.Machine)
 
 	return false, nil

@@ -53,7 +53,7 @@ func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
 
 	same, err := snapshot.HasCA(strings.NewReader(published.Data["ca.crt"]), ca)
 	if same {
-		return fmt.Errorf("the management cluster is Cluster %s itself, and would be deleted with its Machines; use talosctl bootstrap --recover-from", r.Cluster.Name)
+		return fmt.Errorf("the management cluster is Cluster %s itself, and would be deleted with its Machines; restore it with talosctl instead, as docs/how-to/etcd-backup.md describes", r.Cluster.Name)
 	}
 
 	return err
@@ -65,13 +65,13 @@ func (r *restoration) checkSnapshotCA(ca []byte, former [][]byte) error {
 		return nil
 	}
 
-	own, err := snapshot.HasCA(r.content(), ca)
+	own, err := snapshot.HasCA(r.file.Content(), ca)
 	if own || err != nil {
 		return err
 	}
 
 	for _, ca := range former {
-		if own, err := snapshot.HasCA(r.content(), ca); err != nil {
+		if own, err := snapshot.HasCA(r.file.Content(), ca); err != nil {
 			return err
 		} else if own {
 			r.report("The snapshot predates a rotation of the Kubernetes CA. The cluster keeps the new CA: after the restore, restart the pods that use the Kubernetes API")
@@ -119,5 +119,18 @@ func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.M
 	r.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
 	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")
 
-	return fmt.Errorf("to proceed, run the command again with --confirm=%s", confirmation)
+	return fmt.Errorf("to proceed, run: %s", r.restoreCommand(r.file.Name(), append(r.consentFlags(), "--confirm="+confirmation)...))
+}
+
+// consentFlags returns the flags that the user has already given.
+func (o RestoreOptions) consentFlags() (flags []string) {
+	if o.SkipCACheck {
+		flags = append(flags, "--skip-ca-check")
+	}
+
+	if o.AcceptVolumeLoss {
+		flags = append(flags, "--accept-volume-loss")
+	}
+
+	return flags
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 const (
@@ -54,7 +55,7 @@ func (r *restoration) updateNodes(ctx context.Context) error {
 	}
 
 	if err := r.restartKubelets(ctx); err != nil {
-		r.report("Failed to restart kubelets; run talosctl service kubelet restart on those workers: %v", err)
+		r.report("Failed to restart kubelets: %v", err)
 	}
 
 	return nil
@@ -186,7 +187,11 @@ func (r *restoration) restartKubelets(ctx context.Context) error {
 
 	for i, m := range known {
 		if !m.ControlPlane && len(m.KnownAddresses()) > 0 {
-			calls.Go(func() { errs[i] = nodes.RestartKubelet(ctx, m.Name) })
+			calls.Go(func() {
+				if err := nodes.RestartKubelet(ctx, m.Name); err != nil {
+					errs[i] = fmt.Errorf("%w; run %s", err, prose.Talosctl(m.KnownAddresses()[0].Address, "service", "kubelet", "restart"))
+				}
+			})
 		}
 	}
 

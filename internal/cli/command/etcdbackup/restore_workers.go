@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // skippedForRestore is the value of Cluster API's skip-remediation annotation that a restore sets.
@@ -51,8 +52,9 @@ func (r *restoration) reportProtectedWorkers(ctx context.Context) error {
 		return m.Annotations[clusterv1.MachineSkipRemediationAnnotation] == skippedForRestore
 	})
 	if len(protected) > 0 {
-		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run: kubectl annotate -n %s machines.%s %s %s-",
-			r.Cluster.Namespace, clusterv1.GroupVersion.Group, strings.Join(machineNames(protected), " "), clusterv1.MachineSkipRemediationAnnotation)
+		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run in the management cluster: "+
+			"kubectl annotate %s machines.%s %s %s-", prose.JoinNonEmpty(" ", r.Kubectl, "-n "+r.Cluster.Namespace),
+			clusterv1.GroupVersion.Group, strings.Join(machineNames(protected), " "), clusterv1.MachineSkipRemediationAnnotation)
 	}
 
 	return err

@@ -47,56 +47,6 @@ type RejectedError struct{ error }
 
 func rejectf(format string, args ...any) error { return &RejectedError{fmt.Errorf(format, args...)} }
 
-// Retry removes the failure of a host, or of all hosts, and reboots one whose boot has failed, because Talos starts a failed service only
-// then. It is no error if a corrected change has already ended the failure.
-func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
-	machines, err := c.machines(ctx, host)
-	if err != nil {
-		return "", err
-	}
-
-	var retried []string
-
-	for i := range machines {
-		m := &machines[i]
-		name := consent.HostOf(m)
-		failed, reboots := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationFailedAnnotation), bootFailed(m)
-
-		if reboots {
-			name += " (with a reboot)"
-
-			if err := annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequest()); err != nil {
-				return "", err
-			}
-		}
-
-		if failed {
-			if err := patchAnnotation(ctx, c.Client, m, controlplanev1.OperationFailedAnnotation, nil); err != nil {
-				return "", err
-			}
-		}
-
-		if failed || reboots {
-			retried = append(retried, name)
-		}
-	}
-
-	if len(retried) == 0 {
-		return "No failed operation is left to retry", nil
-	}
-
-	return "Requested a retry on " + prose.Names(retried), nil
-}
-
-// bootFailed reports whether an operation is stuck after its reboot, or has ended with a control-plane node and the Kubernetes API down.
-func bootFailed(m *clusterv1.Machine) bool {
-	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
-	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
-	leftDown := state.OwesCleanup() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook
-
-	return stuck || leftDown
-}
-
 // Abort ends the running operation of a host.
 func (c *Cluster) Abort(ctx context.Context, host string) (string, error) {
 	m, err := c.machine(ctx, host)

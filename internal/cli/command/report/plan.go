@@ -29,6 +29,9 @@ type PlanOptions struct {
 
 	Watch bool
 
+	// ForTarget makes the commands in a message reach the same Cluster.
+	ForTarget func(message string) string
+
 	// warning is the result of the last check of the runtime extension.
 	warning string
 	checked time.Time
@@ -57,7 +60,7 @@ func (o *PlanOptions) Run(ctx context.Context) error {
 		default:
 			last = plan
 
-			return !o.Watch, o.Output.Write(o.Out, plan, planText(plan, console.Width(o.Out)))
+			return !o.Watch, o.Output.Write(o.Out, plan, planText(plan, console.Width(o.Out), o.ForTarget))
 		}
 	})
 }

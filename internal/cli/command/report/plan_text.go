@@ -5,6 +5,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +20,7 @@ import (
 )
 
 // planText states each message once, and fits the text into a number of columns.
-func planText(p *analysis.ClusterPlan, width int) string {
+func planText(p *analysis.ClusterPlan, width int, forTarget func(string) string) string {
 	verb := "are"
 	if p.Stale != "" {
 		verb = "were"
@@ -43,18 +44,22 @@ func planText(p *analysis.ClusterPlan, width int) string {
 		lines = append(lines, "Warning: "+warning)
 	}
 
-	return prose.JoinNonEmpty("\n", wrapped(lines, width), planTable(p.Nodes, width), wrapped(blockerLines(p), width)) + "\n"
+	return prose.JoinNonEmpty("\n", wrapped(lines, width, forTarget), planTable(p.Nodes, width), wrapped(blockerLines(p), width, forTarget)) + "\n"
 }
 
-// wrapped indents the continuation of each line.
-func wrapped(lines []string, width int) string {
-	const indent = "  "
+// quotedCommand matches a command that the user may paste.
+var quotedCommand = regexp.MustCompile(`'(clusterctl|talosctl)[^']*'`)
+
+// wrapped completes the commands of each line, keeps those in one piece, and indents the continuation.
+func wrapped(lines []string, width int, forTarget func(string) string) string {
+	const indent, joiner = "  ", "\x00"
 
 	var text strings.Builder
 
 	for _, line := range lines {
-		line = wordwrap.WrapString(prose.InLine(line), uint(max(width-len(indent), 1)))
-		text.WriteString(strings.ReplaceAll(line, "\n", "\n"+indent) + "\n")
+		line = quotedCommand.ReplaceAllStringFunc(prose.InLine(forTarget(line)), strings.NewReplacer(" ", joiner).Replace)
+		line = wordwrap.WrapString(line, uint(max(width-len(indent), 1)))
+		text.WriteString(strings.NewReplacer("\n", "\n"+indent, joiner, " ").Replace(line) + "\n")
 	}
 
 	return text.String()
@@ -67,12 +72,14 @@ func blockerLines(p *analysis.ClusterPlan) []string {
 	machines := map[string][]string{}
 
 	for _, row := range p.Nodes {
-		if row.Message == "" || strings.Contains(p.Headline(), "Machine "+row.Machine+":") {
-			continue
+		if strings.Contains(p.Headline(), "Machine "+row.Machine+":") {
+			row.Message = ""
+		} else if row.Message != "" && strings.Contains(p.Headline(), row.Message) {
+			row.Message = "the same as above"
 		}
 
-		if strings.Contains(p.Headline(), row.Message) {
-			row.Message = "the same as above"
+		if row.Message = row.Wait(time.UTC); row.Message == "" {
+			continue
 		}
 
 		if machines[row.Message] == nil {

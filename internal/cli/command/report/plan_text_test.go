@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 func TestPlanStatesEachBlockerOnceWithinTheTerminalsWidth(t *testing.T) {
@@ -31,7 +32,7 @@ func TestPlanStatesEachBlockerOnceWithinTheTerminalsWidth(t *testing.T) {
 	}
 
 	plan.Message = plan.Nodes[0].Sentence()
-	text := planText(plan, 80)
+	text := planText(plan, 80, strings.Clone)
 
 	for line := range strings.SplitSeq(text, "\n") {
 		g.Expect(len(line)).To(BeNumerically("<=", 80), line)
@@ -40,7 +41,7 @@ func TestPlanStatesEachBlockerOnceWithinTheTerminalsWidth(t *testing.T) {
 	g.Expect(strings.Count(text, "default/postgres")).To(Equal(1))
 	g.Expect(text).To(MatchRegexp(`fghia +v1.14.0 +v1.14.1 +Upgrade`))
 	g.Expect(text).To(ContainSubstring("fghib: the same as above\ndemo-workers-abcde-fghic, demo-workers-abcde-fghid: queued\n"))
-	g.Expect(planText(plan, math.MaxInt)).To(And(ContainSubstring("NODE"), ContainSubstring(volume)), "a pipe gets whole lines")
+	g.Expect(planText(plan, math.MaxInt, strings.Clone)).To(And(ContainSubstring("NODE"), ContainSubstring(volume)), "a pipe gets whole lines")
 }
 
 func TestPlanSaysWhenNoManagerRunsAndOtherwiseShowsTheWatch(t *testing.T) {
@@ -63,9 +64,17 @@ func TestPlanSaysWhenNoManagerRunsAndOtherwiseShowsTheWatch(t *testing.T) {
 
 		plan := &analysis.ClusterPlan{Stale: stale}
 		plan.WatchedUntil = time.Now().Add(time.Hour)
-		text := planText(plan, math.MaxInt)
+		text := planText(plan, math.MaxInt, strings.Clone)
 
 		g.Expect(strings.Contains(text, "were up to date\nNo manager has looked at this cluster")).To(Equal(test.stale), name)
 		g.Expect(strings.Contains(text, "Watching the last config change until")).To(Equal(!test.stale), name)
 	}
+}
+
+func TestPlanPrintsACommandOnOneLineWithItsOwnFlags(t *testing.T) {
+	inFleet := func(message string) string { return prose.WithFlags(message, "--namespace fleet") }
+	plan := &analysis.ClusterPlan{}
+	plan.Message = strings.Repeat("word ", 12) + "run 'clusterctl ichor retry worker'"
+
+	NewWithT(t).Expect(planText(plan, 80, inFleet)).To(ContainSubstring("'clusterctl-ichor retry worker --namespace fleet'"))
 }

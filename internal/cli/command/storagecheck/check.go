@@ -147,7 +147,7 @@ func (o *Options) evaluate(state *longhorn.State) storage.Verdict {
 	// A misspelled node has no volumes, and must not pass for that reason.
 	for _, node := range append([]string{o.Request.Node}, o.Request.Disrupted...) {
 		if state.Installed() && !state.HasNode(node) {
-			state = longhorn.Incomplete("Node " + node + " was not found; check its name with kubectl get nodes")
+			state = longhorn.Incomplete("Node " + node + " was not found; check its name among the workload cluster's Nodes")
 		}
 	}
 

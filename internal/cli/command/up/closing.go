@@ -37,7 +37,7 @@ func (f *follower) explain(ctx context.Context, lines progress) string {
 
 	if slices.ContainsFunc(lines, func(l line) bool { return l.manual }) {
 		parts = append(parts, fmt.Sprintf("To change a label or an annotation that is not in the folder, run 'clusterctl-ichor up %s --watch', "+
-			"and use kubectl with the kubeconfig that it prints", f.Folder.Path))
+			"and use kubectl with the kubeconfig that it prints", prose.ShellWord(f.Folder.Path)))
 	}
 
 	return prose.JoinNonEmpty("\n", parts...)
@@ -61,9 +61,11 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 		return ""
 	}
 
-	lines := []string{fmt.Sprintf("Do one of the following, and then run 'clusterctl-ichor up %s' again:", f.Folder.Path)}
+	lines := []string{fmt.Sprintf("Do one of the following, and then run 'clusterctl-ichor up %s' again:", prose.ShellWord(f.Folder.Path))}
 
-	if state.Failure.Kind != nodeops.KindReboot {
+	if state.Failure.NewImages {
+		lines = append(lines, "Choose a later patch release of Kubernetes. Do not go back, because some components may already run the new one")
+	} else if state.Failure.Kind != nodeops.KindReboot {
 		lines = append(lines, "Correct or revert the edit. If you delete an object, add --prune")
 	}
 

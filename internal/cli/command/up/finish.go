@@ -14,6 +14,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -130,5 +131,10 @@ func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string
 
 // forFolder makes the commands in a message work on this folder's management cluster.
 func (o Options) forFolder(message string) string {
-	return prose.WithFlags(message, "--dir "+o.Folder.Path)
+	message = prose.WithFlags(message, "--dir "+prose.ShellWord(o.Folder.Path))
+	if o.State == nil {
+		return message
+	}
+
+	return prose.WithCredentials(message, o.State.Path(local.TalosconfigFile), o.State.Path(local.KubeconfigFile))
 }

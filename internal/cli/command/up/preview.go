@@ -15,10 +15,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
@@ -37,6 +39,12 @@ type preview struct {
 
 	// retemplated names the hosts whose machine template changes.
 	retemplated []string
+
+	// compared names the hosts whose images were compared with the edited objects.
+	compared []string
+
+	// restartsAPIServer is true if a control-plane node stops serving for a while.
+	restartsAPIServer bool
 
 	// inPlace reports for each host that gets a new template whether its Machine stays.
 	inPlace map[string]bool
@@ -103,6 +111,7 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	p.addRebootRequests(c, now)
 	p.addRotationRequest(c, now)
 	p.addPending(pending, now)
+	p.addOutage(now)
 
 	if !prune && len(occupied) > 0 && len(p.disruptions.Subjects(consent.Shrinks)) > 0 {
 		return nil, fmt.Errorf("TalosHost %s left the folder, and without --prune the Machine of another host could be deleted: "+
@@ -123,6 +132,10 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 	var shown []analysis.MachineDiff
 
 	for _, diff := range diffs {
+		if m := now.machineOf(diff.Object); m != nil {
+			p.compared = append(p.compared, consent.HostOf(m))
+		}
+
 		// The note of a scale-down advises an annotation. Here, removing a host's file chooses the Machine, and the question names it.
 		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
 
@@ -140,7 +153,6 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 
 		p.addChange(diff, m)
 
-		// The stored objects may describe an upgrade that never happened. Going back then looks like a downgrade.
 		if diff.Effect == analysis.EffectUnknown || diff.Effect == analysis.EffectImpossible {
 			p.disruptions.Add(consent.Unclear, consent.HostOf(m))
 		}
@@ -229,6 +241,8 @@ func nodeDiff(pending []analysis.MachineDiff, m *clusterv1.Machine) (diff analys
 }
 
 func (p *preview) addChange(diff analysis.MachineDiff, m *clusterv1.Machine) {
+	p.restartsAPIServer = p.restartsAPIServer || diff.InterruptsAPIServer && !diff.Reboot
+
 	if diff.Reboot {
 		p.disruptions.Add(consent.Reboots, consent.HostOf(m))
 	}
@@ -285,17 +299,57 @@ func (p *preview) addRotationRequest(c *changes, now snapshot) {
 // addPending adds what an interrupted run or another command has left, and what undoes a change made with another tool.
 func (p *preview) addPending(pending []analysis.MachineDiff, now snapshot) {
 	for _, diff := range pending {
-		if m := now.machineOf(diff.Object); m != nil && m.DeletionTimestamp.IsZero() {
-			p.addChange(diff, m)
+		m := now.machineOf(diff.Object)
+		if m == nil || !m.DeletionTimestamp.IsZero() {
+			continue
 		}
+
+		// The edit may have withdrawn the upgrade that the stored objects ask for.
+		if diff.Current != diff.Target && slices.Contains(p.compared, consent.HostOf(m)) {
+			diff.InterruptsAPIServer = false
+			diff.Reboot = slices.ContainsFunc(diff.Changes, func(change analysis.FieldDiff) bool { return change.Effect == configchange.Reboot.String() })
+		}
+
+		p.addChange(diff, m)
 	}
 
 	for i := range now.machines {
-		m := &now.machines[i]
-		p.disruptions.AddOperation(m)
+		p.addUnfinished(&now.machines[i], now)
+	}
+}
 
-		if !m.DeletionTimestamp.IsZero() {
-			p.disruptions.AddDeletion(m, now.host(consent.HostOf(m)), false)
-		}
+// addUnfinished adds what the Machine's records and requests hold, whatever the folder says.
+func (p *preview) addUnfinished(m *clusterv1.Machine, now snapshot) {
+	host := consent.HostOf(m)
+	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
+
+	if p.disruptions.AddOperation(m); !m.DeletionTimestamp.IsZero() {
+		p.disruptions.AddDeletion(m, now.host(host), false)
+
+		return
+	}
+
+	armed := state.History.Armed != nil && !state.History.Armed.Failed
+	if armed || remedy.RebootRequested(m) {
+		p.disruptions.Add(consent.Reboots, host)
+	}
+
+	if installs := state.Record.Step == nodeops.StepInstall; (armed || installs) && len(p.lines) > 0 {
+		target := cmp.Or(state.History.Armed, &nodeops.Armed{Work: state.Record.Work}).Work.Target
+		p.lines = append(p.lines, "", fmt.Sprintf("%s has installed Talos %s, and boots it first whatever the folder specifies", host, target))
+	}
+}
+
+// addOutage warns if the run interrupts the only control-plane node. A restart of its API server needs no consent.
+func (p *preview) addOutage(now snapshot) {
+	controlPlane := now.machinesOf(manifest.Ref{Kind: kindControlPlane})
+	if len(controlPlane) != 1 {
+		return
+	}
+
+	if host := consent.HostOf(controlPlane[0]); p.disruptions.Has(consent.Reboots, host) {
+		p.disruptions.Add(consent.Interrupts, host)
+	} else if p.restartsAPIServer && len(p.lines) > 0 {
+		p.lines = append(p.lines, "", "The Kubernetes API is down while "+host+", the only control-plane node, restarts its API server")
 	}
 }

@@ -117,6 +117,47 @@ func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 	}
 }
 
+// The stored objects ask for v1.13.8, and an earlier run has stopped before the worker got it.
+func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
+	pending := []analysis.MachineDiff{{
+		Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Reboot: true, Current: nodeops.System{Version: "v1.13.7"}, Target: nodeops.System{Version: "v1.13.8"},
+	}}
+	previewOf := func(version string, now snapshot) (*preview, string) {
+		g, manifests := NewWithT(t), withControlPlane(activeControlPlane)
+		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.Replace(manifests, "v1.13.8", version, 1))}
+
+		for ref := range c.accepted {
+			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+		}
+
+		p, err := newPreview(c, false, now, pending)
+		g.Expect(err).NotTo(HaveOccurred())
+
+		return p, strings.Join(p.lines, "\n")
+	}
+	g, now := NewWithT(t), healthy()
+
+	p, text := previewOf("v1.13.9", now)
+	g.Expect(text).To(ContainSubstring("worker: Upgrade\n  Talos v1.13.7 -> v1.13.9"))
+	g.Expect(named(p)).To(Equal(names{consent.Reboots: {"worker"}}))
+
+	p, _ = previewOf("v1.13.7", now)
+	g.Expect(named(p)).To(BeEmpty(), "the edit withdraws the upgrade")
+
+	pending = append(pending, analysis.MachineDiff{Object: manifest.Ref{Kind: "Machine", Name: "on-cp"}, InterruptsAPIServer: true})
+	_, text = previewOf("v1.13.7", now)
+	g.Expect(text).To(ContainSubstring("The Kubernetes API is down while cp"))
+
+	installed := nodeops.State{History: nodeops.History{Armed: &nodeops.Armed{Work: nodeops.Work{Target: pending[0].Target}}}}
+	now.machines[worker].Annotations = map[string]string{}
+	now.machines[cp].Annotations = map[string]string{controlplanev1.RebootAnnotation: "requested"}
+	g.Expect(installed.Store(now.machines[worker].Annotations)).To(Succeed())
+
+	p, text = previewOf("v1.13.7", now)
+	g.Expect(text).To(ContainSubstring("worker has installed Talos v1.13.8, and boots it first"))
+	g.Expect(named(p)).To(Equal(names{consent.Reboots: {"cp", "worker"}, consent.Interrupts: {"cp"}}))
+}
+
 func TestPreviewOfAHostReplacementListsTheDeletedAndTheErasedHost(t *testing.T) {
 	g := NewWithT(t)
 	c := &changes{stored: objectsOf(g, stored), left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: "worker"}}}}

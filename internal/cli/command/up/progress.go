@@ -5,11 +5,12 @@ package up
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/siderolabs/gen/xslices"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -151,29 +152,6 @@ func assessProgress(s snapshot) progress {
 	return s.withHostNames(lines)
 }
 
-var machineName = regexp.MustCompile(`(Machine )?[a-z0-9]([a-z0-9.-]*[a-z0-9])?`)
-
-func (s snapshot) withHostNames(lines progress) progress {
-	names := map[string]string{}
-
-	for i := range s.machines {
-		m := &s.machines[i]
-		names[m.Name], names["Machine "+m.Name] = consent.HostOf(m), consent.HostOf(m)
-	}
-
-	rename := func(message string) string {
-		oneLine := strings.Join(strings.Fields(message), " ")
-
-		return machineName.ReplaceAllStringFunc(oneLine, func(word string) string { return cmp.Or(names[word], word) })
-	}
-
-	for i := range lines {
-		lines[i].detail, lines[i].cause = rename(lines[i].detail), rename(lines[i].cause)
-	}
-
-	return lines
-}
-
 func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 	row, host := s.row(m), s.host(m.Labels[infrastructurev1.HostLabel])
 	_, leased := s.lease[m.Name]
@@ -191,7 +169,7 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 	case host == nil:
 		return claimStatus(m)
 	case !conditions.IsTrue(host, infrastructurev1.ReadyCondition):
-		return hostStatus(host, m)
+		return s.withReplacement(hostStatus(host, m), m)
 	case hosts.HasOldValuesOf(m, host):
 		return line{step: "Reading the host's values", activity: waiting}
 	default:
@@ -226,7 +204,7 @@ func operationStatus(row schedule.Row) line {
 	default:
 		step := fmt.Sprintf("%s%s (%s)", strings.ToUpper(row.Description[:1]), row.Description[1:], row.Step)
 
-		return line{step: step, detail: row.Message, factual: true, operating: true, activity: working}
+		return line{step: step, detail: row.Wait(time.Local), factual: true, operating: true, activity: working}
 	}
 }
 
@@ -254,6 +232,17 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	}
 
 	return status
+}
+
+// withReplacement advises replacing an unreachable node, unless etcd may need its member.
+func (s snapshot) withReplacement(l line, m *clusterv1.Machine) line {
+	etcdServes := conditions.IsTrue(&s.controlPlane, clusterv1.AvailableCondition) && ptr.Deref(s.controlPlane.Spec.Replicas, 1) > 1
+
+	if l.activity == down && m.Status.NodeRef.IsDefined() && metav1.GetControllerOf(m) != nil && (replaceable(m) || etcdServes) {
+		l.detail += ". If it is lost for good, run " + prose.Command("replace", m.Name)
+	}
+
+	return l
 }
 
 // isAdopting reports whether a running node is being linked to its Machine. Only such a Machine names its host before the claim.
@@ -353,6 +342,8 @@ func (s snapshot) controlPlaneStatus() line {
 	replicasReady := ptr.Deref(tcp.Status.ReadyReplicas, 0) == ptr.Deref(tcp.Spec.Replicas, 1)
 
 	switch {
+	case own.Reason == controlplanev1.PlanEtcdQuorumLostReason && !statusStale:
+		return line{detail: own.Message, factual: true, activity: blocked}
 	case s.plan.TakingBack:
 		return line{name: rolloutName, step: "Taking a change back", detail: aftermath, factual: true, activity: working}
 	case s.plan.Reason == controlplanev1.OperationFailedReason:

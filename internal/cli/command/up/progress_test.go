@@ -228,3 +228,31 @@ func TestCanaryWarningIsPrintedOnceAndANodesWarningForEachNode(t *testing.T) {
 	r.latest.plan.Warnings = []string{"Machine a, b: the canary pod ignores DNS", "Machine b: its next boot may start Talos v1.14.1"}
 	g.Expect(r.newWarnings()).To(ConsistOf("Machine b: its next boot may start Talos v1.14.1"))
 }
+
+func TestLinesSayWhatANodeWaitsForAndWhatEndsThat(t *testing.T) {
+	for want, change := range map[string]func(*snapshot){
+		"(Pull): waiting for the registry to serve the images (step Pull times out at ": func(s *snapshot) {
+			row := &s.plan.Nodes[worker]
+			row.Step, row.Description, row.Until = nodeops.StepPull, "upgrade", time.Now()
+		},
+		"If it is lost for good, run 'clusterctl ichor replace worker'": func(s *snapshot) {
+			s.machines[worker].OwnerReferences = []metav1.OwnerReference{{Controller: new(true)}}
+			s.hosts[worker].Status.Conditions[0].Status, s.hosts[worker].Status.Conditions[0].Reason = metav1.ConditionFalse, infrastructurev1.UnreachableReason
+		},
+		"control-plane: Etcd has lost its quorum": func(s *snapshot) {
+			s.plan.Reason = controlplanev1.OperationFailedReason
+			s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.Plan.Message = controlplanev1.PlanEtcdQuorumLostReason, "Etcd has lost its quorum"
+		},
+	} {
+		s := healthy()
+		change(&s)
+		NewWithT(t).Expect(assessProgress(s).String()).To(ContainSubstring(want))
+	}
+}
+
+func TestWarningAboutTheCanaryPodIsPrintedOnceWithTheNameOfAHost(t *testing.T) {
+	r := &run{latest: healthy()}
+	r.latest.plan.Warnings = []string{"Machine on-cp: the canary pod cannot reach Node worker", "Machine on-worker: the canary pod cannot reach Node cp"}
+
+	NewWithT(t).Expect(r.newWarnings()).To(Equal([]string{"cp: the canary pod cannot reach Node worker"}))
+}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -298,16 +297,21 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []s
 	return nil
 }
 
-// canaryMachines matches the Machines of a warning about the canary pod. It concerns the cluster, wherever the pod ran.
-var canaryMachines = regexp.MustCompile(`^Machine [^:]+: the canary pod`)
-
-// newWarnings returns each warning of the latest plan once.
+// newWarnings returns each warning of the latest plan once, with the names of hosts. One about the canary pod concerns the cluster,
+// wherever the pod ran, so the Machines that it names do not make it a new one.
 func (r *run) newWarnings() []string {
 	var fresh []string
 
+	withHosts := r.latest.hostNamer()
+
 	for _, warning := range r.latest.plan.Warnings {
-		if finding := canaryMachines.ReplaceAllString(warning, ""); !slices.Contains(r.warned, finding) {
-			fresh, r.warned = append(fresh, warning), append(r.warned, finding)
+		finding := warning
+		if _, aboutCanary, found := strings.Cut(warning, ": the canary pod"); found {
+			finding = r.latest.withoutNodeNames(aboutCanary)
+		}
+
+		if !slices.Contains(r.warned, finding) {
+			fresh, r.warned = append(fresh, withHosts(warning)), append(r.warned, finding)
 		}
 	}
 

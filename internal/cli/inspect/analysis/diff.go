@@ -31,6 +31,9 @@ type MachineDiff struct {
 	// NewTemplate is true if the machine template changes, which can replace the Machine.
 	NewTemplate bool `json:"-"`
 
+	// InterruptsAPIServer is that of assess.Forecast.
+	InterruptsAPIServer bool `json:"-"`
+
 	// NotReady is true if Talos reports that the running node is not ready.
 	NotReady bool `json:"-"`
 

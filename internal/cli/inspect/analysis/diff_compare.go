@@ -38,6 +38,9 @@ type diffSide struct {
 	// storage is that of the machine's node, or nil if only the files are known.
 	storage *nodeStorage
 
+	// system is the image that the machine's node runs, or the zero value if only the files are known.
+	system nodeops.System
+
 	// prunes is spec.nodeOperations.pruneManifests of the control plane.
 	prunes bool
 
@@ -89,7 +92,8 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 
 	diff := MachineDiff{
 		Object: object, Effect: EffectUnchanged, Reboot: forecast.Reboot, Current: running.Node.System, Target: forecast.Target,
-		Notes: slices.Concat(s.notes, forecast.Changes.Notes(), s.manifestNotes(running.Node), forecast.Remarks), NotReady: running.Node.NotReady != "",
+		InterruptsAPIServer: forecast.InterruptsAPIServer,
+		Notes:               slices.Concat(s.notes, forecast.Changes.Notes(), s.manifestNotes(running.Node), forecast.Remarks), NotReady: running.Node.NotReady != "",
 	}
 
 	if forecast.Effect != configchange.None {

@@ -53,7 +53,8 @@ func (s fileSide) render(subject *inventory.Subject) (diffSide, error) {
 	s.AddRender(subject, err)
 
 	if s.node != nil {
-		rendered.storage = s.node(subject.Ref).storage
+		node := s.node(subject.Ref)
+		rendered.storage, rendered.system = node.storage, node.Current
 	}
 
 	if err == nil {
@@ -71,7 +72,7 @@ type Side struct {
 	Findings *Findings
 	Subjects []*inventory.Subject
 
-	// Node returns the result of CompareWithNodes for a machine, which tells the volumes that it really has. It may be nil.
+	// Node returns the result of CompareWithNodes for a machine, which tells the image and the volumes that it really has. It may be nil.
 	Node func(manifest.Ref) MachineDiff
 }
 
@@ -277,13 +278,18 @@ func (s diffSide) installed() nodeops.System {
 	return system
 }
 
-// diffFromFiles assumes a node that runs exactly what the earlier files specify.
+// diffFromFiles assumes a node that runs exactly what the earlier files specify, unless its image is known. After a partial upgrade, that
+// is another one.
 func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDiff {
 	specified := before.installed()
 
 	// A conflict between the image and the version that both sides share gets a note, and is not attributed to the change.
 	if s.pinned == before.pinned && s.talos.Version == before.talos.Version {
 		specified.Version = before.talos.Version
+	}
+
+	if hasTarget := s.talos.Version != ""; s.system.Version != "" && hasTarget && !s.system.Meets(specified) {
+		specified = s.system
 	}
 
 	node := nodeops.Node{

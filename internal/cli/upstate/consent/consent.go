@@ -31,10 +31,11 @@ const (
 	Revokes  Kind = "Rotates the Kubernetes CA, which restarts the kubelets, the API servers and the pods in kube-system, " +
 		"cuts all other pods off the Kubernetes API until YOU restart them, makes holders of leases such as kube-vip or Patroni " +
 		"give up their address or role meanwhile, and invalidates all kubeconfigs of Cluster"
-	Shrinks Kind = "Asks again with the names of the Machines that it deletes from"
-	Unclear Kind = "Has an effect that cannot be predicted on"
-	Undoes  Kind = "May revert an edit from another computer, unless the folder includes it, of"
-	Drifted Kind = "May overwrite a config that was changed from elsewhere, on"
+	Shrinks    Kind = "Asks again with the names of the Machines that it deletes from"
+	Interrupts Kind = "Takes the Kubernetes API down during the reboot of the only control-plane node,"
+	Unclear    Kind = "Has an effect that cannot be predicted on"
+	Undoes     Kind = "May revert an edit from another computer, unless the folder includes it, of"
+	Drifted    Kind = "May overwrite a config that was changed from elsewhere, on"
 )
 
 // Item is one disruption of one disk, host or cluster.
@@ -81,7 +82,7 @@ func (s Set) String() string {
 		}
 	}
 
-	for _, kind := range []Kind{Formats, Shrinks, Reboots, Rotates, Revokes, Unclear, Undoes, Drifted} {
+	for _, kind := range []Kind{Formats, Shrinks, Reboots, Interrupts, Rotates, Revokes, Unclear, Undoes, Drifted} {
 		if subjects := s.Subjects(kind); len(subjects) > 0 {
 			fmt.Fprintf(&text, "  %s %s\n", kind, strings.Join(subjects, ", "))
 		}

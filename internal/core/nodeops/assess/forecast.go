@@ -27,6 +27,9 @@ type Forecast struct {
 	Effect configchange.Effect
 	Reboot bool
 
+	// InterruptsAPIServer is true if a control-plane node stops serving for a while.
+	InterruptsAPIServer bool
+
 	// Problems are the differences that no operation can remove.
 	Problems []nodeops.Blocker
 
@@ -55,6 +58,7 @@ func ForecastOf(subject Subject) Forecast {
 
 	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect(), Remarks: a.remarks}
 	f.Reboot = upgrade.Pending() || config.Pending() && f.Effect >= configchange.Reboot
+	f.InterruptsAPIServer = a.Input.Machine.ControlPlane && (f.Reboot || health.RestartsAPIServer(f.Changes))
 	f.Problems = slices.DeleteFunc([]nodeops.Blocker{upgradeProblem, configProblem, a.checkStops()}, func(b nodeops.Blocker) bool { return !b.Blocks() })
 
 	if a.Outdated() {

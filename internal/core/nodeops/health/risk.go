@@ -159,6 +159,11 @@ func RestartsAPIServerToo(changes configchange.Changes) bool {
 	return changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
 }
 
+// RestartsAPIServer reports whether some changes are certain to restart the API server.
+func RestartsAPIServer(changes configchange.Changes) bool {
+	return changes.Touch(slices.Concat(apiServerSettings, requestSettings)...) || RestartsAPIServerToo(changes)
+}
+
 // SparesAPIServer reports whether some changes restart only what the API server does not depend on.
 func SparesAPIServer(changes configchange.Changes) bool {
 	return !slices.ContainsFunc(changes, func(change configchange.Change) bool {

@@ -261,6 +261,7 @@ func inOrder(a, b queued) int {
 		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
 		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
 		cmp.Compare(a.Assessment.Component, b.Assessment.Component), trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()),
+		trueFirst(a.pullsAfresh(), b.pullsAfresh()),
 		trueFirst(b.RunsManager, a.RunsManager), a.postponedUntil.Compare(b.postponedUntil),
 		trueFirst(b.HoldsVIP, a.HoldsVIP), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
 	)
@@ -269,6 +270,11 @@ func inOrder(a, b queued) int {
 // awaitsSecondAttempt reports whether the Machine is about to decide a doubt, which should precede the change on any other.
 func (m queued) awaitsSecondAttempt() bool {
 	return m.State.History.Trial.Doubt.Phase == nodeops.DoubtUndone
+}
+
+// pullsAfresh reports whether the Machine is about to replace the images of a failed attempt, which other nodes may have pulled with it.
+func (m queued) pullsAfresh() bool {
+	return m.State.History.Repull && len(m.Work().Images) > 0
 }
 
 func trueFirst(a, b bool) int {

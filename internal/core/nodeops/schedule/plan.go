@@ -84,6 +84,9 @@ type Row struct {
 	Description string       `json:"description,omitempty"`
 	Step        nodeops.Step `json:"step,omitempty"`
 
+	// Until is the deadline of the step.
+	Until time.Time `json:"until,omitzero"`
+
 	nodeops.Blocker
 
 	// Failure and Recovery are the parts of a failed operation's Message: the cause, and what Ichor is doing about it, if anything.
@@ -146,13 +149,8 @@ func warningsOf(admissions []Admission) []string {
 	machines := map[string][]string{}
 
 	for _, admission := range admissions {
-		if m := admission.Machine; m.State.History.Warnings() != "" && !m.Deleting {
-			machines[m.State.History.Warnings()] = append(machines[m.State.History.Warnings()], m.Name)
-		}
-
-		if m, armed := admission.Machine, admission.Machine.State.History.Armed; armed != nil && armed.Failed {
-			warning := "its next boot may start Talos " + armed.Work.Target.Version + ", although the installer failed"
-			machines[warning] = append(machines[warning], m.Name)
+		for _, warning := range warningsAbout(admission.Machine) {
+			machines[warning] = append(machines[warning], admission.Machine.Name)
 		}
 	}
 
@@ -164,6 +162,28 @@ func warningsOf(admissions []Admission) []string {
 	slices.Sort(warnings)
 
 	return warnings[:min(len(warnings), maxWarnings)]
+}
+
+func warningsAbout(m *nodeops.Machine) (warnings []string) {
+	history, reboot := &m.State.History, prose.Command("reboot", m.Name)
+
+	if history.Warnings() != "" && !m.Deleting {
+		warnings = append(warnings, history.Warnings())
+	}
+
+	if history.Armed != nil && history.Armed.Failed {
+		warnings = append(warnings, "its next boot may start Talos "+history.Armed.Work.Target.Version+", although the installer failed")
+	}
+
+	if history.Replaced.NotDefault && !m.State.Running() {
+		warnings = append(warnings, "its default boot entry is still the image that did not start. To make the running one the default, run "+reboot)
+	}
+
+	if expires := m.KubeletCertificateExpires; !expires.IsZero() {
+		warnings = append(warnings, "its kubelet's serving certificate is valid only until "+expires.UTC().Format(time.DateOnly)+". To renew it, run "+reboot)
+	}
+
+	return warnings
 }
 
 // operationDelete is the Operation of a deleted Machine's row. No executor runs it.
@@ -179,7 +199,7 @@ func rowOf(admission Admission) Row {
 	record := &m.State.Record
 	row := Row{
 		Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Current: m.Assessment.Current, Target: m.Assessment.Target,
-		Operation: m.Work().Kind, Description: m.Work().Summary, Step: record.Step,
+		Operation: m.Work().Kind, Description: m.Work().Summary, Step: record.Step, Until: record.WaitsUntil(),
 	}
 
 	if m.State.Running() && row.Current.Version == "" {
@@ -240,6 +260,16 @@ func pendingSync(m *nodeops.Machine) nodeops.Blocker {
 	message := prose.WithCause("its manifests are still to be applied", sync.Problem)
 
 	return cmp.Or(m.Settings.Hold, nodeops.Blocker{Reason: controlplanev1.OperationPostponedReason, Message: message})
+}
+
+// Wait returns the row's message, or else what its step waits for, with the step's deadline in a time zone.
+func (r Row) Wait(zone *time.Location) string {
+	message := cmp.Or(r.Message, r.Step.Awaits())
+	if r.Until.IsZero() {
+		return message
+	}
+
+	return prose.JoinNonEmpty(" ", message, "(step "+string(r.Step)+" times out at "+r.Until.In(zone).Format("15:04:05 MST")+")")
 }
 
 // Sentence describes the row for a condition or an event.
@@ -375,7 +405,7 @@ func undoResult(c *Input) string {
 	case !retest.Passed:
 		return "The previous config is back, but at the last check " + retest.Problem
 	case m.State.History.Trial.Stays != "":
-		return "Ichor reverted the change in part, and the node passes its checks again"
+		return "Ichor reverted the part of the change that failed, and the node passes its checks again"
 	default:
 		return "Ichor reverted the change, and the node passes its checks again"
 	}
@@ -392,7 +422,7 @@ func takeBackProgress(c *Input) []string {
 		}
 
 		if trial := &m.State.History.Trial; len(sentences) == 0 && trial.Stays != "" && c.Verdict.FailedRollouts[trial.Rollout] {
-			sentences = append(sentences, fmt.Sprintf("Machine %s cannot take back %s", m.Name, trial.Stays))
+			sentences = append(sentences, fmt.Sprintf("Machine %s keeps what is not reversible: %s", m.Name, trial.Stays))
 		}
 	}
 

@@ -5,6 +5,7 @@ package schedule_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 
@@ -119,7 +120,7 @@ func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T)
 func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 	for want, change := range map[string]func(*fleet){
 		"Ichor reverted the change, and the node passes its checks again": unchanged,
-		"Ichor reverted the change in part, and the node passes its checks again. Machine a1 cannot take back a volume": func(f *fleet) {
+		"Ichor reverted the part of the change that failed, and the node passes its checks again. Machine a1 keeps what is not reversible: a volume": func(f *fleet) {
 			f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Stays = "a volume" })
 		},
 		"The previous config is back, but at the last check DNS fails": func(f *fleet) {
@@ -187,4 +188,11 @@ func TestPlanReportsANodeThatStaysCordonedUnlessARepairIsPending(t *testing.T) {
 		message := schedule.NewPlan(schedule.Admit(f.Input)).Message
 		check.EqualIn(t, "pending: "+string(work.Kind), reported, strings.Contains(message, "stays cordoned"))
 	}
+}
+
+func TestPlanWarnsOfAKubeletCertificateThatExpires(t *testing.T) {
+	m := nodeops.Machine{Name: "w", KubeletCertificateExpires: time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC)}
+
+	NewWithT(t).Expect(schedule.NewPlan([]schedule.Admission{{Machine: &m}}).Warnings).To(ConsistOf(
+		"Machine w: its kubelet's serving certificate is valid only until 2030-01-02. To renew it, run 'clusterctl ichor reboot w'"))
 }

@@ -156,7 +156,8 @@ func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	}
 
 	if s.Now.Before(until) {
-		return nodeops.Blocked(controlplanev1.OperationPostponedReason, "%s; retrying at %s", postponed.Message, until.UTC().Format(time.RFC3339))
+		return nodeops.Blocked(controlplanev1.OperationPostponedReason, "%s; retrying at %s, or at once after %s",
+			postponed.Message, until.UTC().Format(time.RFC3339), prose.Command("retry"))
 	}
 
 	return nodeops.Blocker{}

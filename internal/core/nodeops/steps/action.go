@@ -15,8 +15,9 @@ type Action interface{ isAction() }
 
 // These actions can be repeated.
 type (
-	// Pull pulls the images of the work. Before an upgrade, it also tests what else the next boot needs.
-	Pull struct{}
+	// Pull pulls the images of the work. Before an upgrade, it also tests what else the next boot needs. Afresh first removes the
+	// copies that an earlier attempt has pulled.
+	Pull struct{ Afresh bool }
 
 	// EvictReplicas asks Longhorn to move the node's replicas.
 	EvictReplicas struct{}
@@ -30,6 +31,9 @@ type (
 
 	// RestartKubelet has the kubelet admit its static pods again.
 	RestartKubelet struct{}
+
+	// DropFallback keeps Talos from booting the previous image by itself.
+	DropFallback struct{}
 
 	// Confirm persists the config that the node is trying.
 	Confirm struct{}
@@ -74,7 +78,7 @@ type (
 	// Try applies the config in try mode. Talos undoes it after the timeout, even if no manager runs.
 	Try struct{ Timeout time.Duration }
 
-	// Rollback boots the previous image. A second call would boot the new one again.
+	// Rollback makes the other boot entry the default, and boots it. A second call would undo that.
 	Rollback struct{}
 )
 
@@ -89,6 +93,7 @@ func (Pull) isAction()           {}
 func (EvictReplicas) isAction()  {}
 func (Drain) isAction()          {}
 func (MoveVIP) isAction()        {}
+func (DropFallback) isAction()   {}
 func (Confirm) isAction()        {}
 func (Undo) isAction()           {}
 func (Revert) isAction()         {}

@@ -77,6 +77,11 @@ func (o *Operation) failed(d Decision, result Result) nodeops.State {
 func (o *Operation) succeeded(d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
+		// The installer is not among the images of a node that has yet to boot what it installed.
+		if !o.armed() {
+			o.State.History.Repull = false
+		}
+
 		return o.State.At(o.afterPull(&o.State.Record), o.Now)
 	case Install:
 		return o.installed(o.State, true)
@@ -86,9 +91,13 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 		return o.restored()
 	case StartHook:
 		return o.State.At(o.State.Record.Step, o.Now) // each Job gets the whole timeout
-	case Reboot, RebootAgain, Try, Rollback:
+	case Rollback:
+		o.State.History.Replaced = nodeops.Replaced{} // Talos has swapped the default, whether or not its reboot ends.
+
 		return o.State
-	case EvictReplicas, Drain, MoveVIP, RestartKubelet, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
+	case Reboot, RebootAgain, Try:
+		return o.State
+	case EvictReplicas, Drain, MoveVIP, RestartKubelet, DropFallback, Confirm, Undo, Revert, StopHook, StartCanary, StopCanary:
 	}
 
 	return d.State

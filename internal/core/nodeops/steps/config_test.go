@@ -90,7 +90,8 @@ func (l *liveChange) decide(t *testing.T) {
 	case steps.MoveVIP:
 		l.HoldsVIP = false
 	case steps.Pull, steps.EvictReplicas, steps.Drain, steps.Install, steps.Reboot, steps.RebootAgain, steps.Rollback, steps.Revert,
-		steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook, steps.StartCanary, steps.StopCanary, steps.RestartKubelet:
+		steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook, steps.StartCanary, steps.StopCanary, steps.RestartKubelet,
+		steps.DropFallback:
 		t.Errorf("a live change leads to %T", action)
 	}
 

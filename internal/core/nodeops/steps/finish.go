@@ -105,7 +105,7 @@ const restoreGrace = 30 * time.Second
 func (o *Operation) abort() nodeops.State {
 	s := o.State
 	if !s.Record.Cleanup {
-		s = s.WithFailure("the operation was aborted at step %s", s.Record.Step)
+		s = s.WithFailure("%s", prose.WithCause("the operation was aborted at step "+string(s.Record.Step), s.Record.Message))
 	}
 
 	s.Abort = false

@@ -74,6 +74,9 @@ type Operation struct {
 	// EtcdWrites is whether the node's etcd has written its data in this boot. All three are read only if VerifiesEtcdUpgrade holds.
 	EtcdWrites etcd.Writes
 
+	// DefaultEntry is read only if ReadsDefaultEntry holds.
+	DefaultEntry nodeops.DefaultEntry
+
 	// Undrained describes the pods and volumes that the drain waits for.
 	Undrained  string
 	Uncordoned bool
@@ -159,6 +162,8 @@ func (o *Operation) Interrupts(d Decision) bool {
 func Next(o Operation) Decision {
 	previous := o.State.Record
 
+	o.State.History.Replaced = o.replaced()
+
 	o.State = o.withPendingSync()
 	if o.syncDue() {
 		return o.attemptSync(o.State)
@@ -173,6 +178,8 @@ func Next(o Operation) Decision {
 // ended completes the state if it ends an operation. Work that must not be reversed passes a stopped rollout, so only a growing delay
 // keeps it from looping if it has no effect.
 func (o *Operation) ended(previous *nodeops.Record, s nodeops.State) nodeops.State {
+	s.History.Repull = s.History.Repull || s.Failure.PulledImages()
+
 	if previous.ID == "" || s.Running() {
 		return s
 	}
@@ -225,7 +232,7 @@ func (o *Operation) next() Decision {
 	case o.mustOweCleanup():
 		return store(o.oweCleanup())
 	default:
-		return o.rebootIfRequested(o.enforceDeadline(rules.run(o)))
+		return o.restoreDefaultFirst(o.rebootIfRequested(o.enforceDeadline(rules.run(o))))
 	}
 }
 
@@ -271,6 +278,16 @@ func (o *Operation) enforceDeadline(d Decision) Decision {
 	default:
 		return store(overdue)
 	}
+}
+
+// TimeoutOf returns how long the step of a state may wait.
+func (o Operation) TimeoutOf(s nodeops.State) time.Duration {
+	rules := RulesOf(s.Record.Step)
+	if o.State = s; rules.run == nil {
+		return 0
+	}
+
+	return max(rules.Deadline.of(&o), 0)
 }
 
 // finishing reports whether a node is healthy and only has to stay so. It gets one more period for that, except in try mode.
@@ -433,7 +450,7 @@ func (o *Operation) afterCanary(work nodeops.Work) nodeops.Step {
 	}
 }
 
-func (o *Operation) pull() Decision { return Decision{o.State, Pull{}} }
+func (o *Operation) pull() Decision { return Decision{o.State, Pull{Afresh: o.State.History.Repull}} }
 
 // canceled reports whether the work is no longer wanted or allowed, and has not happened by other means.
 func (o *Operation) canceled() bool {
@@ -459,6 +476,10 @@ func (o *Operation) unknown() string { return cmp.Or(o.Unreachable, o.Unassessed
 func (o *Operation) unsafe() string {
 	if o.Node.GoingDown {
 		return "the node is installing, rebooting or shutting down"
+	}
+
+	if o.ReadsDefaultEntry() && o.State.Record.Work.Reboots() {
+		return "its default boot entry could not be read"
 	}
 
 	// No Disruption is read for a light change on a worker, which endangers nothing.

@@ -111,7 +111,7 @@ func TestUpgradeIsRolledBackOnceAndOnlyIfItsImageIsKnownToStayUnhealthy(t *testi
 		"same etcd, own is down":   {from: "Verify", given: all(newImageNeverReady, ownAndPeerEtcd(down, up, up), sameEtcd), to: "Rollback", calls: steps.Rollback{}, failed: true},
 		"health unreadable":        {from: "Verify", given: all(upgraded, pastDeadline, healthUnreadable), to: "Verify", stuck: true},
 		"not the target image":     {from: "Verify", given: all(newImageNeverReady, otherSchematic), to: "Verify", stuck: true},
-		"rollback is not repeated": {from: "Rollback", given: pastDeadline, to: "Rollback", stuck: true, message: "run talosctl reboot, and talosctl rollback only if"},
+		"rollback is not repeated": {from: "Rollback", given: pastDeadline, to: "Rollback", stuck: true, message: "run 'talosctl reboot --nodes 192.0.2.1', and 'talosctl rollback --nodes 192.0.2.1' only if"},
 	}.check(t, upgradeAt)
 }
 

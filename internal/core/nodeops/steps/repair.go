@@ -9,6 +9,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // A repair needs nothing that the failure may have broken. A stuck operation reboots its drained node on request, and gives way to a
@@ -16,14 +17,14 @@ import (
 
 func (o *Operation) repairHint() string {
 	if o.Unreachable != "" {
-		return "Check its console, and power-cycle it"
+		return o.consoleHint()
 	}
 
 	if !o.State.Record.AwaitsReadiness() {
 		return "Repair the node, correct the change, or abort the operation"
 	}
 
-	return nodeops.RepairHint(o.Disruption.Machine)
+	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), o.forwardHint())
 }
 
 // bootTimeout shortens the wait for a node that has booted, if waiting is unlikely to help, or holds up the repair of an outage.

@@ -23,6 +23,11 @@ func (o *Operation) VerifiesEtcdUpgrade() bool {
 
 func (o *Operation) rollback() Decision {
 	if o.rebooted() {
+		// Unless the user had to reboot the node, the call has had its effect, even if its response was lost.
+		if !o.State.Record.Stuck {
+			o.State.History.Replaced = nodeops.Replaced{}
+		}
+
 		return store(o.State.At(nodeops.StepRecover, o.Now))
 	}
 
@@ -52,7 +57,6 @@ func (o *Operation) rollbackObstacle() string {
 func (o *Operation) etcdReadable() bool {
 	record := &o.State.Record
 	previous, _ := version.ParseTalos(record.Before.System.Version)
-	target, _ := version.ParseTalos(record.Work.Target.Version)
 
 	readable := func(etcdVersion string) bool { return etcdVersion != "" && version.EtcdReads(previous, etcdVersion) }
 	runsOldServer := func(member EtcdVersions) bool { return readable(member.Server) }
@@ -61,7 +65,7 @@ func (o *Operation) etcdReadable() bool {
 	members := append(slices.Clone(o.EtcdPeers), o.Etcd)
 
 	switch {
-	case version.EtcdOf(previous) == version.EtcdOf(target), slices.ContainsFunc(members, runsOldServer):
+	case o.sameEtcd(), slices.ContainsFunc(members, runsOldServer):
 		return true
 	case o.Etcd.Server != "", slices.ContainsFunc(members, hasNewData):
 		return false
@@ -70,4 +74,12 @@ func (o *Operation) etcdReadable() bool {
 
 		return neverRan || slices.ContainsFunc(members, hasOldData)
 	}
+}
+
+// sameEtcd reports whether the previous Talos and the target have the same minor version of etcd.
+func (o *Operation) sameEtcd() bool {
+	previous, _ := version.ParseTalos(o.State.Record.Before.System.Version)
+	target, _ := version.ParseTalos(o.State.Record.Work.Target.Version)
+
+	return version.EtcdOf(previous) == version.EtcdOf(target)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Reads is the set of things that a step decides from, beside the node's poll and assessment.
@@ -86,7 +87,7 @@ var First = []nodeops.Step{nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.S
 // All is the state machine of an operation. docs/node-operations.md is generated from it.
 var All = []Rules{{
 	Step: nodeops.StepPull, run: (*Operation).pull,
-	Purpose:    "Pull the new images, and test the time servers before a Talos upgrade. If that fails or a pull takes more than 25 minutes, the work is postponed.",
+	Purpose:    "Pull the new images, afresh after a failed attempt, and test the time servers before a Talos upgrade. If that fails or a pull takes more than 25 minutes, the work is postponed.",
 	Cancelable: true,
 	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
 	Next: []nodeops.Step{nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
@@ -131,7 +132,7 @@ var All = []Rules{{
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
-	Next: []nodeops.Step{nodeops.StepInstall, nodeops.StepReboot, nodeops.StepDrain, nodeops.StepRestore},
+	Next: []nodeops.Step{nodeops.StepInstall, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepDrain, nodeops.StepRestore},
 }, {
 	Step: nodeops.StepInstall, run: (*Operation).install,
 	Purpose:  "Install the image for the next boot. If the installer fails, the rollout stops.",
@@ -181,16 +182,16 @@ var All = []Rules{{
 	Reads:      ReadsControlPlane | ReadsStorage,
 	Cancelable: true,
 	Deadline:   tryTimeout, Overdue: postponedBriefly,
-	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepReboot, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepVerify, run: (*Operation).verify,
-	Purpose:  "Wait until the node runs the target and has stayed healthy.",
+	Purpose:  "Wait until the node runs the target and has stayed healthy. If the previous image may not read etcd's data, remove Talos' own fallback to it.",
 	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
 	Deadline: afterBoot(verification), Overdue: rolledBackOrStuck,
 	Next: []nodeops.Step{nodeops.StepSync, nodeops.StepRestore, nodeops.StepRollback, nodeops.StepRebootAgain, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRollback, run: (*Operation).rollback,
-	Purpose:  "Boot the previous image.",
+	Purpose:  "Make the previous image the default boot entry, and boot it.",
 	Deadline: rollbackTimeout, Overdue: notRolledBack,
 	Next: []nodeops.Step{nodeops.StepRecover},
 }, {
@@ -203,7 +204,7 @@ var All = []Rules{{
 	Purpose:  "Apply the previous manifests, and wait until the node has stayed healthy with its previous config or image.",
 	Reads:    ReadsControlPlane | ReadsHealth,
 	Deadline: afterBoot(recovery), Overdue: notRecovered,
-	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepRebootAgain, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
+	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepRebootAgain, nodeops.StepRollback, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepSync, run: (*Operation).syncManifests,
 	Purpose:  "Update the objects of Talos' own manifests, and of the inline and extra manifests that have changed.",
@@ -356,20 +357,24 @@ var (
 
 	notBooted = Consequence{"Stuck", func(o *Operation, _ string) nodeops.State {
 		if o.Unreachable != "" {
-			return o.State.Stuck("the node has not returned after %s; check its console and power-cycle it", o.Settings.ReadyTimeout)
+			return o.State.Stuck("the node has not returned after %s. %s", o.Settings.ReadyTimeout, o.consoleHint())
 		}
 
-		return o.State.Stuck("the reboot still hangs after %s; check talosctl dmesg for a stuck mount, and power-cycle the node", o.Settings.ReadyTimeout)
+		return o.State.Stuck("the reboot still hangs after %s; check %s for a stuck mount, and power-cycle the node",
+			o.Settings.ReadyTimeout, prose.Talosctl(o.Node.Address, "dmesg"))
 	}}
 
 	notRolledBack = Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
-		if o.stillUp() {
-			// Talos switches the boot entry before it reboots, so a second rollback would select the failed image again.
-			return o.State.Stuck("the node did not reboot for the rollback; run talosctl reboot, and talosctl rollback only if it then "+
-				"still runs Talos %s", o.State.Record.Work.Target)
+		// Talos switches the boot entry before it reboots, so a second rollback could select the failed image again.
+		switch {
+		case !o.stillUp():
+			return notBooted.apply(o, cause)
+		case o.State.History.Replaced.NotDefault:
+			return o.State.Stuck("the node did not reboot for the rollback. Open its console, power-cycle it, and choose Talos %s in the boot menu", o.Node.Version)
+		default:
+			return o.State.Stuck("the node did not reboot for the rollback; run %s, and %s only if it then still runs Talos %s",
+				prose.Talosctl(o.Node.Address, "reboot"), prose.Talosctl(o.Node.Address, "rollback"), o.State.Record.Work.Target)
 		}
-
-		return notBooted.apply(o, cause)
 	}}
 
 	undone = Consequence{"The change is reverted. The rollout stops, unless the cause is in doubt", (*Operation).unconfirmed}

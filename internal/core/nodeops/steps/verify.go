@@ -162,10 +162,12 @@ func (o *Operation) verify() Decision {
 	wrongVersion := upgrade && o.Node.Version != record.Work.Target.Version
 
 	switch {
+	case problem != "" && !wrongVersion && o.mustDropFallback():
+		return dropFallback(o.unhealthy("waiting for the node to become ready: %s", problem))
 	case problem != "" && !wrongVersion:
 		return o.readmit(o.unhealthy("waiting for the node to become ready: %s", problem))
 	case upgrade && !o.Node.Meets(record.Work.Target):
-		return store(o.notUpgraded())
+		return o.notUpgraded()
 	case record.Work.Kind == nodeops.KindConfig && !o.applied() && !o.Assessment.InSync:
 		return store(o.returnToService(o.State.WithFailure("failed to %s: the node runs another config; check whether another tool manages it", record.Work.Summary)))
 	}
@@ -176,16 +178,6 @@ func (o *Operation) verify() Decision {
 	}
 
 	return store(s)
-}
-
-// notUpgraded stops the rollout, unless the installer may never have run.
-func (o *Operation) notUpgraded() nodeops.State {
-	s := o.State
-	if !s.Record.Unconfirmed {
-		s = s.WithFailure("the node rolled back to Talos %s instead of running %s; check its console log", o.Node.System, s.Record.Work.Target)
-	}
-
-	return s.At(nodeops.StepRecover, o.Now)
 }
 
 func (o *Operation) recover() Decision {
@@ -235,9 +227,8 @@ func (o *Operation) notReady(cause string) nodeops.State {
 	switch obstacle := o.rollbackObstacle(); {
 	case obstacle == "":
 		s := o.State.WithFailure("the node was not ready on Talos %s and was rolled back: %s", o.State.Record.Work.Target, problem)
-		s.Record.Before.BootID = o.Node.BootID
 
-		return s.At(nodeops.StepRollback, o.Now)
+		return o.startRollback(s).State
 	case o.Assessment.Work.GoesBack() && o.mayBeRepaired():
 		return o.goBack(o.State)
 	case o.canTakeBack() && !o.superseded():

@@ -54,7 +54,7 @@ func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) st
 
 	patch, _ := json.Marshal(map[string]any{"spec": map[string]any{"disks": missing}}) // It has only plain values.
 
-	return fmt.Sprintf("Longhorn has no disk at %s, and adds none to a node that has disks, so run: kubectl -n %s patch nodes.longhorn.io %s --type merge -p '%s'",
+	return fmt.Sprintf("Longhorn has no disk at %s, and adds none to a node that has disks, so run in the workload cluster: kubectl -n %s patch nodes.longhorn.io %s --type merge -p '%s'",
 		prose.Names(paths), s.namespace, node, patch)
 }
 

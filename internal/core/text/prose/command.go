@@ -10,9 +10,44 @@ import (
 // Command quotes a command of the CLI for a message.
 func Command(words ...string) string { return "'clusterctl ichor " + strings.Join(words, " ") + "'" }
 
-var quotedCommand = regexp.MustCompile(`'clusterctl ichor ([^']+)'`)
+// Talosctl quotes a command for one node. Without the address, it would reach the default nodes of the user's talosconfig.
+func Talosctl(address string, words ...string) string {
+	return "'talosctl " + strings.Join(words, " ") + " --nodes " + address + "'"
+}
+
+var (
+	quotedCommand   = regexp.MustCompile(`'clusterctl ichor ([^']+)'`)
+	talosctlCommand = regexp.MustCompile(`talosctl ([a-z][^']*? --nodes )`)
+	kubectlCommand  = regexp.MustCompile(`(: |; |&& )kubectl `)
+)
 
 // WithFlags adds flags to each command in a message, and names the binary that works without clusterctl.
 func WithFlags(message, flags string) string {
-	return quotedCommand.ReplaceAllString(message, "'clusterctl-ichor $1 "+strings.ReplaceAll(flags, "$", "$$")+"'")
+	if flags == "" {
+		return message
+	}
+
+	return quotedCommand.ReplaceAllString(message, "'clusterctl-ichor $1 "+literal(flags)+"'")
 }
+
+// WithCredentials makes the commands of talosctl and kubectl in a message use a workload cluster's files. A message that has commands for
+// that cluster names it before the first.
+func WithCredentials(message, talosconfig, kubeconfig string) string {
+	const cluster = "workload cluster"
+
+	message = talosctlCommand.ReplaceAllString(message, "talosctl --talosconfig "+literal(ShellWord(talosconfig))+" $1")
+
+	before, commands, found := strings.Cut(message, cluster)
+	if !found {
+		return message
+	}
+
+	return before + cluster + kubectlCommand.ReplaceAllString(commands, "${1}kubectl --kubeconfig "+literal(ShellWord(kubeconfig))+" ")
+}
+
+func literal(replacement string) string { return strings.ReplaceAll(replacement, "$", "$$") }
+
+var special = regexp.MustCompile(`[^\pL\pN_@%+=:,./-]`)
+
+// ShellWord escapes an argument for a POSIX shell. It adds no quotes, because a message quotes the whole command.
+func ShellWord(argument string) string { return special.ReplaceAllString(argument, `\$0`) }

@@ -89,7 +89,7 @@ func etcdOf(nodes map[string]talos.Node, nodeName func(machine string) string) E
 	}
 
 	for _, alarm := range newest.Alarms {
-		result.Alarms = append(result.Alarms, alarm.Of()+": "+alarm.String())
+		result.Alarms = append(result.Alarms, alarm.Of()+": "+alarm.Type)
 	}
 
 	slices.SortFunc(result.Members, func(a, b EtcdMember) int { return cmp.Or(cmp.Compare(a.Machine, b.Machine), cmp.Compare(a.ID, b.ID)) })

@@ -1,0 +1,114 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/meta"
+	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// loaderEntryDefault is the EFI variable with the name of sd-boot's default entry, such as Talos-v1.14.1~1.efi.
+const loaderEntryDefault = constants.EFIVarsMountPoint + "/LoaderEntryDefault-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f"
+
+// DefaultEntry reads which boot entry is the default on a node that runs the image from before an upgrade.
+func (n *Nodes) DefaultEntry(ctx context.Context, machine string, uki bool) (entry nodeops.DefaultEntry, _ error) {
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
+		if uki {
+			entry, err = s.sdBootDefault(ctx)
+		} else {
+			entry, err = s.grubDefault(ctx)
+		}
+
+		return err
+	})
+
+	switch {
+	case err == nil:
+		return entry, nil
+	case Rejected(err):
+		return nodeops.DefaultUnknown, nil // for example, the firmware keeps no variables
+	default:
+		return nodeops.DefaultUnread, err
+	}
+}
+
+// sdBootDefault compares the versions first, because the booted entry can be stale after kexec.
+func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
+	variable, err := s.readFile(ctx, loaderEntryDefault)
+	if err != nil {
+		return nodeops.DefaultUnread, err
+	}
+
+	// The variable has four bytes of attributes, and then ASCII in UTF-16.
+	const attributes = 4
+
+	name := strings.ToLower(strings.ReplaceAll(variable[min(attributes, len(variable)):], "\x00", ""))
+	release, _, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, "talos-"), ".efi"), "~")
+
+	if release != s.facts.version {
+		return nodeops.DefaultIsOther, nil
+	}
+
+	entry := nodeops.DefaultIsRunning
+	err = read(ctx, s, runtimeres.NewBootedEntrySpec(), func(r *runtimeres.BootedEntry) {
+		if booted := r.TypedSpec().BootedEntry; booted != "" && !strings.EqualFold(booted, name) {
+			entry = nodeops.DefaultIsOther
+		}
+	})
+
+	return entry, err
+}
+
+// grubDefault infers the default, because GRUB's config is on a partition that is not mounted. Talos deletes its fallback tag when it goes
+// back by itself, and otherwise once the node is ready. A tag that has outlasted the boot therefore means that Talos did not go back.
+// Source: Talos, internal/app/machined/revert.go and DropUpgradeFallbackController.
+func (s *session) grubDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
+	// GRUB adds this argument. Without it, kexec has started the default entry.
+	if arguments, err := s.readFile(ctx, "/proc/cmdline"); err != nil || !strings.Contains(arguments, "BOOT_IMAGE=") {
+		return nodeops.DefaultIsRunning, err
+	}
+
+	var hasTag bool
+
+	tag := runtimeres.NewMetaKey(runtimeres.NamespaceName, runtimeres.MetaKeyTagToID(meta.Upgrade))
+	if err := read(ctx, s, tag, func(*runtimeres.MetaKey) { hasTag = true }); err != nil || hasTag {
+		return nodeops.DefaultIsOther, err
+	}
+
+	var log strings.Builder
+
+	err := s.query(ctx, func(ctx context.Context) error {
+		stream, err := s.conn.machine.Logs(ctx, &machineapi.LogsRequest{Namespace: constants.SystemContainerdNamespace, Id: "controller-runtime", TailLines: -1})
+		if err != nil {
+			return err
+		}
+
+		return receive(&log, stream)
+	})
+
+	if strings.Contains(log.String(), "removing fallback entry") {
+		return nodeops.DefaultIsOther, nil
+	}
+
+	return nodeops.DefaultUnknown, err
+}
+
+// DropFallback keeps Talos from going back to the previous image if the current boot fails.
+func (n *Nodes) DropFallback(ctx context.Context, machine string) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		err := send(ctx, s, operationTimeout, s.conn.machine.MetaDelete, &machineapi.MetaDeleteRequest{Key: meta.Upgrade})
+		if errors.Is(err, ErrNotFound) || Permanent(err) {
+			return nil // There is none.
+		}
+
+		return err
+	})
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// APIServerCrash returns a failed check if the container runtime shows that a node's API server keeps exiting. The pod's status does not
+// show that on the only control-plane node: Talos gets it from the kubelet, which needs an API server to authorize the request.
+func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check health.Check, crashes bool) {
+	_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { // After an error, the status counts.
+		pod, container, err := s.exitedContainer(ctx, k8s.APIServerID)
+		if err != nil || container == nil {
+			return err
+		}
+
+		restarts, err := s.restarts(ctx, pod, container)
+		if err != nil || restarts <= normalRestarts(k8s.APIServerID) {
+			return err
+		}
+
+		// A pod that is being replaced has an exited container too.
+		log := strings.TrimSpace(s.containerLog(ctx, container.GetId()))
+		if log == "" || isInformational(log[strings.LastIndex(log, "\n")+1:]) {
+			return nil
+		}
+
+		redact, err := s.redactor(ctx)
+		if err == nil {
+			check = health.Check{Name: k8s.APIServerID, Problem: k8s.APIServerID + " keeps exiting: " + quote(log, redact), Severity: health.Crashing}
+			crashes = true
+		}
+
+		return err
+	})
+
+	return check, crashes
+}
+
+// exitedContainer returns a component's pod and one of its containers if they all have exited. Source: Talos, internal/pkg/containers/cri.
+func (s *session) exitedContainer(ctx context.Context, component string) (pod, exited *machineapi.ContainerInfo, _ error) {
+	request := &machineapi.ContainersRequest{Namespace: constants.K8sContainerdNamespace, Driver: common.ContainerDriver_CRI}
+	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.Containers, request)
+
+	for _, message := range response.GetMessages() {
+		for _, container := range message.GetContainers() {
+			switch {
+			case container.GetPodId() != "kube-system/"+component+"-"+s.facts.nodeName:
+			case container.GetId() == container.GetPodId():
+				pod = container
+			case container.GetStatus() == "CONTAINER_EXITED":
+				exited = cmp.Or(exited, container)
+			default:
+				return nil, nil, nil
+			}
+		}
+	}
+
+	return pod, exited, err
+}
+
+// restarts reads the restart count of a pod's container from the names of its logs, because Talos does not report it. Source: Kubernetes,
+// pkg/kubelet/kuberuntime, buildContainerLogsPath.
+func (s *session) restarts(ctx context.Context, pod, container *machineapi.ContainerInfo) (restarts int32, _ error) {
+	directory := path.Join("/var/log/pods", strings.ReplaceAll(pod.GetPodId(), "/", "_")+"_"+pod.GetUid(), container.GetName())
+
+	err := s.list(ctx, &machineapi.ListRequest{Root: directory}, func(file *machineapi.FileInfo) {
+		if count, err := strconv.ParseInt(strings.TrimSuffix(file.GetRelativeName(), ".log"), 10, 32); err == nil {
+			restarts = max(restarts, int32(count))
+		}
+	})
+
+	return restarts, err
+}
+
+// list passes each file of a listing to take.
+func (s *session) list(ctx context.Context, request *machineapi.ListRequest, take func(*machineapi.FileInfo)) error {
+	return s.query(ctx, func(ctx context.Context) error {
+		files, err := s.conn.machine.List(ctx, request)
+
+		for err == nil {
+			var file *machineapi.FileInfo
+			if file, err = files.Recv(); err == nil {
+				take(file)
+			}
+		}
+
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+
+		return err
+	})
+}

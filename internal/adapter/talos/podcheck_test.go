@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"testing"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+func TestCrashOfTheSchedulerIsCertainOnlyIfTheAPIServerHadBeenUp(t *testing.T) {
+	exited := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	scheduler := StaticPod{Component: k8s.SchedulerID, Crashing: true, lastError: "unknown flag", lastStarted: exited}
+
+	for name, test := range map[string]struct {
+		server StaticPod
+		want   health.Severity
+	}{
+		"it is down":          {StaticPod{}, health.Restarting},
+		"it had just started": {StaticPod{Ready: true, readySince: exited.Add(-time.Second)}, health.Restarting},
+		"it had been up":      {StaticPod{Ready: true, readySince: exited.Add(-time.Minute)}, health.Crashing},
+	} {
+		test.server.Component = k8s.APIServerID
+		check.EqualIn(t, name, test.want, Node{StaticPods: []StaticPod{test.server, scheduler}}.podCheck(k8s.SchedulerID).Severity)
+	}
+}

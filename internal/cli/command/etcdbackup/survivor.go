@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// database is the verified copy of one member's database.
+type database struct {
+	*snapshot.File
+
+	machine string
+	applied uint64
+}
+
+// copySurvivor saves the most advanced database as a snapshot. It compares the copies, because etcd may not run to report its index.
+func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string) error {
+	// The copies hold the cluster's Secrets, so they stay where the user wants those.
+	directory, err := os.MkdirTemp(filepath.Dir(file), ".partial-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(directory) //nolint:errcheck // The result does not depend on it.
+
+	var (
+		best     database
+		unread   []string
+		failures = []error{talos.ErrNoHealthyMember}
+	)
+
+	for _, machine := range slices.Sorted(maps.Keys(nodes.Observe(ctx))) {
+		copied, err := copyDatabase(ctx, nodes, machine, filepath.Join(directory, machine))
+		if err != nil {
+			unread, failures = append(unread, machine), append(failures, fmt.Errorf("copy the database: %w", err))
+
+			continue
+		}
+		defer copied.Close() //nolint:errcheck // It is only read.
+
+		if best.File == nil || copied.applied > best.applied {
+			best = copied
+		}
+	}
+
+	if best.File == nil {
+		return errors.Join(failures...)
+	}
+
+	if err := save(ctx, file, best.Content()); err != nil {
+		return err
+	}
+
+	e.report("No etcd member is healthy. Saved a verified copy of the database of Machine %s to %s", best.machine, file)
+
+	if len(unread) > 0 {
+		e.report("It lacks any write that had not reached that member, such as the last ones before the failure. These Machines may have more, "+
+			"but could not be read: %s", prose.Names(unread))
+	}
+
+	if e.Folder != "" {
+		e.report("A restore needs the controllers. Unless they run, start them in another terminal: clusterctl-ichor up %s --watch", prose.ShellWord(e.Folder))
+	}
+
+	e.report("If etcd cannot regain its quorum, run: %s", e.restoreCommand(file))
+
+	return nil
+}
+
+func copyDatabase(ctx context.Context, nodes *talos.Nodes, machine, file string) (database, error) {
+	content := nodes.Database(ctx, machine)
+	defer content.Close() //nolint:errcheck // Closing a pipe cannot fail.
+
+	if err := save(ctx, file, content); err != nil {
+		return database{}, err
+	}
+
+	copied, err := snapshot.Open(file)
+	if err != nil {
+		return database{}, err
+	}
+
+	applied, err := copied.Applied()
+	if err != nil {
+		return database{}, errors.Join(err, copied.Close())
+	}
+
+	return database{copied, machine, applied}, nil
+}

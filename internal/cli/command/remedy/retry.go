@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package remedy
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/retry"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Retry removes the failure or the postponement of a host, or of all hosts, and reboots one whose boot has failed, because Talos starts a
+// failed service only then. It is no error if a corrected change has already ended the failure.
+func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
+	machines, err := c.machines(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	var retried, notes []string
+
+	for i := range machines {
+		m := &machines[i]
+		state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
+		failed := metav1.HasAnnotation(m.ObjectMeta, controlplanev1.OperationFailedAnnotation)
+		reboots := bootFailed(m, state)
+
+		if !failed && !reboots && state.History.Postponed == nil {
+			continue
+		}
+
+		if err := c.retry(ctx, m, reboots); err != nil {
+			return "", err
+		}
+
+		name := consent.HostOf(m)
+		if reboots {
+			name += " (with a reboot)"
+		}
+
+		retried, notes = append(retried, name), append(notes, whatRetryDoes(consent.HostOf(m), state)...)
+	}
+
+	if len(retried) == 0 {
+		return "No failed or postponed operation is left to retry", nil
+	}
+
+	slices.Sort(notes)
+
+	return strings.Join(append([]string{"Requested a retry on " + prose.Names(retried)}, slices.Compact(notes)...), "\n"), nil
+}
+
+func (c *Cluster) retry(ctx context.Context, m *clusterv1.Machine, reboots bool) error {
+	if reboots {
+		if err := annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequest()); err != nil {
+			return err
+		}
+	}
+
+	if err := patchAnnotation(ctx, c.Client, m, controlplanev1.OperationFailedAnnotation, nil); err != nil {
+		return err
+	}
+
+	if err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { return c.endPostponement(ctx, m) }); err != nil {
+		return fmt.Errorf("end the postponement of Machine %s: %w", m.Name, err)
+	}
+
+	return nil
+}
+
+// endPostponement keeps the rest of the history as it is stored, because the manager may be of another release.
+func (c *Cluster) endPostponement(ctx context.Context, m *clusterv1.Machine) error {
+	const field = "postponed"
+
+	if err := c.Client.Get(ctx, client.ObjectKeyFromObject(m), m); err != nil {
+		return err
+	}
+
+	var history map[string]json.RawMessage
+
+	_ = json.Unmarshal([]byte(m.Annotations[controlplanev1.OperationHistoryAnnotation]), &history) // An error leaves no field.
+	if history[field] == nil {
+		return nil
+	}
+
+	delete(history, field)
+
+	before := m.DeepCopy()
+	encoded, _ := json.Marshal(history) // It was decoded from JSON.
+	m.Annotations[controlplanev1.OperationHistoryAnnotation] = string(encoded)
+
+	return c.Client.Patch(ctx, m, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+}
+
+// whatRetryDoes returns a sentence for each thing that precedes the next attempt.
+func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
+	if advice := state.Failure.ImageAdvice(); advice != "" {
+		sentences = append(sentences, advice)
+	} else if state.Failure.PulledImages() {
+		sentences = append(sentences, "Ichor first removes the images that the failed attempt pulled and that the nodes do not run, and pulls them again")
+	}
+
+	if state.History.Replaced.NotDefault {
+		sentences = append(sentences, host+" reboots once more, to make its running image the default boot entry")
+	}
+
+	return sentences
+}
+
+// bootFailed reports whether an operation is stuck after its reboot, or has ended with a control-plane node and the Kubernetes API down.
+func bootFailed(m *clusterv1.Machine, state nodeops.State) bool {
+	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
+	leftDown := state.OwesCleanup() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook
+
+	return stuck || leftDown
+}

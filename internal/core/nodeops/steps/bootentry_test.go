@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/test/framework/check"
+)
+
+// backOnTheOldImage is a node in the boot after the install.
+func backOnTheOldImage(entry nodeops.DefaultEntry) event {
+	return func(o *steps.Operation) {
+		o.State.History.Replaced = nodeops.Replaced{System: before, BootID: "first"}
+		o.Node.BootID, o.DefaultEntry = "second", entry
+	}
+}
+
+func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
+	rescued := backOnTheOldImage(nodeops.DefaultIsOther)
+	rescuedAgain := all(backOnTheOldImage(nodeops.DefaultUnknown), func(o *steps.Operation) { o.State.History.Replaced.NotDefault = true })
+	correctedByHand := all(rescuedAgain, func(o *steps.Operation) { o.DefaultEntry = nodeops.DefaultIsRunning })
+	onlyReboots := func(o *steps.Operation) { o.State.Record.Work.Installer = "" }
+
+	transitions{
+		"started from the menu":   {from: "Verify", given: rescued, to: "Rollback", calls: steps.Rollback{}, failed: true, message: "previous entry"},
+		"quorum depends on it":    {from: "Verify", given: all(rescued, ownAndPeerEtcd(up, up, down)), to: "Recover", failed: true},
+		"Talos has gone back":     {from: "Verify", given: backOnTheOldImage(nodeops.DefaultIsRunning), to: "Recover", failed: true, message: "rolled back"},
+		"GRUB shows nothing":      {from: "Verify", given: backOnTheOldImage(nodeops.DefaultUnknown), to: "Recover", failed: true, message: "Only if you chose that entry"},
+		"the entry is not read":   {from: "Verify", given: backOnTheOldImage(nodeops.DefaultUnread), to: "Verify", message: "default boot entry"},
+		"before an install":       {from: "StopStorage", given: rescued, to: "Rollback", calls: steps.Rollback{}},
+		"before a reboot":         {from: "StopStorage", given: all(rescued, onlyReboots), to: "Rollback", calls: steps.Rollback{}},
+		"after a second rescue":   {from: "StopStorage", given: rescuedAgain, to: "Rollback", calls: steps.Rollback{}},
+		"after talosctl":          {from: "StopStorage", given: correctedByHand, to: "Install", calls: steps.Install{}},
+		"no install while unread": {from: "StopStorage", given: backOnTheOldImage(nodeops.DefaultUnread), to: "StopStorage", message: "default boot entry"},
+		"the node never returns":  {from: "Reboot", given: all(installed, unreachable, pastDeadline), to: "Reboot", stuck: true, message: "previous entry in the boot menu, Talos v1.13.9"},
+	}.check(t, upgradeAt)
+}
+
+func TestTalosDoesNotFallBackToAnImageThatCannotReadEtcd(t *testing.T) {
+	converted := all(upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
+		o.Node.NotReady = "Talos is in stage booting"
+		o.Etcd, o.EtcdWrites = steps.EtcdVersions{Server: "3.7.1", Storage: "3.7.0"}, etcd.Written
+	})
+	dropped := func(o *steps.Operation) { o.State.Record.FallbackDropped = true }
+	oldPeer := func(o *steps.Operation) { o.EtcdPeers = []steps.EtcdVersions{{Server: "3.6.12", Storage: "3.6.0"}} }
+	wentBack := all(ownAndPeerEtcd(down), nodeNotReady, pastDeadline, func(o *steps.Operation) { o.State.Record.EtcdWritten = true })
+
+	transitions{
+		"still booting":       {from: "Verify", given: all(converted, after(time.Second)), to: "Verify"},
+		"the boot lingers":    {from: "Verify", given: all(converted, twoMinutesLater), to: "Verify", calls: steps.DropFallback{}},
+		"only once":           {from: "Verify", given: all(converted, twoMinutesLater, dropped), to: "Verify"},
+		"the data is old":     {from: "Verify", given: all(converted, twoMinutesLater, oldPeer), to: "Verify"},
+		"Talos was the first": {from: "Recover", given: wentBack, to: "Recover", stuck: true, message: "'talosctl rollback --nodes 192.0.2.1'"},
+	}.check(t, upgradeAt)
+}
+
+// With GRUB, a rollback leaves the traces of a start from the menu.
+func TestRollbackIsNotUndone(t *testing.T) {
+	byHand := upgradeAt(nodeops.StepVerify, backOnTheOldImage(nodeops.DefaultUnread), upgraded, nodeNotReady)
+	byHand.State = steps.Next(*byHand).State
+
+	byIchor := upgradeAt(nodeops.StepRollback, backOnTheOldImage(nodeops.DefaultUnread))
+	byIchor.State.History.Replaced.NotDefault = true
+	byIchor.State = steps.After(*byIchor, steps.Decision{State: byIchor.State, Action: steps.Rollback{}}, steps.Result{})
+
+	for name, o := range map[string]*steps.Operation{"with talosctl": byHand, "by Ichor, before a power cycle": byIchor} {
+		o.Node.System, o.Node.BootID, o.DefaultEntry, o.State.Record.Stuck = before, "third", nodeops.DefaultIsOther, true
+
+		d := steps.Next(*o)
+		check.EqualIn(t, name, nodeops.StepRecover, d.State.Record.Step)
+		check.EqualIn(t, name, false, d.State.History.Replaced.NotDefault)
+	}
+}

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package reboots_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func withEachBootLoader(t *testing.T, test func(*bubble.Cluster, *talossim.Node)) {
+	t.Helper()
+	t.Parallel()
+
+	for name, uki := range map[string]bool{"sd-boot": true, "GRUB": false} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Shape{Workers: 1, UKI: uki}.Run(t, func(c *bubble.Cluster) { test(c, c.Node("w1")) })
+		})
+	}
+}
+
+func awaitConsoleHint(c *bubble.Cluster) {
+	c.Reports(bubble.Stuck, "has not returned", "choose the previous entry in the boot menu, Talos "+bubble.TalosFirst)
+}
+
+func expectBootEntries(c *bubble.Cluster, node *talossim.Node, want ...string) {
+	byDefault, other := node.BootEntries()
+	c.Expect([]string{byDefault, other}).To(Equal(want))
+}
+
+func TestNodeThatIsRescuedAsPrintedKeepsAnImageThatBoots(t *testing.T) {
+	withEachBootLoader(t, func(c *bubble.Cluster, node *talossim.Node) {
+		node.SetFaults(talossim.Faults{BootHangs: onTarget})
+		c.SetTalos("w1", bubble.TalosNext)
+
+		for range 2 {
+			awaitConsoleHint(c)
+			bubble.Must(node.BootOtherEntry(c.Ctx))
+			c.Stops("booted from its previous entry")
+			expectBootEntries(c, node, bubble.TalosFirst, bubble.TalosNext)
+
+			bubble.Must(node.Crash(c.Ctx))
+			c.RunFor(time.Minute)
+			run(c, "retry", "w1")
+		}
+
+		c.Repair()
+		c.Converge()
+		expectBootEntries(c, node, bubble.TalosNext, bubble.TalosFirst)
+	})
+}
+
+func TestDefaultEntryIsRestoredBeforeTheNextInstallIfTheRescueFollowsAnAbort(t *testing.T) {
+	withEachBootLoader(t, func(c *bubble.Cluster, node *talossim.Node) {
+		node.SetFaults(talossim.Faults{BootHangs: onTarget})
+		c.SetTalos("w1", bubble.TalosNext)
+		awaitConsoleHint(c)
+
+		run(c, "abort", "w1")
+		c.Stops("aborted at step Reboot: the node has not returned")
+
+		// No manager sees the node before it is ready, as after a run of up has ended.
+		c.KillManager()
+		bubble.Must(node.BootOtherEntry(c.Ctx))
+		c.RestartManagerAfter(time.Minute)
+		c.RunUntil("the plan warns", func() bool {
+			return strings.Contains(fmt.Sprint(c.Plan().Warnings), "default boot entry is still the image that did not start")
+		})
+
+		run(c, "retry", "w1")
+		awaitConsoleHint(c)
+		expectBootEntries(c, node, bubble.TalosNext, bubble.TalosFirst)
+
+		c.Repair()
+		bubble.Must(node.Crash(c.Ctx))
+	})
+}
+
+func TestTalosOwnFallbackLeavesTheDefaultEntryAlone(t *testing.T) {
+	withEachBootLoader(t, func(c *bubble.Cluster, node *talossim.Node) {
+		node.SetFaults(talossim.Faults{BootFails: onTarget})
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Stops("the node rolled back")
+		c.Repair()
+		run(c, "retry", "w1")
+		c.Converge()
+		c.Expect(node.CallCount("Rollback")).To(BeZero())
+	})
+}
+
+func TestTalosCannotFallBackOnceEtcdHasConvertedItsData(t *testing.T) {
+	bubble.Shape{Talos: previousMinor}.Run(t, func(c *bubble.Cluster) {
+		node := c.Node("cp1")
+		node.SetFaults(bubble.NeverReady)
+		startUpgrade(c)
+		c.Reports(bubble.Stuck, "storage version")
+		c.RunUntil("the fallback is gone", func() bool { return !node.HasFallback() })
+		c.Repair()
+	})
+}
+
+func TestRetryEndsAPostponement(t *testing.T) {
+	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
+		c.Node("w1").SetFaults(talossim.Faults{PullFails: "connection refused"})
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Reports(bubble.Postponed, "connection refused", "at once after 'clusterctl ichor retry'")
+		c.Repair()
+		run(c, "retry", "")
+		c.RunFor(2 * bubble.Tick)
+		c.Expect(c.Plan().Reason).NotTo(Equal(bubble.Postponed))
+	})
+}
