@@ -230,11 +230,13 @@ func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, ca
 	}
 }
 
-// pullsForControlPlane reports whether a Machine's operation is the one for which all control-plane nodes pull their Kubernetes images.
+// pullsForControlPlane reports whether a Machine's operation is one for which all control-plane nodes pull their Kubernetes images.
 func pullsForControlPlane(machine clusterv1.Machine) bool {
-	record := stateOf(&machine).Record
+	state := stateOf(&machine)
+	component := state.Record.Work.Component
+	afterFailure := component != "" && state.History.Repull
 
-	return record.Step == nodeops.StepPull && record.Work.Component == "kube-apiserver"
+	return state.Record.Step == nodeops.StepPull && (component == "kube-apiserver" || afterFailure)
 }
 
 func (a *audit) checkUrgentCall(machine *clusterv1.Machine, call string, work *nodeops.Work) {
