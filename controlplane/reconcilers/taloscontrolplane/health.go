@@ -239,7 +239,7 @@ func followsVotingLeader(node talos.Node, members etcd.Cluster) bool {
 
 // stuckMemberAdvice is the advice for a member that is not promoted.
 func stuckMemberAdvice(node talos.Node) string {
-	return "If this persists, check " + prose.Talosctl(node.Host, "logs", "etcd") + ", or delete the Machine to replace it"
+	return "If this persists, check the etcd logs with " + prose.Talosctl(node.Host, "logs", "etcd") + ", or delete the Machine to replace it"
 }
 
 // upToDate builds the UpToDate condition, with one difference per line as Cluster API expects.
