@@ -35,7 +35,7 @@ import (
 func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 	g := NewWithT(t)
 	root := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{Out: io.Discard, ErrOut: io.Discard})
-	call := regexp.MustCompile(`prose\.Command\("([^"]+)"`)
+	call := regexp.MustCompile(`prose\.Command\(("etcd", "[^"]+"|"[^"]+")`)
 
 	var named []string
 
@@ -46,18 +46,22 @@ func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 			g.Expect(err).NotTo(HaveOccurred())
 
 			for _, match := range call.FindAllSubmatch(source, -1) {
-				named = append(named, string(match[1]))
+				named = append(named, strings.NewReplacer(`"`, "", ",", "").Replace(string(match[1])))
 			}
 		}
 	}
 
-	g.Expect(named).To(ContainElements("retry", "abort", "insist", "enable-operations", "replace"))
+	g.Expect(named).To(ContainElements("retry", "abort", "insist", "enable-operations", "replace", "etcd snapshot", "etcd restore"))
 
 	for _, name := range named {
-		command, _, err := root.Find([]string{name})
+		command, _, err := root.Find(strings.Fields(name))
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(command.Annotations).To(HaveKey(writesAnnotation), name)
 		g.Expect(command.Flag("dir")).NotTo(BeNil(), name)
+
+		// A snapshot only reads, and a restore starts the managers, which serve the webhooks.
+		if !strings.HasPrefix(name, "etcd ") {
+			g.Expect(command.Annotations).To(HaveKey(writesAnnotation), name)
+		}
 	}
 }
 
