@@ -66,12 +66,7 @@ func ForecastOf(subject Subject) Forecast {
 		f.Effect = configchange.Reinstall
 	}
 
-	for _, release := range upgradepath.ReleasesAhead(a.Current, f.Target, a.Stops) {
-		if remark := cmp.Or(version.ISCSIProblem(release), version.ISCSIRemark(release)); remark != "" && a.UsesISCSI {
-			f.Remarks = append(f.Remarks, remark)
-		}
-	}
-
+	f.Remarks = append(f.Remarks, a.iscsiRemarks(f.Target)...)
 	f.Remarks = append(f.Remarks, a.timeRemarks(f.Target)...)
 
 	if config.Pending() {
@@ -87,6 +82,19 @@ func ForecastOf(subject Subject) Forecast {
 	}
 
 	return f
+}
+
+// iscsiRemarks reports what is known about iSCSI in the releases up to the target, if the node uses it.
+func (a *assessor) iscsiRemarks(target nodeops.System) []string {
+	var remarks []string
+
+	for _, release := range upgradepath.ReleasesAhead(a.Current, target, a.Stops) {
+		if remark := cmp.Or(version.ISCSIProblem(release), version.ISCSIRemark(release)); remark != "" && a.UsesISCSI {
+			remarks = append(remarks, remark)
+		}
+	}
+
+	return remarks
 }
 
 // checkStops returns the first problem that the node would have before the end of its upgrade path.
