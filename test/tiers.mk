@@ -11,7 +11,7 @@ FLAGS = $(filter-out -long,$(TESTFLAGS))
 UNIT = $(addsuffix /...,./api ./bootstrap ./cmd ./controlplane ./infrastructure $(addprefix ./internal/,adapter cli controller core))
 E2E = ./test/e2e/...
 SCENARIO_PACKAGES = $(wildcard ./test/scenarios/*)
-VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/realtalos ./test/framework/tier
+VIRTUAL_PACKAGES = $(SCENARIO_PACKAGES) ./test/external/realtalos ./test/framework/tier
 # What make test runs besides the unit tier: stories, one suite on real servers, and the tools that it starts.
 SMOKE_STORIES = ./test/stories/storage
 SMOKE = ./test/scenarios/evacuation
@@ -103,7 +103,7 @@ test-stories: test-tools
 	@$(GO_TEST) $(PATIENT) $(call packages,$(STORIES),$(SMOKE_STORIES)) $(FLAGS)
 
 test-servers: test-tools
-	$(call suites,$(call packages,./...,$(UNIT) $(E2E) $(SMOKE) $(STORIES) $(SERVERLESS) ./test/realtalos))
+	$(call suites,$(call packages,./...,$(UNIT) $(E2E) $(SMOKE) $(STORIES) $(SERVERLESS) ./test/external/realtalos))
 	$(call suites,$(TAGGED_SERVERS),$(call only-tagged,$(TAGGED_SERVERS)))
 	$(if $(ICHOR_OLDEST_KUBERNETES),$(GO_TEST) ./test/integration/admission -oldest -skip Hostile $(FLAGS),@echo "SKIPPED: admission on the oldest Kubernetes needs ICHOR_OLDEST_KUBERNETES")
 	@command -v chromium chromium-browser google-chrome >/dev/null || echo "SKIPPED: the browser tests of test/integration/ui need Chromium on the PATH"
@@ -164,13 +164,13 @@ test-race-operations: test-tools
 
 .PHONY: test-real test-providers test-ceph
 test-real: test-tools
-	$(GO_TEST_E2E) -timeout 0 ./test/realtalos -run TestRealTalos -hosts '$(HOSTS)' -vip '$(VIP)' -erase='$(or $(ERASE),false)' $(REALFLAGS)
+	$(GO_TEST_E2E) -timeout 0 ./test/external/realtalos -run TestRealTalos -hosts '$(HOSTS)' -vip '$(VIP)' -erase='$(or $(ERASE),false)' $(REALFLAGS)
 
 test-providers: test-tools
-	$(GO_TEST_E2E) -timeout 60m -exec 'unshare --net --map-root-user' ./test/providers -provider '$(PROVIDER)' -inputs '$(abspath $(INPUTS))' $(FLAGS)
+	$(GO_TEST_E2E) -timeout 60m -exec 'unshare --net --map-root-user' ./test/external/providers -provider '$(PROVIDER)' -inputs '$(abspath $(INPUTS))' $(FLAGS)
 
 test-ceph:
-	$(GO_TEST_E2E) -timeout 30m -exec 'unshare --net --map-root-user' ./test/realceph $(FLAGS)
+	$(GO_TEST_E2E) -timeout 30m -exec 'unshare --net --map-root-user' ./test/external/realceph $(FLAGS)
 
 # Aliases.
 

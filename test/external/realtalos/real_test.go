@@ -186,7 +186,7 @@ func selected(t *testing.T, steps []step) []step {
 		case name == adoptStep && len(chosen) == 1 && *installLonghorn == "" && hasDefaultSize():
 			chosen[0].do = (*run).adopt
 		case i < 0:
-			t.Fatalf("-steps: there is no step %q; test/realtalos/README.md lists them", name)
+			t.Fatalf("-steps: there is no step %q; test/external/realtalos/README.md lists them", name)
 		case name != createStep:
 			chosen = append(chosen, steps[i])
 		}

@@ -42,7 +42,7 @@ const (
 	firstTalos, nextTalos           = "v1.14.0", "v1.14.1"
 	firstKubernetes, nextKubernetes = "v1.35.4", "v1.36.1"
 
-	templates = "../../templates/"
+	templates = "../../../templates/"
 
 	// resync replaces a provider's ten minutes, after which it notices changes that cause no event.
 	resync = 10 * time.Second

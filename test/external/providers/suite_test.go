@@ -56,7 +56,7 @@ func TestMain(m *testing.M) {
 	flag.Parse()
 
 	if *inputs == "" {
-		fmt.Fprintln(os.Stderr, "skipped: needs a provider's binaries and manifests; see test/providers/README.md")
+		fmt.Fprintln(os.Stderr, "skipped: needs a provider's binaries and manifests; see test/external/providers/README.md")
 
 		return
 	}
