@@ -90,5 +90,5 @@ func TestConnectNodesTrustsAcceptedCAs(t *testing.T) {
 
 	accepted.Data = nil
 	g.Expect(c.Update(t.Context(), accepted)).To(Succeed())
-	g.Expect(probe()).To(MatchError(talos.ErrForeign), "a withdrawn CA is no longer trusted")
+	g.Expect(probe()).To(MatchError(talos.ErrForeign), "a removed CA is no longer trusted")
 }

@@ -26,7 +26,7 @@ type remedyCommand struct {
 	// asks is true if the request is confirmed first.
 	asks bool
 
-	// cancel withdraws the request. It is nil if that is impossible.
+	// cancel cancels the request. It is nil if that is impossible.
 	run, cancel remedy.Request
 
 	// bind adds the command's own flags, and returns run and cancel, which depend on them.
@@ -102,7 +102,7 @@ func (r remedyCommand) command(streams genericiooptions.IOStreams) *cobra.Comman
 	}
 
 	if r.cancel != nil {
-		command.Flags().BoolVar(&cancel, "cancel", false, "withdraw a request that has not started")
+		command.Flags().BoolVar(&cancel, "cancel", false, "cancel a request that has not started")
 	}
 
 	command.RunE = func(command *cobra.Command, args []string) error {

@@ -79,7 +79,7 @@ func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) 
 }
 
 // The Machine of node w1 is deleted, and Longhorn responds to the update with err. A node that is not up gets no replicas anyway, but a timeout
-// while managers run casts doubt on the state. The default strategy is Evict.
+// while managers run makes the state uncertain. The default strategy is Evict.
 func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T) {
 	forbidden, invalid := apierrors.NewForbidden(schema.GroupResource{}, "w1", errors.New("down")), apierrors.NewInvalid(schema.GroupKind{}, "w1", nil)
 	timeout := apierrors.NewInternalError(errors.New("the webhook timed out"))

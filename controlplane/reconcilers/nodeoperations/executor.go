@@ -42,8 +42,8 @@ type operation struct {
 	drain   *workload.Drain
 	pending workload.Pending
 
-	canaryRun  workload.CanaryRun
-	withdrawal nodeops.Withdrawal
+	canaryRun       workload.CanaryRun
+	revertedObjects nodeops.RevertedObjects
 }
 
 // operate reconciles one Machine.
@@ -164,7 +164,7 @@ func (o *operation) interval() time.Duration {
 	switch {
 	case o.State.Running():
 		return max(min(o.Now.Sub(record.Since)/4, longest), shortestInterval)
-	case !o.result.ready, o.State.History.Sync.Pending(), o.State.History.Owed != nil:
+	case !o.result.ready, o.State.History.Sync.Pending(), o.State.History.DeferredCleanup != nil:
 		return min(o.PollInterval, o.HealthInterval)
 	default:
 		return o.HealthInterval

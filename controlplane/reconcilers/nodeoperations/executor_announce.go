@@ -53,8 +53,8 @@ func (o *operation) announceWarnings(next nodeops.State) {
 		o.event(corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Stopped the rollout: "+next.Failure.Message)
 	}
 
-	if doubt := next.History.Trial.Doubt; doubt.Untested() && !o.State.History.Trial.Doubt.Untested() {
-		o.event(corev1.EventTypeWarning, "ChangeInDoubt", "Reverting the change on this node, to see whether it is the cause: "+doubt.Problem)
+	if investigation := next.History.Trial.Investigation; investigation.AwaitsComparison() && !o.State.History.Trial.Investigation.AwaitsComparison() {
+		o.event(corev1.EventTypeWarning, "ChangeInDoubt", "Reverting the change on this node, to see whether it is the cause: "+investigation.Problem)
 	}
 
 	step := o.State.Record.Step

@@ -119,7 +119,7 @@ func (o *operation) assess(ctx context.Context) error {
 	node := o.assessedNode()
 	key := nodeops.Digest(o.basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, nodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
-		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.Armed != nil,
+		o.tcp.Generation, o.config.Generation, o.config.Status.ConfigContract, o.Node.System, o.Node.BootID, o.State.History.Rebooted, o.State.History.InstalledUpgrade != nil,
 		o.State.History.Booted, o.State.Interrupted(), node.Facts(), o.takeBackTarget(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config),
 		o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation]))
 

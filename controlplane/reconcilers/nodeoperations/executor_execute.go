@@ -96,7 +96,7 @@ func (o *operation) act(ctx context.Context, decision steps.Decision) error {
 		result = steps.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
 	}
 
-	o.Now, result.Withdrawal = o.Clock.Now(), o.withdrawal
+	o.Now, result.RevertedObjects = o.Clock.Now(), o.revertedObjects
 
 	if saveErr := o.save(ctx, steps.After(o.Operation, decision, result)); saveErr != nil {
 		return saveErr
@@ -269,7 +269,7 @@ func beforeDrain(machine *clusterv1.Machine) bool {
 
 // releaseNode uncordons a Node whose record was removed by hand, or that a second manager cordoned late.
 func (o *operation) releaseNode(ctx context.Context) error {
-	if o.Deleting || o.State.History.Owed != nil || !o.hasNodeChanges(ctx) {
+	if o.Deleting || o.State.History.DeferredCleanup != nil || !o.hasNodeChanges(ctx) {
 		return nil
 	}
 

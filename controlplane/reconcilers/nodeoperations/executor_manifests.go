@@ -145,7 +145,7 @@ func (o *operation) manifestClient(ctx context.Context) (client.Client, error) {
 	return workload.ConnectToNode(ctx, o.Client, o.key, apiAddress(node))
 }
 
-// syncManifests first withdraws the objects of an undone change, which may reject other writes. It prunes last, so that a replacement
+// syncManifests first reverts the objects of an undone change, which may reject other writes. It prunes last, so that a replacement
 // exists before what it replaces is deleted.
 func (o *operation) syncManifests(ctx context.Context, sync *nodeops.ManifestSync) error {
 	if o.Disruption.Unused {
@@ -159,7 +159,7 @@ func (o *operation) syncManifests(ctx context.Context, sync *nodeops.ManifestSyn
 		return err
 	}
 
-	if len(sync.ExtraManifests) == 0 && len(sync.Withdrawn) == 0 {
+	if len(sync.ExtraManifests) == 0 && len(sync.ToRevert) == 0 {
 		return workload.ApplyManifests(ctx, live, own)
 	}
 
@@ -173,7 +173,7 @@ func (o *operation) syncManifests(ctx context.Context, sync *nodeops.ManifestSyn
 	// An object may have moved to any manifest.
 	current := workload.ObjectRefs(slices.Concat(allOwn, extra.objects))
 
-	err = cmp.Or(o.withdrawObjects(ctx, live, sync, current), workload.ApplyManifests(ctx, live, own), o.applyExtraManifests(ctx, live, sync, allOwn, extra))
+	err = cmp.Or(o.revertObjects(ctx, live, sync, current), workload.ApplyManifests(ctx, live, own), o.applyExtraManifests(ctx, live, sync, allOwn, extra))
 	if err != nil {
 		return err
 	}
@@ -223,20 +223,20 @@ func (o *operation) applyExtraManifests(ctx context.Context, live client.Client,
 	return nil
 }
 
-// withdrawObjects does nothing for the changes of earlier releases, which did not record when they began.
-func (o *operation) withdrawObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) (err error) {
-	if sync.Introduced.IsZero() || len(sync.Withdrawn) == 0 {
+// revertObjects does nothing for the changes of earlier releases, which did not record when they began.
+func (o *operation) revertObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) (err error) {
+	if sync.Introduced.IsZero() || len(sync.ToRevert) == 0 {
 		return nil
 	}
 
-	change := workload.UndoneChange{Objects: sync.Withdrawn, Current: current, Began: sync.Introduced}
+	change := workload.UndoneChange{Objects: sync.ToRevert, Current: current, Began: sync.Introduced}
 	if _, change.Overwritten, err = o.readOverwritten(ctx); err != nil {
 		return err
 	}
 
-	o.withdrawal, err = workload.Withdraw(ctx, live, change)
-	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was reverted", xslices.Map(o.withdrawal.Removed, nodeops.ObjectRef.String))
-	o.reportObjects(eventObjectsSkipped, "Left alone, although the change that created them was reverted", xslices.Map(o.withdrawal.Left, nodeops.ObjectRef.String))
+	o.revertedObjects, err = workload.RevertObjects(ctx, live, change)
+	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was reverted", xslices.Map(o.revertedObjects.Removed, nodeops.ObjectRef.String))
+	o.reportObjects(eventObjectsSkipped, "Left alone, although the change that created them was reverted", xslices.Map(o.revertedObjects.Left, nodeops.ObjectRef.String))
 
 	return err
 }

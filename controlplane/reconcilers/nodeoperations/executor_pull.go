@@ -181,7 +181,7 @@ func (o *operation) needs() (needs machineconfig.BootNeeds, err error) {
 		needs, err = machineconfig.BootNeedsOf(o.Node.Active, work.Target.Version)
 	}
 
-	if work.Installer != "" && !o.State.History.Armed.In(o.Node.BootID) {
+	if work.Installer != "" && !o.State.History.InstalledUpgrade.AwaitsReboot(o.Node.BootID) {
 		needs.SystemImages = slices.Insert(needs.SystemImages, 0, work.Installer)
 	}
 

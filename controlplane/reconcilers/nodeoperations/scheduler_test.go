@@ -390,7 +390,7 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 		"insisted, without a failure": {given: insisted, want: false},
 		"failed, not insisted":        {given: failed, want: false},
 		"overruled":                   {given: all(insisted, failed), want: true},
-		"its orders are withdrawn":    {given: hadOrders, want: true},
+		"its orders have ended":       {given: hadOrders, want: true},
 	}.check(t, idleWorker, func(o *operation) (woken bool) {
 		v := view(o)
 		v.Unused = true // so that nothing is queried

@@ -104,18 +104,18 @@ func withUpToDateCondition(machines []*clusterv1.Machine) []*clusterv1.Machine {
 }
 
 // aggregate merges a condition across Machines, as Cluster API does.
-func aggregate(ctx context.Context, machines []*clusterv1.Machine, of, into, bad, doubtful, good string) metav1.Condition {
+func aggregate(ctx context.Context, machines []*clusterv1.Machine, of, into, bad, uncertain, good string) metav1.Condition {
 	if len(machines) == 0 {
 		return trueCondition(into, controlplanev1.NoReplicasReason, "")
 	}
 
 	made, err := conditions.NewAggregateCondition(machines, of, conditions.TargetConditionType(into), conditions.CustomMergeStrategy{
-		MergeStrategy: conditions.DefaultMergeStrategy(conditions.ComputeReasonFunc(conditions.GetDefaultComputeMergeReasonFunc(bad, doubtful, good))),
+		MergeStrategy: conditions.DefaultMergeStrategy(conditions.ComputeReasonFunc(conditions.GetDefaultComputeMergeReasonFunc(bad, uncertain, good))),
 	})
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to aggregate a Machine condition", "condition", of)
 
-		return unknownCondition(into, doubtful, "Failed to aggregate the Machines' conditions")
+		return unknownCondition(into, uncertain, "Failed to aggregate the Machines' conditions")
 	}
 
 	return *made

@@ -146,7 +146,7 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 	}
 
 	serving, maybe := countByStatus(seen.own(), slices.Collect(maps.Keys(components))...)
-	healthy, doubtful := countByStatus(seen.own(), controlplanev1.MachineEtcdMemberHealthyCondition)
+	healthy, uncertain := countByStatus(seen.own(), controlplanev1.MachineEtcdMemberHealthyCondition)
 
 	voters := members.Voters()
 	if members.Agreement < etcd.Unsettled {
@@ -170,7 +170,7 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 		return falseCondition(condition, controlplanev1.NotAvailableReason, capitalize(seen.operations.EndpointDown))
 	case len(problems) == 0:
 		return trueCondition(condition, controlplanev1.AvailableReason, "")
-	case healthy+doubtful >= quorum && serving+maybe > 0:
+	case healthy+uncertain >= quorum && serving+maybe > 0:
 		return unknownCondition(condition, controlplanev1.AvailableUnknownReason, message)
 	default:
 		return falseCondition(condition, controlplanev1.NotAvailableReason, message)

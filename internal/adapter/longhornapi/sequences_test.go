@@ -84,7 +84,7 @@ func TestOnlyCurrentCopyIsKeptWhileTheManagersAreDown(t *testing.T) {
 	w.Expect(action()).To(Equal(storage.StepWait), "the managers are back, but the engine's status stays frozen")
 }
 
-func TestEvictionOfDetachedVolumesIsNeverWithdrawn(t *testing.T) {
+func TestEvictionOfDetachedVolumesIsNeverCanceled(t *testing.T) {
 	w := newWorld(t, []string{"a", "b", "c", "d"},
 		longhornsim.NewVolume("one").On("a"), longhornsim.NewVolume("three").On("a", "b", "c"), longhornsim.NewVolume("new").On("a", "b").NeverUsed())
 	w.Nodes["a"].Spec.AllowScheduling, w.Nodes["a"].Spec.EvictionRequested = false, true

@@ -235,7 +235,7 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 		"another slot":               {from: tpmKey, to: "{slot: 2, tpm: {}}", losesKey: true, obstacle: lockedOut},
 		"another KMS":                {from: "{slot: 0, kms: {endpoint: a}}", to: "{slot: 0, kms: {endpoint: b}}", losesKey: true, obstacle: lockedOut},
 		"new key is not enrolled":    {from: bothKeys, to: tpmKey, enrollmentFailed: true, losesKey: true, obstacle: "Talos failed to enroll"},
-		"failed key is withdrawn":    {from: bothKeys, to: passphraseKey, enrollmentFailed: true, losesKey: true},
+		"failed key is removed":      {from: bothKeys, to: passphraseKey, enrollmentFailed: true, losesKey: true},
 	}
 
 	for _, form := range []struct{ volumeID, format string }{

@@ -258,22 +258,22 @@ func (p *planner) bootstrapCandidate() *Machine {
 
 // awaitEtcdDataReports names the machines that may have etcd data.
 func (p *planner) awaitEtcdDataReports() *Decision {
-	var doubtful []string
+	var uncertain []string
 
 	for i := range p.Machines {
 		if m := &p.Machines[i]; (m.HadAddress || len(m.RecordedMembers) > 0) && !m.hasNoEtcdData() {
-			doubtful = append(doubtful, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
+			uncertain = append(uncertain, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
 		}
 	}
 
-	if len(doubtful) == 0 {
+	if len(uncertain) == 0 {
 		return nil
 	}
 
 	return wait(controlplanev1.PlanBootstrapUnprovenReason,
 		"Cannot bootstrap etcd until every Machine that ever had an address reports whether it has etcd data. Fix the node, or delete its Machine "+
 			"if the node is gone: %s",
-		prose.Named(doubtful))
+		prose.Named(uncertain))
 }
 
 // releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and then break

@@ -122,8 +122,8 @@ func orphansOf(cluster etcd.Cluster) []etcd.MemberID {
 // NeedsNodes reports whether the decision needs the workload cluster's Nodes, which an unmatched member may run on.
 func NeedsNodes(s Snapshot) bool { return len(EtcdOf(s).Unowned()) > 0 }
 
-// unmatchedMember returns a member that certainly belongs to no Machine except the excused ones. If that is uncertain, doubt
-// explains why.
+// unmatchedMember returns a member that certainly belongs to no Machine except the excused ones. If that is not known,
+// uncertainty explains why.
 func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.MemberState, uncertainty string) {
 	unowned := p.etcd.Unowned()
 	if len(unowned) == 0 {

@@ -38,8 +38,8 @@ type ManifestSync struct {
 	// Before describes the ExtraManifests before the change. Its objects may be pruned.
 	Before ManifestState `json:"before,omitzero"`
 
-	// Withdrawn are the objects of an undone change that began at Introduced. See Withdrawal for what happens to them.
-	Withdrawn  []ObjectRef `json:"withdrawn,omitempty"`
+	// ToRevert are the objects of an undone change that began at Introduced. See RevertedObjects for what happens to them.
+	ToRevert   []ObjectRef `json:"withdrawn,omitempty"`
 	Introduced time.Time   `json:"introduced,omitzero"`
 
 	// Problem is why the last attempt outside StepSync failed, and Retry when the next is due.
@@ -56,9 +56,9 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	m.Manifests = union(earlier.Manifests, m.Manifests)
 	m.ExtraManifests = union(earlier.ExtraManifests, m.ExtraManifests)
 	m.Before.Objects = union(earlier.Before.Objects, m.Before.Objects)
-	m.Withdrawn = union(earlier.Withdrawn, m.Withdrawn)
+	m.ToRevert = union(earlier.ToRevert, m.ToRevert)
 
-	if len(earlier.Withdrawn) > 0 {
+	if len(earlier.ToRevert) > 0 {
 		m.Introduced = Earliest(m.Introduced, earlier.Introduced)
 	}
 
@@ -110,10 +110,10 @@ type ManifestTrial struct {
 	// Unhealthy names the Machines that had a symptom before.
 	Unhealthy []string `json:"unhealthy,omitempty"`
 
-	// Spared are the objects that the change has added, and that stay in the cluster while it is undone to test a doubt.
+	// Spared are the objects that the change has added, and that stay in the cluster while it is undone for an investigation.
 	Spared []ObjectRef `json:"spared,omitempty"`
 
-	Withdrawal Withdrawal `json:"withdrawal,omitzero"`
+	RevertedObjects RevertedObjects `json:"withdrawal,omitzero"`
 }
 
 // Explains reports whether the manifests may be why a Machine has a symptom.

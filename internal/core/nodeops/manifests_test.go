@@ -17,10 +17,10 @@ func TestManifestSyncIncludesWhatAnEarlierOneHasLeftPending(t *testing.T) {
 	syncOf := func(since time.Time, names ...string) nodeops.ManifestSync {
 		sync := nodeops.ManifestSync{Since: since, Introduced: since, Manifests: names, ExtraManifests: names}
 		for _, name := range names {
-			sync.Withdrawn = append(sync.Withdrawn, nodeops.ObjectRef{Name: name})
+			sync.ToRevert = append(sync.ToRevert, nodeops.ObjectRef{Name: name})
 		}
 
-		sync.Before.Objects = sync.Withdrawn
+		sync.Before.Objects = sync.ToRevert
 
 		return sync
 	}

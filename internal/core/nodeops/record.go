@@ -237,11 +237,11 @@ type History struct {
 	// Sync is pending until the cluster has the manifests of the node's config.
 	Sync ManifestSync `json:"sync,omitzero"`
 
-	// Owed is the cleanup that an operation could not do without the Kubernetes API. It runs once the API is back.
-	Owed *Record `json:"owed,omitempty"`
+	// DeferredCleanup is the cleanup that an operation could not do without the Kubernetes API. It runs once the API is back.
+	DeferredCleanup *Record `json:"owed,omitempty"`
 
-	// Armed is the upgrade that the next boot starts. A second install before that would delete the rollback image.
-	Armed *Armed `json:"armed,omitempty"`
+	// InstalledUpgrade is the upgrade that the next boot starts. A second install before that would delete the rollback image.
+	InstalledUpgrade *InstalledUpgrade `json:"armed,omitempty"`
 
 	// Replaced is the image that the last install was to replace.
 	Replaced Replaced `json:"replaced,omitzero"`
@@ -276,8 +276,8 @@ type Retries struct {
 	Count int    `json:"count"`
 }
 
-// Armed is an upgrade that was installed during one boot.
-type Armed struct {
+// InstalledUpgrade is an upgrade that was installed during one boot.
+type InstalledUpgrade struct {
 	BootID string `json:"bootID"`
 	Work   Work   `json:"work"`
 
@@ -288,8 +288,8 @@ type Armed struct {
 	Failed bool `json:"failed,omitempty"`
 }
 
-// In reports whether there is such an upgrade, and the node is still in that boot.
-func (a *Armed) In(bootID string) bool { return a != nil && a.BootID == bootID }
+// AwaitsReboot reports whether there is such an upgrade, and the node is still in that boot.
+func (u *InstalledUpgrade) AwaitsReboot(bootID string) bool { return u != nil && u.BootID == bootID }
 
 // Replaced is an image that an upgrade was to replace. A node that runs it again may have been started from the boot menu.
 type Replaced struct {
@@ -391,15 +391,15 @@ func (s State) Running() bool { return s.Record.ID != "" }
 // Failed reports whether a failure is recorded.
 func (s State) Failed() bool { return s.Failure != Failure{} }
 
-// Interrupted reports whether an operation may have left the node broken: an upgrade has failed, or cleanup is owed.
-func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.OwesCleanup() }
+// Interrupted reports whether an operation may have left the node broken: an upgrade has failed, or cleanup is pending.
+func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.CleanupPending() }
 
-// OwesCleanup reports whether cleanup is owed, including while it runs. A manager that has just started attempts it without the API.
-func (s State) OwesCleanup() bool { return s.History.Owed != nil || s.Record.Cleanup }
+// CleanupPending reports whether cleanup is deferred, or is running now. A manager that has just started attempts it without the API.
+func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.Cleanup }
 
-// owesHook reports whether the second hook has yet to succeed.
-func (s State) owesHook() bool {
-	return s.Record.Hooks.Open() || s.History.Owed != nil && s.History.Owed.Hooks.Open()
+// afterRebootHookPending reports whether the second hook has yet to succeed.
+func (s State) afterRebootHookPending() bool {
+	return s.Record.Hooks.Open() || s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.Open()
 }
 
 func (s *State) parts() map[string]any {
@@ -453,7 +453,7 @@ func (s State) Store(annotations map[string]string) error {
 
 	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
 
-	if s.owesHook() {
+	if s.afterRebootHookPending() {
 		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
 	}
 

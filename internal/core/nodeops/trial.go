@@ -59,7 +59,7 @@ type Trial struct {
 	// Interruptible is true for a worker that its provider may reclaim at any time.
 	Interruptible bool `json:"interruptible,omitempty"`
 
-	Doubt Doubt `json:"doubt,omitzero"`
+	Investigation Investigation `json:"doubt,omitzero"`
 
 	// RepairsDrift is true if the config before the change came from another tool.
 	RepairsDrift bool `json:"repairsDrift,omitempty"`
@@ -93,7 +93,7 @@ func (t Trial) LastManifests() ManifestTrial {
 // MayBeReclaimed reports whether a failure of the node is no evidence against the change: the node is interruptible, and has not failed
 // with the change before.
 func (t Trial) MayBeReclaimed() bool {
-	failedBefore := t.Doubt.Phase == DoubtRepeated && t.Doubt.Key == ""
+	failedBefore := t.Investigation.Phase == InvestigationRepeated && t.Investigation.Key == ""
 
 	return t.Interruptible && !failedBefore
 }

@@ -26,43 +26,43 @@ func TestChangeThatCannotHarmWorkloadsIsWatchedOnlyIfTheUserSetsThePeriod(t *tes
 	check.Equal(t, time.Minute, timing.WatchPeriod(contained))
 }
 
-// A doubt is a symptom that a change may have caused. It is tested by undoing the change, and then by applying it again (phase Repeated).
-func TestDoubtIsUntestedUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *testing.T) {
-	for phase, want := range map[nodeops.DoubtPhase]struct{ raised, untested, repeats bool }{
-		"":                      {},
-		nodeops.DoubtUndoing:    {raised: true, untested: true},
-		nodeops.DoubtTakingBack: {raised: true, untested: true},
-		nodeops.DoubtUndone:     {raised: true},
-		nodeops.DoubtRepeated:   {raised: true, repeats: true},
+// An investigation tests whether a change has caused a symptom. It undoes the change, and then applies it again (phase Repeated).
+func TestInvestigationAwaitsItsComparisonUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *testing.T) {
+	for phase, want := range map[nodeops.InvestigationPhase]struct{ raised, untested, repeats bool }{
+		"":                              {},
+		nodeops.InvestigationUndoing:    {raised: true, untested: true},
+		nodeops.InvestigationTakingBack: {raised: true, untested: true},
+		nodeops.InvestigationUndone:     {raised: true},
+		nodeops.InvestigationRepeated:   {raised: true, repeats: true},
 	} {
 		work := &nodeops.Work{Key: "own"}
-		aboutWork, aboutNode := nodeops.Doubt{Phase: phase, Key: work.Key}, nodeops.Doubt{Phase: phase}
+		aboutWork, aboutNode := nodeops.Investigation{Phase: phase, Key: work.Key}, nodeops.Investigation{Phase: phase}
 
 		check.EqualIn(t, string(phase), want.repeats, aboutWork.Repeats(work))
 		check.EqualIn(t, string(phase), false, aboutNode.Repeats(work))
 
-		for _, d := range []nodeops.Doubt{aboutWork, aboutNode} {
-			check.EqualIn(t, string(phase), want.raised, d.Raised())
-			check.EqualIn(t, string(phase), want.untested, d.Untested())
+		for _, d := range []nodeops.Investigation{aboutWork, aboutNode} {
+			check.EqualIn(t, string(phase), want.raised, d.Started())
+			check.EqualIn(t, string(phase), want.untested, d.AwaitsComparison())
 		}
 	}
 }
 
 // A provider may reclaim an interruptible node at any time. Phase Repeated is the second attempt at a change, after the node or a workload failed.
 func TestLostNodeIsExcusedAsReclaimedOnlyIfItIsInterruptibleAndWasNotLostWithTheChangeBefore(t *testing.T) {
-	for phase, afterNodeFailure := range map[nodeops.DoubtPhase]bool{
-		"": true, nodeops.DoubtUndoing: true, nodeops.DoubtTakingBack: true, nodeops.DoubtUndone: true, nodeops.DoubtRepeated: false,
+	for phase, afterNodeFailure := range map[nodeops.InvestigationPhase]bool{
+		"": true, nodeops.InvestigationUndoing: true, nodeops.InvestigationTakingBack: true, nodeops.InvestigationUndone: true, nodeops.InvestigationRepeated: false,
 	} {
-		nodeFailed, workloadFailed := nodeops.Doubt{Phase: phase}, nodeops.Doubt{Phase: phase, Key: "key"}
+		nodeFailed, workloadFailed := nodeops.Investigation{Phase: phase}, nodeops.Investigation{Phase: phase, Key: "key"}
 
-		check.EqualIn(t, "the node in "+string(phase), afterNodeFailure, nodeops.Trial{Doubt: nodeFailed, Interruptible: true}.MayBeReclaimed())
-		check.EqualIn(t, "a workload in "+string(phase), true, nodeops.Trial{Doubt: workloadFailed, Interruptible: true}.MayBeReclaimed())
-		check.EqualIn(t, "an ordinary node", false, nodeops.Trial{Doubt: nodeFailed}.MayBeReclaimed() || nodeops.Trial{Doubt: workloadFailed}.MayBeReclaimed())
+		check.EqualIn(t, "the node in "+string(phase), afterNodeFailure, nodeops.Trial{Investigation: nodeFailed, Interruptible: true}.MayBeReclaimed())
+		check.EqualIn(t, "a workload in "+string(phase), true, nodeops.Trial{Investigation: workloadFailed, Interruptible: true}.MayBeReclaimed())
+		check.EqualIn(t, "an ordinary node", false, nodeops.Trial{Investigation: nodeFailed}.MayBeReclaimed() || nodeops.Trial{Investigation: workloadFailed}.MayBeReclaimed())
 	}
 }
 
 func TestSuspectWorkloadIsRecognizedByNameWhateverItsAvailability(t *testing.T) {
-	d := nodeops.Doubt{Suspects: []nodeops.Workload{{Name: "web", Available: 2}}}
+	d := nodeops.Investigation{Suspects: []nodeops.Workload{{Name: "web", Available: 2}}}
 	check.Equal(t, true, d.IsSuspect(nodeops.Workload{Name: "web"}))
 	check.Equal(t, false, d.IsSuspect(nodeops.Workload{Name: "db"}))
 }

@@ -251,9 +251,9 @@ func TestRotationRequestIsFulfilledOnce(t *testing.T) {
 		"by an empty value": {
 			map[string]string{asked: ""}, map[string]string{asked: "", answered: ""},
 		},
-		"answered":          {map[string]string{asked: "1", answered: "1"}, map[string]string{asked: "1", answered: "1"}},
-		"again":             {map[string]string{asked: "2", answered: "1"}, map[string]string{asked: "2", answered: "2"}},
-		"request withdrawn": {map[string]string{answered: "1"}, map[string]string{}},
+		"answered":         {map[string]string{asked: "1", answered: "1"}, map[string]string{asked: "1", answered: "1"}},
+		"again":            {map[string]string{asked: "2", answered: "1"}, map[string]string{asked: "2", answered: "2"}},
+		"request canceled": {map[string]string{answered: "1"}, map[string]string{}},
 	}
 
 	for name, tc := range tests {

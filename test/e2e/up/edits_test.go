@@ -165,7 +165,7 @@ func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	l.succeeds("rotate-ca", "--dir", folder, "--yes")
 	declined := l.up(2)
 	l.Expect(declined).To(MatchRegexp(`this run also:\n +Rotates the Talos CA`))
-	l.Expect(l.follow(declined, "rotate-ca")).To(ContainSubstring("Withdrew the request"))
+	l.Expect(l.follow(declined, "rotate-ca")).To(ContainSubstring("Canceled the request"))
 	l.Expect(l.changes()).To(Equal(before))
 
 	l.edit("cluster.yaml", `host: "`+l.endpoint, `host: "lab.invalid`)

@@ -38,7 +38,7 @@ func TestRemediesWorkAfterUpHasExited(t *testing.T) {
 	l.up(0, "--yes")
 
 	l.succeeds("reboot", "lab-worker-1", "--dir", folder)
-	l.Expect(l.follow(l.up(2), "reboot")).To(ContainSubstring("Withdrew the request"))
+	l.Expect(l.follow(l.up(2), "reboot")).To(ContainSubstring("Canceled the request"))
 
 	// Without --yes, this run would stop if it still wanted the reboot.
 	l.write("eviction.yaml", evictionPatch)

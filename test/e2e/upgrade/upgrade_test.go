@@ -83,7 +83,7 @@ func upgradeWithPendingChanges(c *cluster) {
 	}).Should(ContainSubstring("clusterctl ichor enable-operations"), "the new manager reports how to activate the pending upgrade")
 	c.Consistently(c.nodes, 30*time.Second, 2*time.Second).Should(Equal(before))
 
-	c.t.Log("Withdraw the Talos upgrade, and activate node operations")
+	c.t.Log("Cancel the Talos upgrade, and activate node operations")
 	c.patch(&bootstrapv1.TalosClusterConfig{}, clusterName, `{"spec":{"talos":{"version":%q}}}`, builder.TalosVersion)
 	c.Eventually(c.plan).Should(HaveField("Nodes", HaveEach(HaveField("Target.Version", builder.TalosVersion))))
 	c.annotate(&controlplanev1.TalosControlPlane{}, controlPlaneName, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)

@@ -334,8 +334,8 @@ func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
 func (a *audit) checkStart(name string, before *nodeops.State, record *nodeops.Record) {
 	a.Log(name, fmt.Sprintf("%s, to %s", record.Step, record.Work.Summary))
 	a.Never(!slices.Contains(steps.First, record.Step), "an operation on %s starts at %s", name, record.Step)
-	a.Never(record.Step == nodeops.StepRestore && before.History.Owed == nil, "%s starts cleanup that it does not owe", name)
-	a.Never(record.Cordons() && !record.Cleanup && before.History.Owed != nil, "%s starts a drain while it owes cleanup", name)
+	a.Never(record.Step == nodeops.StepRestore && before.History.DeferredCleanup == nil, "%s starts cleanup that was not deferred", name)
+	a.Never(record.Cordons() && !record.Cleanup && before.History.DeferredCleanup != nil, "%s starts a drain although its cleanup is deferred", name)
 
 	work := &record.Work
 	hasFailed := before.Failure.Kind == work.Kind && before.Failure.Goal == work.Goal
@@ -372,8 +372,8 @@ func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 	a.Never(a.Add(name, earlierInstalls, 0)+1 < a.Installs(name), "a second install on %s deletes its rollback image", name)
 
 	// The remaining invariants then apply to the end of the cleanup, without which the cluster does not converge.
-	if owed := after.History.Owed; owed != nil {
-		a.Never(unpaired && !owed.Hooks.Open(), "the operation on %s forgets that it owes its second hook", name)
+	if deferred := after.History.DeferredCleanup; deferred != nil {
+		a.Never(unpaired && !deferred.Hooks.Open(), "the operation on %s forgets its pending second hook", name)
 
 		return
 	}

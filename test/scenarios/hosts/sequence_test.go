@@ -228,7 +228,7 @@ func (s *sequence) converged(g Gomega) {
 
 var insistCommand = regexp.MustCompile(`ichor (insist \w+)`)
 
-// converge withdraws the harmful patch, and then follows the advice of the plan until the cluster has converged.
+// converge deletes the harmful patch, and then follows the advice of the plan until the cluster has converged.
 func (s *sequence) converge() {
 	s.deletePatch(harmfulPatch)
 	s.wait(5) // so that the plan reflects it

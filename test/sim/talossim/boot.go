@@ -63,7 +63,7 @@ type boot struct {
 	// published holds the resources that the node currently serves. publishing guards it.
 	publishing sync.Mutex
 	published  map[string]resource.Resource
-	// destroyed counts the resources that were withdrawn, and stored is the config on disk as it was last parsed.
+	// destroyed counts the resources that were removed, and stored is the config on disk as it was last parsed.
 	destroyed atomic.Int64
 	stored    atomic.Pointer[storedConfig]
 	// confirmed is set once the node has been ready in this boot, which makes a preceding Talos upgrade permanent. An upgrade that is

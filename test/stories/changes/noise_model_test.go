@@ -71,11 +71,11 @@ type noisyCluster struct {
 	work   nodeops.Work
 	harm   harm
 
-	now     time.Time
-	nodes   []*noisyNode
-	edits   map[string]int64
-	verdict rolloutwatch.Verdict
-	doubted bool
+	now          time.Time
+	nodes        []*noisyNode
+	edits        map[string]int64
+	verdict      rolloutwatch.Verdict
+	investigated bool
 
 	// failure is why the rollout first stopped.
 	failure string
@@ -260,7 +260,7 @@ func (c *noisyCluster) operate(n *noisyNode) {
 
 	o.State = d.State
 	n.State, n.Leased, n.Assessment = d.State, d.State.Running(), c.assess(n, o.TakesBack())
-	c.doubted = c.doubted || n.State.History.Trial.Doubt.Raised()
+	c.investigated = c.investigated || n.State.History.Trial.Investigation.Started()
 }
 
 // availability reads a Kubernetes API in which each application is a ReplicaSet.

@@ -44,7 +44,7 @@ func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
 		link    = workFor(nodeops.ImpactNetwork, configchange.Try, "LinkConfig")
 		kubelet = workFor(nodeops.ImpactRestart, configchange.Restart, "KubeletConfig")
 
-		harmless, doubted, stopped int
+		harmless, investigated, stopped int
 	)
 
 	for seed := range tier.Pick[uint64](800, 8000) {
@@ -73,20 +73,20 @@ func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
 			stopped++
 		case changed != len(c.nodes):
 			t.Errorf("seed %d: only %d nodes have the change", seed, changed)
-		case c.doubted:
-			doubted++
+		case c.investigated:
+			investigated++
 		}
 
 		harmless++
 	}
 
-	t.Logf("Of %d harmless changes, %d stayed after a doubt, and %d were stopped", harmless, doubted, stopped)
+	t.Logf("Of %d harmless changes, %d stayed after an investigation, and %d were stopped", harmless, investigated, stopped)
 
 	if stopped*100 > harmless {
 		t.Error("more than 1 in 100 harmless changes is stopped")
 	}
 
-	if doubted*10 < harmless {
+	if investigated*10 < harmless {
 		t.Error("the noise is too weak to test anything")
 	}
 }

@@ -56,7 +56,7 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 			})
 			c.Reports(controlplanev1.OutsideWindowReason, "Machine w2", "maintenance window later opens at")
 			c.Expect(c.Events()).To(ContainElement(HavePrefix("Normal OutsideWindow")))
-			c.SetTalos("w1", bubble.TalosNext) // withdraws the upgrade of w2, so that the story can end
+			c.SetTalos("w1", bubble.TalosNext) // cancels the upgrade of w2, so that the story can end
 		}),
 		"gate-holds-a-reboot-and-a-deletion": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 			setOpen := useGate(c)
@@ -149,7 +149,7 @@ func TestMachineWithoutAConfigOrANodeIsReportedUntilItIsRepaired(t *testing.T) {
 
 			config.ResourceVersion = ""
 			c.Create(config)
-			c.SetTalos("w2", bubble.TalosNext) // withdraws the upgrade of w1, so that the story can end
+			c.SetTalos("w2", bubble.TalosNext) // cancels the upgrade of w1, so that the story can end
 		}),
 		"node-that-never-joined-is-repaired": bubble.Shape{}.Story(func(c *bubble.Cluster) {
 			const kubelet = "{kind: KubeletConfig, kubeletConfig: {config: {cpuManagerPolicy: fastest}}}"

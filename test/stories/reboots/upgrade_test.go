@@ -33,14 +33,14 @@ var upgradeStories = map[string]bubble.Story{
 		c.Stops(bubble.RolledBack)
 		c.SetTalos("", bubble.TalosFirst)
 	}),
-	"upgrade-is-withdrawn-while-not-ready": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+	"upgrade-is-canceled-while-not-ready": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.ReadyTimeoutSeconds = 3600 })
 		c.Node("w1").SetFaults(bubble.NeverReady)
 		c.SetTalos("w1", bubble.TalosNext)
 		c.Reports(bubble.Running, "waiting for the node to become ready")
 		c.SetTalos("w1", bubble.TalosFirst)
 	}),
-	"upgrade-is-withdrawn-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+	"upgrade-is-canceled-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		c.SetTalos("w1", bubble.TalosNext)
 		c.RunTo("w1", nodeops.StepDrain)
 		c.SetTalos("w1", bubble.TalosFirst)

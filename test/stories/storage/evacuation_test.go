@@ -126,13 +126,13 @@ func aroundWrites(api client.WithWatch, around func(ctx context.Context, write f
 func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		var (
-			armed, dead atomic.Bool
-			kills       atomic.Int32
+			injecting, dead atomic.Bool
+			kills           atomic.Int32
 		)
 
 		c.InstallLonghorn("cp1", []string{"w1"})
 		c.ProtectMachines(aroundWrites(c.API, func(ctx context.Context, write func() error) error {
-			if !armed.Load() {
+			if !injecting.Load() {
 				return write()
 			}
 
@@ -145,7 +145,7 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 			return ctx.Err()
 		}))
 
-		armed.Store(true)
+		injecting.Store(true)
 		c.DeleteMachine("w1")
 
 		for done := func() bool { return !exists(c, "w1") && len(leaseEntries(c)) == 0 }; !done(); c.StartManager() {

@@ -29,7 +29,7 @@ func (r *Rotation) ca() secrets.CA {
 	return secrets.TalosCA
 }
 
-// Requests returns the Request that starts the rotation or lists the pods, and the one that withdraws the rotation.
+// Requests returns the Request that starts the rotation or lists the pods, and the one that cancels the rotation.
 func (r *Rotation) Requests() (run, cancel Request) {
 	run = func(c *Cluster, ctx context.Context, _ string) (string, error) {
 		if r.ListPods {
@@ -62,7 +62,7 @@ func (c *Cluster) cancelRotation(ctx context.Context, ca secrets.CA) (string, er
 	case !rotation.Pending():
 		return "No rotation of the " + ca.String() + " is requested", nil
 	default:
-		return "Withdrew the request to rotate the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, nil)
+		return "Canceled the request to rotate the " + ca.String(), annotate(ctx, c.Client, c.ControlPlane, ca.Annotations().Ask, nil)
 	}
 }
 

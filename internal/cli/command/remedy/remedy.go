@@ -90,7 +90,7 @@ func (c *Cluster) Reboot(ctx context.Context, host string) (string, error) {
 	return "Requested a reboot of " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, newRequest())
 }
 
-// CancelReboot withdraws the request to reboot a host.
+// CancelReboot cancels the request to reboot a host.
 func (c *Cluster) CancelReboot(ctx context.Context, host string) (string, error) {
 	m, err := c.machine(ctx, host)
 	if err != nil {
@@ -105,7 +105,7 @@ func (c *Cluster) CancelReboot(ctx context.Context, host string) (string, error)
 		return "No reboot of " + host + " is requested", nil
 	}
 
-	return "Withdrew the request to reboot " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, nil)
+	return "Canceled the request to reboot " + host, annotate(ctx, c.Client, m, controlplanev1.RebootAnnotation, nil)
 }
 
 // RebootRequested reports whether a Machine has a request to reboot that has not been served.

@@ -122,7 +122,7 @@ func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
 // bootFailed reports whether an operation is stuck after its reboot, or has ended with a control-plane node and the Kubernetes API down.
 func bootFailed(m *clusterv1.Machine, state nodeops.State) bool {
 	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
-	leftDown := state.OwesCleanup() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook
+	leftDown := state.CleanupPending() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook
 
 	return stuck || leftDown
 }

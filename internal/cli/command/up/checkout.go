@@ -12,7 +12,7 @@ import (
 )
 
 // checkAge refuses a folder that is older than the applied one. It returns the objects for which it cannot tell.
-func (r *run) checkAge(ctx context.Context) (doubtful []string, err error) {
+func (r *run) checkAge(ctx context.Context) (conflicting []string, err error) {
 	history, folder := r.history(), r.checkout()
 	differing := history.Differing(folder)
 
@@ -30,7 +30,7 @@ func (r *run) checkAge(ctx context.Context) (doubtful []string, err error) {
 			"update it, for example with git pull once those edits are pushed. To revert them on purpose, add --revert", r.Folder.Path, prose.Names(verdict.Undone))
 	}
 
-	return verdict.Doubtful, nil
+	return verdict.Conflicting, nil
 }
 
 // recordFolder makes the folder the applied one. The caller saves the state.

@@ -29,7 +29,7 @@ type Connection struct {
 	// NeedsManagers is true for a command that waits for the controllers.
 	NeedsManagers bool
 
-	// Writes is true for a command whose changes the webhooks must admit, and Cancels if it withdraws a request.
+	// Writes is true for a command whose changes the webhooks must admit, and Cancels if it cancels a request.
 	Writes, Cancels bool
 }
 

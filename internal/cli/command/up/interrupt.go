@@ -58,7 +58,7 @@ func (s snapshot) leftovers(since time.Time) progress {
 	hostsOf := map[string][]string{}
 
 	for i := range states {
-		for _, effect := range []string{configLeft(&states[i], failed, since), imageLeft(&states[i]), cordonLeft(cmp.Or(states[i].History.Owed, &states[i].Record))} {
+		for _, effect := range []string{configLeft(&states[i], failed, since), imageLeft(&states[i]), cordonLeft(cmp.Or(states[i].History.DeferredCleanup, &states[i].Record))} {
 			if effect != "" && hostsOf[effect] == nil {
 				effects = append(effects, effect)
 			}
@@ -98,10 +98,10 @@ func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time
 }
 
 func imageLeft(state *nodeops.State) string {
-	if armed := state.History.Armed; armed != nil && armed.Failed {
-		return "the next boot may start Talos " + armed.Work.Target.String()
-	} else if armed != nil {
-		return "the next boot starts Talos " + armed.Work.Target.String()
+	if installed := state.History.InstalledUpgrade; installed != nil && installed.Failed {
+		return "the next boot may start Talos " + installed.Work.Target.String()
+	} else if installed != nil {
+		return "the next boot starts Talos " + installed.Work.Target.String()
 	}
 
 	if record := &state.Record; record.Work.Kind == nodeops.KindUpgrade && (record.Step == nodeops.StepVerify || record.Passed) {

@@ -39,7 +39,7 @@ func TestInterruptionNamesWhatStaysInEffect(t *testing.T) {
 	failed, earlier, installed := through(change, nodeops.StepTry).End(), through(change, nodeops.StepTry).End(), through(upgrade, nodeops.StepRecheck)
 	failed.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Rollout: "rollout"}
 	earlier.History.Trial.Time = started.Add(-time.Hour)
-	installed.History.Armed = &nodeops.Armed{Work: upgrade}
+	installed.History.InstalledUpgrade = &nodeops.InstalledUpgrade{Work: upgrade}
 
 	for name, test := range map[string]struct {
 		state nodeops.State

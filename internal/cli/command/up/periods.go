@@ -37,7 +37,7 @@ func (s snapshot) blockedPeriod() time.Duration {
 func mayGetRepair(m clusterv1.Machine) bool {
 	state, _ := nodeops.StateOf(&m) // The plan reports an unreadable state.
 
-	return state.OwesCleanup() || state.Interrupted() && remedy.RebootRequested(&m)
+	return state.CleanupPending() || state.Interrupted() && remedy.RebootRequested(&m)
 }
 
 // watchEnds returns until when the manager can take a change back.

@@ -38,14 +38,14 @@ func TestRunWatchesALabelOnlyOnRequest(t *testing.T) {
 	check.Equal(t, trial.Time.Add(time.Minute), Options{WatchPeriod: time.Minute, WatchAll: true}.watchEnds(s))
 }
 
-func TestStoppedRolloutLeavesTimeForARepairAndForOwedCleanup(t *testing.T) {
+func TestStoppedRolloutLeavesTimeForARepairAndForDeferredCleanup(t *testing.T) {
 	failed := nodeops.Failure{Kind: nodeops.KindUpgrade}
 
 	for name, test := range map[string]struct {
 		state       nodeops.State
 		annotations map[string]string
 	}{
-		"cleanup is owed":       {nodeops.State{Failure: failed, History: nodeops.History{Owed: &nodeops.Record{}}}, map[string]string{}},
+		"cleanup is deferred":   {nodeops.State{Failure: failed, History: nodeops.History{DeferredCleanup: &nodeops.Record{}}}, map[string]string{}},
 		"cleanup runs":          {nodeops.State{Failure: failed, Record: nodeops.Record{Cleanup: true}}, map[string]string{}},
 		"a reboot is requested": {nodeops.State{Failure: failed}, map[string]string{controlplanev1.RebootAnnotation: "now"}},
 	} {

@@ -304,7 +304,7 @@ func (p *preview) addPending(pending []analysis.MachineDiff, now snapshot) {
 			continue
 		}
 
-		// The edit may have withdrawn the upgrade that the stored objects ask for.
+		// The edit may have canceled the upgrade that the stored objects ask for.
 		if diff.Current != diff.Target && slices.Contains(p.compared, consent.HostOf(m)) {
 			diff.InterruptsAPIServer = false
 			diff.Reboot = slices.ContainsFunc(diff.Changes, func(change analysis.FieldDiff) bool { return change.Effect == configchange.Reboot.String() })
@@ -329,13 +329,13 @@ func (p *preview) addUnfinished(m *clusterv1.Machine, now snapshot) {
 		return
 	}
 
-	armed := state.History.Armed != nil && !state.History.Armed.Failed
-	if armed || remedy.RebootRequested(m) {
+	installed := state.History.InstalledUpgrade != nil && !state.History.InstalledUpgrade.Failed
+	if installed || remedy.RebootRequested(m) {
 		p.disruptions.Add(consent.Reboots, host)
 	}
 
-	if installs := state.Record.Step == nodeops.StepInstall; (armed || installs) && len(p.lines) > 0 {
-		target := cmp.Or(state.History.Armed, &nodeops.Armed{Work: state.Record.Work}).Work.Target
+	if installs := state.Record.Step == nodeops.StepInstall; (installed || installs) && len(p.lines) > 0 {
+		target := cmp.Or(state.History.InstalledUpgrade, &nodeops.InstalledUpgrade{Work: state.Record.Work}).Work.Target
 		p.lines = append(p.lines, "", fmt.Sprintf("%s has installed Talos %s, and boots it first whatever the folder specifies", host, target))
 	}
 }

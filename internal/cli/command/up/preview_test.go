@@ -142,13 +142,13 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 	g.Expect(named(p)).To(Equal(names{consent.Reboots: {"worker"}}))
 
 	p, _ = previewOf("v1.13.7", now)
-	g.Expect(named(p)).To(BeEmpty(), "the edit withdraws the upgrade")
+	g.Expect(named(p)).To(BeEmpty(), "the edit cancels the upgrade")
 
 	pending = append(pending, analysis.MachineDiff{Object: manifest.Ref{Kind: "Machine", Name: "on-cp"}, InterruptsAPIServer: true})
 	_, text = previewOf("v1.13.7", now)
 	g.Expect(text).To(ContainSubstring("The Kubernetes API is down while cp"))
 
-	installed := nodeops.State{History: nodeops.History{Armed: &nodeops.Armed{Work: nodeops.Work{Target: pending[0].Target}}}}
+	installed := nodeops.State{History: nodeops.History{InstalledUpgrade: &nodeops.InstalledUpgrade{Work: nodeops.Work{Target: pending[0].Target}}}}
 	now.machines[worker].Annotations = map[string]string{}
 	now.machines[cp].Annotations = map[string]string{controlplanev1.RebootAnnotation: "requested"}
 	g.Expect(installed.Store(now.machines[worker].Annotations)).To(Succeed())

@@ -164,7 +164,7 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 		stuck.factual = true
 
 		return stuck
-	case leased, row.Step != "": // Owed cleanup runs without a lease entry.
+	case leased, row.Step != "": // Deferred cleanup runs without a lease entry.
 		return operationStatus(row)
 	case host == nil:
 		return claimStatus(m)

@@ -225,7 +225,7 @@ func (r *run) run(ctx context.Context) error {
 
 // applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be pruned yet.
 func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local.Entry, err error) {
-	doubtful, ageErr := r.checkAge(ctx)
+	conflicting, ageErr := r.checkAge(ctx)
 	c, compareErr := r.compare(ctx, now.adoptionComplete())
 
 	if err := cmp.Or(ageErr, compareErr); err != nil {
@@ -244,7 +244,7 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 		}
 	}
 
-	if err := r.review(ctx, c, now, doubtful); err != nil || r.DryRun {
+	if err := r.review(ctx, c, now, conflicting); err != nil || r.DryRun {
 		return nil, err
 	}
 
@@ -261,7 +261,7 @@ func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local
 	return pruneLater, r.prune(ctx, first)
 }
 
-func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []string) error {
+func (r *run) review(ctx context.Context, c *changes, now snapshot, conflicting []string) error {
 	pending := r.compareWithNodes(ctx, now)
 
 	p, err := newPreview(c, r.Prune, now, pending)
@@ -280,7 +280,7 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, doubtful []s
 	}
 
 	r.noteLeft(c)
-	p.disruptions.Add(consent.Undoes, doubtful...)
+	p.disruptions.Add(consent.Undoes, conflicting...)
 	p.disruptions.Add(consent.Drifted, r.overwritten...)
 	p.addInstalls(ctx, r.Inspect)
 

@@ -49,7 +49,7 @@ var sequences = map[string][]string{
 	"an older copy, after a trial":      {"a " + withoutGit, "b " + addWorker, "b up", "b echo 1 >patch.yaml", "b up", "b rm patch.yaml", "b up", "a up undoes pool worker"},
 	"a current copy":                    {"a " + withoutGit, "b " + addWorker, "b up", "a " + addWorker + "; echo 4 >pool.yaml; rm host.yaml", "a up"},
 	"a revert in a copy that has run":   {"a " + withoutGit, "b " + addWorker, "b up", "a " + addWorker, "a up", "a " + removeWorker, "a up"},
-	"two edits of one object in copies": {"a " + withoutGit, "b echo 3 >pool.yaml", "b up", "a echo 4 >pool.yaml", "a up doubts pool"},
+	"two edits of one object in copies": {"a " + withoutGit, "b echo 3 >pool.yaml", "b up", "a echo 4 >pool.yaml", "a up asks about pool"},
 }
 
 func TestOnlyAFolderThatNeverHadTheAppliedVersionIsOlder(t *testing.T) {
@@ -132,8 +132,8 @@ func (m *team) up(dir string) string {
 	switch verdict := m.history.Judge(folder, Directory(dir).RelationTo(m.t.Context(), m.history.Origin)); {
 	case len(verdict.Undone) > 0:
 		return "up undoes " + strings.Join(verdict.Undone, " ")
-	case len(verdict.Doubtful) > 0:
-		return "up doubts " + strings.Join(verdict.Doubtful, " ")
+	case len(verdict.Conflicting) > 0:
+		return "up asks about " + strings.Join(verdict.Conflicting, " ")
 	default:
 		m.history.Record(folder, Directory(dir).Origin(m.t.Context()))
 

@@ -53,8 +53,8 @@ type Verdict struct {
 	// Undone is set if the folder is older.
 	Undone []string
 
-	// Doubtful objects were edited both here and elsewhere, in an unknown order.
-	Doubtful []string
+	// Conflicting objects were edited both here and elsewhere, in an unknown order.
+	Conflicting []string
 }
 
 // Differing returns the objects that a folder adds, changes or removes.
@@ -90,7 +90,7 @@ func (h *History) Judge(f Folder, git Relation) Verdict {
 	case git == Lacks, len(reverted) > 0:
 		return Verdict{Undone: append(reverted, unseen...)}
 	default:
-		return Verdict{Doubtful: unseen}
+		return Verdict{Conflicting: unseen}
 	}
 }
 

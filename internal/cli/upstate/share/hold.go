@@ -161,7 +161,7 @@ func (s *Session) Announce(ctx context.Context, key string, content []byte) erro
 	return err
 }
 
-// Retract withdraws the announcement of a write that is rejected.
+// Retract removes the announcement of a write that is rejected.
 func (s *Session) Retract(key string) { s.announcements.Delete(key) }
 
 // Push writes the copy. Callers that wait together share one write, and none repeats an attempt that has just failed.

@@ -145,8 +145,8 @@ func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 	}
 
 	// A failed installer alone is no reason to reboot, because it has most likely changed nothing.
-	if armed := a.History.Armed; armed.In(a.Node.BootID) && (work.Reboots() || !armed.Failed) {
-		return armed.Work
+	if installed := a.History.InstalledUpgrade; installed.AwaitsReboot(a.Node.BootID) && (work.Reboots() || !installed.Failed) {
+		return installed.Work
 	}
 
 	return work

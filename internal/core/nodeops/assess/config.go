@@ -80,7 +80,7 @@ func (a *assessor) keepsAdoptedConfig() bool {
 	return foreignBootstrapData && a.History.Applied == "" && a.changes.OnlyInstallerImage()
 }
 
-// compare sets the changes. If only the persistent config differs, for example after a staged change was withdrawn, overwriting it
+// compare sets the changes. If only the persistent config differs, for example after a staged change was canceled, overwriting it
 // interrupts nothing.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	desired, err := configchange.Parse(rendered)

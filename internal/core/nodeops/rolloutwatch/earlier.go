@@ -78,7 +78,7 @@ func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found boo
 
 	failed := trial.Earlier[i]
 	failed.Goal = trial.Goal
-	failed.Manifests.Spared, failed.Manifests.Withdrawal = trial.Manifests.Spared, trial.Manifests.Withdrawal
+	failed.Manifests.Spared, failed.Manifests.RevertedObjects = trial.Manifests.Spared, trial.Manifests.RevertedObjects
 
 	if failed.Manifests.Since.IsZero() {
 		failed.Manifests = trial.Manifests

@@ -95,8 +95,8 @@ type watcher struct {
 	// watched holds the rollouts within the watch period.
 	watched map[string]bool
 
-	// doubts holds the symptoms that a Machine is to test, by its name.
-	doubts map[string]string
+	// toInvestigate holds the symptom that a Machine is to investigate, by its name.
+	toInvestigate map[string]string
 
 	// revertFailed is when a revert that began on a healthy cluster was last worked on, if it has failed.
 	revertFailed time.Time
@@ -105,7 +105,7 @@ type watcher struct {
 // Watch evaluates the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
 // period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
 func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
-	w := &watcher{Cluster: &cluster, watched: map[string]bool{}, doubts: map[string]string{}}
+	w := &watcher{Cluster: &cluster, watched: map[string]bool{}, toInvestigate: map[string]string{}}
 	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}, recent: map[string]bool{}}
 	w.ManifestsSince = map[string]time.Time{}
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
@@ -128,7 +128,7 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	if !w.Insisted {
 		w.inheritFailures()
 		w.evaluate()
-		w.weighDoubts()
+		w.evaluateInvestigations()
 	}
 
 	for i := range w.Machines {
@@ -336,10 +336,10 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	_, earlierFailed := w.FailedEarlier(trial)
 
 	return Orders{
-		TakeBack: onTrial(m) && (w.TakesBack(trial) || earlierFailed),
-		Doubt:    w.doubts[m.Name],
-		Urgent:   m.Assessment.Work.GoesBack() && w.urgent(m) || w.repairs(m),
-		Failing:  failing,
+		TakeBack:      onTrial(m) && (w.TakesBack(trial) || earlierFailed),
+		ToInvestigate: w.toInvestigate[m.Name],
+		Urgent:        m.Assessment.Work.GoesBack() && w.urgent(m) || w.repairs(m),
+		Failing:       failing,
 	}
 }
 
@@ -348,7 +348,7 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 func (w *watcher) repairs(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	requested := work.Kind == nodeops.KindReboot && m.State.Interrupted()
-	cordoned := m.State.History.Owed != nil
+	cordoned := m.State.History.DeferredCleanup != nil
 
 	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (requested || cordoned)
 }
@@ -401,11 +401,11 @@ func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	return apiServerDown && postponed && w.revertFailed.IsZero()
 }
 
-// TakesBack reports whether a trial's rollout has failed, or the trial has a doubt that only a take-back can test.
+// TakesBack reports whether a trial's rollout has failed, or its investigation needs a take-back.
 func (v Verdict) TakesBack(trial *nodeops.Trial) bool {
-	inDoubt := trial.Doubt.Phase == nodeops.DoubtTakingBack && !v.Insisted
+	investigated := trial.Investigation.Phase == nodeops.InvestigationTakingBack && !v.Insisted
 
-	return trial.Reversible() && (v.FailedRollouts[trial.Rollout] || inDoubt)
+	return trial.Reversible() && (v.FailedRollouts[trial.Rollout] || investigated)
 }
 
 // IsFinal reports whether work leaves a config that is known to be harmful, so that nothing may stop or reverse it.
@@ -426,11 +426,11 @@ func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work)
 
 // Orders are what Watch has decided for one Machine.
 type Orders struct {
-	// TakeBack is true if the node has a change whose rollout has failed, or that is in doubt.
+	// TakeBack is true if the node has a change whose rollout has failed, or that is under investigation.
 	TakeBack bool
 
-	// Doubt is a symptom of the node that it is to test by taking its change back.
-	Doubt string
+	// ToInvestigate is a symptom of the node. The node takes its change back, to see whether that is the cause.
+	ToInvestigate string
 
 	// Urgent is true if the Machine's work goes back or repairs, and the node or the cluster is too unhealthy for the ordinary steps.
 	Urgent bool

@@ -36,13 +36,13 @@ func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
 
 // Three workers have a change, and w1 has been unreachable for a minute. With an empty result, the rollout goes on.
 // A trial is a node's record of the change. A contained change cannot affect pods or the cluster. A provider may reclaim an interruptible node.
-// A doubt is a failure that the change may not have caused: the node undoes the change for a comparison, and then repeats it.
+// A failure that the change may not have caused is investigated: the node undoes the change for a comparison, and then repeats it.
 func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterruptible(t *testing.T) {
 	type (
 		edit   func(*nodeops.Cluster)
 		result struct {
-			blamed                               string
-			holdsRollout, raisesDoubt, takesBack bool
+			blamed                                       string
+			holdsRollout, ordersInvestigation, takesBack bool
 		}
 	)
 
@@ -55,9 +55,9 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 			}
 		}
 	}
-	doubt := func(i int, phase nodeops.DoubtPhase, lost ...string) edit {
+	investigation := func(i int, phase nodeops.InvestigationPhase, lost ...string) edit {
 		return func(c *nodeops.Cluster) {
-			c.Machines[i].State.History.Trial.Doubt = nodeops.Doubt{Phase: phase, Unexplained: lost}
+			c.Machines[i].State.History.Trial.Investigation = nodeops.Investigation{Phase: phase, Unexplained: lost}
 		}
 	}
 	runs := func(step nodeops.Step) edit {
@@ -87,17 +87,17 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 		"the only changed node":               {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines = c.Machines[:1] }}, want: result{}},
 		"reclaimed in its reboot":             {edits: []edit{interruptible, runs(nodeops.StepReboot), stuck}, want: result{}},
 		"most nodes are lost":                 {edits: []edit{interruptible, func(c *nodeops.Cluster) { c.Machines[w2].Unhealthy = "gone" }}, want: result{blamed: "w1"}},
-		"the node still responds":             {edits: []edit{interruptible, responds}, want: result{holdsRollout: true, raisesDoubt: true}},
-		"the node fails again":                {edits: []edit{interruptible, doubt(w1, nodeops.DoubtRepeated)}, want: result{blamed: "w1"}},
+		"the node still responds":             {edits: []edit{interruptible, responds}, want: result{holdsRollout: true, ordersInvestigation: true}},
+		"the node fails again":                {edits: []edit{interruptible, investigation(w1, nodeops.InvestigationRepeated)}, want: result{blamed: "w1"}},
 		"reclaimed after a manifest":          {edits: []edit{onlyW2ChangedAManifest}, want: result{}},
 		"not ready after a manifest":          {edits: []edit{onlyW2ChangedAManifest, responds}, want: result{blamed: "w2"}},
-		"a comparison runs":                   {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepCompare)}, want: result{holdsRollout: true}},
-		"a comparison is stuck":               {edits: []edit{healthy, doubt(w1, nodeops.DoubtUndoing), runs(nodeops.StepUndo), stuck}, want: result{}},
-		"a comparison is due":                 {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack)}, want: result{holdsRollout: true, takesBack: true}},
-		"it is due on a reclaimed node":       {edits: []edit{interruptible, doubt(w1, nodeops.DoubtTakingBack)}, want: result{takesBack: true}},
-		"the user insists":                    {edits: []edit{healthy, doubt(w1, nodeops.DoubtTakingBack), insists}, want: result{}},
-		"two nodes lose different workloads":  {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "db")}, want: result{}},
-		"two nodes lose the same workload":    {edits: []edit{healthy, doubt(w1, nodeops.DoubtRepeated, "web"), doubt(w2, nodeops.DoubtUndone, "web")}, want: result{blamed: "w2"}},
+		"a comparison runs":                   {edits: []edit{healthy, investigation(w1, nodeops.InvestigationUndoing), runs(nodeops.StepCompare)}, want: result{holdsRollout: true}},
+		"a comparison is stuck":               {edits: []edit{healthy, investigation(w1, nodeops.InvestigationUndoing), runs(nodeops.StepUndo), stuck}, want: result{}},
+		"a comparison is due":                 {edits: []edit{healthy, investigation(w1, nodeops.InvestigationTakingBack)}, want: result{holdsRollout: true, takesBack: true}},
+		"it is due on a reclaimed node":       {edits: []edit{interruptible, investigation(w1, nodeops.InvestigationTakingBack)}, want: result{takesBack: true}},
+		"the user insists":                    {edits: []edit{healthy, investigation(w1, nodeops.InvestigationTakingBack), insists}, want: result{}},
+		"two nodes lose different workloads":  {edits: []edit{healthy, investigation(w1, nodeops.InvestigationRepeated, "web"), investigation(w2, nodeops.InvestigationUndone, "db")}, want: result{}},
+		"two nodes lose the same workload":    {edits: []edit{healthy, investigation(w1, nodeops.InvestigationRepeated, "web"), investigation(w2, nodeops.InvestigationUndone, "web")}, want: result{blamed: "w2"}},
 	} {
 		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "gone"}, {Name: "w2"}, {Name: "w3"}}}
 		onEveryTrial(func(t *nodeops.Trial) { t.Rollout, t.Goal, t.Time = "rollout", "goal", now })(&c)
@@ -107,7 +107,7 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 		}
 
 		v := afterAMinute(c)
-		got := result{blamed: v.BlamedMachine, holdsRollout: v.Suspect != "", raisesDoubt: v.Orders["w1"].Doubt != "", takesBack: v.Orders["w1"].TakeBack}
+		got := result{blamed: v.BlamedMachine, holdsRollout: v.Suspect != "", ordersInvestigation: v.Orders["w1"].ToInvestigate != "", takesBack: v.Orders["w1"].TakeBack}
 		NewWithT(t).Expect(got).To(Equal(test.want), name)
 	}
 }

@@ -175,8 +175,8 @@ type scheduler struct {
 	// Names of Machines that block others.
 	controlPlaneHolder, controlPlaneDown, configHolder string
 
-	// owing names a Machine whose cleanup has not ended.
-	owing string
+	// cleaningUp names a Machine whose cleanup has not ended.
+	cleaningUp string
 
 	// controlPlaneOutdated names a control-plane Machine that may run another config than the desired one.
 	controlPlaneOutdated string
@@ -223,8 +223,8 @@ func newScheduler(input *Input) *scheduler {
 	for _, m := range s.queue {
 		s.count(m)
 
-		if m.State.OwesCleanup() {
-			s.owing = m.Name
+		if m.State.CleanupPending() {
+			s.cleaningUp = m.Name
 		}
 
 		if m.ControlPlane && (m.Deleting || !m.Assessment.InSync) {
@@ -267,9 +267,9 @@ func inOrder(a, b queued) int {
 	)
 }
 
-// awaitsSecondAttempt reports whether the Machine is about to decide a doubt, which should precede the change on any other.
+// awaitsSecondAttempt reports whether the Machine is about to finish an investigation, which should precede the change on any other.
 func (m queued) awaitsSecondAttempt() bool {
-	return m.State.History.Trial.Doubt.Phase == nodeops.DoubtUndone
+	return m.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone
 }
 
 // pullsAfresh reports whether the Machine is about to replace the images of a failed attempt, which other nodes may have pulled with it.

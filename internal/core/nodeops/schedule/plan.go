@@ -171,8 +171,8 @@ func warningsAbout(m *nodeops.Machine) (warnings []string) {
 		warnings = append(warnings, history.Warnings())
 	}
 
-	if history.Armed != nil && history.Armed.Failed {
-		warnings = append(warnings, "its next boot may start Talos "+history.Armed.Work.Target.Version+", although the installer failed")
+	if history.InstalledUpgrade != nil && history.InstalledUpgrade.Failed {
+		warnings = append(warnings, "its next boot may start Talos "+history.InstalledUpgrade.Work.Target.Version+", although the installer failed")
 	}
 
 	if history.Replaced.NotDefault && !m.State.Running() {
@@ -222,7 +222,7 @@ func rowOf(admission Admission) Row {
 	case m.State.Failed():
 		row.fail(m, "")
 	default:
-		row.Blocker = cmp.Or(owedCleanup(m), admission.Blocker, m.Assessment.Problem, pendingSync(m), nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
+		row.Blocker = cmp.Or(deferredCleanup(m), admission.Blocker, m.Assessment.Problem, pendingSync(m), nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
 	}
 
 	return row
@@ -235,10 +235,10 @@ func (r *Row) fail(m *nodeops.Machine, recovery string) {
 	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
 }
 
-// owedCleanup keeps a node from counting as up to date while it is cordoned. A repair reports what it waits for itself.
-func owedCleanup(m *nodeops.Machine) nodeops.Blocker {
+// deferredCleanup keeps a node from counting as up to date while it is cordoned. A repair reports what it waits for itself.
+func deferredCleanup(m *nodeops.Machine) nodeops.Blocker {
 	repairPending := m.Work().Pending() && m.Work().Kind != nodeops.KindUpgrade
-	if m.State.History.Owed == nil || repairPending {
+	if m.State.History.DeferredCleanup == nil || repairPending {
 		return nodeops.Blocker{}
 	}
 
@@ -339,7 +339,7 @@ func (p Plan) WithHealth(c *Input) Plan {
 		slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
 
 	p.WatchedUntil = c.Verdict.WatchEnds
-	p.Warnings = append(p.Warnings, withdrawal(c).Sentences()...)
+	p.Warnings = append(p.Warnings, revertedObjects(c).Sentences()...)
 
 	var aftermath []string
 
@@ -376,12 +376,12 @@ func (p Plan) WithHealth(c *Input) Plan {
 	return p
 }
 
-// withdrawal returns what has happened to the objects of an undone change, until the user edits or retries that.
-func withdrawal(c *Input) (all nodeops.Withdrawal) {
+// revertedObjects returns what has happened to the objects of an undone change, until the user edits or retries that.
+func revertedObjects(c *Input) (all nodeops.RevertedObjects) {
 	for i := range c.Machines {
 		m := &c.Machines[i]
 		if trial := &m.State.History.Trial; m.ControlPlane && !m.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) {
-			all = all.Including(trial.Manifests.Withdrawal)
+			all = all.Including(trial.Manifests.RevertedObjects)
 		}
 	}
 

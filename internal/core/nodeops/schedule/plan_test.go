@@ -183,7 +183,7 @@ func TestPlanReportsANodeThatStaysCordonedUnlessARepairIsPending(t *testing.T) {
 	for work, reported := range map[*nodeops.Work]bool{{}: true, &upgrade: true, &reboot: false} {
 		f := newFleet()
 		f.needs("a1", *work)
-		f.Get("a1").State.History.Owed = &nodeops.Record{}
+		f.Get("a1").State.History.DeferredCleanup = &nodeops.Record{}
 
 		message := schedule.NewPlan(schedule.Admit(f.Input)).Message
 		check.EqualIn(t, "pending: "+string(work.Kind), reported, strings.Contains(message, "stays cordoned"))

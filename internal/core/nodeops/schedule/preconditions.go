@@ -119,8 +119,8 @@ func (s *scheduler) repairNotStopped(m queued) nodeops.Blocker {
 }
 
 func (s *scheduler) cleanedUp(m queued) nodeops.Blocker {
-	if s.owing != "" && m.Work().Reboots() {
-		return nodeops.Queued("the cleanup on Machine %s goes first", s.owing)
+	if s.cleaningUp != "" && m.Work().Reboots() {
+		return nodeops.Queued("the cleanup on Machine %s goes first", s.cleaningUp)
 	}
 
 	return nodeops.Blocker{}

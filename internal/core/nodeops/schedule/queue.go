@@ -22,7 +22,7 @@ type Queue struct {
 func (q *Queue) Update(m *nodeops.Machine) bool {
 	hasSlot := q.scheduler.light[m.Name]
 	healthy := !m.Unavailable && m.Unhealthy == "" && !m.Assessment.Problem.Blocks()
-	troubled := m.Deleting || m.State.Failed() || m.State.Record.Stuck || m.State.History.Trial.Doubt.Untested()
+	troubled := m.Deleting || m.State.Failed() || m.State.Record.Stuck || m.State.History.Trial.Investigation.AwaitsComparison()
 
 	switch {
 	case m.ControlPlane, q.waits[m.Name], !healthy, troubled:

@@ -53,14 +53,14 @@ func (f *fleet) finish(m *nodeops.Machine) {
 
 // setbacks can happen to a Machine during a rollout.
 var setbacks = map[string]func(*nodeops.Machine){
-	"lease lost":  func(m *nodeops.Machine) { m.Leased = false },
-	"deleted":     func(m *nodeops.Machine) { m.Deleting = true },
-	"unavailable": func(m *nodeops.Machine) { m.Unavailable = true },
-	"unhealthy":   func(m *nodeops.Machine) { m.Unhealthy = "under pressure" },
-	"blocked":     func(m *nodeops.Machine) { m.Assessment.Problem = blocked },
-	"in doubt":    func(m *nodeops.Machine) { m.State.History.Trial.Doubt.Phase = nodeops.DoubtUndoing },
-	"failed":      func(m *nodeops.Machine) { m.State.Failure = nodeops.Failure{Kind: lightChange.Kind, Message: "failed"} },
-	"stuck":       func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: lightChange, Stuck: true} },
+	"lease lost":   func(m *nodeops.Machine) { m.Leased = false },
+	"deleted":      func(m *nodeops.Machine) { m.Deleting = true },
+	"unavailable":  func(m *nodeops.Machine) { m.Unavailable = true },
+	"unhealthy":    func(m *nodeops.Machine) { m.Unhealthy = "under pressure" },
+	"blocked":      func(m *nodeops.Machine) { m.Assessment.Problem = blocked },
+	"investigated": func(m *nodeops.Machine) { m.State.History.Trial.Investigation.Phase = nodeops.InvestigationUndoing },
+	"failed":       func(m *nodeops.Machine) { m.State.Failure = nodeops.Failure{Kind: lightChange.Kind, Message: "failed"} },
+	"stuck":        func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: lightChange, Stuck: true} },
 }
 
 // w00 to w15 run a light change, w16 to w47 wait in the queue, and a1 has finished. Update reports whether the queue is still valid.

@@ -71,7 +71,7 @@ func TestUrgentWorkWaitsForARestartingControlPlaneNodeOnlyIfItInterruptsAnotherO
 func TestNodeThatUndidASuspectedChangeGetsItAgainBeforeOtherNodes(t *testing.T) {
 	f := newFleet()
 	f.onlyNeeds("b", serviceRestart)
-	f.Get("b2").State.History.Trial.Doubt.Phase = nodeops.DoubtUndone // b2 awaits its second attempt; otherwise b1 would go first
+	f.Get("b2").State.History.Trial.Investigation.Phase = nodeops.InvestigationUndone // b2 awaits its second attempt; otherwise b1 would go first
 
 	check.Equal(t, []string{"b2"}, f.granted())
 }

@@ -15,8 +15,8 @@ type Result struct {
 	// Permanent is true if the node would reject the call again.
 	Permanent bool
 
-	// Withdrawal is what SyncManifests has done about an undone change, even if it failed afterwards.
-	Withdrawal nodeops.Withdrawal
+	// RevertedObjects is what SyncManifests has done about an undone change, even if it failed afterwards.
+	RevertedObjects nodeops.RevertedObjects
 }
 
 // After returns the state that follows a decision's action. The Operation has the current time and the stored state, which is the
@@ -24,7 +24,7 @@ type Result struct {
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
 	manifests := &d.State.History.Trial.Manifests
-	manifests.Withdrawal = manifests.Withdrawal.Including(result.Withdrawal)
+	manifests.RevertedObjects = manifests.RevertedObjects.Including(result.RevertedObjects)
 
 	if result.Error == "" {
 		return o.ended(&previous, o.succeeded(d))
@@ -78,7 +78,7 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
 		// The installer is not among the images of a node that has yet to boot what it installed.
-		if !o.armed() {
+		if !o.upgradeInstalled() {
 			o.State.History.Repull = false
 		}
 
@@ -114,7 +114,7 @@ func (o *Operation) rejected(d Decision, result Result) (state nodeops.State, fi
 	case is[Install](d.Action) && !recorded:
 		return o.postpone("failed to prepare the install of %s: %s", work.Installer, result.Error), true
 	case is[Install](d.Action):
-		o.State.History.Armed = &nodeops.Armed{BootID: o.State.Record.Before.BootID, Work: *work, Unconfirmed: true, Failed: true}
+		o.State.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: o.State.Record.Before.BootID, Work: *work, Unconfirmed: true, Failed: true}
 
 		return o.fail("failed to install %s: %s", work.Installer, result.Error), true
 	case !recorded, !changesNode:

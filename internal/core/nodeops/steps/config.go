@@ -260,7 +260,7 @@ func (o *Operation) undo() Decision {
 	trial := &o.State.History.Trial
 
 	// Talos has undone the change by now. Ending the operation lets Cluster API replace the Machine.
-	reclaimed := trial.Interruptible && trial.Doubt.Untested() && o.elapsed() > o.Timing.TryTimeout
+	reclaimed := trial.Interruptible && trial.Investigation.AwaitsComparison() && o.elapsed() > o.Timing.TryTimeout
 
 	switch {
 	case o.Unreachable != "" && reclaimed:

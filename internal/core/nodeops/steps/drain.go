@@ -107,13 +107,13 @@ func (o *Operation) installsBeforeReboot() bool {
 	work := o.State.Record.Work
 	hasInstaller := work.Installer != ""
 	installsWhileRebooting := work.Impact == nodeops.ImpactLegacyUpgrade
-	alreadyInstalled := o.armed()
+	alreadyInstalled := o.upgradeInstalled()
 
 	return hasInstaller && !installsWhileRebooting && !alreadyInstalled
 }
 
 func (o *Operation) awaitSafety() Decision {
-	if o.armed() {
+	if o.upgradeInstalled() {
 		return o.wait("the reboot is not safe: %s; the next boot starts Talos %s", o.unsafe(), o.State.Record.Work.Target)
 	}
 

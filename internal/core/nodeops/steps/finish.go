@@ -75,7 +75,7 @@ func (o *Operation) conclude(s nodeops.State) nodeops.State {
 	switch {
 	case o.mustRetest(s):
 		return o.startRetest(s)
-	case o.mustTestDoubt(s):
+	case o.mustCompare(s):
 		return o.startCompare(s)
 	case !s.Record.Passed:
 		return s.End()
@@ -135,7 +135,7 @@ func (o *Operation) abort() nodeops.State {
 	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare:
 		return s.End()
 	case nodeops.StepInstall:
-		return o.abandon(o.installed(s, false)) // the installer may still arm the next boot
+		return o.abandon(o.installed(s, false)) // the installer may still change the default boot entry
 	default:
 		return o.abandon(s)
 	}

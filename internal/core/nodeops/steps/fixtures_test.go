@@ -63,7 +63,7 @@ func longhornUnreadable(o *steps.Operation) {
 func rebooted(o *steps.Operation)           { o.Node.BootID = "second" }
 func installUnconfirmed(o *steps.Operation) { o.State.Record.Unconfirmed = true }
 func installed(o *steps.Operation) {
-	o.State.History.Armed = &nodeops.Armed{BootID: "first", Work: upgrade}
+	o.State.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: "first", Work: upgrade}
 }
 
 func upgraded(o *steps.Operation) {

@@ -28,7 +28,7 @@ func (o *Operation) withPendingSync() nodeops.State {
 	case o.applied(), record.Step == nodeops.StepSync:
 		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
 		if work.TakesBack() {
-			sync.Withdrawn, sync.Before.Objects = o.withdraw(&s, sync.Before.Objects), nil
+			sync.ToRevert, sync.Before.Objects = o.objectsToRevert(&s, sync.Before.Objects), nil
 		}
 
 		record.Manifests = nodeops.ManifestProgress{Noted: work.Key}
@@ -38,23 +38,23 @@ func (o *Operation) withPendingSync() nodeops.State {
 		record.Manifests.Tried = o.Manifests.Objects
 	case record.Step == nodeops.StepRecover && len(record.Manifests.Tried) > 0:
 		tried := nodeops.Without(record.Manifests.Tried, record.Before.Manifests.Objects)
-		sync.Withdrawn, record.Manifests.Tried = o.withdraw(&s, tried), nil
+		sync.ToRevert, record.Manifests.Tried = o.objectsToRevert(&s, tried), nil
 	}
 
 	if trial := &s.History.Trial; o.Verdict.FailedRollouts[trial.Rollout] || o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) {
-		sync.Withdrawn, trial.Manifests.Spared = slices.Concat(sync.Withdrawn, trial.Manifests.Spared), nil
+		sync.ToRevert, trial.Manifests.Spared = slices.Concat(sync.ToRevert, trial.Manifests.Spared), nil
 	}
 
-	if len(sync.Withdrawn) > 0 {
+	if len(sync.ToRevert) > 0 {
 		s.History.Sync = sync.Including(s.History.Sync)
 	}
 
 	return s
 }
 
-// withdraw returns the objects to withdraw now. While a doubt is tested, the trial only remembers them.
-func (o *Operation) withdraw(s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
-	if trial := &s.History.Trial; trial.Doubt.Untested() {
+// objectsToRevert returns the objects to revert now. During an investigation, the trial only remembers them.
+func (o *Operation) objectsToRevert(s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
+	if trial := &s.History.Trial; trial.Investigation.AwaitsComparison() {
 		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)
 
 		return nil
@@ -63,7 +63,7 @@ func (o *Operation) withdraw(s *nodeops.State, objects []nodeops.ObjectRef) []no
 	return objects
 }
 
-// blameSpared has the rollout taken back for a problem that outlasts the test of a doubt, if the change's new objects may be its cause.
+// blameSpared has the rollout taken back for a problem that outlasts the undo of an investigation, if the change's new objects may be its cause.
 func blameSpared(s nodeops.State, problem string) nodeops.State {
 	if trial := &s.History.Trial; len(trial.Manifests.Spared) > 0 {
 		s.Failure = cmp.Or(s.Failure, trial.Failure(problem))
@@ -187,7 +187,7 @@ func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
 // manifestTrial adds a stage to the earlier ones of a change. A Kubernetes upgrade is left out, because it is not worth taking back for a
 // node that it has not reached.
 func (o *Operation) manifestTrial(work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
-	earlier.Spared, earlier.Withdrawal = nil, nodeops.Withdrawal{}
+	earlier.Spared, earlier.RevertedObjects = nil, nodeops.RevertedObjects{}
 
 	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0
 	if !earlier.Since.IsZero() || !work.SyncsManifests() || onlyUpgrades {

@@ -132,21 +132,21 @@ func TestPendingManifestSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifest
 	}
 }
 
-// In a take-back, Ichor reverses a failed change. In a revert, the user does. Withdrawn objects are candidates for deletion.
-func TestTakeBackWithdrawsManifestObjectsButARevertDoesNot(t *testing.T) {
+// In a take-back, Ichor reverses a failed change. In a revert, the user does. The objects to revert are candidates for deletion.
+func TestTakeBackRemovesManifestObjectsButARevertDoesNot(t *testing.T) {
 	g := NewWithT(t) // Before each operation, the node's manifests have cniObjects.
 
-	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeRevert).PendingSync()).To(And(HaveField("Before.Objects", cniObjects), HaveField("Withdrawn", BeEmpty())))
-	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeTakeBack).PendingSync()).To(And(HaveField("Before.Objects", BeEmpty()), HaveField("Withdrawn", cniObjects)))
+	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeRevert).PendingSync()).To(And(HaveField("Before.Objects", cniObjects), HaveField("ToRevert", BeEmpty())))
+	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeTakeBack).PendingSync()).To(And(HaveField("Before.Objects", BeEmpty()), HaveField("ToRevert", cniObjects)))
 }
 
-func TestUndoneTryAppliesNoManifestsAndWithdrawsItsObjectsUnlessAnotherNodeHasPassed(t *testing.T) {
+func TestUndoneTryAppliesNoManifestsAndRevertsItsObjectsUnlessAnotherNodeHasPassed(t *testing.T) {
 	for name, test := range map[string]struct {
 		objects []nodeops.ObjectRef  // those that the tried config adds
 		proven  bool                 // on another node
 		want    nodeops.ManifestSync // pending after the undo, or zero for none
 	}{
-		"the first node": {objects: cniObjects, want: nodeops.ManifestSync{Since: nodeops.Stamp(now), Introduced: now, Withdrawn: cniObjects}},
+		"the first node": {objects: cniObjects, want: nodeops.ManifestSync{Since: nodeops.Stamp(now), Introduced: now, ToRevert: cniObjects}},
 		"a later node":   {objects: cniObjects, proven: true},
 		"no objects":     {},
 	} {
@@ -205,7 +205,7 @@ func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 }
 
 // The change is undone to test whether it broke an application. Its new objects stay, so a problem that outlasts the undo fails the change.
-func TestManifestObjectsOfAnUndoneChangeAreWithdrawnOnlyOnceItsRolloutHasFailed(t *testing.T) {
+func TestManifestObjectsOfAnUndoneChangeAreRevertedOnlyOnceItsRolloutHasFailed(t *testing.T) {
 	for name, test := range map[string]struct {
 		withoutChange event
 		fails         bool
@@ -220,7 +220,7 @@ func TestManifestObjectsOfAnUndoneChangeAreWithdrawnOnlyOnceItsRolloutHasFailed(
 		for ; o.State.Running() && !o.State.Failed() && o.Now.Before(now.Add(time.Hour)); o.Now = o.Now.Add(tick) {
 			d := steps.Next(*o)
 			o.State = d.State
-			g.Expect(o.State.History.Sync.Withdrawn).To(BeEmpty(), name)
+			g.Expect(o.State.History.Sync.ToRevert).To(BeEmpty(), name)
 
 			if d.Action == (steps.Undo{}) { // the comparison begins
 				o.Node.Active, o.Manifests, o.Outages = o.Node.Persistent, nodeops.ManifestState{}, nil
@@ -231,7 +231,7 @@ func TestManifestObjectsOfAnUndoneChangeAreWithdrawnOnlyOnceItsRolloutHasFailed(
 		g.Expect(o.State.Failure.Rollout == o.State.History.Trial.Rollout).To(Equal(test.fails), name)
 
 		rolloutFailed(o)
-		g.Expect(o.PendingSync().Withdrawn).To(Equal(cniObjects), name)
+		g.Expect(o.PendingSync().ToRevert).To(Equal(cniObjects), name)
 	}
 }
 

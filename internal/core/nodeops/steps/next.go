@@ -229,8 +229,8 @@ func (o *Operation) next() Decision {
 		return o.waitForNetwork()
 	case o.mustGoBack():
 		return store(o.goBack(o.State))
-	case o.mustOweCleanup():
-		return store(o.oweCleanup())
+	case o.mustDeferCleanup():
+		return store(o.deferCleanup())
 	default:
 		return o.restoreDefaultFirst(o.rebootIfRequested(o.enforceDeadline(rules.run(o))))
 	}
@@ -316,11 +316,11 @@ func (o *Operation) current() nodeops.State {
 		s.History.Upgraded = ""
 	}
 
-	if o.Node.BootID != "" && !o.armed() {
-		s.History.Armed = nil
+	if o.Node.BootID != "" && !o.upgradeInstalled() {
+		s.History.InstalledUpgrade = nil
 	}
 
-	s = o.withCurrentWarnings(o.withCurrentDoubt(o.withCarriedTrial(s)))
+	s = o.withCurrentWarnings(o.withCurrentInvestigation(o.withCarriedTrial(s)))
 
 	if o.Assessment.TakenBack {
 		s = o.takenBack(s)

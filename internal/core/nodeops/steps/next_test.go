@@ -32,7 +32,7 @@ func TestUpgradeStopsAndUncordonsTheNodeOnceItIsNoLongerWantedOrNeeded(t *testin
 
 	transitions{
 		"target changes":             {from: "Drain", given: targetChanged, to: "Restore"},
-		"withdrawn before reboot":    {from: "Recheck", given: targetChanged, to: "Restore"},
+		"canceled before reboot":     {from: "Recheck", given: targetChanged, to: "Restore"},
 		"lease lost":                 {from: "Drain", given: withoutLease, to: "Restore"},
 		"deleted":                    {from: "Install", given: func(o *steps.Operation) { o.Deleting = true }, to: "Restore"},
 		"aborted":                    {from: "Reboot", given: aborted, to: "Restore", failed: true, message: "aborted at step Reboot"},
@@ -107,7 +107,7 @@ func TestUpgradeIsRolledBackOnceAndOnlyIfItsImageIsKnownToStayUnhealthy(t *testi
 
 	transitions{
 		"never ready":              {from: "Verify", given: newImageNeverReady, to: "Rollback", calls: steps.Rollback{}, failed: true, message: "Node is not ready"},
-		"withdrawn while unready":  {from: "Verify", given: all(upgraded, nodeNotReady, targetChanged, twoMinutesLater), to: "Rollback", calls: steps.Rollback{}, failed: true},
+		"canceled while unready":   {from: "Verify", given: all(upgraded, nodeNotReady, targetChanged, twoMinutesLater), to: "Rollback", calls: steps.Rollback{}, failed: true},
 		"same etcd, own is down":   {from: "Verify", given: all(newImageNeverReady, ownAndPeerEtcd(down, up, up), sameEtcd), to: "Rollback", calls: steps.Rollback{}, failed: true},
 		"health unreadable":        {from: "Verify", given: all(upgraded, pastDeadline, healthUnreadable), to: "Verify", stuck: true},
 		"not the target image":     {from: "Verify", given: all(newImageNeverReady, otherSchematic), to: "Verify", stuck: true},

@@ -11,7 +11,9 @@ func (o *Operation) rebooted() bool {
 	return o.Unreachable == "" && o.Node.BootID != o.State.Record.Before.BootID
 }
 
-func (o *Operation) armed() bool { return o.State.History.Armed.In(o.Node.BootID) }
+func (o *Operation) upgradeInstalled() bool {
+	return o.State.History.InstalledUpgrade.AwaitsReboot(o.Node.BootID)
+}
 
 // stillUp reports whether the node shows no sign of a reboot.
 func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.GoingDown }
@@ -68,12 +70,12 @@ func (o *Operation) reboot() Decision {
 }
 
 func (o *Operation) booted(s nodeops.State) nodeops.State {
-	if armed := s.History.Armed; armed != nil {
-		s.Record.Unconfirmed = armed.Unconfirmed
-		s.History.Armed = nil
+	if installed := s.History.InstalledUpgrade; installed != nil {
+		s.Record.Unconfirmed = installed.Unconfirmed
+		s.History.InstalledUpgrade = nil
 
 		// The request may be why the node has booted.
-		if armed.Failed && o.rebootRequested() {
+		if installed.Failed && o.rebootRequested() {
 			s.History.Rebooted = o.Assessment.Goals[nodeops.KindReboot]
 		}
 	}
@@ -95,7 +97,7 @@ func (o *Operation) booted(s nodeops.State) nodeops.State {
 
 // installed returns the state after the installer has ended without a known failure.
 func (o *Operation) installed(s nodeops.State, confirmed bool) nodeops.State {
-	s.History.Armed = &nodeops.Armed{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
+	s.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
 
 	return s.At(nodeops.StepRecheck, o.Now)
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // A repair needs nothing that the failure may have broken. A stuck operation reboots its drained node on request, and gives way to a
-// corrected config or an abort. Whatever it cannot clean up without the Kubernetes API stays owed.
+// corrected config or an abort. Whatever it cannot clean up without the Kubernetes API is deferred.
 
 func (o *Operation) repairHint() string {
 	if o.Unreachable != "" {
@@ -103,8 +103,8 @@ func (o *Operation) rebootAgain() Decision {
 	return store(s.At(nodeops.StepVerify, o.Now))
 }
 
-// mustOweCleanup reports whether the cleanup waits for the Kubernetes API, and thereby holds up an abort or the API's repair.
-func (o *Operation) mustOweCleanup() bool {
+// mustDeferCleanup reports whether the cleanup waits for the Kubernetes API, and thereby holds up an abort or the API's repair.
+func (o *Operation) mustDeferCleanup() bool {
 	record := &o.State.Record
 	cleansUp := record.Step == nodeops.StepRestore || record.Step == nodeops.StepAfterHook
 	needsRepair := o.Disruption.ControlPlane && o.Node.NotReady != ""
@@ -113,11 +113,11 @@ func (o *Operation) mustOweCleanup() bool {
 	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.Cleanup || repairWaits)
 }
 
-// oweCleanup ends the operation, and keeps what StepRestore and the second hook need. The ID is part of the names of the hooks' Jobs.
-func (o *Operation) oweCleanup() nodeops.State {
+// deferCleanup ends the operation, and keeps what StepRestore and the second hook need. The ID is part of the names of the hooks' Jobs.
+func (o *Operation) deferCleanup() nodeops.State {
 	s := o.State
 	s.Record.Verified = false
-	s.History.Owed = &nodeops.Record{
+	s.History.DeferredCleanup = &nodeops.Record{
 		ID: s.Record.ID, Cleanup: true, Cordoned: true,
 		Work:     nodeops.Work{Kind: s.Record.Work.Kind, Impact: nodeops.ImpactReboot, Summary: "return the node to service"},
 		Evicting: s.Record.Evicting, StorageNamespace: s.Record.StorageNamespace, Hooks: s.Record.Hooks,
@@ -129,11 +129,11 @@ func (o *Operation) oweCleanup() nodeops.State {
 // resumeCleanup needs no lease entry, because it disrupts nothing.
 func (o *Operation) resumeCleanup(s nodeops.State) nodeops.State {
 	possible := !o.Verdict.EndpointFails || o.Deleting
-	if s.History.Owed == nil || !possible {
+	if s.History.DeferredCleanup == nil || !possible {
 		return s
 	}
 
-	s.Record, s.History.Owed = *s.History.Owed, nil
+	s.Record, s.History.DeferredCleanup = *s.History.DeferredCleanup, nil
 
 	return s.At(nodeops.StepRestore, o.Now)
 }

@@ -65,11 +65,11 @@ func (o *Operation) startRetest(s nodeops.State) nodeops.State {
 
 func (o *Operation) retest() Decision {
 	s := o.State
-	withdrawn := !s.Failed() || o.superseded() || o.Verdict.Insisted
+	noLongerNeeded := !s.Failed() || o.superseded() || o.Verdict.Insisted
 	canaryDisabled := s.Record.Canary.Wanted() && o.Settings.Canary.Image == ""
 
 	switch problem := o.remainingProblem(); {
-	case withdrawn, canaryDisabled, o.mustYieldToRevert():
+	case noLongerNeeded, canaryDisabled, o.mustYieldToRevert():
 		return store(s.End())
 	case problem != "":
 		s.Record.Workloads = o.Outages.Workloads() // in a busy cluster, they are seldom all available at once

@@ -89,7 +89,7 @@ func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
 
 func TestBootAfterAFailedInstallerServesARequestedReboot(t *testing.T) {
 	o := upgradeAt(nodeops.StepReboot, installed, rebooted)
-	o.State.History.Armed.Failed, o.Assessment.Goals[nodeops.KindReboot] = true, "request"
+	o.State.History.InstalledUpgrade.Failed, o.Assessment.Goals[nodeops.KindReboot] = true, "request"
 
 	check.EqualIn(t, "the served request", "request", steps.Next(*o).State.History.Rebooted)
 }

@@ -209,11 +209,11 @@ var All = []Rules{{
 	Step: nodeops.StepSync, run: (*Operation).syncManifests,
 	Purpose:  "Update the objects of Talos' own manifests, and of the inline and extra manifests that have changed.",
 	Reads:    ReadsWorkloads,
-	Deadline: readyUnlessWithdrawn, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
+	Deadline: readyUnlessSuperseded, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRestore, run: (*Operation).restore,
-	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas. Cleanup that was owed starts here.",
+	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas. Deferred cleanup starts here.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
@@ -243,7 +243,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCompare, run: (*Operation).compare,
-	Purpose:  "Once a config change that is [in doubt](how-to/take-back.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
+	Purpose:  "Once a config change that is [under investigation](how-to/take-back.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
 	Reads:    ReadsOutages,
 	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", (*Operation).compared},
 	Next: []nodeops.Step{nodeops.StepEnd},
@@ -295,7 +295,7 @@ var (
 		},
 	}
 
-	readyUnlessWithdrawn = Deadline{"`readyTimeoutSeconds`, or the try timeout once you have changed the target", func(o *Operation) time.Duration {
+	readyUnlessSuperseded = Deadline{"`readyTimeoutSeconds`, or the try timeout once you have changed the target", func(o *Operation) time.Duration {
 		if o.superseded() {
 			return min(o.Settings.ReadyTimeout, o.Timing.TryTimeout)
 		}
@@ -304,15 +304,15 @@ var (
 	}}
 
 	verification = Deadline{
-		readyUnlessWithdrawn.Text + ". The restart timeout if a config change crashes a component or takes the endpoint down",
+		readyUnlessSuperseded.Text + ". The restart timeout if a config change crashes a component or takes the endpoint down",
 		func(o *Operation) time.Duration {
 			noAPI := o.Disruption.ControlPlane && o.Verdict.EndpointFails
 
 			if o.canTakeBack() && (noAPI || o.problem().Severity == health.Crashing) {
-				return min(readyUnlessWithdrawn.of(o), o.Timing.RestartTimeout)
+				return min(readyUnlessSuperseded.of(o), o.Timing.RestartTimeout)
 			}
 
-			return readyUnlessWithdrawn.of(o)
+			return readyUnlessSuperseded.of(o)
 		},
 	}
 
@@ -377,7 +377,7 @@ var (
 		}
 	}}
 
-	undone = Consequence{"The change is reverted. The rollout stops, unless the cause is in doubt", (*Operation).unconfirmed}
+	undone = Consequence{"The change is reverted. The rollout stops, unless the failure needs an investigation", (*Operation).unconfirmed}
 
 	rolledBackOrStuck = Consequence{
 		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change",

@@ -36,9 +36,9 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 		trial.Contained = trial.Contained && last.Contained
 	}
 
-	if continuesDoubt(&last, &work, laterStage) {
-		trial.Rollout, trial.Manifests, trial.Doubt = last.Rollout, last.Manifests, last.Doubt
-		trial.Doubt.Phase = nodeops.DoubtRepeated
+	if continuesInvestigation(&last, &work, laterStage) {
+		trial.Rollout, trial.Manifests, trial.Investigation = last.Rollout, last.Manifests, last.Investigation
+		trial.Investigation.Phase = nodeops.InvestigationRepeated
 	}
 
 	trial.Manifests = o.manifestTrial(work, trial.Rollout, trial.Manifests)
@@ -46,13 +46,13 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 	return &trial
 }
 
-// continuesDoubt reports whether work is the first or a later stage of the second attempt at a trial.
-func continuesDoubt(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
-	if last.Doubt.Phase == nodeops.DoubtUndone {
+// continuesInvestigation reports whether work is the first or a later stage of the second attempt at a trial.
+func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage bool) bool {
+	if last.Investigation.Phase == nodeops.InvestigationUndone {
 		return last.Includes(work)
 	}
 
-	return last.Doubt.Phase == nodeops.DoubtRepeated && laterStage
+	return last.Investigation.Phase == nodeops.InvestigationRepeated && laterStage
 }
 
 // stillWatched returns the node's trials whose watch continues despite the work for a later edit. An edit that may be the user's repair ends it.
@@ -75,11 +75,11 @@ func (o *Operation) stillWatched(work *nodeops.Work) []nodeops.Trial {
 // withCarriedTrial keeps an idle Machine's trial watched while a later edit has yet to reach the node.
 func (o *Operation) withCarriedTrial(s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
-	undisputed := trial.TakenBack || !trial.Doubt.Untested() && !o.Verdict.FailedRollouts[trial.Rollout]
+	undisputed := trial.TakenBack || !trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout]
 
 	if undisputed && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(o.stillWatched(&o.Assessment.Work)) > 0 {
 		trial.Goal, trial.Carried = o.Assessment.Goals[nodeops.KindConfig], true
-		trial.Manifests.Withdrawal = nodeops.Withdrawal{}
+		trial.Manifests.RevertedObjects = nodeops.RevertedObjects{}
 	}
 
 	return s

@@ -135,7 +135,7 @@ func (o *Operation) stayedHealthy() (nodeops.State, bool) {
 func (o *Operation) passed(s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
 	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
-	unexplained := o.secondAttempt() && len(s.Record.Trial.Doubt.Unexplained) > 0
+	unexplained := o.secondAttempt() && len(s.Record.Trial.Investigation.Unexplained) > 0
 	s.Record.Verified = len(o.health().Failing()) == 0 && !unchecked && !unexplained
 
 	if !s.Record.Cordons() {

@@ -116,7 +116,7 @@ func (o *Operation) workloads() Decision {
 	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
 }
 
-// mayRepairWorkloads reports whether the user has withdrawn a change that explains an outage.
+// mayRepairWorkloads reports whether the user has edited or deleted a change that explains an outage.
 func (o *Operation) mayRepairWorkloads() bool {
 	return len(o.symptoms()) > 0 && o.superseded()
 }
@@ -135,8 +135,8 @@ func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
 	}
 
 	// No attempt is left to test these, so the next node does.
-	if doubt := &s.History.Trial.Doubt; o.secondAttempt() {
-		doubt.Unexplained = sets.List(sets.New(doubt.Unexplained...).Insert(o.Outages.Known().Names()...))
+	if investigation := &s.History.Trial.Investigation; o.secondAttempt() {
+		investigation.Unexplained = sets.List(sets.New(investigation.Unexplained...).Insert(o.Outages.Known().Names()...))
 		s.Record.Verified = false
 	}
 

@@ -17,7 +17,7 @@ import (
 func (o *Operation) secondAttempt() bool {
 	record := &o.State.Record
 
-	return record.Trial != nil && record.Trial.Doubt.Repeats(&record.Work)
+	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
 // symptoms returns the outages that count against the operation. Try mode is cheap to undo, so any outage is worth that test. In the second
@@ -29,7 +29,7 @@ func (o *Operation) symptoms() nodeops.Outages {
 		switch {
 		case outage.Conclusive():
 			return false
-		case o.secondAttempt() && !record.Trial.Doubt.IsSuspect(outage.Workload):
+		case o.secondAttempt() && !record.Trial.Investigation.IsSuspect(outage.Workload):
 			return true
 		case record.Step == nodeops.StepTry && o.canTakeBack():
 			return outage.Unread
@@ -39,35 +39,35 @@ func (o *Operation) symptoms() nodeops.Outages {
 	})
 }
 
-// doubtAbout returns the zero value if the harm needs no further evidence.
-func (o *Operation) doubtAbout(harm nodeops.Harm) nodeops.Doubt {
+// investigationOf returns the zero value if the harm needs no further evidence.
+func (o *Operation) investigationOf(harm nodeops.Harm) nodeops.Investigation {
 	record := &o.State.Record
-	doubt := nodeops.Doubt{Phase: nodeops.DoubtTakingBack, Problem: harm.Problem}
+	investigation := nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: harm.Problem}
 	onlyApplications := harm.Check == health.CheckWorkloads && !slices.ContainsFunc(o.Outages, nodeops.Outage.Conclusive)
 
 	if record.Step == nodeops.StepTry {
-		doubt.Phase = nodeops.DoubtUndoing
+		investigation.Phase = nodeops.InvestigationUndoing
 		onlyApplications = onlyApplications && len(o.required().Except([]string{health.CheckWorkloads}).Failing()) == 0
 	}
 
 	switch nodeLost := o.Unreachable != "" || o.Node.GoingDown; {
 	case !o.canTakeBack():
-		return nodeops.Doubt{}
+		return nodeops.Investigation{}
 	case nodeLost && record.Trial.MayBeReclaimed():
-		return doubt
+		return investigation
 	case onlyApplications && !o.secondAttempt():
-		doubt.Key, doubt.Suspects = record.Work.Key, o.symptoms().Workloads()
+		investigation.Key, investigation.Suspects = record.Work.Key, o.symptoms().Workloads()
 
-		return doubt
+		return investigation
 	default:
-		return nodeops.Doubt{}
+		return nodeops.Investigation{}
 	}
 }
 
 // suspect has the change undone on this node if the harm needs evidence, and otherwise on all nodes.
 func (o *Operation) suspect(s nodeops.State, harm nodeops.Harm) nodeops.State {
-	if doubt := o.doubtAbout(harm); doubt.Raised() {
-		s.History.Trial.Doubt = doubt
+	if investigation := o.investigationOf(harm); investigation.Started() {
+		s.History.Trial.Investigation = investigation
 
 		return s
 	}
@@ -75,11 +75,11 @@ func (o *Operation) suspect(s nodeops.State, harm nodeops.Harm) nodeops.State {
 	return o.harmed(s, harm)
 }
 
-// mustTestDoubt reports whether the operation has left the node without a change that is in doubt.
-func (o *Operation) mustTestDoubt(s nodeops.State) bool {
+// mustCompare reports whether the operation has left the node without a change that is under investigation.
+func (o *Operation) mustCompare(s nodeops.State) bool {
 	trial := &s.History.Trial
-	undone := trial.Doubt.Phase == nodeops.DoubtUndoing && s.Record.Step == nodeops.StepRecover
-	takenBack := trial.Doubt.Phase == nodeops.DoubtTakingBack && o.Assessment.TakenBack && o.Assessment.Irreversible == ""
+	undone := trial.Investigation.Phase == nodeops.InvestigationUndoing && s.Record.Step == nodeops.StepRecover
+	takenBack := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack && o.Assessment.Irreversible == ""
 
 	return (undone || takenBack) && trial.Goal == s.Record.Work.Goal && !o.State.Abort
 }
@@ -87,7 +87,7 @@ func (o *Operation) mustTestDoubt(s nodeops.State) bool {
 // startCompare keeps only the suspects among the workloads. Each leaves that list once it has recovered.
 func (o *Operation) startCompare(s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
-	s.Record.Workloads = s.History.Trial.Doubt.Suspects
+	s.Record.Workloads = s.History.Trial.Investigation.Suspects
 
 	return s.At(nodeops.StepCompare, o.Now)
 }
@@ -109,13 +109,13 @@ func (o *Operation) compare() Decision {
 // compared ends the operation, after which the scheduler grants the second attempt. A workload that cannot be read stays a suspect.
 func (o *Operation) compared(string) nodeops.State {
 	s := o.State
-	doubt := &s.History.Trial.Doubt
-	doubt.Phase = nodeops.DoubtUndone
-	doubt.Unexplained = o.Outages.Known().Names()
-	doubt.Suspects = slices.DeleteFunc(slices.Clone(doubt.Suspects), func(w nodeops.Workload) bool { return slices.Contains(doubt.Unexplained, w.String()) })
+	investigation := &s.History.Trial.Investigation
+	investigation.Phase = nodeops.InvestigationUndone
+	investigation.Unexplained = o.Outages.Known().Names()
+	investigation.Suspects = slices.DeleteFunc(slices.Clone(investigation.Suspects), func(w nodeops.Workload) bool { return slices.Contains(investigation.Unexplained, w.String()) })
 
-	if len(doubt.Unexplained) > 0 {
-		s = blameSpared(s, doubt.Problem)
+	if len(investigation.Unexplained) > 0 {
+		s = blameSpared(s, investigation.Problem)
 	}
 
 	if o.Assessment.TakenBack {
@@ -131,24 +131,24 @@ func (o *Operation) withSuspects(s nodeops.State) nodeops.State {
 		return s
 	}
 
-	doubt := &s.Record.Trial.Doubt
-	s.Record.Workloads = append(slices.DeleteFunc(slices.Clone(s.Record.Workloads), doubt.IsSuspect), doubt.Suspects...)
+	investigation := &s.Record.Trial.Investigation
+	s.Record.Workloads = append(slices.DeleteFunc(slices.Clone(s.Record.Workloads), investigation.IsSuspect), investigation.Suspects...)
 
 	return s
 }
 
-// withCurrentDoubt raises the doubt that the rollout watch has ordered for an idle Machine. It stops the rollout if a change in doubt could
-// not be taken back for the test.
-func (o *Operation) withCurrentDoubt(s nodeops.State) nodeops.State {
+// withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. It stops the rollout if
+// the change could not be taken back for that.
+func (o *Operation) withCurrentInvestigation(s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
-	untestable := trial.Doubt.Phase == nodeops.DoubtTakingBack && o.Assessment.TakenBack
+	untestable := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack
 
 	switch {
 	case o.Verdict.FailedRollouts[trial.Rollout]:
 	case untestable:
-		s.Failure = cmp.Or(s.Failure, trial.Failure(trial.Doubt.Problem))
-	case o.Orders.Doubt != "" && trial.Reversible() && !trial.Doubt.Untested():
-		trial.Doubt = nodeops.Doubt{Phase: nodeops.DoubtTakingBack, Problem: o.Orders.Doubt}
+		s.Failure = cmp.Or(s.Failure, trial.Failure(trial.Investigation.Problem))
+	case o.Orders.ToInvestigate != "" && trial.Reversible() && !trial.Investigation.AwaitsComparison():
+		trial.Investigation = nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: o.Orders.ToInvestigate}
 	}
 
 	return s

@@ -44,8 +44,8 @@ func (m manifestCluster) addManifest(texts ...string) workload.UndoneChange {
 	return workload.UndoneChange{Objects: workload.ObjectRefs(objects), Began: began, Overwritten: overwritten}
 }
 
-func (m manifestCluster) takeBack(change workload.UndoneChange) nodeops.Withdrawal {
-	result, err := workload.Withdraw(m.t.Context(), m.client, change)
+func (m manifestCluster) takeBack(change workload.UndoneChange) nodeops.RevertedObjects {
+	result, err := workload.RevertObjects(m.t.Context(), m.client, change)
 	m.Expect(err).NotTo(HaveOccurred())
 
 	return result
@@ -77,7 +77,7 @@ func (m manifestCluster) removesOnlyWhatIsSafe() {
 	result := m.takeBack(change)
 	m.Expect(namesOf(result.Removed)).To(ConsistOf("agent", "deny-all"))
 	m.Expect(result.Left).To(ConsistOf(change.Objects[2:]))
-	m.Expect(m.takeBack(change)).To(Equal(nodeops.Withdrawal{Left: result.Left}), "a second node finds exactly the objects that were left")
+	m.Expect(m.takeBack(change)).To(Equal(nodeops.RevertedObjects{Left: result.Left}), "a second node finds exactly the objects that were left")
 }
 
 func (m manifestCluster) sparesOlderObjects() {

@@ -11,9 +11,9 @@ import (
 
 func reachable(m *nodeops.Machine) bool { return m.Assessment.Current.Version != "" }
 
-// weighDoubts holds a rollout while a node tests a doubt. An undo does not repair all harm, so a workload that has failed for good on two
-// nodes, each time just after the change, is evidence too.
-func (w *watcher) weighDoubts() {
+// evaluateInvestigations holds a rollout while a node investigates a failure. An undo does not repair all harm, so a workload that has failed
+// for good on two nodes, each time just after the change, is evidence too.
+func (w *watcher) evaluateInvestigations() {
 	type loss struct{ rollout, workload string }
 
 	lostOn := map[loss]string{}
@@ -22,18 +22,18 @@ func (w *watcher) weighDoubts() {
 		m := &w.Machines[i]
 		trial := &m.State.History.Trial
 
-		if !trial.Doubt.Raised() || !w.suspected(m) {
+		if !trial.Investigation.Started() || !w.suspected(m) {
 			continue
 		}
 
-		awaitsTakeBack := trial.Doubt.Phase == nodeops.DoubtTakingBack && reachable(m)
+		awaitsTakeBack := trial.Investigation.Phase == nodeops.InvestigationTakingBack && reachable(m)
 		testing := changing(m) && !m.State.Record.Stuck
 
 		if testing || awaitsTakeBack {
-			w.Suspect = cmp.Or(w.Suspect, "on Machine "+m.Name+", "+trial.Doubt.Problem)
+			w.Suspect = cmp.Or(w.Suspect, "on Machine "+m.Name+", "+trial.Investigation.Problem)
 		}
 
-		for _, workload := range trial.Doubt.Unexplained {
+		for _, workload := range trial.Investigation.Unexplained {
 			key := loss{trial.Rollout, workload}
 			if other := lostOn[key]; other != "" && w.watched[trial.Rollout] {
 				w.failRollout(m, workload+" failed after the change on Machine "+other+" and on Machine "+m.Name)
@@ -45,7 +45,7 @@ func (w *watcher) weighDoubts() {
 }
 
 // blame takes the rollout back for a lasting symptom, unless the provider may have reclaimed the node. If such a node still responds, it
-// tests the doubt. Otherwise, only the fate of the other changed workers is evidence.
+// investigates the symptom. Otherwise, only the fate of the other changed workers is evidence.
 func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.Machine) {
 	problem := w.Symptoms[key].Problem
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
@@ -63,7 +63,7 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 	case !mayBeReclaimed, w.mostWorkersFail(members):
 		w.failWithEarlier(m, problem)
 	case reachable(m):
-		w.doubts[m.Name] = problem
+		w.toInvestigate[m.Name] = problem
 		w.Suspect = cmp.Or(w.Suspect, problem)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Withdrawal is what has happened to the objects that an undone change had added to the manifests.
-type Withdrawal struct {
+// RevertedObjects is what has happened to the objects that an undone change had added to the manifests.
+type RevertedObjects struct {
 	// Removed and Left were created by the change.
 	Removed []ObjectRef `json:"removed,omitempty"`
 	Left    []ObjectRef `json:"left,omitempty"`
@@ -20,7 +20,7 @@ type Withdrawal struct {
 }
 
 // Including adds the result of another attempt, or of another node.
-func (w Withdrawal) Including(other Withdrawal) Withdrawal {
+func (w RevertedObjects) Including(other RevertedObjects) RevertedObjects {
 	w.Removed, w.Restored = union(w.Removed, other.Removed), union(w.Restored, other.Restored)
 	w.Left = Without(union(w.Left, other.Left), w.Removed)
 	w.Unrestored = Without(union(w.Unrestored, other.Unrestored), w.Restored)
@@ -29,7 +29,7 @@ func (w Withdrawal) Including(other Withdrawal) Withdrawal {
 }
 
 // Sentences names every object.
-func (w Withdrawal) Sentences() []string {
+func (w RevertedObjects) Sentences() []string {
 	var sentences []string
 
 	add := func(what string, objects []ObjectRef) {

@@ -65,7 +65,7 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 		world(n)
 	}
 
-	for n.attempt == 0 || n.attempt < 5 && n.State.History.Trial.Doubt.Phase == nodeops.DoubtUndone {
+	for n.attempt == 0 || n.attempt < 5 && n.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone {
 		n.attempt++
 		n.Granted = nodeops.OperationID(work, n.State.History)
 		n.run(g)
@@ -93,7 +93,7 @@ func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing
 			}
 		}
 	}
-	withdraw := func(n *busyNode) { configCorrected(&n.Operation) }
+	deletePatch := func(n *busyNode) { configCorrected(&n.Operation) }
 	abort := func(n *busyNode) { n.State.Abort = true }
 
 	for name, test := range map[string]struct {
@@ -153,8 +153,8 @@ func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing
 		"an interruptible node is lost twice": {given: func(n *busyNode) { n.Interruptible = true; unreachableInTryIf(n, always) }, attempts: 2, outcome: "Failed"},
 		"an interruptible node's agent fails": {given: func(n *busyNode) { n.Interruptible = true; n.failIf(n.changed(), cannotStartOnNode(cniDaemonSet)) }, attempts: 1, outcome: "Failed"},
 
-		"the patch is deleted in try mode":       {given: whileAppIsDownAt(nodeops.StepTry, withdraw), attempts: 1, outcome: "Abandoned"},
-		"the patch is deleted in the comparison": {given: whileAppIsDownAt(nodeops.StepCompare, withdraw), attempts: 1, outcome: "Abandoned"},
+		"the patch is deleted in try mode":       {given: whileAppIsDownAt(nodeops.StepTry, deletePatch), attempts: 1, outcome: "Abandoned"},
+		"the patch is deleted in the comparison": {given: whileAppIsDownAt(nodeops.StepCompare, deletePatch), attempts: 1, outcome: "Abandoned"},
 		"the user insists in the comparison":     {given: whileAppIsDownAt(nodeops.StepCompare, func(n *busyNode) { n.Verdict.Insisted = true }), attempts: 1, outcome: "Abandoned"},
 		"the user aborts before the comparison":  {given: whileAppIsDownAt(nodeops.StepRecover, abort), attempts: 1, outcome: "Failed"},
 		"the user aborts the comparison":         {given: whileAppIsDownAt(nodeops.StepCompare, abort), attempts: 1, outcome: "Failed"},
@@ -170,13 +170,15 @@ func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing
 	}
 }
 
-// A change is in doubt while it is undone to test whether it caused a symptom. A provider may reclaim an interruptible node at any time.
-func TestUndoOfADoubtedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTimeout(t *testing.T) {
+// A change is under investigation while it is undone to test whether it caused a symptom. A provider may reclaim an interruptible node at any time.
+func TestUndoOfAnInvestigatedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTimeout(t *testing.T) {
 	interruptible := func(o *steps.Operation) { o.State.History.Trial.Interruptible = true }
-	doubt := func(phase nodeops.DoubtPhase) event {
-		return func(o *steps.Operation) { o.State.Record.Work, o.State.History.Trial.Doubt.Phase = sysctlChange, phase }
+	investigation := func(phase nodeops.InvestigationPhase) event {
+		return func(o *steps.Operation) {
+			o.State.Record.Work, o.State.History.Trial.Investigation.Phase = sysctlChange, phase
+		}
 	}
-	inDoubt, failedAgain := doubt(nodeops.DoubtUndoing), doubt(nodeops.DoubtRepeated)
+	investigated, failedAgain := investigation(nodeops.InvestigationUndoing), investigation(nodeops.InvestigationRepeated)
 	gone := func(o *steps.Operation) { o.Unreachable = "gone" }
 	tryTimeout := nodeops.DefaultTiming().TryTimeout
 
@@ -184,30 +186,32 @@ func TestUndoOfADoubtedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTi
 		given event
 		next  nodeops.Step
 	}{
-		"reclaimed":               {given: all(interruptible, inDoubt, gone, after(tryTimeout+time.Second)), next: idle},
-		"Talos may yet undo it":   {given: all(interruptible, inDoubt, gone, after(tryTimeout)), next: nodeops.StepUndo},
-		"it has returned":         {given: all(interruptible, inDoubt, pastDeadline), next: nodeops.StepRecover},
+		"reclaimed":               {given: all(interruptible, investigated, gone, after(tryTimeout+time.Second)), next: idle},
+		"Talos may yet undo it":   {given: all(interruptible, investigated, gone, after(tryTimeout)), next: nodeops.StepUndo},
+		"it has returned":         {given: all(interruptible, investigated, pastDeadline), next: nodeops.StepRecover},
 		"it failed a second time": {given: all(interruptible, failedAgain, gone, pastDeadline), next: nodeops.StepUndo},
-		"an ordinary node":        {given: all(inDoubt, gone, pastDeadline), next: nodeops.StepUndo},
+		"an ordinary node":        {given: all(investigated, gone, pastDeadline), next: nodeops.StepUndo},
 	} {
 		check.EqualIn(t, name, test.next, steps.Next(*upgradeAt(nodeops.StepUndo, test.given)).State.Record.Step)
 	}
 }
 
-// A doubt is a symptom that a change may have caused. The node gets its last good config back (phase TakingBack), and step Compare observes
+// An investigation tests whether a change has caused a symptom. The node gets its last good config back (phase TakingBack), and step Compare observes
 // it without the change (then phase Undone). Each case starts in phase TakingBack. Heal is the last step of the take-back's operation.
-func TestChangeInDoubtIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsImpossible(t *testing.T) {
+func TestInvestigatedChangeIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsImpossible(t *testing.T) {
 	type result struct {
-		Step                    nodeops.Step       // empty if the Machine is idle
-		Phase                   nodeops.DoubtPhase // empty without a doubt
+		Step                    nodeops.Step               // empty if the Machine is idle
+		Phase                   nodeops.InvestigationPhase // empty without an investigation
 		Failed, RecordsTakeBack bool
 	}
 
-	inDoubt := func(o *steps.Operation) {
-		o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: upgrade.Goal, Doubt: nodeops.Doubt{Phase: nodeops.DoubtTakingBack}}
+	investigated := func(o *steps.Operation) {
+		o.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: upgrade.Goal, Investigation: nodeops.Investigation{Phase: nodeops.InvestigationTakingBack}}
 	}
 
-	doubtOnlyOrdered := func(o *steps.Operation) { o.State.History.Trial.Doubt, o.Orders.Doubt = nodeops.Doubt{}, "not ready" }
+	onlyOrdered := func(o *steps.Operation) {
+		o.State.History.Trial.Investigation, o.Orders.ToInvestigate = nodeops.Investigation{}, "not ready"
+	}
 	nodeWentBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
 	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" } // so no comparison is possible
 	final := func(o *steps.Operation) { o.State.History.Trial.Final = true }      // a repair, which is never taken back
@@ -218,42 +222,42 @@ func TestChangeInDoubtIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsImposs
 		given event
 		want  result
 	}{
-		"the watch raises a doubt":      {step: idle, given: doubtOnlyOrdered, want: result{Phase: nodeops.DoubtTakingBack}},
-		"a final change gets no doubt":  {step: idle, given: all(doubtOnlyOrdered, final), want: result{}},
-		"it waits for its take-back":    {step: idle, want: result{Phase: nodeops.DoubtTakingBack}},
-		"the take-back ends":            {step: nodeops.StepHeal, given: nodeWentBack, want: result{Step: nodeops.StepCompare, Phase: nodeops.DoubtTakingBack}},
-		"another stage follows":         {step: nodeops.StepHeal, want: result{Phase: nodeops.DoubtTakingBack}},
-		"a part cannot be taken back":   {step: nodeops.StepHeal, given: all(nodeWentBack, inPart), want: result{Phase: nodeops.DoubtTakingBack}},
-		"other work ends":               {step: nodeops.StepHeal, given: all(nodeWentBack, otherGoal), want: result{Phase: nodeops.DoubtTakingBack}},
-		"idle, and never compared":      {step: idle, given: nodeWentBack, want: result{Phase: nodeops.DoubtTakingBack, Failed: true, RecordsTakeBack: true}},
-		"another node has failed":       {step: idle, given: all(nodeWentBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack, RecordsTakeBack: true}},
-		"the comparison ends":           {step: nodeops.StepCompare, given: nodeWentBack, want: result{Phase: nodeops.DoubtUndone, RecordsTakeBack: true}},
-		"a failure ends the comparison": {step: nodeops.StepCompare, given: all(nodeWentBack, rolloutFailed), want: result{Phase: nodeops.DoubtTakingBack}},
+		"the watch orders one":          {step: idle, given: onlyOrdered, want: result{Phase: nodeops.InvestigationTakingBack}},
+		"a final change gets none":      {step: idle, given: all(onlyOrdered, final), want: result{}},
+		"it waits for its take-back":    {step: idle, want: result{Phase: nodeops.InvestigationTakingBack}},
+		"the take-back ends":            {step: nodeops.StepHeal, given: nodeWentBack, want: result{Step: nodeops.StepCompare, Phase: nodeops.InvestigationTakingBack}},
+		"another stage follows":         {step: nodeops.StepHeal, want: result{Phase: nodeops.InvestigationTakingBack}},
+		"a part cannot be taken back":   {step: nodeops.StepHeal, given: all(nodeWentBack, inPart), want: result{Phase: nodeops.InvestigationTakingBack}},
+		"other work ends":               {step: nodeops.StepHeal, given: all(nodeWentBack, otherGoal), want: result{Phase: nodeops.InvestigationTakingBack}},
+		"idle, and never compared":      {step: idle, given: nodeWentBack, want: result{Phase: nodeops.InvestigationTakingBack, Failed: true, RecordsTakeBack: true}},
+		"another node has failed":       {step: idle, given: all(nodeWentBack, rolloutFailed), want: result{Phase: nodeops.InvestigationTakingBack, RecordsTakeBack: true}},
+		"the comparison ends":           {step: nodeops.StepCompare, given: nodeWentBack, want: result{Phase: nodeops.InvestigationUndone, RecordsTakeBack: true}},
+		"a failure ends the comparison": {step: nodeops.StepCompare, given: all(nodeWentBack, rolloutFailed), want: result{Phase: nodeops.InvestigationTakingBack}},
 	} {
-		s := steps.Next(*upgradeAt(test.step, withoutLease, inDoubt, test.given)).State
+		s := steps.Next(*upgradeAt(test.step, withoutLease, investigated, test.given)).State
 
-		check.EqualIn(t, name, test.want, result{Step: s.Record.Step, Phase: s.History.Trial.Doubt.Phase, Failed: s.Failed(), RecordsTakeBack: s.History.Trial.TakenBack})
+		check.EqualIn(t, name, test.want, result{Step: s.Record.Step, Phase: s.History.Trial.Investigation.Phase, Failed: s.Failed(), RecordsTakeBack: s.History.Trial.TakenBack})
 	}
 }
 
-// A change in doubt may have caused a symptom. It is undone (phases Undoing and Undone) and applied again (Repeated). Each case starts work.
-func TestDoubtLastsOnlyForTheSecondAttempt(t *testing.T) {
+// A change under investigation may have caused a symptom. It is undone (phases Undoing and Undone) and applied again (Repeated). Each case starts work.
+func TestInvestigationLastsOnlyForTheSecondAttempt(t *testing.T) {
 	for name, test := range map[string]struct {
-		doubtedGoal             string
-		phase                   nodeops.DoubtPhase
-		takenBack, staysInDoubt bool
+		trialGoal            string
+		phase                nodeops.InvestigationPhase
+		takenBack, continues bool
 	}{
-		"the second attempt":    {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtUndone, takenBack: true, staysInDoubt: true},
-		"its next stage":        {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtRepeated, staysInDoubt: true},
-		"a retry by the user":   {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtRepeated, takenBack: true, staysInDoubt: false},
-		"an aborted comparison": {doubtedGoal: kubeletChange.Goal, phase: nodeops.DoubtUndoing, staysInDoubt: false},
-		"another change":        {doubtedGoal: "other", phase: nodeops.DoubtUndone, staysInDoubt: false},
+		"the second attempt":    {trialGoal: kubeletChange.Goal, phase: nodeops.InvestigationUndone, takenBack: true, continues: true},
+		"its next stage":        {trialGoal: kubeletChange.Goal, phase: nodeops.InvestigationRepeated, continues: true},
+		"a retry by the user":   {trialGoal: kubeletChange.Goal, phase: nodeops.InvestigationRepeated, takenBack: true, continues: false},
+		"an aborted comparison": {trialGoal: kubeletChange.Goal, phase: nodeops.InvestigationUndoing, continues: false},
+		"another change":        {trialGoal: "other", phase: nodeops.InvestigationUndone, continues: false},
 	} {
 		n := newCanaryNode(kubeletChange)
-		n.State.History.Trial = nodeops.Trial{Goal: test.doubtedGoal, Time: now, TakenBack: test.takenBack, Contained: true, Doubt: nodeops.Doubt{Phase: test.phase}}
+		n.State.History.Trial = nodeops.Trial{Goal: test.trialGoal, Time: now, TakenBack: test.takenBack, Contained: true, Investigation: nodeops.Investigation{Phase: test.phase}}
 
 		trial := steps.Next(n.Operation).State.Record.Trial
-		check.EqualIn(t, name, test.staysInDoubt, trial.Doubt.Phase == nodeops.DoubtRepeated)
+		check.EqualIn(t, name, test.continues, trial.Investigation.Phase == nodeops.InvestigationRepeated)
 		check.EqualIn(t, name+": inherits Contained", false, trial.Contained)
 	}
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-func TestWithdrawalNamesEachObjectOnceAndPrintsACommandForThoseLeft(t *testing.T) {
+func TestRevertedObjectsAreNamedOnceWithACommandForThoseLeft(t *testing.T) {
 	agent := nodeops.ObjectRef{APIVersion: "apps/v1", Kind: "DaemonSet", Namespace: "shop", Name: "agent"}
 	database := nodeops.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "shop", Name: "db"}
 	volume := nodeops.ObjectRef{APIVersion: "v1", Kind: "PersistentVolume", Name: "data"}
 
-	firstNode := nodeops.Withdrawal{Left: []nodeops.ObjectRef{volume, database, agent}}
-	secondNode := nodeops.Withdrawal{Left: []nodeops.ObjectRef{volume, database}, Removed: []nodeops.ObjectRef{agent}}
+	firstNode := nodeops.RevertedObjects{Left: []nodeops.ObjectRef{volume, database, agent}}
+	secondNode := nodeops.RevertedObjects{Left: []nodeops.ObjectRef{volume, database}, Removed: []nodeops.ObjectRef{agent}}
 
 	NewWithT(t).Expect(firstNode.Including(secondNode).Sentences()).To(HaveExactElements(
 		"The take-back removed DaemonSet shop/agent",

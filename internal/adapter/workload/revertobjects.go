@@ -42,9 +42,9 @@ type UndoneChange struct {
 	Overwritten []Overwritten
 }
 
-// withdrawal is one attempt at Withdraw.
-type withdrawal struct {
-	nodeops.Withdrawal
+// reverter is one attempt at RevertObjects.
+type reverter struct {
+	nodeops.RevertedObjects
 
 	client client.Client
 
@@ -52,10 +52,10 @@ type withdrawal struct {
 	created []*unstructured.Unstructured
 }
 
-// Withdraw restores the objects that a change has overwritten, and removes those that it has created if nothing can be lost with them.
+// RevertObjects restores the objects that a change has overwritten, and removes those that it has created if nothing can be lost with them.
 // It continues after an error, because any object may be the harmful one. The result is valid then too.
-func Withdraw(ctx context.Context, c client.Client, change UndoneChange) (_ nodeops.Withdrawal, err error) {
-	w := &withdrawal{client: c}
+func RevertObjects(ctx context.Context, c client.Client, change UndoneChange) (_ nodeops.RevertedObjects, err error) {
+	w := &reverter{client: c}
 
 	var overwritten []Overwritten
 
@@ -82,10 +82,10 @@ func Withdraw(ctx context.Context, c client.Client, change UndoneChange) (_ node
 		}
 	}
 
-	return w.Withdrawal, err
+	return w.RevertedObjects, err
 }
 
-func (w *withdrawal) restore(ctx context.Context, overwritten []Overwritten) (first error) {
+func (w *reverter) restore(ctx context.Context, overwritten []Overwritten) (first error) {
 	policyMayLinger := len(w.Removed) > 0 // Admission learns of a deletion only after a moment.
 
 	for _, each := range overwritten {
@@ -102,7 +102,7 @@ func (w *withdrawal) restore(ctx context.Context, overwritten []Overwritten) (fi
 	return first
 }
 
-func (w *withdrawal) remove(ctx context.Context, kinds []string, isNeeded func(context.Context, *unstructured.Unstructured) (bool, error)) (first error) {
+func (w *reverter) remove(ctx context.Context, kinds []string, isNeeded func(context.Context, *unstructured.Unstructured) (bool, error)) (first error) {
 	for _, object := range w.created {
 		if !slices.Contains(kinds, object.GroupVersionKind().GroupKind().String()) || len(object.GetFinalizers()) > 0 {
 			continue
@@ -121,14 +121,14 @@ func (w *withdrawal) remove(ctx context.Context, kinds []string, isNeeded func(c
 }
 
 // policyNeeded is true in a new namespace, where a policy protects what stays and can harm nothing older.
-func (w *withdrawal) policyNeeded(_ context.Context, policy *unstructured.Unstructured) (bool, error) {
+func (w *reverter) policyNeeded(_ context.Context, policy *unstructured.Unstructured) (bool, error) {
 	return slices.ContainsFunc(w.created, func(other *unstructured.Unstructured) bool {
 		return other.GetKind() == "Namespace" && other.GetName() == policy.GetNamespace()
 	}), nil
 }
 
 // workloadNeeded reports whether a workload uses or provides volumes, may be the operator of an object that stays, or serves a webhook.
-func (w *withdrawal) workloadNeeded(ctx context.Context, object *unstructured.Unstructured) (bool, error) {
+func (w *reverter) workloadNeeded(ctx context.Context, object *unstructured.Unstructured) (bool, error) {
 	var workload appsv1.Deployment // A DaemonSet has its template in the same field.
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &workload); err != nil {
 		return false, withoutContent(err)
@@ -158,7 +158,7 @@ func (w *withdrawal) workloadNeeded(ctx context.Context, object *unstructured.Un
 }
 
 // servesWebhook covers the webhooks that a workload registers by itself. Without its pods, they would reject requests.
-func (w *withdrawal) servesWebhook(ctx context.Context, namespace string, podLabels labels.Set) (bool, error) {
+func (w *reverter) servesWebhook(ctx context.Context, namespace string, podLabels labels.Set) (bool, error) {
 	services := &corev1.ServiceList{}
 	err := w.client.List(ctx, services, client.InNamespace(namespace))
 
