@@ -269,7 +269,12 @@ func (r Row) Wait(zone *time.Location) string {
 		return message
 	}
 
-	return prose.JoinNonEmpty(" ", message, "(step "+string(r.Step)+" times out at "+r.Until.In(zone).Format("15:04:05 MST")+")")
+	deadline := "step " + string(r.Step) + " times out at " + r.Until.In(zone).Format("15:04:05 MST")
+	if message == "" {
+		return deadline
+	}
+
+	return message + " (" + deadline + ")"
 }
 
 // Sentence describes the row for a condition or an event.
