@@ -118,7 +118,7 @@ func (model *Model) findLonghorn() {
 
 	if len(prepared) == 0 {
 		if slices.ContainsFunc(model.Members, (*Member).mayRunLonghorn) {
-			model.note("no config mentions Longhorn, so Ichor protects no volumes: if you run it, add a TalosStorage with volume.type Existing")
+			model.note("no config mentions Longhorn: if you run it, its volumes are protected only once node operations are activated, or once you add a TalosStorage with volume.type Existing")
 		}
 
 		return
