@@ -11,6 +11,10 @@ import (
 // LockLabel on a Machine keeps node operations off it, whatever its value.
 const LockLabel = "ichor.maesh.dev/lock"
 
+// InPlaceUpdatesLabel on a Namespace, with the value Enabled, lets Cluster API update its workers in place. The ExtensionConfig that
+// Ichor ships selects it.
+const InPlaceUpdatesLabel = "controlplane.ichor.maesh.dev/in-place-updates"
+
 // NodeOperationsSpec specifies how the nodes of a Cluster may be disrupted: upgrades, config changes and reboots.
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.order) || !has(self.order.pools) || self.order.pools.all(name, has(self.pools) && self.pools.exists(pool, pool.name == name))",fieldPath=".order.pools",message="order.pools names a pool that is not in pools: add it there, or take it out of order.pools"

@@ -23,9 +23,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// inPlaceLabel selects the namespaces that the shipped ExtensionConfig serves.
-const inPlaceLabel = "controlplane.ichor.maesh.dev/in-place-updates"
-
 // NoteNeedsExtension is the note of a diff that assumes the runtime extension.
 const NoteNeedsExtension = "the machine template changes, which replaces the Machines unless in-place updates are enabled"
 
@@ -125,13 +122,13 @@ func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.S
 	default:
 		r.treatment = controlplane.Replace
 		r.notes = []string{fmt.Sprintf("in-place updates would keep the Machines; if they are enabled, add Namespace %s with its label %s to the input",
-			owner.Namespace, inPlaceLabel)}
+			owner.Namespace, controlplanev1.InPlaceUpdatesLabel)}
 	}
 }
 
 func enablesExtension(set *manifest.Set, namespace string) bool {
 	return slices.ContainsFunc(set.All(), func(object *manifest.Object) bool {
-		return object.Kind == "Namespace" && object.Name == namespace && object.Unstructured().GetLabels()[inPlaceLabel] == "Enabled"
+		return object.Kind == "Namespace" && object.Name == namespace && object.Unstructured().GetLabels()[controlplanev1.InPlaceUpdatesLabel] == "Enabled"
 	})
 }
 
