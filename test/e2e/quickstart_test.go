@@ -197,6 +197,13 @@ var _ = Describe("The quick start", Ordered, func() {
 		user.eventually("kubectl get taloscontrolplane my-cluster-control-plane -o jsonpath={.status.etcdSnapshot}").Should(ContainSubstring("lastSuccessTime"))
 	})
 
+	It("gives a manager more memory", func() {
+		const page, heading = "docs/how-to/sizing.md", "Raise the memory"
+
+		output := strings.Split(user.follow(codeBlocks(page, heading, "sh")...), "\n")
+		Expect(output).To(ContainElements(strings.Split(codeBlocks(page, heading, "text")[0], "\n")))
+	})
+
 	It("deletes the cluster and frees its hosts", func() {
 		follow("Delete the cluster")
 		Expect(user.run("kubectl get machines,taloshostclusters,taloshostmachines -o name")).To(BeEmpty())

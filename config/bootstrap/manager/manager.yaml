@@ -26,7 +26,7 @@ spec:
         - "--diagnostics-address=${CAPI_DIAGNOSTICS_ADDRESS:=:8443}"
         - "--insecure-diagnostics=${CAPI_INSECURE_DIAGNOSTICS:=false}"
         env:
-        # A soft limit, sized for 10,000 TalosConfigs. See docs/sizing.md for larger fleets.
+        # A soft limit, sized for 10,000 TalosConfigs. See docs/how-to/sizing.md for larger fleets.
         - name: GOMEMLIMIT
           value: 200MiB
         ports:

@@ -154,6 +154,21 @@ func eventReasons(t *testing.T, directory string) map[string]string {
 	return found
 }
 
+func TestIndexListsEveryPage(t *testing.T) {
+	index := page(t, "README.md")
+
+	for _, pattern := range []string{"*.md", "how-to/*.md", "*/README.md"} {
+		names, err := fs.Glob(os.DirFS(filepath.Join(root, "docs")), pattern)
+		check.NoError(t, err)
+
+		for _, name := range names {
+			if name != "README.md" && !strings.Contains(index, "]("+name+")") {
+				t.Errorf("docs/README.md has no link to %s", name)
+			}
+		}
+	}
+}
+
 func TestMetricsTableMatchesTheCode(t *testing.T) {
 	if !strings.Contains(page(t, "observability.md"), "\n"+metrics.Markdown()+"\n") {
 		t.Error("docs/observability.md: the table of metrics is not that of the code: make generate-metrics")

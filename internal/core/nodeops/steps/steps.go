@@ -243,7 +243,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCompare, run: (*Operation).compare,
-	Purpose:  "Once a config change that is [under investigation](how-to/take-back.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
+	Purpose:  "Once a config change that is [under investigation](take-back-reference.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
 	Reads:    ReadsOutages,
 	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", (*Operation).compared},
 	Next: []nodeops.Step{nodeops.StepEnd},
@@ -396,7 +396,7 @@ var (
 
 func afterBoot(deadline Deadline) Deadline {
 	return Deadline{
-		deadline.Text + ". After a boot, [less](how-to/upgrade.md#rollbacks) if a service has failed",
+		deadline.Text + ". After a boot, [less](upgrade-reference.md#rollbacks) if a service has failed",
 		func(o *Operation) time.Duration { return o.bootTimeout(deadline.of(o)) },
 	}
 }

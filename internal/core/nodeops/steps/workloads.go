@@ -17,7 +17,7 @@ var (
 	workloadsDeadline = Deadline{"`drain.workloadsTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.WorkloadsTimeout }}
 
 	workloadsLost = Consequence{
-		"If the operation explains an outage, the rollout stops, or a config change is first [tested](how-to/take-back.md#when-only-an-application-fails). " +
+		"If the operation explains an outage, the rollout stops, or a config change is first [tested](take-back-reference.md#when-only-an-application-fails). " +
 			"Otherwise the plan names the workloads",
 		(*Operation).giveUpOnWorkloads,
 	}
