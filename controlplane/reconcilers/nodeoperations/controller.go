@@ -14,7 +14,6 @@ import (
 	"k8s.io/client-go/tools/events"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -31,6 +30,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/executor"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
@@ -87,18 +89,15 @@ type Reconciler struct {
 
 	// RunsOutside is true if the manager runs in none of the clusters that it manages.
 	RunsOutside bool
-
-	inputs              *inputs.Reader
-	memory              *memory
-	tasks               *tasks
-	scheduler, executor trigger
 }
 
 // SetupWithManager adds the scheduler and the executor to the manager. Only the scheduler watches inputs that several Machines share.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
-	r.inputs = inputs.NewReader(r.Client, r.APIReader, r.Metadata)
-	r.memory = newMemory()
-	r.tasks = newTasks()
+	shared := &scope.Manager{
+		Client: r.Client, APIReader: r.APIReader, ClusterCache: r.ClusterCache, Recorder: r.Recorder, Clock: r.Clock, Pod: r.Pod, WatchFilter: r.WatchFilter,
+		HealthInterval: r.HealthInterval, PollInterval: r.PollInterval, OperationTiming: r.OperationTiming, RunsOutside: r.RunsOutside,
+	}
+	reader, tasks := inputs.NewReader(r.Client, r.APIReader, r.Metadata), scope.NewTasks()
 
 	options := func() controller.Options {
 		return controller.Options{
@@ -110,51 +109,53 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	specChanged := builder.WithPredicates(predicate.Or[client.Object](
 		predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
 	ownCluster := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
-	namespace := handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace)
+	namespace := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, object client.Object) []reconcile.Request {
+		return shared.Memories.NoteInputs(object.GetNamespace(), func(*scope.Connection) bool { return true })
+	})
 
 	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options()).
 		For(&clusterv1.Cluster{}, specChanged).
 		Watches(&controlplanev1.TalosControlPlane{}, ownCluster).
-		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.memory.noteMachine), machineChanged).
+		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(shared.Memories.NoteMachine), machineChanged).
 		Watches(&corev1.ConfigMap{}, ownCluster).
 		Watches(&bootstrapv1.TalosClusterConfig{}, namespace, specChanged).
 		Watches(&bootstrapv1.TalosConfigPatch{}, namespace, specChanged).
 		Watches(&bootstrapv1.TalosStorage{}, namespace, specChanged).
 		Watches(&clusterv1.MachineDrainRule{}, namespace, specChanged).
-		WatchesRawSource(r.referenced(machineconfig.KindSecret)).
-		WatchesRawSource(r.referenced(machineconfig.KindConfigMap)).
+		WatchesRawSource(r.referenced(&shared.Memories, machineconfig.KindSecret)).
+		WatchesRawSource(r.referenced(&shared.Memories, machineconfig.KindConfigMap)).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(schedulerName, itself)). // no work starts until the workload cluster is connected
-		WatchesRawSource(&r.scheduler).
-		Complete(reconcile.Func(r.schedule))
+		WatchesRawSource(&shared.SchedulerTrigger).
+		Complete(scheduler.New(shared, scheduler.Dependencies{
+			Inputs: reader, Metadata: r.Metadata, Secrets: r.Secrets, Pool: r.Talos, Tasks: tasks, LeaderLease: r.LeaderLease, SnapshotRoot: r.SnapshotRoot,
+		}))
 
 	executorErr := ctrl.NewControllerManagedBy(mgr).Named(executorName).WithOptions(options()).
 		For(&clusterv1.Machine{}, machineChanged).
 		Owns(&bootstrapv1.TalosConfig{}).
 		Watches(&corev1.ConfigMap{}, handler.Funcs{
-			CreateFunc: func(_ context.Context, e event.CreateEvent, queue requestQueue) {
+			CreateFunc: func(_ context.Context, e event.CreateEvent, queue scope.Queue) {
 				wakeGranted(queue, &corev1.ConfigMap{}, e.Object)
 			},
-			UpdateFunc: func(_ context.Context, e event.UpdateEvent, queue requestQueue) {
+			UpdateFunc: func(_ context.Context, e event.UpdateEvent, queue scope.Queue) {
 				wakeGranted(queue, e.ObjectOld, e.ObjectNew)
 			},
 		}).
-		WatchesRawSource(&r.executor).
-		Complete(reconcile.Func(r.operate))
+		WatchesRawSource(&shared.ExecutorTrigger).
+		Complete(executor.New(shared, reader, tasks))
 
 	// Adding an index to a cache that has not started waits for nothing.
-	indexErr := r.inputs.IndexControlPlanes(context.Background(), mgr.GetFieldIndexer())
+	indexErr := reader.IndexControlPlanes(context.Background(), mgr.GetFieldIndexer())
 
-	return errors.Join(schedulerErr, executorErr, indexErr, mgr.Add(r.tasks))
+	return errors.Join(schedulerErr, executorErr, indexErr, mgr.Add(tasks))
 }
-
-type requestQueue = workqueue.TypedRateLimitingInterface[reconcile.Request]
 
 func itself(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKeyFromObject(object)}}
 }
 
 // wakeGranted enqueues the Machines that have a new lease entry.
-func wakeGranted(queue requestQueue, before, after client.Object) {
+func wakeGranted(queue scope.Queue, before, after client.Object) {
 	for _, machine := range disruption.Granted(before, after) {
 		queue.Add(reconcile.Request{NamespacedName: client.ObjectKey{Namespace: after.GetNamespace(), Name: machine}})
 	}
@@ -165,7 +166,7 @@ func machineChanged(e event.UpdateEvent) bool {
 	before, beforeOK := e.ObjectOld.(*clusterv1.Machine)
 	after, afterOK := e.ObjectNew.(*clusterv1.Machine)
 
-	return !beforeOK || !afterOK || !sameSpecAndMetadata(before, after) || !sameNode(before, after) || deletionBlocker(before) != deletionBlocker(after)
+	return !beforeOK || !afterOK || !sameSpecAndMetadata(before, after) || !sameNode(before, after) || scheduler.DeletionBlocker(before) != scheduler.DeletionBlocker(after)
 }
 
 func sameSpecAndMetadata(a, b *clusterv1.Machine) bool {
@@ -174,27 +175,19 @@ func sameSpecAndMetadata(a, b *clusterv1.Machine) bool {
 
 func sameNode(a, b *clusterv1.Machine) bool {
 	sameIdentity := a.Status.NodeRef == b.Status.NodeRef && slices.Equal(a.Status.Addresses, b.Status.Addresses)
-	sameBoot := nodeInfo(a).BootID == nodeInfo(b).BootID
+	sameBoot := scope.NodeInfo(a).BootID == scope.NodeInfo(b).BootID
 	sameReadiness := conditions.IsTrue(a, clusterv1.MachineNodeReadyCondition) == conditions.IsTrue(b, clusterv1.MachineNodeReadyCondition)
 
 	return sameIdentity && sameBoot && sameReadiness
 }
 
-func nodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {
-	return ptr.Deref(machine.Status.NodeInfo, corev1.NodeSystemInfo{})
-}
-
-func (r *Reconciler) clustersInNamespace(_ context.Context, object client.Object) []reconcile.Request {
-	return r.memory.noteInputs(object.GetNamespace(), func(*connection) bool { return true })
-}
-
 // referenced watches the Secrets or ConfigMaps that configs are rendered from.
-func (r *Reconciler) referenced(kind string) source.Source {
+func (r *Reconciler) referenced(memories *scope.Memories, kind string) source.Source {
 	var object client.Object = &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: kind}}
 
 	return source.Kind(r.Metadata, object, handler.EnqueueRequestsFromMapFunc(func(_ context.Context, changed client.Object) []reconcile.Request {
-		return r.memory.noteInputs(changed.GetNamespace(), func(c *connection) bool {
-			return slices.Contains(c.referenced, machineconfig.ObjectKey{Kind: kind, Name: changed.GetName()})
+		return memories.NoteInputs(changed.GetNamespace(), func(c *scope.Connection) bool {
+			return slices.Contains(c.Referenced, machineconfig.ObjectKey{Kind: kind, Name: changed.GetName()})
 		})
 	}))
 }

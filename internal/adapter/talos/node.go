@@ -4,8 +4,10 @@ package talos
 
 import (
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/core/etcd"
@@ -132,4 +134,9 @@ func unobserved(machine string, err error) Node {
 	known := asNodeError(err)
 
 	return Node{Machine: machine, Err: known.of(machine), Etcd: etcd.View{Problem: known.message}}
+}
+
+// APIServerAddress returns the host and port of the node's own API server.
+func (n Node) APIServerAddress() string {
+	return net.JoinHostPort(n.Host, strconv.Itoa(n.APIServerPort))
 }

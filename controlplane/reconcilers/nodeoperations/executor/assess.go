@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package executor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// assessor polls the node, and compares it with its desired state.
+type assessor struct{ *operation }
+
+// finalPollLifetime is how long the poll that ended an operation counts as current.
+const finalPollLifetime = time.Second
+
+// poll reads the node, assesses it, and hands the result to the scheduler. It does that after any failure too, because the scheduler
+// waits for a result from every node.
+func (o assessor) poll(ctx context.Context) {
+	if !o.machine.Status.NodeRef.IsDefined() {
+		o.findAddresses(ctx)
+	}
+
+	var err error
+
+	o.polled = o.facts.Now
+	o.facts.Node, err = o.readNode(ctx)
+	o.evaluate(ctx, err)
+}
+
+// evaluate is the part of poll that follows the read.
+func (o assessor) evaluate(ctx context.Context, readErr error) {
+	if readErr != nil {
+		o.facts.Unreachable = "the node is unreachable: " + talos.Message(readErr)
+		o.result = unknownResult(o.facts.Unreachable)
+	} else if err := o.assess(ctx); err != nil {
+		o.facts.Unassessed = "failed to read the node's desired state: " + err.Error()
+		o.result = unknownResult(o.facts.Unassessed)
+	}
+
+	if !o.machine.Status.NodeRef.IsDefined() {
+		o.explainUnjoined(ctx)
+	}
+
+	o.facts.Assessment = o.result.Assessment
+	o.result.Unhealthy = cmp.Or(o.facts.Unreachable, o.facts.Node.NotReady)
+	o.result.Ready = o.result.Unhealthy == ""
+	o.result.OtherCA = errors.Is(readErr, talos.ErrOtherCA)
+	o.result.KubeletCertificateExpires = o.facts.Node.KubeletCertificateExpires
+	o.result.FinalPoll = nil
+	o.result.Basis = o.scope.Basis(o.machine)
+	o.result.LastOperation = o.facts.State.History.Last
+
+	if o.scope.Memory.Remember(o.machine.Name, o.result) {
+		o.scope.Memory.NoteMachine(o.machine.Name)
+		o.scope.WakeScheduler(scope.BatchDelay)
+	}
+}
+
+// readNode reuses the poll that has just ended an operation, unless another operation may start.
+func (o assessor) readNode(ctx context.Context) (nodeops.Node, error) {
+	last := o.scope.Memory.Result(o.machine.Name)
+	idle := !o.facts.State.Running() && (o.facts.Granted == "" || o.facts.Granted == o.facts.State.History.Last)
+
+	if idle && last.FinalPoll != nil && o.facts.Now.Sub(last.FinalPollTime) < finalPollLifetime {
+		return *last.FinalPoll, nil
+	}
+
+	return o.scope.Talos.Probe(ctx, o.machine.Name)
+}
+
+// keepFinalPoll assesses the node as its operation has left it, because the scheduler starts nothing until then. It stores the poll for
+// the reconcile that the end of the operation triggers.
+func (o assessor) keepFinalPoll(ctx context.Context) {
+	current := o.scope.Clock.Since(o.polled) < finalPollLifetime
+
+	if current && o.facts.Unreachable == "" && !o.facts.Deleting {
+		o.evaluate(ctx, nil)
+		o.result.FinalPoll, o.result.FinalPollTime = new(o.facts.Node), o.polled
+		o.scope.Memory.Remember(o.machine.Name, o.result)
+	}
+}
+
+// assess reuses the last assessment while nothing that it depends on has changed, so that nothing is read live or rendered at rest.
+func (o assessor) assess(ctx context.Context) error {
+	o.config = &bootstrapv1.TalosConfig{}
+
+	err := o.scope.Client.Get(ctx, client.ObjectKey{Namespace: o.scope.Key.Namespace, Name: o.machine.Spec.Bootstrap.ConfigRef.Name}, o.config)
+	if client.IgnoreNotFound(err) != nil {
+		return err
+	}
+
+	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
+	node := o.assessedNode()
+	key := nodeops.Digest(o.scope.Basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
+		o.machine.UID, o.machine.Generation, o.machine.Labels, scope.NodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
+		o.scope.TCP.Generation, o.config.Generation, o.config.Status.ConfigContract, o.facts.Node.System, o.facts.Node.BootID, o.facts.State.History.Rebooted, o.facts.State.History.InstalledUpgrade != nil,
+		o.facts.State.History.Booted, o.facts.State.Interrupted(), node.Facts(), o.takeBackTarget(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config),
+		o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation]))
+
+	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return o.scope.Talos.Disks(ctx, o.machine.Name) })
+	disksKey := func() string { return nodeops.Digest(fmt.Sprint(readDisks())) }
+
+	o.result = o.scope.Memory.Result(o.machine.Name)
+	if o.result.Key == key && (o.result.DisksKey == "" || o.result.DisksKey == disksKey()) {
+		return nil
+	}
+
+	o.result = scope.Result{Key: key}
+	subject := assess.Subject{
+		Node: node, History: o.facts.State.History, Revision: o.scope.Revision, Annotations: o.machine.Annotations, ProviderID: o.machine.Spec.ProviderID, Path: o.scope.Path,
+		KubeletVersion: scope.NodeInfo(o.machine).KubeletVersion, ReportConfig: o.facts.Settings.ReportConfig, TakeBack: o.facts.TakesBack(), Interrupted: o.facts.State.Interrupted(),
+	}
+
+	// After a move, the contract is unknown until the bootstrap provider has restored the status.
+	if o.config.Status.ConfigContract == "" {
+		return fmt.Errorf("TalosConfig %s is missing or has no status.configContract; if Ichor did not render its bootstrap data, set its spec.configContract",
+			o.machine.Spec.Bootstrap.ConfigRef.Name)
+	}
+
+	if err := o.resolve(ctx, &subject); err != nil {
+		return err
+	}
+
+	var keptErr, disksErr error
+
+	subject.Disks = func() (disks []volumes.Disk) {
+		disks, disksErr = readDisks()
+		o.result.DisksKey = disksKey()
+
+		return disks
+	}
+
+	// Only a node that has had a change has kept configs.
+	if o.facts.State.History.Trial.Rollout != "" {
+		subject.Kept = sync.OnceValue(func() (kept [][]byte) {
+			kept, keptErr = o.keeper.keptConfigs(ctx)
+
+			return kept
+		})
+	}
+
+	o.result.Assessment = assess.Assess(subject)
+	o.result.Fingerprint = subject.Fingerprint
+
+	return cmp.Or(keptErr, disksErr)
+}
+
+// takeBackTarget returns the hash of the config that the node is to go back to, or "".
+func (o assessor) takeBackTarget() string {
+	if !o.facts.TakesBack() {
+		return ""
+	}
+
+	return o.facts.State.History.Trial.Previous
+}
+
+// assessedNode leaves out a light change until it is confirmed, so that the assessment from before the change stays valid in try mode.
+func (o assessor) assessedNode() nodeops.Node {
+	node := o.facts.Node
+	record := &o.facts.State.Record
+
+	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light() && nodeops.Hash(node.Active) == record.Work.ConfigHash
+	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
+		node.Active = node.Persistent
+		node.Volumes = slices.DeleteFunc(slices.Clone(node.Volumes), func(v volumes.Status) bool { return slices.Contains(record.Work.Volumes, v.ID) })
+	}
+
+	return node
+}
+
+// unknownResult is the result for a node that cannot be assessed. Nothing starts on it, and a running operation waits.
+func unknownResult(why string) scope.Result {
+	return scope.Result{Key: why, Assessment: nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "%s", why)}}
+}
+
+// resolve reads the inputs of the desired config. It returns failed reads, and puts the user's errors into the subject.
+func (o assessor) resolve(ctx context.Context, subject *assess.Subject) error {
+	config := o.config
+	machine := machineconfig.NewMachine(o.machine)
+	machine.KubernetesVersion = o.ownKubernetesVersion()
+	stopsOnTheWay := machine.KubernetesVersion != upgradepath.KubernetesOf(o.scope.TCP, o.machine)
+
+	if o.updatesInPlace() {
+		config = o.config.DeepCopy()
+		config.Spec = o.scope.TCP.Spec.TalosConfigSpec
+		machine.KubernetesVersion = o.controlPlaneSpec().Version
+	}
+
+	seen, err := o.executor.inputs.Observe(ctx, inputs.Subject{TalosConfig: config, Cluster: o.scope.Cluster, Owner: o.machine, Machine: machine})
+	if err != nil {
+		return err
+	}
+
+	input, resolveErr := seen.Resolve(o.executor.inputs.Live(ctx, o.scope.Key.Namespace))
+	if _, failed := errors.AsType[*secrets.ReadError](resolveErr); failed {
+		return resolveErr
+	}
+
+	o.scope.Talos.Conceal(input.References.SecretValues()...)
+
+	input.Running = subject.Node.Active
+	input.Bundle = o.scope.Bundle
+	input.CARotation = o.scope.CARotation
+	input.Contract, err = seen.Contract("")
+	subject.Input = input
+	o.result.Generations = seen.Generations
+
+	// The runtime extension would take the Machine's generation to mean that the update is complete.
+	if stopsOnTheWay {
+		delete(o.result.Generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: o.machine.Name})
+	}
+
+	subject.InputErr = errors.Join(seen.Err(), resolveErr, err)
+	if subject.InputErr == nil {
+		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
+	}
+
+	return nil
+}
+
+// ownKubernetesVersion returns the Machine's version, or the one that a worker is to get on its way there. It reads the node instead of the
+// Machine's status, which a move drops.
+func (o assessor) ownKubernetesVersion() string {
+	specified := upgradepath.KubernetesOf(o.scope.TCP, o.machine)
+	if o.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(o.machine) {
+		return specified
+	}
+
+	// The assessment reports a version or a config that cannot be parsed.
+	running, _ := version.ParseTalos(o.facts.Node.Version)
+	active, _ := configchange.Parse(o.facts.Node.Active)
+
+	return o.scope.Path.KubeletFor(upgradepath.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
+}

@@ -1,0 +1,333 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package executor
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+)
+
+// actor performs the action of a decision.
+type actor struct{ *operation }
+
+// execute carries out a decision.
+func (o actor) execute(ctx context.Context, decision steps.Decision) error {
+	switch decision.Action.(type) {
+	case nil:
+		wasRunning := o.facts.State.Running()
+
+		// The CLI compares with the kept config to name the patch of a rejected change.
+		if len(o.facts.Stranded) > 0 {
+			if err := o.keeper.keep(ctx); err != nil {
+				return err
+			}
+		}
+
+		if err := o.store.save(ctx, decision.State); err != nil {
+			return err
+		}
+
+		if decision.State.Running() {
+			return nil
+		}
+
+		if wasRunning {
+			o.assessor.keepFinalPoll(ctx)
+		}
+
+		return errors.Join(o.store.completeUpdate(ctx), o.releaseNode(ctx))
+	case steps.Pull, steps.Install, steps.Reboot:
+		o.inBackground(ctx, decision)
+
+		return nil
+	case steps.Confirm:
+		if err := o.act(ctx, decision); err != nil || !bytes.Equal(o.facts.Node.Persistent, o.facts.Node.Active) {
+			return err
+		}
+
+		o.assessor.evaluate(ctx, nil)
+
+		return o.execute(ctx, steps.Next(*o.facts))
+	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.DropFallback, steps.Try, steps.Undo, steps.Revert,
+		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
+		steps.StartCanary, steps.StopCanary:
+	}
+
+	return o.act(ctx, decision)
+}
+
+// inBackground hands the operation over to a task. The caller must not use it afterwards.
+func (o actor) inBackground(ctx context.Context, decision steps.Decision) {
+	key := client.ObjectKeyFromObject(o.machine)
+
+	o.executor.tasks.Run(ctx, key, func(ctx context.Context) error { return o.act(ctx, decision) }, func(err error) {
+		if err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to run a step of the node operation; retrying", "step", o.facts.State.Record.Step)
+
+			return
+		}
+
+		o.scope.WakeExecutor(key.Name, 0)
+	})
+}
+
+// act performs a decision's action, and stores the state that follows its result.
+func (o actor) act(ctx context.Context, decision steps.Decision) error {
+	err := o.perform(ctx, decision)
+
+	// The task was canceled, or the call could not be recorded. The state is then not this reconcile's to write.
+	if errors.Is(err, talos.ErrStopped) {
+		return err
+	}
+
+	var result steps.Result
+	if err != nil {
+		result = steps.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
+	}
+
+	o.facts.Now, result.RevertedObjects = o.scope.Clock.Now(), o.revertedObjects
+
+	if saveErr := o.store.save(ctx, steps.After(*o.facts, decision, result)); saveErr != nil {
+		return saveErr
+	}
+
+	// Returning the error of a call to the node delays the next attempt.
+	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected {
+		return err
+	}
+
+	return nil
+}
+
+func (o actor) perform(ctx context.Context, decision steps.Decision) error {
+	if o.facts.Keeps(decision) {
+		if err := o.keeper.keep(ctx); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to start a config change; retrying")
+
+			return err
+		}
+	}
+
+	return o.dispatch(ctx, decision)
+}
+
+// dispatch calls the adapter for the decision's action.
+//
+//nolint:gocyclo // One case for each action.
+func (o actor) dispatch(ctx context.Context, decision steps.Decision) error {
+	name := o.machine.Name
+	next := decision.State
+
+	switch action := decision.Action.(type) {
+	case steps.Pull:
+		return o.images.pull(ctx, action.Afresh)
+	case steps.Install:
+		return o.images.install(ctx, next)
+	case steps.Reboot:
+		return o.reboot(ctx, next)
+	case steps.Rollback:
+		o.forwardLeadership(ctx)
+
+		return o.scope.Talos.Rollback(ctx, name, o.facts.Settings.PowerCycle, o.store.once(next))
+	case steps.RebootAgain:
+		o.forwardLeadership(ctx)
+
+		return o.scope.Talos.Reboot(ctx, name, talos.RebootOptions{PowerCycle: o.facts.Settings.PowerCycle}, o.store.once(next))
+	case steps.MoveVIP:
+		return o.moveVIP(ctx, action)
+	case steps.RestartKubelet:
+		return o.scope.Talos.RestartKubelet(ctx, name)
+	case steps.DropFallback:
+		return o.scope.Talos.DropFallback(ctx, name)
+	case steps.Try:
+		return o.try(ctx, next, action.Timeout)
+	case steps.Confirm:
+		return o.confirm(ctx)
+	case steps.Undo:
+		return o.scope.Talos.Apply(ctx, name, o.facts.Node.Persistent)
+	case steps.Revert:
+		return o.scope.Talos.Apply(ctx, name, o.facts.Assessment.Config)
+	case steps.EvictReplicas:
+		return o.inWorkload(ctx, o.evictReplicas)
+	case steps.Drain:
+		return o.inWorkload(ctx, o.evictPods)
+	case steps.SyncManifests:
+		return o.manifests.syncManifests(ctx, &next.History.Sync)
+	case steps.Restore:
+		return o.inWorkload(ctx, o.restore)
+	case steps.StartHook, steps.StopHook:
+		return o.hooks.changeJob(ctx, action)
+	case steps.StartCanary:
+		return o.canary.startCanary(ctx, action)
+	case steps.StopCanary:
+		return o.canaryRun.Stop(ctx)
+	}
+
+	return nil
+}
+
+// inWorkload changes the workload cluster. One that has never served has nothing to change.
+func (o actor) inWorkload(ctx context.Context, change func(context.Context, client.Client) error) error {
+	if o.facts.Disruption.Unused {
+		return nil
+	}
+
+	live, err := o.scope.WorkloadClient(ctx)
+	if err != nil {
+		return err
+	}
+
+	return change(ctx, live)
+}
+
+func (o actor) moveVIP(ctx context.Context, action steps.MoveVIP) error {
+	if action.WithLeadership {
+		o.forwardLeadership(ctx)
+	}
+
+	return o.scope.Talos.MoveVIP(ctx, o.machine.Name)
+}
+
+func (o actor) try(ctx context.Context, next nodeops.State, timeout time.Duration) error {
+	var previous []byte
+	if o.facts.Node.Persistent == nil {
+		previous = o.facts.Node.Active
+	}
+
+	return o.scope.Talos.Try(ctx, o.machine.Name, o.facts.Assessment.Config, previous, timeout, o.store.once(next))
+}
+
+// confirm persists the tried config. That changes nothing that a watch reports, so it arranges the next step: light work takes it at once
+// from the same poll, and other work is requeued.
+func (o actor) confirm(ctx context.Context) error {
+	if err := o.scope.Talos.Confirm(ctx, o.machine.Name, o.facts.Node.Active); err != nil {
+		return err
+	}
+
+	if o.facts.State.Record.Work.Light() {
+		o.facts.Node.Persistent = o.facts.Node.Active
+	} else {
+		o.scope.WakeExecutor(o.machine.Name, scope.BatchDelay)
+	}
+
+	return nil
+}
+
+func (o actor) evictReplicas(ctx context.Context, live client.Client) error {
+	return longhornapi.RequestEviction(ctx, live, o.facts.State.Record.StorageNamespace, o.nodeName())
+}
+
+func (o actor) evictPods(ctx context.Context, live client.Client) error {
+	switch {
+	case o.drain == nil:
+		return errors.New(o.facts.Undrained)
+	case o.facts.Uncordoned:
+		return workload.Cordon(ctx, live, o.drain.Node.Name)
+	default:
+		return o.drain.Evict(ctx, o.pending)
+	}
+}
+
+// restore undoes the cordon and the replica eviction, except where a deletion has taken them over.
+func (o actor) restore(ctx context.Context, live client.Client) error {
+	node := o.nodeName()
+
+	if node == "" && !o.facts.Deleting {
+		return errors.New("the name of the Machine's Node is unknown")
+	}
+
+	if o.facts.Deleting && !beforeDrain(o.machine) {
+		return nil
+	}
+
+	if err := workload.Uncordon(ctx, live, node); err != nil {
+		return err
+	}
+
+	if o.facts.Deleting || !o.facts.State.Record.Evicting {
+		return nil
+	}
+
+	return longhornapi.Restore(ctx, live, o.facts.State.Record.StorageNamespace, node)
+}
+
+// beforeDrain reports whether a deletion hook keeps Cluster API from draining a deleted Machine.
+func beforeDrain(machine *clusterv1.Machine) bool {
+	return machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
+}
+
+// releaseNode uncordons a Node whose record was removed by hand, or that a second manager cordoned late.
+func (o actor) releaseNode(ctx context.Context) error {
+	if o.facts.Deleting || o.facts.State.History.DeferredCleanup != nil || !o.hasNodeChanges(ctx) {
+		return nil
+	}
+
+	if err := o.readState(ctx, o.scope.APIReader); err != nil || o.facts.Granted != "" {
+		return err
+	}
+
+	return o.uncordon(ctx)
+}
+
+func (o actor) uncordon(ctx context.Context) error {
+	live, err := o.scope.WorkloadClient(ctx)
+	if err != nil {
+		return err
+	}
+
+	return workload.Uncordon(ctx, live, o.nodeName())
+}
+
+// hasNodeChanges reports whether the cached Node has changes that an operation made. It is false if the read fails, because the next
+// poll checks again.
+func (o actor) hasNodeChanges(ctx context.Context) bool {
+	node, err := o.cachedNode(ctx)
+
+	return err == nil && node.Annotations[controlplanev1.NodeChangesAnnotation] != ""
+}
+
+func (o actor) reboot(ctx context.Context, next nodeops.State) error {
+	work := &next.Record.Work
+	options := talos.RebootOptions{PowerCycle: o.facts.Settings.PowerCycle, Config: o.facts.Assessment.Config}
+
+	if work.Impact == nodeops.ImpactLegacyUpgrade {
+		options.Installer = work.Installer
+	}
+
+	o.forwardLeadership(ctx)
+
+	// Neither the manager nor Cluster API's webhooks could start on a cordoned node, so nothing would uncordon it.
+	if o.facts.Disruption.SoleHost {
+		if err := o.uncordon(ctx); err != nil {
+			return err
+		}
+	}
+
+	return o.scope.Talos.Reboot(ctx, o.machine.Name, options, o.store.once(next))
+}
+
+// forwardLeadership spares etcd an election. A failure does not hold up the reboot, because the other members are a healthy quorum.
+func (o actor) forwardLeadership(ctx context.Context) {
+	members := o.safety.Etcd
+
+	if leader, ok := members.Member(members.Leader); ok && leader.Host == o.machine.Name && members.Voters() > 1 {
+		if _, err := o.scope.Talos.ForwardLeadership(ctx, o.machine.Name, leader.ID); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to move etcd leadership")
+		}
+	}
+}

@@ -1,0 +1,523 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package executor
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/tools/events"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/framework/scopetest"
+)
+
+// operationOf returns an operation that shares the Fixture's scope, facts and objects.
+func operationOf(f *scopetest.Fixture) *operation {
+	o := New(f.Manager, inputs.NewReader(f.Client, f.Client, f.Client), nil).newOperation(f.Scope, f.Machine)
+	o.facts, o.config, o.lease, o.result, o.safety = &f.Facts, f.Config, f.Lease, f.Result, f.Safety
+
+	return o
+}
+
+func TestNodeIsPolledMoreOftenWhileAStepIsNewOrRequiresItToStayHealthy(t *testing.T) {
+	anHourOld := func(f *scopetest.Fixture) { f.Facts.Now = scopetest.Now.Add(time.Hour) }
+	r := scopetest.New()
+	quarterOfSettleTime := r.OperationTiming.Settle / 4
+
+	scopetest.Variants[time.Duration]{
+		"healthy":        {Given: func(f *scopetest.Fixture) { f.Result.Ready = true }, Want: r.HealthInterval},
+		"not ready":      {Want: r.PollInterval},
+		"new step":       {Given: scopetest.At(nodeops.StepDrain, scopetest.ServiceRestart), Want: shortestInterval},
+		"old step":       {Given: scopetest.All(scopetest.At(nodeops.StepDrain, scopetest.ServiceRestart), anHourOld), Want: r.PollInterval},
+		"trying":         {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), anHourOld), Want: quarterOfSettleTime},
+		"healthy so far": {Given: scopetest.All(scopetest.At(nodeops.StepVerify, scopetest.ServiceRestart), anHourOld, func(f *scopetest.Fixture) { f.Facts.State.Record.Healthy.Since = scopetest.Now }), Want: quarterOfSettleTime},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) time.Duration { return operationOf(f).interval() })
+}
+
+// Light work is a live change that interrupts nothing. Work is granted once the disruption lease has an entry for it.
+func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
+	needsLightWork := func(f *scopetest.Fixture) {
+		f.Memory.Remember("w1", scope.Result{Assessment: nodeops.Assessment{Work: scopetest.LightWork}})
+	}
+
+	scopetest.Variants[bool]{
+		"running":                    {Given: scopetest.At(nodeops.StepTry, scopetest.LightWork), Want: true},
+		"granted":                    {Given: scopetest.All(needsLightWork, scopetest.LeaseIsFor(scopetest.NextID)), Want: true},
+		"not granted":                {Given: needsLightWork, Want: false},
+		"granted, but no light work": {Given: scopetest.LeaseIsFor(scopetest.NextID), Want: false},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) bool { return operationOf(f).hasLightWork() })
+}
+
+func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
+	scopetest.Variants[bool]{
+		"idle":                 {Want: true},
+		"light":                {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), scopetest.LeaseIsFor(scopetest.RunningID)), Want: true},
+		"lease for other work": {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), scopetest.LeaseIsFor(scopetest.NextID)), Want: false},
+		"not light":            {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), scopetest.LeaseIsFor(scopetest.RunningID)), Want: false},
+		"runs the canary":      {Given: scopetest.All(scopetest.At(nodeops.StepCanaryAfter, scopetest.LightWork), scopetest.LeaseIsFor(scopetest.RunningID)), Want: false},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (usesCache bool) {
+		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
+		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Machine), f.Client.Create(t.Context(), f.Cluster), f.Client.Create(t.Context(), f.TCP)))
+
+		lease := nodeopstest.Must(disruption.Read(t.Context(), f.Client, f.Cluster))
+		scopetest.Must(lease.Replace(t.Context(), f.Client, nil, map[string]disruption.Entry{"w1": {Operation: f.Facts.Granted}}))
+
+		f.APIReader = scopetest.New().Client // It is empty, so a live read of the Machine fails.
+		_, liveReadErr := New(f.Manager, nil, nil).operationOf(t.Context(), client.ObjectKeyFromObject(f.Machine))
+
+		return liveReadErr == nil
+	})
+}
+
+// The final poll is the reading of the node with which its last operation ended.
+func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
+	var polled time.Time
+
+	scopetest.Variants[bool]{
+		"idle":                    {Want: true},
+		"last lease not released": {Given: scopetest.LeaseIsFor(scopetest.LastID), Want: true},
+		"next one is granted":     {Given: scopetest.LeaseIsFor(scopetest.NextID), Want: false},
+		"running":                 {Given: scopetest.At(nodeops.StepTry, scopetest.LightWork), Want: false},
+		"unreachable":             {Given: scopetest.Unreachable, Want: false},
+		"deleted":                 {Given: scopetest.Deleted, Want: false},
+		"the poll has expired":    {Given: func(*scopetest.Fixture) { polled = scopetest.Now.Add(-finalPollLifetime) }, Want: false},
+	}.Check(t, func(f *scopetest.Fixture) { f.Facts.State.History.Last, polled = scopetest.LastID, scopetest.Now }, func(f *scopetest.Fixture) (reused bool) {
+		scopetest.ConnectToRefusingNodes(t, f)
+
+		o := operationOf(f)
+		o.polled = polled
+		o.assessor.keepFinalPoll(t.Context())
+		_, newPollErr := o.assessor.readNode(t.Context()) // No node responds, so a new poll fails.
+
+		return newPollErr == nil
+	})
+}
+
+func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
+	scopetest.Variants[string]{
+		"trying":              {Want: "old"},
+		"other step":          {Given: func(f *scopetest.Fixture) { f.Facts.State.Record.Step = nodeops.StepUndo }, Want: "new"},
+		"not light":           {Given: func(f *scopetest.Fixture) { f.Facts.State.Record.Work.Impact = nodeops.ImpactNetwork }, Want: "new"},
+		"other active config": {Given: func(f *scopetest.Fixture) { f.Facts.Node.Active = []byte("other") }, Want: "other"},
+		"other stored config": {Given: func(f *scopetest.Fixture) { f.Facts.Node.Persistent = []byte("other") }, Want: "new"},
+	}.Check(t, scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), func(f *scopetest.Fixture) {
+		f.Facts.Node.Active, f.Facts.Node.Persistent = []byte("new"), []byte("old") // the change from "old" to "new" is in try mode
+		f.Facts.State.Record.Work.ConfigHash, f.Facts.State.Record.Before.ConfigHash = nodeops.Hash(f.Facts.Node.Active), nodeops.Hash(f.Facts.Node.Persistent)
+	}), func(f *scopetest.Fixture) (assessedConfig string) {
+		return string(operationOf(f).assessor.assessedNode().Active)
+	})
+}
+
+// The annotation lists the objects from which the running config was rendered. A take-back restores the list from before the failed change.
+func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
+	const noInputs = "[]"
+
+	takenBack := func(f *scopetest.Fixture) {
+		f.Facts.State.History.Trial = nodeops.Trial{TakenBack: true, Inputs: "previous"}
+	}
+	drifted := func(f *scopetest.Fixture) { f.Facts.Assessment.Drifted = true }
+
+	scopetest.Variants[string]{
+		"outdated":               {Want: scopetest.Unchanged},
+		"in sync":                {Given: scopetest.InSync, Want: `[{"kind":"Cluster","name":"c"},{"kind":"TalosConfigPatch","name":"p","generation":2},{"kind":"Secret","name":"s"}]`},
+		"running":                {Given: scopetest.All(scopetest.InSync, scopetest.At(nodeops.StepTry, scopetest.LightWork)), Want: scopetest.Unchanged},
+		"drifted":                {Given: drifted, Want: noInputs},
+		"drifted, not activated": {Given: scopetest.All(drifted, func(f *scopetest.Fixture) { f.TCP.Annotations = nil }), Want: scopetest.Unchanged},
+		"taken back":             {Given: takenBack, Want: "previous"},
+		"taken back earlier":     {Given: scopetest.All(takenBack, scopetest.Annotated("taken-back-before")), Want: scopetest.Unchanged},
+		"taken back in sync":     {Given: scopetest.All(takenBack, scopetest.InSync, func(f *scopetest.Fixture) { f.Facts.Assessment.Inputs = nil }), Want: noInputs},
+	}.Check(t, scopetest.All(scopetest.Annotated(bootstrapv1.RunningInputsAnnotation), func(f *scopetest.Fixture) {
+		f.Facts.Assessment.Inputs = []machineconfig.Source{{Kind: "Cluster", Name: "c"}, {Kind: "TalosConfigPatch", Name: "p"}, {Kind: "Secret", Name: "s"}}
+		f.Result.Generations = map[machineconfig.ObjectKey]int64{{Kind: "Cluster", Name: "c"}: 1, {Kind: "TalosConfigPatch", Name: "p"}: 2} // a Cluster's is never recorded
+	}), func(f *scopetest.Fixture) (annotation string) {
+		next := f.Facts.State
+		f.Facts.State.History.Trial.TakenBack = metav1.HasAnnotation(f.Machine.ObjectMeta, "taken-back-before") // in the stored state
+		scopetest.Must(operationOf(f).store.describeConfig(f.Machine.Annotations, next))
+
+		return f.Machine.Annotations[bootstrapv1.RunningInputsAnnotation]
+	})
+}
+
+func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
+	onPath := func(f *scopetest.Fixture) {
+		f.TCP.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
+	}
+	upgrading := scopetest.All(scopetest.AwaitsInPlaceUpdate, scopetest.At(nodeops.StepPull, nodeops.Work{Component: "kubelet"})) // to v1.36.1
+
+	scopetest.Variants[string]{
+		"begins":           {Given: scopetest.All(onPath, scopetest.OnControlPlane, upgrading), Want: "v1.36.1"},
+		"without a path":   {Given: scopetest.All(scopetest.OnControlPlane, upgrading), Want: scopetest.Unchanged},
+		"worker":           {Given: scopetest.All(onPath, upgrading), Want: scopetest.Unchanged},
+		"not in sync":      {Given: scopetest.All(onPath, scopetest.OnControlPlane), Want: scopetest.Unchanged},
+		"spec not updated": {Given: scopetest.All(scopetest.InSync, scopetest.AwaitsInPlaceUpdate), Want: scopetest.Unchanged},
+		"other work":       {Given: scopetest.All(scopetest.InSync, scopetest.At(nodeops.StepTry, scopetest.LightWork)), Want: scopetest.Unchanged},
+		"ends":             {Given: scopetest.InSync, Want: ""}, // the annotation is removed
+	}.Check(t, scopetest.Annotated(controlplanev1.KubernetesHopAnnotation), func(f *scopetest.Fixture) (annotation string) {
+		operationOf(f).store.recordHop(f.Machine.Annotations, f.Facts.State)
+
+		return f.Machine.Annotations[controlplanev1.KubernetesHopAnnotation]
+	})
+}
+
+func TestUpgradePathHoldsOnlyAWorkerBelowTheKubernetesVersionOfItsMachine(t *testing.T) {
+	onPath := func(f *scopetest.Fixture) {
+		f.Path = *nodeopstest.NewJourney(nodeopstest.Versions("v1.14.1", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.36.1")).Path() // its nodes still run v1.35.4
+	}
+
+	scopetest.Variants[string]{
+		"worker":         {Given: onPath, Want: "v1.35.4"},
+		"control plane":  {Given: scopetest.All(onPath, scopetest.OnControlPlane), Want: "v1.36.1"},
+		"without a path": {Want: "v1.36.1"},
+	}.Check(t, func(f *scopetest.Fixture) {
+		f.Machine.Spec.Version, f.Facts.Node.Version = "v1.36.1", "v1.14.1"
+		f.Facts.Node.Active = []byte("version: v1alpha1\nmachine: {kubelet: {image: 'ghcr.io/siderolabs/kubelet:v1.35.4'}}")
+	}, func(f *scopetest.Fixture) string { return operationOf(f).assessor.ownKubernetesVersion() })
+}
+
+func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
+	meanwhile := func(change func(*clusterv1.Machine)) func(*scopetest.Fixture) {
+		return func(f *scopetest.Fixture) {
+			live := f.Machine.DeepCopy()
+			change(live)
+			scopetest.Must(f.Client.Update(t.Context(), live))
+		}
+	}
+
+	scopetest.Variants[bool]{
+		"a label is added":        {Given: meanwhile(func(m *clusterv1.Machine) { m.Labels["other"] = "" }), Want: true},
+		"the spec changes":        {Given: meanwhile(func(m *clusterv1.Machine) { m.Generation++ }), Want: false},
+		"the Machine is replaced": {Given: scopetest.All(meanwhile(func(*clusterv1.Machine) {}), func(f *scopetest.Fixture) { f.Machine.UID = "earlier" }), Want: false},
+		"the user aborts": {Given: meanwhile(func(m *clusterv1.Machine) {
+			m.Annotations = map[string]string{controlplanev1.AbortOperationAnnotation: ""}
+		}), Want: false},
+	}.Check(t, func(f *scopetest.Fixture) { scopetest.Must(f.Client.Create(t.Context(), f.Machine)) }, func(f *scopetest.Fixture) (saved bool) {
+		return operationOf(f).store.save(t.Context(), nodeops.State{History: nodeops.History{Last: scopetest.LastID}}) == nil
+	})
+}
+
+func TestEarlierConfigsOfANodeAreKeptUpToASizeLimit(t *testing.T) {
+	g, f := NewWithT(t), scopetest.New()
+	large := bytes.Repeat([]byte("x"), maxKeptBytes-1)
+
+	for _, config := range [][]byte{[]byte("a"), large, []byte("b")} {
+		f.Facts.Node.Active = config
+		scopetest.Must(operationOf(f).keeper.keep(t.Context()))
+	}
+
+	g.Expect(configsIn(nodeopstest.Must(operationOf(f).keeper.readKept(t.Context())))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
+}
+
+const noRemoteReads = 0
+
+func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
+	type seen struct {
+		disrupted     []string
+		deletionWaits bool
+	}
+
+	leased := func(f *scopetest.Fixture) {
+		f.Lease.Entries["w1"] = disruption.Entry{Operation: scopetest.RunningID, Node: "w1"}
+	}
+	disrupted := seen{disrupted: []string{"w1"}}
+
+	scopetest.Variants[seen]{
+		"idle":                    {Want: seen{}},
+		"about to start":          {Given: leased, Want: disrupted},
+		"reboots":                 {Given: scopetest.All(leased, scopetest.At(nodeops.StepDrain, nodeopstest.Upgrade)), Want: disrupted},
+		"live change":             {Given: scopetest.All(leased, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart)), Want: seen{}},
+		"ended, but still leased": {Given: scopetest.All(leased, func(f *scopetest.Fixture) { f.Facts.State.History.Last = scopetest.RunningID }), Want: seen{}},
+		"deleted":                 {Given: scopetest.Deleted, Want: seen{deletionWaits: true}},
+		"deleted and leased":      {Given: scopetest.All(scopetest.Deleted, leased, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart)), Want: disrupted},
+		"to be remediated":        {Given: scopetest.HasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), Want: seen{deletionWaits: true}},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) seen {
+		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
+		scopetest.Must(operationOf(f).observer.observeDisruption(t.Context(), noRemoteReads))
+
+		return seen{disrupted: f.Facts.Disruption.Request.Disrupted, deletionWaits: f.Facts.DeletionWaits}
+	})
+}
+
+func TestStorageCheckCountsANodeAsDrainedOnlyOnceTheDrainStepHasEnded(t *testing.T) {
+	scopetest.Variants[bool]{
+		"Drain":                {Given: scopetest.At(nodeops.StepDrain, nodeopstest.Upgrade), Want: false},
+		"Drain, control plane": {Given: scopetest.All(scopetest.OnControlPlane, scopetest.At(nodeops.StepDrain, nodeopstest.Upgrade)), Want: false},
+		"StopStorage":          {Given: scopetest.At(nodeops.StepStopStorage, nodeopstest.Upgrade), Want: true},
+		"Recheck":              {Given: scopetest.At(nodeops.StepRecheck, nodeopstest.Upgrade), Want: true},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (drained bool) {
+		scopetest.Must(operationOf(f).observer.observeDisruption(t.Context(), noRemoteReads))
+
+		return f.Facts.Disruption.Request.Drained
+	})
+}
+
+func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
+	const leavesCordon = ""
+
+	heldBeforeItsDrain := scopetest.Annotated(controlplanev1.GatesHookAnnotation)
+
+	scopetest.Variants[string]{
+		"not deleted":         {Want: "uncordons"},
+		"deleted":             {Given: scopetest.Deleted, Want: leavesCordon},
+		"deletion is held":    {Given: scopetest.All(scopetest.Deleted, heldBeforeItsDrain, func(f *scopetest.Fixture) { f.Facts.State.Record.Evicting = true }), Want: "uncordons"},
+		"held without a Node": {Given: scopetest.All(scopetest.Deleted, heldBeforeItsDrain, scopetest.WithoutNode), Want: leavesCordon},
+		"unknown Node":        {Given: scopetest.WithoutNode, Want: "fails"},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (outcome string) {
+		live := interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
+			Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
+				outcome += "uncordons" // an uncordon begins by reading the Node
+
+				return api.Get(ctx, key, object)
+			},
+		})
+
+		if operationOf(f).actor.restore(t.Context(), live) != nil {
+			return "fails"
+		}
+
+		return outcome
+	})
+}
+
+func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
+	scopetest.Variants[bool]{
+		"leaves Try":      {Given: scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), Want: true},
+		"leaves Verify":   {Given: scopetest.At(nodeops.StepVerify, scopetest.ServiceRestart), Want: true},
+		"leaves Apply":    {Given: scopetest.At(nodeops.StepApply, scopetest.ServiceRestart), Want: false},
+		"nothing skipped": {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), func(f *scopetest.Fixture) { f.Facts.Health = nil }), Want: false},
+	}.Check(t, func(f *scopetest.Fixture) { f.Facts.Health = health.Checks{health.Skips("no route")} }, func(f *scopetest.Fixture) (announcedOnce bool) {
+		operationOf(f).store.announce(t.Context(), f.Facts.State) // the step stays, and then it ends
+		operationOf(f).store.announce(t.Context(), f.Facts.State.At(nodeops.StepRestore, scopetest.Now))
+
+		return len(f.Recorder.(*events.FakeRecorder).Events) == 1
+	})
+}
+
+func TestMachineGetsTheVersionOfTheControlPlaneThatOwnsItOnceItsNodeIsInSync(t *testing.T) {
+	const ofMachine, ofControlPlane = "v1.35.4", "v1.36.1"
+
+	scopetest.Variants[string]{
+		"in sync":     {Given: scopetest.InSync, Want: ofControlPlane},
+		"not in sync": {Want: ofMachine},
+		"other owner": {Given: scopetest.All(scopetest.InSync, func(f *scopetest.Fixture) { f.Machine.OwnerReferences = nil }), Want: ofMachine},
+	}.Check(t, scopetest.AwaitsInPlaceUpdate, func(f *scopetest.Fixture) (machineVersion string) {
+		f.Config.Name = "w1"
+		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Machine), f.Client.Create(t.Context(), f.Config), operationOf(f).store.completeUpdate(t.Context())))
+		scopetest.Must(f.Client.Get(t.Context(), client.ObjectKeyFromObject(f.Machine), f.Machine))
+
+		return f.Machine.Spec.Version
+	})
+}
+
+// A Secret keeps the configs that a node ran before its last changes. A take-back returns to one of them after a rollout has failed.
+func TestKeptConfigsAreFetchedOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
+	takeBackOrdered := func(f *scopetest.Fixture) {
+		f.Facts.Verdict.FailedRollouts, f.Facts.Orders.TakeBack = map[string]bool{"rollout": true}, true
+	}
+
+	scopetest.Variants[bool]{
+		"no config work":                       {Want: false},
+		"a take-back is ordered":               {Given: takeBackOrdered, Want: true},
+		"ordered, but it never had the change": {Given: scopetest.All(takeBackOrdered, func(f *scopetest.Fixture) { f.Facts.State.History.Trial.Rollout = "" }), Want: false},
+	}.Check(t, func(f *scopetest.Fixture) {
+		scopetest.ConnectToRefusingNodes(t, f) // only for the secrets bundle
+
+		// With these inputs, an assessment succeeds.
+		f.Facts.Node.Version, f.Facts.Node.Active = "v1.14.0", []byte("version: v1alpha1\n")
+		f.Config.Name, f.Config.Status.ConfigContract, f.Machine.Spec.Bootstrap.ConfigRef.Name = "w1", "v1.14", "w1"
+		o := operationOf(f)
+		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Config), o.assessor.assess(t.Context())))
+		NewWithT(t).Expect(o.result.Generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}), "it has read its inputs")
+
+		f.Facts.State.History.Trial.Rollout = "rollout" // the node has had the change of this rollout
+	}, func(f *scopetest.Fixture) (fetchesKeptConfigs bool) {
+		f.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // It can read nothing, so an error shows an attempt.
+
+		return operationOf(f).assessor.assess(t.Context()) != nil
+	})
+}
+
+func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *testing.T) {
+	var cached *clusterv1.Cluster
+
+	machineChanged := func(f *scopetest.Fixture) {
+		scopetest.Must(f.APIReader.(client.Client).Update(t.Context(), f.Machine.DeepCopy()))
+	}
+	cacheHasPause := func(*scopetest.Fixture) { cached.Spec.Paused = new(true) }
+
+	scopetest.Variants[bool]{
+		"light work trusts the cache": {Want: true},
+		"cache has the pause":         {Given: cacheHasPause, Want: false},
+		"Machine has changed since":   {Given: machineChanged, Want: false},
+		"Machine reports the pause":   {Given: scopetest.HasCondition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason), Want: false},
+		"other work":                  {Given: scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), Want: false},
+		"control plane":               {Given: scopetest.OnControlPlane, Want: false},
+	}.Check(t, func(f *scopetest.Fixture) {
+		scopetest.At(nodeops.StepTry, scopetest.LightWork)(f)
+
+		cached, f.Cluster.Spec.Paused = f.Cluster.DeepCopy(), new(true) // only the live Cluster is paused
+		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Cluster), f.Client.Create(t.Context(), f.TCP), f.Client.Create(t.Context(), f.Machine)))
+
+		f.Client = interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
+			Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
+				if cluster, ok := object.(*clusterv1.Cluster); ok {
+					cached.DeepCopyInto(cluster)
+
+					return nil
+				}
+
+				return api.Get(ctx, key, object)
+			},
+		})
+	}, func(f *scopetest.Fixture) (missesPause bool) {
+		return operationOf(f).store.claim(t.Context(), f.Facts.State) == nil // a claim permits the call to the node
+	})
+}
+
+func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
+	g, f := NewWithT(t), scopetest.New()
+	scopetest.All(scopetest.Disconnected, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart))(f)
+	scopetest.ConnectToRefusingNodes(t, f, f.Machine)
+	scopetest.Must(f.Client.Create(t.Context(), f.Machine))
+
+	o := operationOf(f)
+	g.Expect(o.actor.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
+	g.Expect(o.actor.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
+}
+
+func TestIchorsCordonWithoutAnOperationIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
+	scopetest.Variants[bool]{
+		"idle":    {Want: false},
+		"deleted": {Given: scopetest.Deleted, Want: true},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (staysCordoned bool) {
+		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}
+		api := scopetest.WorkloadWith(node)
+		f.ClusterCache = api
+		scopetest.Must(errors.Join(workload.Cordon(t.Context(), api.Live, "w1"), operationOf(f).actor.releaseNode(t.Context()), api.Live.Get(t.Context(), client.ObjectKey{Name: "w1"}, node)))
+
+		return node.Spec.Unschedulable
+	})
+}
+
+// A light change interrupts nothing, and is proven once another node is healthy with it. An inspection reads more than the regular poll.
+func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *testing.T) {
+	notReady := func(f *scopetest.Fixture) { f.Facts.Node.NotReady = "not ready" }
+	wasReady := func(f *scopetest.Fixture) { f.Facts.State.Record.Before.Ready = true }
+
+	scopetest.Variants[bool]{
+		"stays ready":    {Given: wasReady, Want: false},
+		"never ready":    {Given: notReady, Want: false},
+		"lost readiness": {Given: scopetest.All(wasReady, notReady), Want: true},
+		"unreachable":    {Given: scopetest.All(wasReady, notReady, scopetest.Unreachable), Want: false},
+	}.Check(t, scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), func(f *scopetest.Fixture) { f.Facts.Proven = true }), func(f *scopetest.Fixture) (inspected bool) {
+		dialed := scopetest.ConnectToRefusingNodes(t, f, f.Machine)
+		operationOf(f).observer.observeHealth(t.Context())
+
+		return len(dialed()) > 0
+	})
+}
+
+func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T) {
+	scopetest.Variants[bool]{
+		"control plane":                {Given: scopetest.OnControlPlane, Want: true},
+		"worker":                       {Want: false},
+		"no query for light work":      {Given: scopetest.All(scopetest.OnControlPlane, scopetest.At(nodeops.StepApply, scopetest.LightWork)), Want: false},
+		"no query if known to be down": {Given: scopetest.All(scopetest.OnControlPlane, scopetest.Unreachable), Want: false},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (holdsVIP bool) {
+		scopetest.ConnectToRefusingNodes(t, f, f.Machine)
+
+		return operationOf(f).observer.holdsVIP(t.Context())
+	})
+}
+
+func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
+	g, f := NewWithT(t), scopetest.New()
+	f.RunsOutside = true
+	scopetest.ConnectToRefusingNodes(t, f, f.Machine) // at a loopback address, to which there is a route
+
+	g.Expect(operationOf(f).observer.observe(t.Context())).To(Succeed())
+	g.Expect(f.Facts).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
+}
+
+func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
+	g, f := NewWithT(t), scopetest.New()
+
+	// There is no ClusterCache, so any request to the workload cluster would panic.
+	f.Facts.Settings.Canary.Image = "image"
+	operationOf(f).observer.observeStep(t.Context(), noRemoteReads)
+
+	f.Facts.Settings.Canary.Image, f.Facts.Disruption.Unused = "", true // no canary, and a cluster that has never served
+	operationOf(f).observer.observeStep(t.Context(), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
+
+	g.Expect(f.Facts).To(And(HaveField("Undrained", ""), HaveField("Canary", BeZero())))
+}
+
+func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.T) {
+	nodeNotFound := func(f *scopetest.Fixture) { f.ClusterCache = scopetest.WorkloadAPI{Status: http.StatusNotFound} }
+
+	scopetest.Variants[string]{
+		"one of several":      {Want: "all pods"},
+		"only node":           {Given: func(f *scopetest.Fixture) { f.Safety.SingleNode = true }, Want: "pods with volumes"},
+		"its Node is missing": {Given: nodeNotFound, Want: "fails"},
+		"never joined":        {Given: scopetest.All(nodeNotFound, scopetest.WithoutNode), Want: "nothing"},
+	}.Check(t, func(f *scopetest.Fixture) {
+		f.ClusterCache = scopetest.WorkloadAPI{Status: http.StatusOK}
+		f.Memory.RememberUnjoined("w1", scope.UnjoinedNode{Name: "w1"}) // its name, for the case without a Node reference
+	}, func(f *scopetest.Fixture) (drains string) {
+		o := operationOf(f)
+
+		switch err := o.observer.observeDrain(t.Context()); {
+		case err != nil:
+			return "fails"
+		case o.drain == nil:
+			return "nothing"
+		case o.drain.OnlyWithVolumes:
+			return "pods with volumes"
+		default:
+			return "all pods"
+		}
+	})
+}
+
+func TestOnlyMachinesWithTalosKindsAreServedWhileTheirClusterIsNotDeleted(t *testing.T) {
+	scopetest.Variants[bool]{
+		"Talos kinds":                  {Want: true},
+		"other control plane group":    {Given: func(f *scopetest.Fixture) { f.Cluster.Spec.ControlPlaneRef.APIGroup = "other" }, Want: false},
+		"other control plane kind":     {Given: func(f *scopetest.Fixture) { f.Cluster.Spec.ControlPlaneRef.Kind = "Other" }, Want: false},
+		"other bootstrap config group": {Given: func(f *scopetest.Fixture) { f.Machine.Spec.Bootstrap.ConfigRef.APIGroup = "other" }, Want: false},
+		"Cluster is deleted":           {Given: func(f *scopetest.Fixture) { f.Cluster.Finalizers = []string{"deleted"} }, Want: false},
+		"control plane is deleted":     {Given: func(f *scopetest.Fixture) { f.TCP.Finalizers = []string{"deleted"} }, Want: false},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (served bool) {
+		for _, object := range []client.Object{f.Cluster, f.TCP, f.Machine} {
+			scopetest.Must(f.Client.Create(t.Context(), object))
+
+			if len(object.GetFinalizers()) > 0 { // the cases mark what is to be deleted
+				scopetest.Must(f.Client.Delete(t.Context(), object))
+			}
+		}
+
+		return nodeopstest.Must(New(f.Manager, nil, nil).operationOf(t.Context(), client.ObjectKeyFromObject(f.Machine))) != nil
+	})
+}

@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package executor
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+// keeper keeps in Secrets what a take-back needs: earlier configs, and the previous values of overwritten objects.
+type keeper struct{ *operation }
+
+// keptKeys are the keys of a Machine's Secret of kept configs, from the last good config to the oldest.
+var keptKeys = []string{"value", "earlier-1", "earlier-2", "earlier-3"}
+
+// maxKeptBytes leaves headroom below the size limit of a Secret. Inline manifests can make a config large.
+const maxKeptBytes = 900 << 10
+
+// readKept returns the Secret with the configs that the node ran before its last changes. It is new if there is none. The Machine owns
+// it, so it moves and is deleted with the Machine.
+func (o keeper) readKept(ctx context.Context) (*corev1.Secret, error) {
+	return o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
+}
+
+// readSecret returns a new Secret if there is none.
+func (o keeper) readSecret(ctx context.Context, name string) (*corev1.Secret, error) {
+	secret := &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{
+		Namespace: o.machine.Namespace, Name: name,
+		Labels: map[string]string{clusterv1.ClusterNameLabel: o.scope.Key.Name},
+	}}
+
+	if err := o.scope.APIReader.Get(ctx, client.ObjectKeyFromObject(secret), secret); client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("read Secret %s: %w", secret.Name, err)
+	}
+
+	return secret, nil
+}
+
+func (o keeper) keptConfigs(ctx context.Context) ([][]byte, error) {
+	secret, err := o.readKept(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	return configsIn(secret), nil
+}
+
+func configsIn(secret *corev1.Secret) [][]byte {
+	var configs [][]byte
+
+	for _, key := range keptKeys {
+		if config, found := secret.Data[key]; found {
+			configs = append(configs, config)
+		}
+	}
+
+	return configs
+}
+
+// keep stores the active config as the last good one.
+func (o keeper) keep(ctx context.Context) error {
+	stored, err := o.readKept(ctx)
+	if err != nil {
+		return err
+	}
+
+	if bytes.Equal(stored.Data[keptKeys[0]], o.facts.Node.Active) {
+		return nil
+	}
+
+	data := map[string][]byte{keptKeys[0]: o.facts.Node.Active}
+	earlier := slices.DeleteFunc(configsIn(stored), func(config []byte) bool { return bytes.Equal(config, o.facts.Node.Active) })
+	size := len(o.facts.Node.Active)
+
+	// However many changes follow, the config before a watched one is not the one to drop.
+	needed := func(config []byte) bool {
+		return slices.ContainsFunc(o.facts.Verdict.StillWatched(o.facts.State.History.Trial), func(t nodeops.Trial) bool { return t.Previous == nodeops.Hash(config) })
+	}
+
+	for i := len(earlier) - 1; i >= 0 && len(earlier) >= len(keptKeys); i-- {
+		if !needed(earlier[i]) {
+			earlier = slices.Delete(earlier, i, i+1)
+		}
+	}
+
+	for i, config := range earlier[:min(len(earlier), len(keptKeys)-1)] {
+		size += len(config)
+		if size <= maxKeptBytes {
+			data[keptKeys[i+1]] = config
+		}
+	}
+
+	if err := o.writeSecret(ctx, stored, data, o.machine); err != nil {
+		return fmt.Errorf("failed to store the last good config: %w", err)
+	}
+
+	return nil
+}
+
+// writeSecret replaces the data of a Secret from readSecret.
+func (o keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map[string][]byte, owner client.Object) error {
+	secret := stored.DeepCopy()
+	secret.Data = data
+	err := controllerutil.SetOwnerReference(owner, secret, o.scope.Client.Scheme())
+
+	switch {
+	case err != nil:
+	case stored.ResourceVersion == "":
+		err = o.scope.Client.Create(ctx, secret)
+	default:
+		err = o.scope.Client.Patch(ctx, secret, objects.IfUnchanged(stored))
+	}
+
+	if err != nil {
+		return fmt.Errorf("write Secret %s: %w", secret.Name, secrets.WithoutWords(err))
+	}
+
+	return nil
+}
+
+const (
+	overwrittenKey = "objects.json.gz"
+
+	// overwrittenLifetime outlasts the watch of any rollout to the control plane.
+	overwrittenLifetime = 24 * time.Hour
+)
+
+// readOverwritten returns the cluster's Secret with the previous values of objects that manifests have overwritten, and its content.
+func (o keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored []workload.Overwritten, _ error) {
+	secret, err := o.readSecret(ctx, o.scope.Key.Name+"-overwritten-objects")
+	if err != nil || len(secret.Data) == 0 {
+		return secret, nil, err
+	}
+
+	content, err := gzip.NewReader(bytes.NewReader(secret.Data[overwrittenKey]))
+	if err != nil || json.NewDecoder(content).Decode(&stored) != nil {
+		return nil, nil, fmt.Errorf("the key %s of Secret %s is invalid; delete the Secret", overwrittenKey, secret.Name)
+	}
+
+	return secret, stored, nil
+}
+
+// keepOverwritten stores what a take-back needs to restore the objects that no previous manifest has. The first record of a rollout stays,
+// because later attempts and nodes find the objects already changed.
+func (o keeper) keepOverwritten(ctx context.Context, live client.Client, objects []map[string]any, previous []nodeops.ObjectRef) error {
+	trial := &o.facts.State.History.Trial
+	if !trial.Reversible() || o.facts.State.Record.Work.TakesBack() {
+		return nil
+	}
+
+	found, err := workload.FindOverwritten(ctx, live, objects, previous, trial.Manifests.Since)
+	if err != nil || len(found) == 0 {
+		return err
+	}
+
+	secret, stored, err := o.readOverwritten(ctx)
+	if err != nil {
+		return err
+	}
+
+	stored = slices.DeleteFunc(stored, func(each workload.Overwritten) bool { return o.facts.Now.Sub(each.Time) > overwrittenLifetime })
+
+	for _, each := range found {
+		each.Rollout, each.Time = trial.Rollout, o.facts.Now
+
+		if i := slices.IndexFunc(stored, func(other workload.Overwritten) bool { return other.UID == each.UID }); i < 0 {
+			stored = append(stored, each)
+		} else if stored[i].Rollout != each.Rollout {
+			stored[i] = each
+		}
+	}
+
+	var content bytes.Buffer
+
+	compressor := gzip.NewWriter(&content)
+	if err := errors.Join(json.NewEncoder(compressor).Encode(stored), compressor.Close()); err != nil {
+		return err
+	}
+
+	if content.Len() > maxKeptBytes {
+		return fmt.Errorf("the values that the manifests overwrite do not fit into Secret %s; apply the manifests with kubectl first", secret.Name)
+	}
+
+	return o.writeSecret(ctx, secret, map[string][]byte{overwrittenKey: content.Bytes()}, o.scope.Cluster)
+}

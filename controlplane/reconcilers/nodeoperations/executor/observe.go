@@ -1,0 +1,297 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package executor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+)
+
+// observer reads the facts that the running step decides from.
+type observer struct{ *operation }
+
+// observe reads what the current step decides from. An unreachable node or workload cluster is data, not an error.
+func (o observer) observe(ctx context.Context) error {
+	o.facts.Now = o.scope.Clock.Now()
+	o.facts.Timing = o.scope.OperationTiming
+	o.facts.ExternalManager = o.scope.RunsOutside
+	o.facts.Settings = nodeops.SettingsFor(o.scope.TCP, o.machine)
+	o.facts.Disruption.ControlPlane = util.IsControlPlaneMachine(o.machine)
+	o.facts.Verdict = o.scope.Memory.Verdict()
+	o.facts.Orders = o.facts.Verdict.Orders[o.machine.Name]
+	o.facts.RunningInputs = o.machine.Annotations[bootstrapv1.RunningInputsAnnotation]
+	o.lastKnown = o.observeAddresses(ctx)
+
+	if !o.facts.Deleting {
+		o.assessor.poll(ctx)
+	}
+
+	if o.facts.ReadsDefaultEntry() {
+		o.facts.DefaultEntry, _ = o.scope.Talos.DefaultEntry(ctx, o.machine.Name, o.facts.Node.UKI) // An error leaves it unread.
+	}
+
+	o.facts.NoRoute = o.scope.RunsOutside && o.facts.Unreachable != "" && hasNoRoute(o.machine)
+	signature := cmp.Or(o.facts.State.Record.Work.Signature, o.facts.Assessment.Work.Signature)
+	o.facts.Proven = o.scope.Verified[signature]
+	o.facts.ProvenInPool = o.scope.Proofs[nodeops.ProofOf(o.facts.Disruption.ControlPlane, &o.facts.Settings, signature)]
+
+	o.manifests.observeManifests(ctx)
+
+	if !o.facts.State.Running() {
+		o.observeStart(ctx)
+		o.observeOutages(ctx, o.facts.AwaitedWorkloads())
+
+		return nil
+	}
+
+	reads := o.facts.Reads()
+
+	if reads.Has(steps.ReadsHooks) {
+		o.hooks.observeHooks(ctx)
+	}
+
+	// This can take long, and the readings of etcd and Longhorn must be recent.
+	o.observeWorkloads(ctx, reads)
+
+	if o.facts.NeedsOnlyPoll(o.facts.State.Record.Work) {
+		reads &= steps.ReadsHealth | steps.ReadsCanary
+	} else if err := o.observeDisruption(ctx, reads); err != nil {
+		return err
+	}
+
+	if !o.facts.Deleting {
+		o.observeStep(ctx, reads)
+	}
+
+	return nil
+}
+
+// observeAddresses reads the linked Node only if the provider reports no IP address. If that fails, the recorded addresses stay.
+func (o observer) observeAddresses(ctx context.Context) string {
+	machine, node := talos.MachineOf(o.machine), &corev1.Node{}
+
+	if machine.NodeName != "" && !machine.ReportsIP() {
+		reader, err := o.scope.ClusterCache.GetReader(ctx, o.scope.Key)
+		if err == nil {
+			err = reader.Get(ctx, client.ObjectKey{Name: machine.NodeName}, node)
+		}
+
+		if err != nil {
+			ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the Node", "err", err)
+		}
+	}
+
+	return machine.NextLastKnown(node.Status.Addresses)
+}
+
+func (o observer) observeStep(ctx context.Context, reads steps.Reads) {
+	if reads.Has(steps.ReadsDrain) && !o.facts.Disruption.Unused {
+		if err := o.observeDrain(ctx); err != nil {
+			o.drain = nil
+			o.facts.Undrained = err.Error()
+		}
+	}
+
+	if reads.Has(steps.ReadsCanary) && o.facts.Settings.Canary.Image != "" {
+		if err := o.canary.observeCanary(ctx); err != nil {
+			o.facts.Canary = nodeops.Canary{Obstacle: err.Error()}
+		}
+	}
+
+	if reads.Has(steps.ReadsInstaller) {
+		o.observeInstaller(ctx)
+	}
+
+	if reads.Has(steps.ReadsHealth) {
+		o.observeHealth(ctx)
+	}
+
+	if reads.Has(steps.ReadsVIP) {
+		o.facts.HoldsVIP = o.holdsVIP(ctx)
+	}
+}
+
+// observeInstaller waits for the grace period, because the query takes the lock that the recorded call needs.
+func (o observer) observeInstaller(ctx context.Context) {
+	o.facts.Installing = true
+
+	if o.facts.Now.Sub(o.facts.State.Record.Since) > o.facts.Timing.Grace {
+		installing, err := o.scope.Talos.Installing(ctx, o.machine.Name)
+		o.facts.Installing = installing || err != nil
+	}
+}
+
+func (o observer) observeDisruption(ctx context.Context, reads steps.Reads) error {
+	record := &o.facts.State.Record
+
+	machines, err := o.relevantMachines(ctx, reads)
+	if err != nil {
+		return err
+	}
+
+	var disrupted []string
+
+	for i := range machines {
+		m := &machines[i]
+		entry, leased := o.lease.Entries[m.Name]
+		deleted := !m.DeletionTimestamp.IsZero()
+
+		if scope.IsLeaving(m) && !leased {
+			o.facts.DeletionWaits = true
+		}
+
+		if leased && (deleted || !o.interruptsNothing(m, entry.Operation)) {
+			disrupted = append(disrupted, entry.Node)
+		}
+	}
+
+	o.safety.Unused = o.scope.NeverServed(machines)
+
+	if reads.Has(steps.ReadsStorage) && !o.safety.Unused {
+		if err := o.safety.ReadWorkload(ctx, o.scope, o.machine); err != nil {
+			return err
+		}
+	}
+
+	// etcd is read last, so that its verdict is the most recent one before a reboot.
+	if util.IsControlPlaneMachine(o.machine) && reads.Has(steps.ReadsControlPlane) {
+		o.safety.ReadControlPlane(ctx, o.scope, machines)
+		o.observeEtcdVersions(ctx)
+	}
+
+	o.facts.Disruption = o.safety.DisruptionOf(o.scope, o.machine, &record.Work, disrupted)
+	o.facts.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
+
+	return nil
+}
+
+// relevantMachines returns the Machines that the step depends on. A worker that has joined needs only the leases and deletions, for a
+// storage verdict. Any other Machine needs the etcd members, or all Nodes to know whether the cluster has served.
+func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
+	joinedWorker := o.machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(o.machine)
+	if !joinedWorker {
+		return o.scope.Machines(ctx)
+	}
+
+	machines := []clusterv1.Machine{*o.machine}
+	if !reads.Has(steps.ReadsStorage) {
+		return machines, nil
+	}
+
+	others := sets.KeySet(o.lease.Entries).Insert(o.scope.Leaving...).Delete(o.machine.Name)
+
+	for _, name := range sets.List(others) {
+		var other clusterv1.Machine
+
+		switch err := o.scope.Client.Get(ctx, client.ObjectKey{Namespace: o.scope.Key.Namespace, Name: name}, &other, client.UnsafeDisableDeepCopy); {
+		case err == nil:
+			machines = append(machines, other)
+		case !apierrors.IsNotFound(err):
+			return nil, err
+		}
+	}
+
+	return machines, nil
+}
+
+// interruptsNothing reports whether a lease holder's operation has ended or needs no reboot.
+func (o observer) interruptsNothing(holder *clusterv1.Machine, id string) bool {
+	state, err := o.scope.Memory.StateOf(holder)
+	ended := state.History.Last == id
+	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboots()
+
+	return err == nil && (ended || runsWithoutReboot)
+}
+
+func (o observer) observeDrain(ctx context.Context) error {
+	clientset, err := o.scope.Clientset(ctx)
+	if err != nil {
+		return err
+	}
+
+	node, err := clientset.CoreV1().Nodes().Get(ctx, o.nodeName(), metav1.GetOptions{})
+	if apierrors.IsNotFound(err) && !o.machine.Status.NodeRef.IsDefined() {
+		return nil // a node that has never joined runs no pods
+	} else if err != nil {
+		return err
+	}
+
+	policy := o.facts.Disruption.Request.Policy
+	o.drain = &workload.Drain{
+		Client: clientset, Node: node, Since: o.facts.State.Record.Since, Skip: o.facts.Settings.SkipSelectors,
+		OnlyWithVolumes:  o.safety.SingleNode || o.facts.Disruption.SoleHost,
+		StorageNamespace: cmp.Or(o.facts.State.Record.StorageNamespace, policy.Namespace), Storage: o.facts.State.Record.Step == nodeops.StepStopStorage,
+		SkipInstanceManagers: o.facts.Disruption.SkipsInstanceManagers(),
+	}
+
+	if o.facts.Disruption.SoleHost {
+		o.drain.Keep = o.scope.Pod.UID
+	}
+
+	if !workload.Cordoned(node) {
+		o.facts.Uncordoned = true
+		o.facts.Undrained = "cordoning the Node"
+
+		return nil
+	}
+
+	o.drain.Rules, err = workload.ReadDrainRules(ctx, o.scope.Client, o.scope.Cluster, o.machine)
+	if err != nil {
+		return err
+	}
+
+	o.pending, err = o.drain.Pending(ctx)
+	o.facts.Undrained = o.pending.Message
+
+	return err
+}
+
+// hasNoRoute reports whether the kernel has a route to none of the Machine's IP addresses. Connecting a UDP socket sends no packet.
+func hasNoRoute(machine *clusterv1.Machine) bool {
+	var routed []bool
+
+	for _, address := range machine.Status.Addresses {
+		if ip, err := netip.ParseAddr(address.Address); err == nil {
+			socket, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 1)))
+			if routed = append(routed, !errors.Is(err, syscall.ENETUNREACH)); err == nil {
+				_ = socket.Close()
+			}
+		}
+	}
+
+	return len(routed) > 0 && !slices.Contains(routed, true)
+}
+
+// decide returns the next decision. If the cached storage state would let the operation advance, it observes again with a fresh one.
+func (o observer) decide(ctx context.Context) (steps.Decision, error) {
+	decision := steps.Next(*o.facts)
+	if !o.facts.NeedsFreshStorage(decision, o.pending.Evicts()) {
+		return decision, nil
+	}
+
+	o.safety.FreshStorage = true
+	err := o.observe(ctx)
+
+	return steps.Next(*o.facts), err
+}

@@ -1,0 +1,247 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package executor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/cluster-api/util"
+	ctrl "sigs.k8s.io/controller-runtime"
+
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/probes"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// imagePuller gets the images of the work onto the nodes.
+type imagePuller struct{ *operation }
+
+// pull gets the node all that it needs for the work, while a failure still costs nothing.
+func (o imagePuller) pull(ctx context.Context, afresh bool) error {
+	needs, err := o.needs()
+	if err != nil {
+		return err
+	}
+
+	if err := o.pullSideBySide(ctx, needs, afresh); err != nil {
+		return err
+	}
+
+	if needs.TimeServer {
+		return o.requireTimeServer(ctx)
+	}
+
+	if o.facts.State.Record.Work.Component == configchange.APIServer.String() {
+		if err := o.reportRemovedAPIs(ctx); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to check for the use of removed APIs")
+		}
+	}
+
+	return nil
+}
+
+// pullSideBySide lets the whole control plane pull with the first node of a Kubernetes upgrade, so that a missing image stops none midway.
+// They all have the images of a failed attempt, so they all pull afresh.
+func (o imagePuller) pullSideBySide(ctx context.Context, own machineconfig.BootNeeds, afresh bool) (err error) {
+	all := map[string]machineconfig.BootNeeds{}
+	isFirst := o.facts.State.Record.Work.Component == configchange.APIServer.String() && !o.facts.Proven
+
+	if isFirst || afresh && o.facts.Disruption.ControlPlane {
+		if all, err = o.otherUpgrades(ctx); err != nil {
+			return err
+		}
+	}
+
+	all[o.machine.Name] = own
+
+	var (
+		machines = slices.Sorted(maps.Keys(all))
+		errs     = make([]error, len(machines))
+		pulls    sync.WaitGroup
+	)
+
+	for i, machine := range machines {
+		pulls.Go(func() { errs[i] = o.pullFor(ctx, machine, all[machine], afresh) })
+	}
+
+	pulls.Wait()
+
+	// Another Machine is named only if this one has pulled everything.
+	return cmp.Or(errs[slices.Index(machines, o.machine.Name)], cmp.Or(errs...))
+}
+
+func (o imagePuller) pullFor(ctx context.Context, machine string, needs machineconfig.BootNeeds, afresh bool) error {
+	if afresh {
+		if err := o.removeUnused(ctx, machine, needs); err != nil {
+			return fmt.Errorf("failed to remove the images of the failed attempt from Machine %s: %s", machine, talos.Message(err))
+		}
+	}
+
+	if image, err := o.pullImages(ctx, machine, needs); err != nil {
+		return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s%s",
+			image, machine, briefly(talos.Message(err)), o.assumption(image))
+	}
+
+	return nil
+}
+
+// briefly keeps the end of a pull's error. The earlier parts repeat the image for each layer of Talos and containerd.
+func briefly(message string) string {
+	const parts = 3
+
+	chain := strings.Split(message, ": ")
+
+	return strings.Join(chain[max(len(chain)-parts, 0):], ": ")
+}
+
+// removeUnused removes those of some images that a node does not run.
+func (o imagePuller) removeUnused(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
+	node, err := o.scope.Talos.Probe(ctx, machine)
+	if err != nil {
+		return err
+	}
+
+	used, err := machineconfig.BootNeedsOf(node.Active, node.Version)
+	if err != nil {
+		return err
+	}
+
+	for _, image := range nodeops.Without(slices.Concat(needs.SystemImages, needs.PodImages), slices.Concat(used.SystemImages, used.PodImages)) {
+		if err := o.scope.Talos.RemoveImage(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
+			return err
+		}
+	}
+
+	return nil
+}
+
+// otherUpgrades returns the images that the other control-plane Machines need for a Kubernetes upgrade, by their names.
+func (o imagePuller) otherUpgrades(ctx context.Context) (map[string]machineconfig.BootNeeds, error) {
+	machines, err := o.scope.Machines(ctx)
+	others := map[string]machineconfig.BootNeeds{}
+
+	for i := range machines {
+		m := &machines[i]
+		if m.Name == o.machine.Name || !util.IsControlPlaneMachine(m) || !m.DeletionTimestamp.IsZero() || nodeops.SettingsFor(o.scope.TCP, m).Hold.Blocks() {
+			continue
+		}
+
+		if images := o.scope.Memory.Result(m.Name).Work.Images; len(images) > 0 {
+			others[m.Name] = withComponents(machineconfig.BootNeeds{}, images)
+		}
+	}
+
+	return others, err
+}
+
+// assumption explains an image that the target may not need.
+func (o imagePuller) assumption(image string) string {
+	work := &o.facts.State.Record.Work
+
+	tags, known := version.ImageTagsOf(work.Target.Version)
+	if known || work.Kind != nodeops.KindUpgrade || image == work.Installer {
+		return ""
+	}
+
+	return ". Ichor assumes the images of Talos " + tags.Release() + " for this release, so a mirror needs those too"
+}
+
+// install pulls the images again, because a drain can outlast the hour after which Talos deletes unused ones.
+func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
+	needs, err := o.needs()
+	if err != nil {
+		return err
+	}
+
+	if _, err := o.pullImages(ctx, o.machine.Name, needs); err != nil {
+		return err
+	}
+
+	return o.scope.Talos.Install(ctx, o.machine.Name, next.Record.Work.Installer, o.store.once(next))
+}
+
+// needs returns the images of the work and, for an upgrade, what the node needs to rejoin on the target version.
+func (o imagePuller) needs() (needs machineconfig.BootNeeds, err error) {
+	work := &o.facts.State.Record.Work
+
+	if work.Kind == nodeops.KindUpgrade {
+		if o.facts.Unreachable != "" {
+			return needs, errors.New(o.facts.Unreachable)
+		}
+
+		needs, err = machineconfig.BootNeedsOf(o.facts.Node.Active, work.Target.Version)
+	}
+
+	if work.Installer != "" && !o.facts.State.History.InstalledUpgrade.AwaitsReboot(o.facts.Node.BootID) {
+		needs.SystemImages = slices.Insert(needs.SystemImages, 0, work.Installer)
+	}
+
+	return withComponents(needs, work.Images), err
+}
+
+func withComponents(needs machineconfig.BootNeeds, images map[string]string) machineconfig.BootNeeds {
+	for _, component := range slices.Sorted(maps.Keys(images)) {
+		if image := images[component]; component == configchange.Kubelet.String() {
+			needs.SystemImages = append(needs.SystemImages, image)
+		} else {
+			needs.PodImages = append(needs.PodImages, image)
+		}
+	}
+
+	return needs
+}
+
+// pullImages stops at the first image that fails. Talos contacts no registry for an image that it has.
+func (o imagePuller) pullImages(ctx context.Context, machine string, needs machineconfig.BootNeeds) (failed string, _ error) {
+	for _, image := range slices.Concat(needs.SystemImages, needs.PodImages) {
+		if err := o.scope.Talos.Pull(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
+			return image, err
+		}
+	}
+
+	return "", nil
+}
+
+func (o imagePuller) requireTimeServer(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*probes.OutboundTimeout)
+	defer cancel()
+
+	switch check, err := o.scope.Talos.CheckTimeServers(ctx, o.machine.Name); {
+	case err != nil:
+		return fmt.Errorf("failed to test the node's time servers: %s", talos.Message(err))
+	case check.Problem != "":
+		return fmt.Errorf("%s; restore access to one, or configure another", check.Problem)
+	default:
+		return nil
+	}
+}
+
+func (o imagePuller) reportRemovedAPIs(ctx context.Context) error {
+	target, versionErr := version.ParseKubernetes(o.scope.ControlPlaneVersion())
+	clientset, err := o.scope.Clientset(ctx)
+
+	if err := errors.Join(versionErr, err); err != nil {
+		return err
+	}
+
+	apis, err := workload.RemovedAPIs(ctx, clientset, fmt.Sprintf("1.%d", target.Minor()))
+	if len(apis) > 0 {
+		o.scope.Recorder.Eventf(o.scope.TCP, nil, corev1.EventTypeWarning, "RemovedAPIsInUse", "Upgrade",
+			"Kubernetes %s removes APIs that clients have requested; migrate those clients: %s", target, prose.Names(apis))
+	}
+
+	return err
+}

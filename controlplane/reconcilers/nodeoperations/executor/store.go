@@ -1,0 +1,211 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package executor
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"reflect"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+// stateStore writes the state of the operation to the Machine, and announces its transitions.
+type stateStore struct{ *operation }
+
+// saveAttempts bounds the retries after unrelated writes to the Machine.
+const saveAttempts = 5
+
+// save replaces the state that the decision was made from. It returns a conflict error if that is no longer the Machine's state, or if
+// the Machine has been deleted meanwhile.
+func (o stateStore) save(ctx context.Context, next nodeops.State) error {
+	for attempt := 1; ; attempt++ {
+		err := o.write(ctx, next)
+		if !apierrors.IsConflict(err) || attempt == saveAttempts || !o.refresh(ctx) {
+			return err
+		}
+	}
+}
+
+// write stores a state, provided that nothing has changed the Machine since it was read.
+func (o stateStore) write(ctx context.Context, next nodeops.State) error {
+	next.Record.Timeout = o.facts.TimeoutOf(next)
+
+	changed := o.machine.DeepCopy()
+	changed.Annotations = map[string]string{}
+	maps.Copy(changed.Annotations, o.machine.Annotations)
+	o.recordHop(changed.Annotations, next)
+
+	if o.lastKnown != "" {
+		changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = o.lastKnown
+	}
+
+	if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next), o.describeVolumes(changed.Annotations, next)); err != nil {
+		return err
+	}
+
+	if maps.Equal(changed.Annotations, o.machine.Annotations) {
+		return nil
+	}
+
+	if err := o.scope.Client.Patch(ctx, changed, objects.IfUnchanged(o.machine)); err != nil {
+		return err
+	}
+
+	o.announce(ctx, next)
+	o.machine, o.facts.State = changed, next
+
+	return nil
+}
+
+// once makes storing the next state the precondition of a call.
+func (o stateStore) once(next nodeops.State) talos.Once {
+	return talos.Once{BootID: o.facts.Node.BootID, Claim: func(ctx context.Context) error {
+		return o.claim(ctx, next.At(next.Record.Step, o.scope.Clock.Now()))
+	}}
+}
+
+// claim stores the record of a call unless the Cluster is paused, because a move copies the Machines right after it has paused the
+// Cluster. For light work on a worker, the live read before its grant suffices, unless the cache or the Machine shows a change.
+func (o stateStore) claim(ctx context.Context, next nodeops.State) error {
+	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(o.machine)
+
+	if lightOnWorker && !conditions.IsTrue(o.machine, clusterv1.PausedCondition) {
+		if err := o.scope.RequireUnpaused(ctx, o.scope.Client); err != nil {
+			return err
+		}
+
+		if err := o.write(ctx, next); !apierrors.IsConflict(err) || !o.refresh(ctx) {
+			return err
+		}
+	}
+
+	if err := o.scope.RequireUnpaused(ctx, o.scope.APIReader); err != nil {
+		return err
+	}
+
+	return o.save(ctx, next)
+}
+
+// refresh rereads the Machine, and reports whether the decision still holds for it.
+func (o stateStore) refresh(ctx context.Context) bool {
+	live := &clusterv1.Machine{}
+	if err := o.scope.APIReader.Get(ctx, client.ObjectKeyFromObject(o.machine), live); err != nil {
+		return false
+	}
+
+	before, _ := nodeops.StateOf(o.machine)
+	now, err := nodeops.StateOf(live)
+
+	sameSpec := live.UID == o.machine.UID && live.Generation == o.machine.Generation
+	if err != nil || !sameSpec || !reflect.DeepEqual(before, now) {
+		return false
+	}
+
+	o.machine = live
+
+	return true
+}
+
+// describeConfig records which config the node runs, for drift detection and for the status of patches and TalosStorages.
+func (o stateStore) describeConfig(annotations map[string]string, next nodeops.State) error {
+	switch trial := &next.History.Trial; {
+	case next.Running():
+		return nil
+	case trial.TakenBack && !o.facts.State.History.Trial.TakenBack && !o.facts.Assessment.InSync:
+		delete(annotations, bootstrapv1.RunningFingerprintAnnotation)
+		annotations[bootstrapv1.RunningInputsAnnotation] = cmp.Or(trial.Inputs, "[]")
+	case o.facts.Assessment.Drifted && o.scope.TCP.NodeOperationsEnabled():
+		annotations[bootstrapv1.RunningInputsAnnotation] = "[]"
+	case o.facts.Assessment.InSync:
+		inputs := make([]bootstrapv1.RenderedInput, len(o.facts.Assessment.Inputs))
+
+		for i, source := range o.facts.Assessment.Inputs {
+			inputs[i] = bootstrapv1.RenderedInput{Kind: source.Kind, Name: source.Name, Layer: string(source.Layer)}
+
+			// The Cluster's generation is left out, or every pause would write to all Machines.
+			if generation, ok := o.result.Generations[machineconfig.ObjectKey{Kind: source.Kind, Name: source.Name}]; ok && source.Kind != machineconfig.KindCluster {
+				inputs[i].Generation = &generation
+			}
+		}
+
+		encoded, err := json.Marshal(inputs)
+		if err != nil {
+			return err
+		}
+
+		annotations[bootstrapv1.RunningInputsAnnotation] = string(encoded)
+		annotations[bootstrapv1.RunningHashAnnotation] = nodeops.Hash(o.facts.Node.Active)
+		annotations[bootstrapv1.RunningFingerprintAnnotation] = o.result.Fingerprint
+	}
+
+	return nil
+}
+
+// describeVolumes records the volumes that the node lacks, for the status of TalosStorages. It also ends a consent that has been used,
+// because a device path may name another disk after the next boot.
+func (o stateStore) describeVolumes(annotations map[string]string, next nodeops.State) error {
+	if polled := o.facts.Node.Active != nil; next.Running() || !polled {
+		return nil
+	}
+
+	if o.facts.State.Record.Work.Formats && nodeops.Hash(o.facts.Node.Active) == o.facts.State.Record.Work.ConfigHash {
+		delete(annotations, controlplanev1.OverwriteDisksAnnotation)
+	}
+
+	unready := o.facts.Node.Volumes.Unready()
+	if len(unready) == 0 {
+		delete(annotations, bootstrapv1.UnreadyVolumesAnnotation)
+
+		return nil
+	}
+
+	encoded, err := json.Marshal(unready)
+	annotations[bootstrapv1.UnreadyVolumesAnnotation] = string(encoded)
+
+	return err
+}
+
+// completeUpdate brings the specs of a control-plane Machine and its TalosConfig up to date once the node runs the new config.
+func (o stateStore) completeUpdate(ctx context.Context) error {
+	if !o.facts.Assessment.InSync || !o.updatesInPlace() {
+		return nil
+	}
+
+	config, machine := o.config.DeepCopy(), o.machine.DeepCopy()
+	config.Spec, machine.Spec.Version = o.scope.TCP.Spec.TalosConfigSpec, o.controlPlaneSpec().Version
+
+	if err := o.scope.Client.Patch(ctx, config, client.MergeFrom(o.config)); err != nil {
+		return err
+	}
+
+	return o.scope.Client.Patch(ctx, machine, client.MergeFrom(o.machine))
+}
+
+// recordHop marks a Kubernetes hop as begun, in the same write as the record of its operation. Nothing else on the Machine shows that
+// until the last component is upgraded.
+func (o stateStore) recordHop(annotations map[string]string, next nodeops.State) {
+	onPath := o.scope.TCP.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(o.machine)
+	_, recorded := annotations[controlplanev1.KubernetesHopAnnotation]
+
+	switch {
+	case onPath && next.Record.Work.Component != "":
+		annotations[controlplanev1.KubernetesHopAnnotation] = o.controlPlaneSpec().Version
+	case recorded && !next.Running() && o.facts.Assessment.InSync && !o.updatesInPlace():
+		delete(annotations, controlplanev1.KubernetesHopAnnotation)
+	}
+}

@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package probes
+
+import (
+	"context"
+	"maps"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+)
+
+// endpointSamples is how many connections a load balancer gets to pick the changed node.
+const endpointSamples = 10
+
+// otherControlPlanes returns the other control-plane nodes that responded, sorted by name.
+func (p *Prober) otherControlPlanes() []talos.Node {
+	var others []talos.Node
+
+	for _, name := range slices.Sorted(maps.Keys(p.controlPlanes)) {
+		if node := p.controlPlanes[name]; name != p.machine && node.Err == nil {
+			others = append(others, node)
+		}
+	}
+
+	return others
+}
+
+func (p *Prober) ownAPIServer(ctx context.Context) (*workload.APIServer, error) {
+	if p.node.Err != nil {
+		return nil, p.node.Err
+	}
+
+	return p.apiServer(ctx, p.node.APIServerAddress())
+}
+
+// isEndpoint returns a test for whether an address is that of the control-plane endpoint.
+func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
+	// A name that the manager cannot resolve matches no address.
+	addresses, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", p.scope.Cluster.Spec.ControlPlaneEndpoint.Host)
+
+	return func(address netip.Addr) bool {
+		return slices.ContainsFunc(addresses, func(each netip.Addr) bool { return each.Unmap() == address })
+	}
+}
+
+// virtualIP requires that the node could take over a virtual IP that is the endpoint. Its peers would hide the loss until the last one.
+func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
+	isEndpoint := p.isEndpoint(ctx)
+
+	own, err := p.scope.Talos.VIPs(ctx, p.machine)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	if slices.ContainsFunc(own.Campaigning, isEndpoint) {
+		return health.Check{}, nil
+	}
+
+	hasIt := func(other talos.Node) bool {
+		vips, _ := p.scope.Talos.VIPs(ctx, other.Machine)
+
+		return slices.ContainsFunc(vips.Configured, isEndpoint)
+	}
+
+	if slices.ContainsFunc(own.Configured, isEndpoint) || slices.ContainsFunc(p.otherControlPlanes(), hasIt) {
+		return health.Fails("the node can no longer hold the virtual IP %s, which is the control-plane endpoint", p.scope.Cluster.Spec.ControlPlaneEndpoint.Host), nil
+	}
+
+	return health.Check{}, nil
+}
+
+// endpoint requires that the node's API server could serve the endpoint: with a certificate for its name, and on the port that it leads to.
+func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
+	server, err := p.ownAPIServer(ctx)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	endpoint := p.scope.Cluster.Spec.ControlPlaneEndpoint
+	port := p.node.APIServerPort
+	others := p.otherControlPlanes()
+
+	// A load balancer may forward to another port than its own.
+	usualPort := port == int(endpoint.Port) || len(others) == 0 || slices.ContainsFunc(others, func(n talos.Node) bool { return n.APIServerPort == port })
+	wrongPort := health.Fails("its API server listens on port %d, to which the control-plane endpoint %s does not lead", port, endpoint.String())
+
+	own, valid, err := server.Certificate(ctx, p.node.APIServerAddress(), endpoint.Host)
+
+	switch {
+	case err != nil && usualPort:
+		return health.Check{}, err
+	case err != nil:
+		return wrongPort, nil //nolint:nilerr // Nothing answers at an unusual port: that is the result.
+	case !valid:
+		return health.Fails("its API server's certificate is not valid for the control-plane endpoint %s", endpoint.Host), nil
+	case usualPort:
+		return health.Check{}, nil
+	}
+
+	for range endpointSamples {
+		if served, _, _ := server.Certificate(ctx, endpoint.String(), endpoint.Host); own.Equal(served) {
+			return health.Check{}, nil
+		}
+	}
+
+	return wrongPort, nil
+}
+
+// writes requires that the node's API server accepts a write. /readyz does not show that.
+func (p *Prober) writes(ctx context.Context) (health.Check, error) {
+	server, err := p.ownAPIServer(ctx)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	status, err := server.WriteStatus(ctx)
+	if status == 0 {
+		return health.Check{}, err
+	}
+
+	check := health.Fails("its API server rejects writes with status %d %s", status, http.StatusText(status))
+
+	// A denial is conclusive. It also keeps the node's own kubelet from reporting, so the other checks may never pass.
+	if status == http.StatusForbidden || status == http.StatusUnauthorized {
+		check.Severity = health.Crashing
+	}
+
+	return check, nil
+}
+
+func (p *Prober) kubeletAccess(ctx context.Context) (health.Check, error) {
+	server, err := p.ownAPIServer(ctx)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	if allowed, err := server.AuthorizesKubelet(ctx, p.nodeName); !allowed {
+		// The denial is conclusive. It also keeps the node's own kubelet from reporting, so the other checks may never pass.
+		return health.Check{Problem: "its API server no longer authorizes kubelets", Severity: health.Crashing}, err
+	}
+
+	return health.Check{}, nil
+}
+
+// token presents a token from before the change, as every running pod does until its token is renewed.
+func (p *Prober) token(ctx context.Context) (health.Check, error) {
+	server, err := p.ownAPIServer(ctx)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	if p.before {
+		p.baseline.token, err = server.IssueToken(ctx)
+		if err != nil {
+			return health.Check{}, err
+		}
+	}
+
+	if p.baseline.token.Expires.Before(p.facts.Now.Add(time.Minute)) {
+		return health.Skips("the manager has no valid token from before the change"), nil
+	}
+
+	if accepted, err := server.Accepts(ctx, p.baseline.token); !accepted {
+		return health.Fails("its API server rejects the service account tokens that pods already have; keep the previous issuer and audiences as accepted ones"), err
+	}
+
+	return health.Check{}, nil
+}
+
+// kubePrism requires KubePrism on the port that DaemonSets such as kube-proxy and the CNI use. Talos does not update them.
+func (p *Prober) kubePrism(ctx context.Context) (health.Check, error) {
+	server, err := p.apiServer(ctx, "")
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	users, err := server.LocalAPIUsers(ctx)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	port, err := p.scope.Talos.KubePrismPort(ctx, p.machine)
+
+	for _, name := range slices.Sorted(maps.Keys(users)) {
+		if users[name] != port && users[name] != p.node.APIServerPort {
+			return health.Fails("DaemonSet %s reaches the Kubernetes API through KubePrism on port %d, which the node no longer serves", name, users[name]), err
+		}
+	}
+
+	return health.Check{}, err
+}

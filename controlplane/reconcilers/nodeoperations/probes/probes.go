@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package probes
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	// probeTimeout limits the probes that stay within the cluster.
+	probeTimeout = 3 * time.Second
+
+	// OutboundTimeout limits those that wait for a registry, a time server or a DNS server.
+	OutboundTimeout = 5 * time.Second
+)
+
+// probeFuncs holds the probes by name. An error means that the probe could not run.
+var probeFuncs = map[string]func(*Prober, context.Context) (health.Check, error){
+	health.ProbeEtcdPorts:     (*Prober).etcdPorts,
+	health.ProbeTrustdPort:    (*Prober).trustdPort,
+	health.ProbeAPIPort:       (*Prober).apiPort,
+	health.ProbeKubeletPort:   (*Prober).kubeletPort,
+	health.ProbeFlannelPort:   (*Prober).flannelPort,
+	health.ProbePodTraffic:    (*Prober).podTraffic,
+	health.ProbeVIP:           (*Prober).virtualIP,
+	health.ProbeEndpoint:      (*Prober).endpoint,
+	health.ProbeWrites:        (*Prober).writes,
+	health.ProbeKubeletAccess: (*Prober).kubeletAccess,
+	health.ProbeToken:         (*Prober).token,
+	health.ProbeKubePrism:     (*Prober).kubePrism,
+	health.ProbePressure:      (*Prober).pressure,
+	health.ProbeImagePull:     (*Prober).imagePull,
+	health.ProbeTimeServer:    (*Prober).timeServer,
+	health.ProbeResolver:      (*Prober).resolver,
+	health.ProbeKubeletSpec:   (*Prober).kubeletSpec,
+	health.ProbeSysctls:       (*Prober).sysctls,
+}
+
+// Baseline is what the probes found before a change. It is lost when the manager restarts, and the probes that need it are then
+// skipped.
+type Baseline struct {
+	operation string
+
+	// ran holds the probes that could run.
+	ran map[string]bool
+
+	// passed holds the probes that query an outside server, which may limit its rate, and that need not do so again.
+	passed map[probeRun]bool
+
+	token  workload.Token
+	images []string
+	routes []podRoute
+}
+
+// probeRun is a probe with the hash of the config that was active.
+type probeRun struct{ name, config string }
+
+// Baselines holds the Baseline of each Machine's last operation.
+type Baselines struct{ byMachine sync.Map }
+
+// Of returns the Baseline of an operation. A retest uses that of the change that failed, which may have been an earlier operation.
+func (b *Baselines) Of(machine client.ObjectKey, record *nodeops.Record) *Baseline {
+	stored, _ := b.byMachine.Load(machine)
+	if known, found := stored.(*Baseline); found && (known.operation == record.ID || record.Step == nodeops.StepRetest) {
+		return known
+	}
+
+	baseline := &Baseline{operation: record.ID, ran: map[string]bool{}, passed: map[probeRun]bool{}}
+	b.byMachine.Store(machine, baseline)
+
+	return baseline
+}
+
+// Forget drops the Baseline of a deleted Machine.
+func (b *Baselines) Forget(machine client.ObjectKey) { b.byMachine.Delete(machine) }
+
+// Prober runs the probes of one poll. They run concurrently, and each writes only its own field of the baseline.
+type Prober struct {
+	scope *scope.Scope
+	facts *steps.Operation
+
+	machine, nodeName string
+	node              talos.Node
+	controlPlanes     map[string]talos.Node
+	baseline          *Baseline
+
+	// before is true until the change is applied.
+	before bool
+
+	firewall func() (talos.Firewall, error)
+}
+
+// New returns a Prober for the running operation of a Machine. node is a reading of its node, and controlPlanes of the control plane's.
+func New(s *scope.Scope, facts *steps.Operation, machine *clusterv1.Machine, node talos.Node, controlPlanes map[string]talos.Node) *Prober {
+	return &Prober{scope: s, facts: facts, machine: machine.Name, nodeName: s.NodeName(machine), node: node, controlPlanes: controlPlanes}
+}
+
+// Run returns a check for each probe of the work, in the steps just before and after the change.
+func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
+	record := &p.facts.State.Record
+	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
+	after := record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify || record.Step == nodeops.StepRetest
+
+	if len(record.Work.Probes) == 0 || !before && !after {
+		return nil
+	}
+
+	shared, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+
+	p.before = before
+	p.baseline = baselines.Of(client.ObjectKey{Namespace: p.scope.Key.Namespace, Name: p.machine}, record)
+	p.firewall = sync.OnceValues(func() (talos.Firewall, error) { return p.scope.Talos.Firewall(shared, p.machine) })
+
+	var running sync.WaitGroup
+
+	config := nodeops.Hash(p.facts.Node.Active)
+	checks := make(health.Checks, len(record.Work.Probes))
+
+	for i, name := range record.Work.Probes {
+		if !p.baseline.passed[probeRun{name, config}] || record.Step == nodeops.StepRetest {
+			running.Go(func() { checks[i] = p.run(ctx, name) })
+		}
+	}
+
+	running.Wait()
+
+	// Talos' controllers need a moment to act on a new config.
+	inEffect := before || p.facts.Now.Sub(record.Since) > probeTimeout
+
+	for i, name := range record.Work.Probes {
+		rateLimited := name == health.ProbeImagePull || name == health.ProbeTimeServer
+		p.baseline.passed[probeRun{name, config}] = rateLimited && inEffect && checks[i] == health.Check{}
+
+		if before {
+			p.baseline.ran[name] = checks[i].Skipped == ""
+		}
+
+		checks[i].Name = name
+		checks[i].Probe = true
+	}
+
+	return checks
+}
+
+// run fails a probe that cannot run only if it could before the change.
+func (p *Prober) run(ctx context.Context, name string) health.Check {
+	probe, known := probeFuncs[name]
+
+	switch {
+	case !known:
+		return health.Skips("this release of Ichor does not have the probe")
+	case !p.before && slices.Contains(p.facts.State.Record.Before.Failing, name):
+		return health.Skips("it already failed before the change")
+	}
+
+	timeout := probeTimeout
+	if name == health.ProbeImagePull || name == health.ProbeTimeServer || name == health.ProbeResolver {
+		timeout = OutboundTimeout
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+
+	switch check, err := probe(p, ctx); {
+	case err == nil:
+		return check
+	case !p.before && p.baseline.ran[name]:
+		return health.Check{Problem: "the " + name + " probe can no longer run: " + talos.Message(err), Severity: health.Unreadable}
+	default:
+		return health.Skips("%s", talos.Message(err))
+	}
+}
+
+// apiServer returns a client for the API server at an address, or for the control-plane endpoint if that is empty.
+func (p *Prober) apiServer(ctx context.Context, hostPort string) (*workload.APIServer, error) {
+	return workload.NewAPIServer(ctx, p.scope.Client, p.scope.Key, hostPort)
+}
+
+func (p *Prober) kubeletSpec(ctx context.Context) (health.Check, error) {
+	return p.scope.Talos.CheckKubeletSpec(ctx, p.machine, p.facts.Node.Active)
+}
+
+func (p *Prober) sysctls(ctx context.Context) (health.Check, error) {
+	return p.scope.Talos.CheckSysctls(ctx, p.machine)
+}
+
+func (p *Prober) timeServer(ctx context.Context) (health.Check, error) {
+	return p.scope.Talos.CheckTimeServers(ctx, p.machine)
+}
+
+func (p *Prober) resolver(ctx context.Context) (health.Check, error) {
+	return p.scope.Talos.CheckResolver(ctx, p.machine)
+}
+
+// imagePull requires the images that the node could pull before the change. Others may need a pod's pull secret.
+func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
+	if p.before {
+		samples, err := p.scope.Talos.SampleImages(ctx, p.machine)
+		if err != nil {
+			return health.Check{}, err
+		}
+
+		failures, err := p.scope.Talos.PullFailures(ctx, p.machine, samples)
+		if err != nil {
+			return health.Check{}, err
+		}
+
+		p.baseline.images = slices.DeleteFunc(samples, func(image string) bool { return failures[image] != "" })
+		if len(p.baseline.images) > 0 {
+			return health.Check{}, nil
+		}
+	}
+
+	if len(p.baseline.images) == 0 {
+		return health.Skips("no image is known that the node could pull before the change"), nil
+	}
+
+	failures, err := p.scope.Talos.PullFailures(ctx, p.machine, p.baseline.images)
+
+	var lost []string
+	for image, cause := range failures {
+		lost = append(lost, image+" ("+cause+")")
+	}
+
+	if len(lost) > 0 {
+		return health.Fails("the node can no longer pull %s", prose.Names(lost)), err
+	}
+
+	return health.Check{}, err
+}
+
+func (p *Prober) pressure(ctx context.Context) (health.Check, error) {
+	server, err := p.apiServer(ctx, "")
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	node, err := server.Node(ctx, p.nodeName)
+	if err != nil {
+		return health.Check{}, err
+	}
+
+	return health.Pressure(node), nil
+}

@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scheduler
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// clusterView is what the scheduler reads from caches.
+type clusterView struct {
+	schedule.Input
+
+	all     []clusterv1.Machine
+	objects map[string]*clusterv1.Machine
+	lease   *disruption.Lease
+
+	// finished names the Machines whose lease entries can be released, and wake those whose inputs have changed.
+	finished, wake []string
+
+	// tainted reports for each Node whether it has the taint of a pending reboot.
+	tainted map[string]bool
+
+	// stale is true if a node's assessment is out of date.
+	stale bool
+
+	// heldDeletion is set if a gate holds the deletion of a Machine.
+	heldDeletion nodeops.Blocker
+
+	// problem is why no node can be assessed.
+	problem error
+
+	// queue is that of the last call of admit.
+	queue *schedule.Queue
+}
+
+func (v *clusterView) admit() (admissions []schedule.Admission) {
+	admissions, v.queue = schedule.AdmitAndQueue(v.Input)
+
+	return admissions
+}
+
+func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
+	v := &clusterView{objects: map[string]*clusterv1.Machine{}}
+	v.Now, v.Spec = s.Clock.Now(), s.TCP.Spec.NodeOperations
+
+	v.lease, err = disruption.Read(ctx, s.Client, s.Cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := v.lease.Prune(ctx, s.Client, s.APIReader); err != nil {
+		return nil, err
+	}
+
+	v.all, err = s.Machines(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	if s.Deleting() {
+		return v, nil
+	}
+
+	for i := range v.all {
+		v.objects[v.all[i].Name] = &v.all[i]
+	}
+
+	// The results are read before the revision, so that none can be newer than the revision that it is compared with.
+	results := s.Memory.ResultsOf(v.objects)
+
+	s.Connection, v.problem = s.connect(ctx, v.all)
+	if v.problem == nil {
+		s.addMachines(ctx, v, results)
+	}
+
+	s.Memory.Connection.Store(s.Connection)
+
+	return v, nil
+}
+
+func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[string]scope.Result) {
+	nodes, err := s.nodesByName(ctx)
+	v.Disconnected = err != nil
+	v.ControlPlaneChanging = s.controlPlaneChanging(v.all)
+	v.Unused = s.NeverServed(v.all)
+	v.Machines = make([]nodeops.Machine, 0, len(v.all))
+
+	v.tainted = make(map[string]bool, len(nodes))
+	for name, node := range nodes {
+		v.tainted[name] = workload.RebootPending(node)
+	}
+
+	kubelets := map[string]bool{}
+	for i := range v.all {
+		kubelets[scope.NodeInfo(&v.all[i]).KubeletVersion] = true
+	}
+
+	for i := range v.all {
+		object := &v.all[i]
+		if _, leased := v.lease.Entries[object.Name]; !scope.Covers(object) && !leased {
+			continue
+		}
+
+		m := s.machineOf(v, object, results[object.Name])
+		m.Unjoined = !object.Status.NodeRef.IsDefined() && !results[m.Name].Ready
+		known := talos.MachineOf(object)
+		m.IsEndpoint = slices.ContainsFunc(known.KnownAddresses(), func(a clusterv1.MachineAddress) bool {
+			return a.Address == s.Cluster.Spec.ControlPlaneEndpoint.Host
+		})
+
+		v.addHealth(&m, results[m.Name], nodes[m.NodeName])
+
+		if m.Work().Component != "" {
+			m.Skew = s.checkSkew(object, kubelets)
+		}
+
+		for _, signature := range m.State.History.Verified {
+			s.Verified[signature] = true
+			s.Proofs[m.Proof(signature)] = true
+		}
+
+		v.Machines = append(v.Machines, m)
+	}
+
+	v.markManager(ptr.Deref(s.own.managerNode, ""))
+}
+
+func (s *pass) nodesByName(ctx context.Context) (map[string]*corev1.Node, error) {
+	nodes, err := s.WorkloadNodes(ctx)
+
+	byName := make(map[string]*corev1.Node, len(nodes))
+	for i := range nodes {
+		byName[nodes[i].Name] = &nodes[i]
+	}
+
+	return byName, err
+}
+
+// addHealth combines the last poll of a node with its Node, which may be nil.
+func (v *clusterView) addHealth(m *nodeops.Machine, polled scope.Result, node *corev1.Node) {
+	available := node != nil && workload.NodeAvailable(node)
+	unavailableInTalos := !polled.Ready && !m.Deleting
+	unavailableInKubernetes := !v.Disconnected && !available
+
+	m.Unavailable = unavailableInTalos || unavailableInKubernetes
+	m.Unhealthy, m.KubeletCertificateExpires = polled.Unhealthy, polled.KubeletCertificateExpires
+	m.OtherCA = polled.OtherCA
+
+	if node != nil {
+		m.NodeDown = !health.NodeReady(node)
+		_, m.Interruptible = node.Labels[clusterv1.InterruptibleLabel]
+		m.Unhealthy = cmp.Or(m.Unhealthy, health.NodeProblem(node))
+	}
+}
+
+// locateManager looks for the manager's Pod until the cluster has responded. A Pod never changes its node.
+func (s *pass) locateManager(ctx context.Context, v *clusterView) {
+	if s.Pod.UID != "" && s.own.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
+		if node, err := s.ReadManagerNode(ctx); err == nil {
+			s.own.managerNode = &node
+			v.markManager(node)
+		} else {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to check whether the manager runs in the cluster; retrying")
+		}
+	}
+}
+
+func (v *clusterView) markManager(node string) {
+	for i := range v.Machines {
+		v.Machines[i].RunsManager = node != "" && v.Machines[i].NodeName == node
+	}
+}
+
+func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.Result) nodeops.Machine {
+	state, err := s.Memory.StateOf(object)
+	v.problem = cmp.Or(v.problem, err)
+
+	entry, leased := v.lease.Entries[object.Name]
+	if leased && entry.Operation == state.History.Last {
+		v.finished = append(v.finished, object.Name)
+		leased = false
+	}
+
+	m := nodeops.Machine{
+		Name: object.Name, NodeName: s.NodeName(object), Created: object.CreationTimestamp.Time,
+		ControlPlane: util.IsControlPlaneMachine(object), Deleting: !object.DeletionTimestamp.IsZero(), Leased: leased || state.Running(),
+		Settings: nodeops.SettingsFor(s.TCP, object), State: state, Assessment: last.Assessment, Deletion: DeletionBlocker(object),
+	}
+
+	hasNode := object.Status.NodeRef.IsDefined()
+	newInputs := last.Basis != s.Basis(object)
+	newOperation := last.LastOperation != state.History.Last && !m.Leased
+
+	if !hasNode {
+		m.Assessment = assessmentWithoutNode(last, !newInputs && !newOperation)
+	}
+
+	m.Assessment.Problem = cmp.Or(m.Assessment.Problem, s.Path.Waiting(m.Name))
+
+	// A Machine that is still being provisioned can take long to poll, so nothing waits for its result.
+	switch {
+	case m.Deleting:
+	case newInputs:
+		v.stale = v.stale || hasNode
+		v.wake = append(v.wake, m.Name)
+	case newOperation:
+		v.stale = v.stale || hasNode // the change of the Machine wakes its executor
+	}
+
+	return m
+}
+
+func (s *pass) controlPlaneChanging(machines []clusterv1.Machine) bool {
+	replaces := controlplane.StrategyOf(&s.TCP.Spec) == controlplanev1.RollingUpdateRollout
+	count := int32(0)
+
+	for i := range machines {
+		if m := &machines[i]; util.IsControlPlaneMachine(m) {
+			waitsForHop := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
+			outdated := conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForHop
+
+			if !m.DeletionTimestamp.IsZero() || replaces && outdated {
+				return true
+			}
+
+			count++
+		}
+	}
+
+	return count != ptr.Deref(s.TCP.Spec.Replicas, 1) || s.TCP.Status.ObservedGeneration != s.TCP.Generation
+}
+
+// checkSkew compares a control plane's new API server with all kubelets, and a worker's new kubelet with the oldest API server.
+func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
+	apiServer := s.ControlPlaneVersion()
+	versions := slices.Sorted(maps.Keys(kubelets))
+	if !util.IsControlPlaneMachine(machine) {
+		apiServer = cmp.Or(s.Path.OldestAPIServer(), s.TCP.Status.Version)
+		versions = []string{s.Path.KubeletFor(upgradepath.ReportedVersions(machine), upgradepath.KubernetesOf(s.TCP, machine))}
+	}
+
+	for _, each := range versions {
+		server, serverErr := version.ParseKubernetes(apiServer)
+		kubelet, kubeletErr := version.ParseKubernetes(each)
+
+		if serverErr != nil || kubeletErr != nil {
+			continue
+		}
+
+		if err := version.CheckSkew(server, kubelet); err != nil {
+			return nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "%v", err)
+		}
+	}
+
+	return nodeops.Blocker{}
+}
+
+// assessmentWithoutNode keeps only config work. A Machine joins before it is upgraded or rebooted on request.
+func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
+	waiting := nodeops.Blocked(controlplanev1.NodesUnknownReason, "the Machine has no Node yet")
+	if last.ServiceError != "" {
+		waiting.Message += ": " + last.ServiceError + ". Correct its config, and Ichor applies that to the node"
+	}
+
+	assessment := nodeops.Assessment{Problem: waiting}
+
+	switch {
+	case !current:
+	case last.Work.Kind == nodeops.KindConfig:
+		assessment = last.Assessment
+		assessment.Target = assessment.Current
+	case !last.InSync && last.Problem.Blocks() && last.Problem.Reason != controlplanev1.NodesUnknownReason:
+		assessment.Problem = last.Problem
+	}
+
+	return assessment
+}

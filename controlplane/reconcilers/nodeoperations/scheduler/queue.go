@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scheduler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+)
+
+// refillDelay lets one write of the lease serve several Machines.
+const refillDelay = 200 * time.Millisecond
+
+// errOutdated means that something has changed that only a full pass can handle.
+var errOutdated = errors.New("more than the progress of light work has changed")
+
+// keptPass is what remains of a full pass after which light work waits for slots. Until anything else changes, the scheduler reads only
+// the Machines that have changed, and hands their slots on.
+type keptPass struct {
+	*clusterView
+
+	settings          string
+	began, nextRefill time.Time
+}
+
+// settings identifies what users set on the Cluster and its TalosControlPlane.
+func (s *pass) settings() string {
+	annotations := maps.Clone(s.TCP.Annotations)
+	delete(annotations, controlplanev1.GatesOpenAnnotation) // a full pass writes it
+
+	return fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.Cluster.Annotations, s.TCP.Generation, annotations)
+}
+
+func (s *pass) keepPass(v *clusterView) {
+	if v.queue != nil {
+		s.own.pass = &keptPass{clusterView: v, settings: s.settings(), began: v.Now}
+	}
+}
+
+// continuePass returns when to continue the kept pass at the latest, or zero if a full pass is due.
+func (s *pass) continuePass(ctx context.Context) time.Duration {
+	kept := s.own.pass
+	if kept == nil {
+		return 0
+	}
+
+	if wait := kept.nextRefill.Sub(s.Clock.Now()); wait > 0 {
+		return wait
+	}
+
+	err := s.watchAgain(ctx, kept)
+	if err == nil {
+		err = s.refill(ctx, kept)
+	}
+
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(4).Info("Reading all Machines again", "reason", err)
+		s.own.pass = nil
+
+		return 0
+	}
+
+	return max(s.watcher.vitalsLifetime()-s.Clock.Since(s.own.vitals.time), scope.BatchDelay)
+}
+
+// watchAgain repeats the rollout watch once its vitals have expired. It fails unless the nodes' health and the verdict are as before.
+func (s *pass) watchAgain(ctx context.Context, kept *keptPass) error {
+	if s.Clock.Since(s.own.vitals.time) < s.watcher.vitalsLifetime() {
+		return nil
+	}
+
+	fullPassDue := s.Clock.Since(kept.began) >= s.PollInterval || s.reporter.untilPublishing(len(kept.Machines)) <= 0
+	if fullPassDue {
+		return errOutdated
+	}
+
+	nodes, err := s.nodesByName(ctx)
+	if err != nil {
+		return err
+	}
+
+	for i := range kept.Machines {
+		before := &kept.Machines[i]
+		now := nodeops.Machine{Deleting: before.Deleting}
+		kept.addHealth(&now, s.Memory.Result(before.Name), nodes[before.NodeName])
+
+		if now.Unavailable != before.Unavailable || now.Unhealthy != before.Unhealthy {
+			return errOutdated
+		}
+	}
+
+	kept.Now = s.Clock.Now()
+	kept.Vitals = s.watcher.readVitals(ctx, kept.clusterView)
+
+	if verdict := rolloutwatch.Watch(kept.Cluster, kept.Verdict.Symptoms); !reflect.DeepEqual(verdict, kept.Verdict) {
+		return errOutdated
+	}
+
+	return nil
+}
+
+// refill releases the lease entries of finished operations, and grants as many new ones.
+func (s *pass) refill(ctx context.Context, kept *keptPass) error {
+	changes := s.Memory.TakeChanges()
+	if changes.Inputs || s.settings() != kept.settings {
+		return errOutdated
+	}
+
+	var finished []string
+
+	for name := range changes.Machines {
+		done, err := s.update(ctx, kept, name)
+		if err != nil {
+			return err
+		}
+
+		if done {
+			finished = append(finished, name)
+		}
+	}
+
+	if !kept.queue.HasFreeSlot() {
+		return nil
+	}
+
+	kept.nextRefill = s.Clock.Now().Add(refillDelay)
+
+	admissions, valid := kept.queue.Admit(s.Clock.Now(), checkGates(ctx, s.Scope, s.TCP.Spec.NodeOperations.Gates))
+	if s.mustYield(ctx, admissions) {
+		return errOutdated
+	}
+
+	if err := kept.lease.Replace(ctx, s.Client, finished, grantsOf(admissions)); err != nil || valid {
+		return err
+	}
+
+	return errOutdated
+}
+
+// update tells the queue about a Machine that has changed, and reports whether its lease entry can be released.
+func (s *pass) update(ctx context.Context, kept *keptPass, name string) (finished bool, _ error) {
+	object, node := &clusterv1.Machine{}, &corev1.Node{}
+	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Key.Namespace, Name: name}, object, client.UnsafeDisableDeepCopy); err != nil {
+		return false, err
+	}
+
+	nodes, err := s.ClusterCache.GetReader(ctx, s.Key)
+	if err != nil {
+		return false, err
+	}
+
+	if err := nodes.Get(ctx, client.ObjectKey{Name: object.Status.NodeRef.Name}, node, client.UnsafeDisableDeepCopy); err != nil {
+		return false, err
+	}
+
+	v, polled := &clusterView{lease: kept.lease}, s.Memory.Result(name)
+	m := s.machineOf(v, object, polled)
+	v.addHealth(&m, polled, node)
+
+	// An operation that has ended keeps its slot until the node has been assessed again.
+	m.Leased = m.Leased || v.stale
+
+	newInputs := len(v.wake) > 0
+	if v.problem != nil || newInputs || !kept.queue.Update(&m) {
+		return false, errOutdated
+	}
+
+	return len(v.finished) > 0 && !m.Leased, nil
+}

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scheduler
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/reasons"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	// publishInterval limits how often the plan is written while only its details change. A large plan gets publishPerNode for each row.
+	publishInterval = time.Second
+	publishPerNode  = 10 * time.Millisecond
+)
+
+var (
+	nodesGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_nodes",
+		Help: "Nodes of a Cluster, by Talos version and by their reason in the plan.",
+	}, []string{"namespace", "cluster", "talos_version", "reason"})
+
+	endpointGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_control_plane_endpoint_up",
+		Help: "0 while a Cluster's control-plane endpoint is down and no running operation explains that, otherwise 1.",
+	}, []string{"namespace", "cluster"})
+)
+
+func init() { ctrlmetrics.Registry.MustRegister(nodesGauge, endpointGauge) }
+
+// reporter publishes the plan of a Cluster.
+type reporter struct {
+	*scope.Scope
+
+	own         *memory
+	leaderLease string
+}
+
+// report adds what concerns the whole cluster to the plan, and publishes it.
+func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan) error {
+	uncovered, err := s.Uncovered(ctx, v.all)
+	if err != nil {
+		return err
+	}
+
+	plan = plan.WithPath(&s.Path, v.Machines)
+	plan.Warnings = append(plan.Warnings, s.unprotectedData(ctx)...)
+	plan.Settings = s.SettingsRevision
+
+	if v.heldDeletion.Blocks() {
+		plan.Reason, plan.Message = v.heldDeletion.Reason, v.heldDeletion.Message
+	}
+
+	if plan.Reason != controlplanev1.NodeOperationsDisabledReason && !s.TCP.NodeOperationsEnabled() {
+		plan.Message += "; " + nodeops.ActivationHint(s.TCP)
+	}
+
+	if len(uncovered) > 0 {
+		plan.Message += ". Node operations do not cover " + prose.Names(uncovered)
+	}
+
+	return s.publish(ctx, plan)
+}
+
+// untilPublishing returns how long a plan with that many rows must wait if only its details have changed.
+func (s reporter) untilPublishing(rows int) time.Duration {
+	return max(publishInterval, time.Duration(rows)*publishPerNode) - s.Clock.Since(s.own.published)
+}
+
+func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
+	plan.Leader = s.leaderLease
+
+	summary, err := disruption.ReadSummary(ctx, s.Client, s.Cluster)
+	if err != nil {
+		return err
+	}
+
+	if wait := s.untilPublishing(len(plan.Nodes)); wait > 0 && summary.Reason == plan.Reason {
+		s.WakeScheduler(wait)
+
+		return nil
+	}
+
+	recordPlan(s.Key, plan)
+
+	if reflect.DeepEqual(summary, plan.Summary) && s.isPublished(ctx, plan) {
+		return nil
+	}
+
+	if err := disruption.WritePlan(ctx, s.Client, s.Cluster, plan); err != nil {
+		return err
+	}
+
+	s.own.published = s.Clock.Now()
+
+	// The executor reports progress on the Machines.
+	if row := reasons.Of(plan.Reason); !row.Routine() && summary.Message != plan.Message {
+		s.Event(s.TCP, row.EventType(), plan.Reason, "Schedule", plan.Message)
+	}
+
+	return nil
+}
+
+// reportProblem publishes a plan without rows. The metric still counts the nodes, because no deadline runs and an alert has to.
+func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
+	err := s.publish(ctx, schedule.Plan{Nodes: []schedule.Row{}, Summary: schedule.Summary{
+		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
+	}})
+
+	nodesGauge.WithLabelValues(s.Key.Namespace, s.Key.Name, "", controlplanev1.NodesUnknownReason).Set(float64(len(v.all)))
+
+	return err
+}
+
+// isPublished is false if the stored plan cannot be decoded, so that it is overwritten.
+func (s reporter) isPublished(ctx context.Context, plan schedule.Plan) bool {
+	stored, err := disruption.ReadPlan(ctx, s.Client, s.Cluster)
+
+	return err == nil && reflect.DeepEqual(stored, plan)
+}
+
+// storageWarningIntervals is the number of health intervals between two searches for unprotected data. Each lists all PersistentVolumes.
+const storageWarningIntervals = 5
+
+// storageWarnings is the result of the last search, for one generation of the TalosControlPlane.
+type storageWarnings struct {
+	messages   []string
+	generation int64
+	expires    time.Time
+}
+
+// unprotectedData names the claims whose storage check only warns. A new warning is also an event.
+func (s reporter) unprotectedData(ctx context.Context) []string {
+	last, now := &s.own.storageWarnings, s.Clock.Now()
+	if last.generation == s.TCP.Generation && now.Before(last.expires) {
+		return last.messages
+	}
+
+	if _, err := s.WorkloadClient(ctx); err != nil {
+		return last.messages
+	}
+
+	last.generation, last.expires = s.TCP.Generation, now.Add(storageWarningIntervals*s.HealthInterval)
+
+	ctx, cancel := context.WithTimeout(ctx, scope.KubernetesTimeout)
+	defer cancel()
+
+	reader := workload.Storage{Management: s.Client, Clients: s.ClusterCache, Cluster: s.Key}
+
+	messages, err := checks.Advisory(s.TCP).AtStake(reader.Source(ctx), now)
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(3).Info("Failed to check for unprotected data", "err", err)
+
+		return last.messages
+	}
+
+	for _, message := range messages {
+		if !slices.Contains(last.messages, message) {
+			s.Event(s.TCP, corev1.EventTypeWarning, "StorageUnprotected", "Schedule", message)
+		}
+	}
+
+	last.messages = messages
+
+	return messages
+}
+
+func recordPlan(cluster client.ObjectKey, plan schedule.Plan) {
+	counts := map[[2]string]float64{}
+	for _, row := range plan.Nodes {
+		counts[[2]string{row.Current.Version, row.Reason}]++
+	}
+
+	deleteSeries(cluster, nodesGauge)
+
+	for labels, count := range counts {
+		nodesGauge.WithLabelValues(cluster.Namespace, cluster.Name, labels[0], labels[1]).Set(count)
+	}
+}
+
+func recordEndpoint(cluster client.ObjectKey, up bool) {
+	var value float64
+	if up {
+		value = 1
+	}
+
+	endpointGauge.WithLabelValues(cluster.Namespace, cluster.Name).Set(value)
+}
+
+func deleteSeries(cluster client.ObjectKey, gauge *prometheus.GaugeVec) {
+	gauge.DeletePartialMatch(prometheus.Labels{"namespace": cluster.Namespace, "cluster": cluster.Name})
+}

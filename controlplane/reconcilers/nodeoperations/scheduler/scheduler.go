@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scheduler
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/rotation"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/snapshots"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+)
+
+// delayPerMachine sets the delay between two full passes of the scheduler. They read all Machines, so a delay that grows with their number
+// keeps their share of the CPU constant, however many Machines change.
+const delayPerMachine = 250 * time.Microsecond
+
+// Dependencies are what the Scheduler needs besides the scope of a Cluster. The fields of nodeoperations.Reconciler describe them.
+type Dependencies struct {
+	Inputs   *inputs.Reader
+	Metadata cache.Cache
+	Secrets  *clustersecrets.Keeper
+	Pool     *talos.Pool
+	Tasks    *scope.Tasks
+
+	LeaderLease, SnapshotRoot string
+}
+
+// Scheduler reconciles Clusters.
+type Scheduler struct {
+	manager *scope.Manager
+	deps    Dependencies
+
+	// memories holds the *memory of each Cluster.
+	memories sync.Map
+}
+
+// New returns a Scheduler.
+func New(manager *scope.Manager, deps Dependencies) *Scheduler {
+	return &Scheduler{manager: manager, deps: deps}
+}
+
+// memory is what the scheduler alone remembers about a Cluster.
+type memory struct {
+	pass                *keptPass
+	published, nextPass time.Time
+	lastNoResponse      time.Time
+	managerNode         *string
+	vitals              timedVitals
+	storageWarnings     storageWarnings
+}
+
+// pass is one Cluster during one reconcile.
+type pass struct {
+	*scope.Scope
+
+	deps Dependencies
+	own  *memory
+
+	watcher   watcher
+	reporter  reporter
+	deletions deletions
+	snapshots *snapshots.Taker
+}
+
+func newPass(s *scope.Scope, deps Dependencies, own *memory) *pass {
+	return &pass{s, deps, own, watcher{s, own}, reporter{s, own, deps.LeaderLease}, deletions{s}, snapshots.New(s, deps.Tasks, deps.SnapshotRoot)}
+}
+
+// Reconcile decides which Machines of a Cluster start their work now, and publishes the plan.
+func (r *Scheduler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
+	s, err := r.manager.ScopeOf(ctx, r.manager.Client, req.NamespacedName)
+
+	switch {
+	case err != nil:
+		return ctrl.Result{}, err
+	case s == nil:
+		r.forget(req.NamespacedName)
+
+		return ctrl.Result{}, nil
+	case s.Paused():
+		return ctrl.Result{}, nil
+	}
+
+	stored, _ := r.memories.LoadOrStore(s.Key, &memory{})
+	own, _ := stored.(*memory)
+	pass := newPass(s, r.deps, own)
+
+	if wait := pass.continuePass(ctx); wait > 0 {
+		return ctrl.Result{RequeueAfter: wait}, nil
+	}
+
+	if wait := time.Until(own.nextPass); wait > 0 {
+		return ctrl.Result{RequeueAfter: wait}, nil
+	}
+
+	return retry.OnConflict(pass.schedule(ctx))
+}
+
+func (r *Scheduler) forget(cluster client.ObjectKey) {
+	r.manager.Memories.Forget(cluster)
+	r.memories.Delete(cluster)
+	r.deps.Pool.Forget(cluster)
+	deleteSeries(cluster, nodesGauge)
+	deleteSeries(cluster, endpointGauge)
+	snapshots.DeleteMetrics(cluster)
+}
+
+func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
+	poll := ctrl.Result{RequeueAfter: s.PollInterval}
+
+	s.Memory.TakeChanges()
+
+	v, err := s.observeCluster(ctx)
+	if err != nil {
+		return poll, err
+	}
+
+	defer func() { s.own.nextPass = time.Now().Add(time.Duration(len(v.all)) * delayPerMachine) }()
+
+	if err := s.deletions.holdDeletions(ctx, v); err != nil {
+		return poll, err
+	}
+
+	if s.Deleting() {
+		return poll, s.deletions.dropAfterRebootHooks(ctx, v.all)
+	}
+
+	s.snapshots.TakeIfDue(ctx)
+
+	if v.problem == nil && !v.stale {
+		err = s.watcher.watch(ctx, v)
+	}
+
+	poll.RequeueAfter = s.watcher.watchInterval()
+
+	for _, machine := range v.wake {
+		s.WakeExecutor(machine, 0)
+	}
+
+	if err != nil {
+		return poll, err
+	}
+
+	admissions, admitErr := s.admit(ctx, v)
+
+	if s.mustYield(ctx, admissions) {
+		return poll, nil
+	}
+
+	if err := cmp.Or(v.lease.Replace(ctx, s.Client, v.finished, grantsOf(admissions)), admitErr); err != nil {
+		return poll, err
+	}
+
+	if err := s.updateTaints(ctx, v, admissions); err != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to update the taints of Nodes that await a reboot; retrying")
+	}
+
+	switch {
+	case v.problem != nil:
+		return poll, s.reporter.reportProblem(ctx, v)
+	case v.stale:
+		return poll, nil
+	default:
+		s.keepPass(v)
+
+		return poll, s.rotateAndReport(ctx, v, schedule.NewPlan(admissions).WithHealth(&v.Input))
+	}
+}
+
+// mustYield reports whether work would start although the Cluster may be paused, or another manager holds the cluster. An urgent revert
+// undoes this manager's own change, and must not wait for the workload cluster's API server.
+func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) bool {
+	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
+	if starts && s.RequireUnpaused(ctx, s.APIReader) != nil {
+		return true
+	}
+
+	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
+
+	return startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.Cluster)
+}
+
+// admit reads gates, etcd and Longhorn only if an operation would otherwise start, and takes a snapshot only if it still would.
+func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission, error) {
+	// Otherwise, a worker that was assessed first would overtake the control plane.
+	if v.stale || v.problem != nil {
+		return nil, nil //nolint:nilerr // The plan reports the problem.
+	}
+
+	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
+	if err != nil {
+		return nil, err
+	}
+
+	v.Checks.Schematics = schedule.CheckSchematics(config)
+
+	v.GatesOpenAt = s.gatesOpenAt()
+	s.locateManager(ctx, v)
+
+	admissions := v.admit()
+	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
+
+	if starts || v.AwaitsOpenGates() {
+		if err := s.readGates(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+
+	if !starts {
+		return admissions, nil
+	}
+
+	read := &scope.Safety{Unused: v.Unused}
+
+	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && m.Work().Pending() && !m.Work().Light() }) {
+		read.ReadControlPlane(ctx, s.Scope, v.all)
+		s.markVIPHolders(ctx, v)
+	}
+
+	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboots() }); i >= 0 && !v.Unused {
+		if err := read.ReadWorkload(ctx, s.Scope, v.objects[v.Machines[i].Name]); err != nil {
+			return nil, err
+		}
+	}
+
+	v.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {
+		return read.DisruptionOf(s.Scope, v.objects[m.Name], m.Work(), disrupted).Check()
+	}
+
+	admissions = v.admit()
+
+	if i := slices.IndexFunc(admissions, func(a schedule.Admission) bool { return a.Granted && a.Machine.NeedsSnapshot() }); i >= 0 {
+		v.Checks.Snapshot = s.snapshots.Check(ctx, admissions[i].Machine)
+		admissions = v.admit()
+	}
+
+	return admissions, nil
+}
+
+func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
+	entries := map[string]disruption.Entry{}
+
+	for _, admission := range admissions {
+		if m := admission.Machine; admission.Granted {
+			entries[m.Name] = disruption.Entry{Operation: nodeops.OperationID(*m.Work(), m.State.History), Node: m.NodeName, ControlPlane: m.ControlPlane}
+		}
+	}
+
+	return entries
+}
+
+// updateTaints steers evicted pods away from the nodes that are drained later. The next pass does what this one has no time for.
+func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []schedule.Admission) error {
+	changes := schedule.TaintChanges(admissions, v.tainted)
+	if len(changes) == 0 || v.Verdict.EndpointFails {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, scope.KubernetesTimeout)
+	defer cancel()
+
+	live, err := s.WorkloadClient(ctx)
+	if err != nil {
+		return err
+	}
+
+	for node, pending := range changes {
+		if ctx.Err() == nil {
+			err = errors.Join(err, workload.SetRebootPending(ctx, live, node, pending))
+		}
+	}
+
+	return err
+}
+
+// rotateAndReport advances a CA rotation if it is due, and publishes the plan.
+func (s *pass) rotateAndReport(ctx context.Context, v *clusterView, plan schedule.Plan) error {
+	decision, err := rotation.New(s.Scope, s.deps.Secrets, v.all).Advance(ctx, &v.Input)
+
+	switch {
+	case apierrors.IsConflict(err):
+		return err
+	case err != nil:
+		decision.Blocker = nodeops.Blocked(controlplanev1.CARotationBlockedReason, "Failed to rotate the CA; retrying: %v", err)
+	}
+
+	return errors.Join(err, s.reporter.report(ctx, v, carotation.AddToPlan(plan, &v.Input, decision)))
+}
+
+// markVIPHolders finds the control-plane nodes whose live change would move a virtual IP.
+func (s *pass) markVIPHolders(ctx context.Context, v *clusterView) {
+	for i := range v.Machines {
+		m := &v.Machines[i]
+		work := m.Work()
+		interruptsLive := work.Pending() && work.InterruptsAPIServer() && !work.Reboots()
+
+		if m.ControlPlane && !m.Unavailable && interruptsLive {
+			vips, _ := s.Talos.VIPs(ctx, m.Name) // only the order depends on it
+			m.HoldsVIP = len(vips.Held) > 0
+		}
+	}
+}

@@ -1,0 +1,397 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scheduler
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	clocktesting "k8s.io/utils/clock/testing"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/framework/scopetest"
+)
+
+// memories holds the scheduler's memory for each Fixture.
+var memories = map[*scopetest.Fixture]*memory{}
+
+func own(f *scopetest.Fixture) *memory {
+	if memories[f] == nil {
+		memories[f] = &memory{}
+	}
+
+	return memories[f]
+}
+
+func passOf(f *scopetest.Fixture) *pass { return newPass(f.Scope, Dependencies{}, own(f)) }
+
+func TestNoWorkIsGrantedIfOnlyTheLiveClusterIsPaused(t *testing.T) {
+	g, f, live := NewWithT(t), scopetest.New(), scopetest.New()
+	live.Cluster.Spec.Paused, f.APIReader = new(true), live.Client
+
+	for _, each := range []*scopetest.Fixture{f, live} {
+		scopetest.Must(errors.Join(each.Client.Create(t.Context(), each.Cluster), each.Client.Create(t.Context(), each.TCP)))
+	}
+
+	for _, work := range []nodeops.Work{scopetest.LightWork, scopetest.ServiceRestart} {
+		for _, controlPlane := range []bool{false, true} {
+			grant := schedule.Admission{Granted: true, Machine: &nodeops.Machine{ControlPlane: controlPlane, Assessment: nodeops.Assessment{Work: work}}}
+			g.Expect(passOf(f).mustYield(t.Context(), []schedule.Admission{grant})).To(BeTrue())
+		}
+	}
+}
+
+func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
+	hasHookAndIsReady := scopetest.All(scopetest.Annotated(controlplanev1.GatesHookAnnotation), scopetest.HasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""))
+
+	scopetest.Variants[bool]{
+		"the hook is added in advance": {Want: true},
+		"deleted while w2 reboots":     {Given: scopetest.All(hasHookAndIsReady, scopetest.Deleted), Want: true},
+		"never provisioned":            {Given: scopetest.All(hasHookAndIsReady, scopetest.Deleted, func(f *scopetest.Fixture) { f.Machine.Spec.ProviderID = "" }), Want: false},
+		"no gate holds deletions":      {Given: scopetest.All(hasHookAndIsReady, func(f *scopetest.Fixture) { f.TCP.Spec.NodeOperations.Gates[0].Deletions = "" }), Want: false},
+		"Cluster is deleted":           {Given: scopetest.All(hasHookAndIsReady, scopetest.Deleted, func(f *scopetest.Fixture) { f.Cluster.DeletionTimestamp = f.Machine.DeletionTimestamp }), Want: false},
+	}.Check(t, func(f *scopetest.Fixture) {
+		f.TCP.Spec.NodeOperations.Gates = []controlplanev1.Gate{{Deletions: controlplanev1.HoldDeletions}}
+	}, func(f *scopetest.Fixture) (hasHook bool) {
+		hasHook = metav1.HasAnnotation(f.Machine.ObjectMeta, controlplanev1.GatesHookAnnotation)
+		f.Client = interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
+			Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
+				hasHook = !hasHook // each patch adds or removes it
+
+				return nil
+			},
+		})
+
+		rebooting := nodeops.Machine{Name: "w2", Leased: true, Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}} // unlike w3 and w4
+		v := &clusterView{all: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
+		v.Spec, v.Machines = f.TCP.Spec.NodeOperations, []nodeops.Machine{rebooting, {Name: "w3", Leased: true}, {Name: "w4", Assessment: rebooting.Assessment}}
+		scopetest.Must(passOf(f).deletions.holdDeletions(t.Context(), v))
+
+		if hasHook && f.Facts.Deleting {
+			check.Contains(t, v.heldDeletion.Message, "Machine w2 must finish first")
+		}
+
+		return hasHook
+	})
+}
+
+func TestDeletionNeedsTheLeaseForEtcdOrStorage(t *testing.T) {
+	scopetest.Variants[schedule.Deletion]{
+		"worker":             {Want: schedule.Deletion{}},
+		"control plane":      {Given: scopetest.OnControlPlane, Want: schedule.Deletion{NeedsLease: true}},
+		"has a storage hook": {Given: scopetest.Annotated(controlplanev1.StoragePreDrainHookAnnotation), Want: schedule.Deletion{NeedsLease: true}},
+		"leased":             {Given: func(f *scopetest.Fixture) { f.Lease.Entries["w1"] = disruption.Entry{Operation: disruption.Deletion} }, Want: schedule.Deletion{Leased: true}},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) schedule.Deletion {
+		deletion := deletionOf(f.Machine, f.Lease)
+
+		return schedule.Deletion{NeedsLease: deletion.NeedsLease, Leased: deletion.Leased}
+	})
+}
+
+func TestControlPlaneIsChangingWhileMachinesAreToBeAddedOrRemoved(t *testing.T) {
+	notUpToDate := scopetest.HasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, "")
+
+	scopetest.Variants[bool]{
+		"stable":                       {Want: false},
+		"deleted":                      {Given: scopetest.Deleted, Want: true},
+		"to be replaced":               {Given: notUpToDate, Want: true},
+		"updated in place":             {Given: scopetest.All(notUpToDate, scopetest.AwaitsInPlaceUpdate), Want: false},
+		"waits for a hop":              {Given: scopetest.HasCondition(clusterv1.MachineUpToDateCondition, metav1.ConditionFalse, controlplanev1.MachineWaitingForUpgradePathReason), Want: false},
+		"scaling from one to three":    {Given: func(f *scopetest.Fixture) { f.TCP.Spec.Replicas = new(int32(3)) }, Want: true},
+		"its spec is not observed yet": {Given: func(f *scopetest.Fixture) { f.TCP.Generation++ }, Want: true},
+	}.Check(t, scopetest.OnControlPlane, func(f *scopetest.Fixture) bool {
+		return passOf(f).controlPlaneChanging([]clusterv1.Machine{*f.Machine})
+	})
+}
+
+func TestMachineIsUnavailableIfTalosOrKubernetesReportsIt(t *testing.T) {
+	ready := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}
+
+	for name, test := range map[string]struct {
+		node                                               *corev1.Node
+		talosReady, deleting, nodesUnreadable, unavailable bool
+	}{
+		"both are ready":                 {talosReady: true, node: ready, unavailable: false},
+		"Talos is not ready":             {talosReady: false, node: ready, unavailable: true},
+		"Talos is stopped by a deletion": {talosReady: false, node: ready, deleting: true, unavailable: false},
+		"the Node is missing":            {talosReady: true, node: nil, unavailable: true},
+		"the Node cannot be read":        {talosReady: true, nodesUnreadable: true, unavailable: false},
+	} {
+		v, m := &clusterView{}, nodeops.Machine{Deleting: test.deleting}
+		v.Disconnected = test.nodesUnreadable
+		v.addHealth(&m, scope.Result{Ready: test.talosReady}, test.node)
+		check.EqualIn(t, name, test.unavailable, m.Unavailable)
+	}
+}
+
+// The last assessment of w1 found work. New inputs outdate it, and so does an operation that has ended since, unless the next one runs.
+// The view is then stale, and the scheduler waits. It does not wait for a Machine without a Node, but ignores its outdated work.
+func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *testing.T) {
+	type seen struct{ hasWork, stale, leased, unjoined, isEndpoint, runsManager, skewBlocks bool }
+
+	talosReady := func(f *scopetest.Fixture) { f.Result.Ready = true }
+	newInputs := func(f *scopetest.Fixture) { f.Revision = "new" }
+	operationEnded := func(f *scopetest.Fixture) { f.Facts.State.History.Last = scopetest.LastID }
+
+	scopetest.Variants[seen]{
+		"assessed":                  {Want: seen{hasWork: true}},
+		"inputs have changed since": {Given: newInputs, Want: seen{hasWork: true, stale: true}},
+		"an operation has ended":    {Given: operationEnded, Want: seen{hasWork: true, stale: true}},
+		"the next operation runs":   {Given: scopetest.All(operationEnded, scopetest.At(nodeops.StepTry, scopetest.LightWork)), Want: seen{hasWork: true, leased: true}},
+		"no Node, Talos not ready":  {Given: scopetest.WithoutNode, Want: seen{hasWork: true, unjoined: true}},
+		"no Node, Talos is ready":   {Given: scopetest.All(scopetest.WithoutNode, talosReady), Want: seen{hasWork: true}},
+		"no Node, and new inputs":   {Given: scopetest.All(scopetest.WithoutNode, newInputs), Want: seen{unjoined: true}},
+		"no Node, operation ended":  {Given: scopetest.All(scopetest.WithoutNode, operationEnded), Want: seen{unjoined: true}},
+		"it is the endpoint":        {Given: func(f *scopetest.Fixture) { f.Cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, Want: seen{hasWork: true, isEndpoint: true}},
+		"it runs the manager":       {Given: func(f *scopetest.Fixture) { own(f).managerNode = new("w1") }, Want: seen{hasWork: true, runsManager: true}},
+		"its kubelet is too new":    {Given: func(f *scopetest.Fixture) { f.Result.Work.Component, f.Machine.Spec.Version = "kubelet", "v1.36.1" }, Want: seen{hasWork: true, skewBlocks: true}},
+		"no TalosConfig: unseen":    {Given: scopetest.NotTalosConfig, Want: seen{}},
+		"no TalosConfig, leased":    {Given: scopetest.All(scopetest.NotTalosConfig, func(f *scopetest.Fixture) { f.Lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), Want: seen{hasWork: true, leased: true}},
+	}.Check(t, func(f *scopetest.Fixture) {
+		f.ClusterCache, f.Result.Work, f.TCP.Status.Version = scopetest.WorkloadAPI{}, scopetest.LightWork, "v1.35.4" // the version of the API servers
+		f.Machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "w1"}}
+	}, func(f *scopetest.Fixture) (got seen) {
+		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
+
+		v := &clusterView{all: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
+		passOf(f).addMachines(t.Context(), v, map[string]scope.Result{"w1": f.Result})
+
+		for _, m := range v.Machines {
+			got = seen{
+				hasWork: m.Assessment.Work.Pending(), stale: v.stale, leased: m.Leased, unjoined: m.Unjoined,
+				isEndpoint: m.IsEndpoint, runsManager: m.RunsManager, skewBlocks: m.Skew.Blocks(),
+			}
+		}
+
+		return got
+	})
+}
+
+func TestMachineWithoutANodeReportsItsAssessedProblemUnlessItIsInSyncOrUnreachable(t *testing.T) {
+	const isCurrent, assessedProblem, noNodeYet = true, "the assessed problem", "the Machine has no Node yet"
+
+	problem := func(reason string) func(*scopetest.Fixture) {
+		return func(f *scopetest.Fixture) { f.Result.Problem = nodeops.Blocked(reason, assessedProblem) }
+	}
+	unsupportedUpgrade := problem(controlplanev1.UpgradeUnsupportedReason)
+
+	scopetest.Variants[string]{
+		"no problem":            {Want: noNodeYet},
+		"invalid config":        {Given: problem(controlplanev1.ConfigInvalidReason), Want: assessedProblem},
+		"unsupported upgrade":   {Given: unsupportedUpgrade, Want: assessedProblem},
+		"the same, but in sync": {Given: scopetest.All(unsupportedUpgrade, func(f *scopetest.Fixture) { f.Result.InSync = true }), Want: noNodeYet},
+		"unreachable":           {Given: problem(controlplanev1.NodesUnknownReason), Want: noNodeYet},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) string { return assessmentWithoutNode(f.Result, isCurrent).Problem.Message })
+}
+
+func TestClusterHealthIsSampledMoreOftenWhileARolloutIsWatchedOrASymptomIsUndecided(t *testing.T) {
+	pollInterval, often := scopetest.New().PollInterval, nodeops.DefaultTiming().Tolerance/samplesPerTolerance
+
+	scopetest.Variants[time.Duration]{
+		"at rest":                {Want: pollInterval},
+		"watching":               {Given: func(f *scopetest.Fixture) { f.Facts.Verdict.Watching = true }, Want: often},
+		"a symptom is undecided": {Given: func(f *scopetest.Fixture) { f.Facts.Verdict.Symptoms = rolloutwatch.Symptoms{{}: {}} }, Want: often},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) time.Duration {
+		f.Memory.LastVerdict.Store(&f.Facts.Verdict)
+
+		return passOf(f).watcher.watchInterval()
+	})
+}
+
+func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *testing.T) {
+	notActivated := func(f *scopetest.Fixture) { f.TCP.Annotations = nil }
+
+	scopetest.Variants[string]{
+		"nothing to add":               {Want: ""},
+		"not activated":                {Given: notActivated, Want: "; " + nodeops.ActivationHint(&controlplanev1.TalosControlPlane{})},
+		"the reason states it already": {Given: scopetest.All(notActivated, func(f *scopetest.Fixture) { f.Result.Problem.Reason = controlplanev1.NodeOperationsDisabledReason }), Want: ""},
+		"another bootstrap provider":   {Given: scopetest.NotTalosConfig, Want: ". Node operations do not cover Machine w1"},
+		"a MachinePool's Machine":      {Given: scopetest.All(scopetest.NotTalosConfig, func(f *scopetest.Fixture) { f.Machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), Want: ""},
+	}.Check(t, scopetest.Disconnected, func(f *scopetest.Fixture) (addedToMessage string) {
+		plan := schedule.Plan{Summary: schedule.Summary{Reason: f.Result.Problem.Reason}}
+		scopetest.Must(passOf(f).reporter.report(t.Context(), &clusterView{all: []clusterv1.Machine{*f.Machine}}, plan))
+
+		return nodeopstest.Must(disruption.ReadSummary(t.Context(), f.Client, f.Cluster)).Message
+	})
+}
+
+func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
+	g, f := NewWithT(t), scopetest.New()
+	plan := schedule.Plan{Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason}, Nodes: []schedule.Row{{}}}
+	publish := func(message string) (stored schedule.Plan) {
+		plan.Message = message
+		scopetest.Must(passOf(f).reporter.publish(t.Context(), plan))
+
+		return nodeopstest.Must(disruption.ReadPlan(t.Context(), f.Client, f.Cluster))
+	}
+	announced := f.Recorder.(*events.FakeRecorder).Events
+	oneRow := HaveField("Nodes", HaveLen(1))
+
+	g.Expect(publish("first")).To(And(HaveField("Message", "first"), oneRow))
+	g.Expect(announced).To(BeEmpty(), "a routine reason gets no Event")
+
+	plan.Reason = controlplanev1.GateClosedReason
+	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), oneRow))
+	g.Expect(announced).To(HaveLen(1))
+	g.Expect(publish("too soon")).To(And(HaveField("Message", "new reason"), oneRow))
+
+	f.Clock, plan.Nodes = clocktesting.NewFakePassiveClock(scopetest.Now.Add(publishInterval)), make([]schedule.Row, 2)
+	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), HaveField("Nodes", HaveLen(2))))
+	g.Expect(announced).To(HaveLen(1), "the same message gets no second Event")
+}
+
+func needs(work nodeops.Work) func(*scopetest.Fixture) {
+	return func(f *scopetest.Fixture) {
+		f.Facts.Assessment.Work, f.Facts.Assessment.Current = work, nodeopstest.Before
+	}
+}
+
+// view returns the scheduler's view of the operation's Machine.
+func view(f *scopetest.Fixture) *clusterView {
+	v := &clusterView{all: []clusterv1.Machine{*f.Machine}, objects: map[string]*clusterv1.Machine{"w1": f.Machine}}
+	v.Now, v.Spec = f.Facts.Now, f.TCP.Spec.NodeOperations
+	v.Machines = []nodeops.Machine{{Name: "w1", ControlPlane: f.Facts.Disruption.ControlPlane, Unavailable: f.Facts.Unreachable != "", State: f.Facts.State, Assessment: f.Facts.Assessment}}
+
+	return v
+}
+
+func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
+	scopetest.Variants[[]string]{ // w1 is the Machine with the work
+		"disruptive": {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.ServiceRestart)), Want: []string{"cp2", "w1"}},
+		"light":      {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.LightWork)), Want: nil},
+		"worker":     {Given: needs(scopetest.ServiceRestart), Want: nil},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (queried []string) {
+		other := scopetest.New()
+		other.Machine.Name = "cp2"
+		scopetest.OnControlPlane(other)
+
+		// Snapshots are on, but none of this work needs one. Taking one would panic.
+		f.TCP.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
+		dialed, v := scopetest.ConnectToRefusingNodes(t, f, f.Machine, other.Machine), view(f)
+		nodeopstest.Must(passOf(f).admit(t.Context(), v))
+
+		return dialed()
+	})
+}
+
+func TestVirtualIPIsLookedUpOnlyForLiveChangesThatInterruptAControlPlaneNode(t *testing.T) {
+	scopetest.Variants[bool]{
+		"live":        {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.ServiceRestart)), Want: true},
+		"no work":     {Given: scopetest.OnControlPlane, Want: false},
+		"light":       {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.LightWork)), Want: false},
+		"reboot":      {Given: scopetest.All(scopetest.OnControlPlane, needs(nodeopstest.Upgrade)), Want: false},
+		"unavailable": {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.ServiceRestart), scopetest.Unreachable), Want: false},
+		"worker":      {Given: needs(scopetest.ServiceRestart), Want: false},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (lookedUp bool) {
+		dialed := scopetest.ConnectToRefusingNodes(t, f, f.Machine)
+		passOf(f).markVIPHolders(t.Context(), view(f))
+
+		return len(dialed()) > 0
+	})
+}
+
+func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
+	gate := func(expression string) func(*scopetest.Fixture) {
+		return func(f *scopetest.Fixture) {
+			object := controlplanev1.GateObject{APIVersion: "v1", Kind: "Node", Name: "w1"}
+			f.TCP.Spec.NodeOperations.Gates = []controlplanev1.Gate{{Expression: expression, Object: object}}
+		}
+	}
+	earlier := scopetest.Now.Add(-time.Hour)
+	recorded := func(f *scopetest.Fixture) {
+		f.TCP.Annotations[controlplanev1.GatesOpenAnnotation] = earlier.Format(time.RFC3339)
+	}
+
+	scopetest.Variants[time.Time]{
+		"no gates":         {Want: time.Time{}},
+		"open":             {Given: gate("true"), Want: scopetest.Now},
+		"closed":           {Given: gate("false"), Want: time.Time{}},
+		"recorded earlier": {Given: scopetest.All(gate("true"), recorded), Want: earlier},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (recordedOpenAt time.Time) {
+		f.ClusterCache = scopetest.WorkloadWith(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}})
+		scopetest.Must(f.Client.Create(t.Context(), f.TCP))
+
+		v := view(f)
+		v.GatesOpenAt = passOf(f).gatesOpenAt()
+		scopetest.Must(errors.Join(passOf(f).readGates(t.Context(), v), f.Client.Get(t.Context(), f.Key, f.TCP)))
+
+		return passOf(f).gatesOpenAt()
+	})
+}
+
+// Orders are what the rollout watch has decided for a Machine. A user overrules a failure by insisting on the current revision.
+func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
+	insisted := func(f *scopetest.Fixture) {
+		f.TCP.Annotations[controlplanev1.InsistAnnotation], f.Revision = "same", "same"
+	}
+	failed := func(f *scopetest.Fixture) { f.Facts.State.Failure.Rollout = "rollout" }
+	hadOrders := func(f *scopetest.Fixture) {
+		f.Memory.LastVerdict.Store(&rolloutwatch.Verdict{Orders: map[string]rolloutwatch.Orders{"w1": {TakeBack: true}}})
+	}
+
+	scopetest.Variants[bool]{
+		"insisted, without a failure": {Given: insisted, Want: false},
+		"failed, not insisted":        {Given: failed, Want: false},
+		"overruled":                   {Given: scopetest.All(insisted, failed), Want: true},
+		"its orders have ended":       {Given: hadOrders, Want: true},
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (woken bool) {
+		v := view(f)
+		v.Unused = true // so that nothing is queried
+		scopetest.Must(passOf(f).watcher.watch(t.Context(), v))
+
+		return len(v.wake) > 0
+	})
+}
+
+// Vitals are the health of the endpoint and, while a control-plane change is watched, of etcd and the API servers.
+// NoResponse stays false unless the manager runs outside the cluster and the endpoint fails.
+func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
+	watched := func(f *scopetest.Fixture) {
+		f.Facts.State.History.Trial = nodeops.Trial{Rollout: "rollout", Time: scopetest.Now}
+	}
+	reused, readAgain := nodeops.Vitals{Endpoint: "last"}, nodeops.Vitals{} // a new reading finds no problem
+
+	scopetest.Variants[nodeops.Vitals]{
+		"recent":                                  {Want: reused},
+		"old":                                     {Given: func(f *scopetest.Fixture) { own(f).vitals.time = time.Time{} }, Want: readAgain},
+		"they cover the watched control plane":    {Given: scopetest.All(scopetest.OnControlPlane, watched, func(f *scopetest.Fixture) { own(f).vitals.controlPlane = true }), Want: reused},
+		"they lack the watched control plane":     {Given: scopetest.All(scopetest.OnControlPlane, watched), Want: readAgain},
+		"old, and the manager is inside":          {Given: func(f *scopetest.Fixture) { own(f).vitals.time, own(f).lastNoResponse = time.Time{}, scopetest.Now }, Want: readAgain},
+		"old, outside, and the endpoint responds": {Given: func(f *scopetest.Fixture) { own(f).vitals.time, f.RunsOutside = time.Time{}, true }, Want: readAgain},
+	}.Check(t, func(f *scopetest.Fixture) { own(f).vitals = timedVitals{Vitals: reused, time: scopetest.Now} }, func(f *scopetest.Fixture) nodeops.Vitals {
+		scopetest.ConnectToRefusingNodes(t, f)
+
+		v := view(f)
+		v.Timing = f.Facts.Timing
+		vitals := passOf(f).watcher.readVitals(t.Context(), v)
+
+		return nodeops.Vitals{Endpoint: vitals.Endpoint, NoResponse: vitals.NoResponse}
+	})
+}
+
+func TestManagerDialsTheControlPlaneAndTwoWorkersToConcludeThatNothingResponds(t *testing.T) {
+	const endpointFails = true
+
+	g, f, v := NewWithT(t), scopetest.New(), &clusterView{}
+	dialed := scopetest.ConnectToRefusingNodes(t, f, scopetest.NewMachine("w1"), scopetest.NewMachine("w2"), scopetest.NewMachine("w3"), scopetest.NewMachine("cp1"))
+	v.Machines = []nodeops.Machine{{Name: "w1"}, {Name: "w2"}, {Name: "w3"}, {Name: "cp1", ControlPlane: true}}
+
+	g.Expect(passOf(f).watcher.nothingResponds(t.Context(), v, endpointFails)).To(BeTrue())
+	g.Expect(dialed()).To(ConsistOf("cp1", "w1", "w2"))
+}

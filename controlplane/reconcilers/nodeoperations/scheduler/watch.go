@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scheduler
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+)
+
+// samplesPerTolerance is how often the vitals are read within the tolerance while a rollout is watched.
+const samplesPerTolerance = 4
+
+// timedVitals is a reading of the vitals.
+type timedVitals struct {
+	nodeops.Vitals
+
+	time         time.Time
+	controlPlane bool
+}
+
+// watcher reads the health of the whole cluster for the rollout watch.
+type watcher struct {
+	*scope.Scope
+
+	own *memory
+}
+
+// watch evaluates the config rollouts, hands the verdict to the executors, and stores a new failure.
+func (s watcher) watch(ctx context.Context, v *clusterView) error {
+	before := s.Memory.Verdict()
+
+	v.Timing = s.OperationTiming
+	v.Revision = s.Revision
+	v.Insist = s.TCP.Annotations[controlplanev1.InsistAnnotation]
+	v.Vitals = s.readVitals(ctx, v)
+	v.Now = s.Clock.Now()
+	v.Verdict = rolloutwatch.Watch(v.Cluster, before.Symptoms)
+
+	verdict := v.Verdict
+	s.Memory.LastVerdict.Store(&verdict)
+	recordEndpoint(s.Key, verdict.EndpointDown == "")
+
+	for i := range v.Machines {
+		m := &v.Machines[i]
+
+		overruled := verdict.Insisted && m.State.Failure.Rollout != ""
+		if overruled || verdict.Orders[m.Name] != before.Orders[m.Name] {
+			v.wake = append(v.wake, m.Name)
+		}
+	}
+
+	if verdict.BlamedMachine == "" {
+		return nil
+	}
+
+	return s.storeFailure(ctx, v)
+}
+
+// watchInterval is when the next pass is due at the latest.
+func (s watcher) watchInterval() time.Duration {
+	verdict := s.Memory.Verdict()
+	tolerance := s.OperationTiming.Tolerance
+	undecided := slices.ContainsFunc(slices.Collect(maps.Values(verdict.Symptoms)), func(symptom rolloutwatch.Symptom) bool { return !symptom.Lasting })
+
+	if verdict.Watching || undecided {
+		tolerance /= samplesPerTolerance
+	}
+
+	return min(s.PollInterval, tolerance)
+}
+
+// vitalsLifetime is how long a reading of the vitals may be decided from.
+func (s watcher) vitalsLifetime() time.Duration {
+	return s.OperationTiming.Tolerance / samplesPerTolerance / 2
+}
+
+// readVitals reuses a recent reading, because a large rollout causes many passes a second.
+func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
+	if v.Unused {
+		return nodeops.Vitals{}
+	}
+
+	last := s.own.vitals
+	controlPlane := rolloutwatch.NeedsControlPlane(&v.Cluster)
+
+	recent := v.Now.Sub(last.time) < s.vitalsLifetime()
+	if recent && (last.controlPlane || !controlPlane) {
+		return last.Vitals
+	}
+
+	var (
+		vitals nodeops.Vitals
+		query  sync.WaitGroup
+	)
+
+	query.Go(func() { vitals.Endpoint = workload.Endpoint(ctx, s.Client, s.Key) })
+
+	if controlPlane {
+		read := &scope.Safety{}
+		read.ReadControlPlane(ctx, s.Scope, v.all)
+		vitals.Etcd = read.Etcd
+		vitals.APIServers = read.APIServers
+	}
+
+	query.Wait()
+
+	vitals.NoResponse = s.RunsOutside && s.nothingResponds(ctx, v, vitals.Endpoint != "")
+	s.own.vitals = timedVitals{Vitals: vitals, time: s.Clock.Now(), controlPlane: controlPlane}
+
+	return vitals
+}
+
+// storeFailure writes to the blamed Machine directly, so that the verdict does not wait for a poll of a node that may be unreachable.
+func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
+	machine := v.objects[v.Verdict.BlamedMachine]
+	failure := v.Verdict.Failure
+
+	state, err := s.Memory.StateOf(machine)
+	if err != nil {
+		return err
+	}
+
+	changed := machine.DeepCopy()
+	state.Failure = failure
+
+	if err := state.Store(changed.Annotations); err != nil {
+		return err
+	}
+
+	if err := s.Client.Patch(ctx, changed, objects.IfUnchanged(machine)); err != nil {
+		return err
+	}
+
+	s.Event(changed, corev1.EventTypeWarning, controlplanev1.OperationFailedReason, "Operate", "Stopped the rollout: "+failure.Message)
+
+	return nil
+}
+
+// sampledWorkers is how many workers are queried besides the control plane, to tell its outage from that of the manager's network.
+const sampledWorkers = 2
+
+// nothingResponds reports whether nothing in the cluster responds. It stays true until the executors have had time to poll their nodes again.
+func (s watcher) nothingResponds(ctx context.Context, v *clusterView, endpointFails bool) bool {
+	if endpointFails && !s.anyNodeResponds(ctx, v) {
+		s.own.lastNoResponse = s.Clock.Now()
+	}
+
+	return s.Clock.Since(s.own.lastNoResponse) < s.PollInterval
+}
+
+func (s watcher) anyNodeResponds(ctx context.Context, v *clusterView) bool {
+	ctx, cancel := context.WithTimeout(ctx, s.OperationTiming.Tolerance)
+	defer cancel()
+
+	var (
+		responded atomic.Bool
+		queries   sync.WaitGroup
+		workers   int
+	)
+
+	for i := range v.Machines {
+		m := &v.Machines[i]
+		if !m.ControlPlane {
+			workers++
+		}
+
+		if m.ControlPlane || workers <= sampledWorkers {
+			queries.Go(func() {
+				if _, err := s.Talos.Probe(ctx, m.Name); err == nil {
+					responded.Store(true)
+					cancel()
+				}
+			})
+		}
+	}
+
+	queries.Wait()
+
+	return responded.Load()
+}

@@ -1,0 +1,299 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scope
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/clustercache"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	// KubernetesTimeout keeps an unreachable control-plane endpoint from delaying an undo.
+	KubernetesTimeout = 5 * time.Second
+
+	// BatchDelay lets the scheduler handle the results of many executors in one pass.
+	BatchDelay = 50 * time.Millisecond
+
+	// MaxEventNote is the API server's limit on the message of an event.
+	MaxEventNote = 1024
+)
+
+// Manager is what all Clusters share. The fields of nodeoperations.Reconciler with the same names describe the exported ones.
+type Manager struct {
+	Client       client.Client
+	APIReader    client.Reader
+	ClusterCache clustercache.ClusterCache
+	Recorder     events.EventRecorder
+	Clock        clock.PassiveClock
+	Pod          corev1.ObjectReference
+	WatchFilter  string
+
+	HealthInterval, PollInterval time.Duration
+	OperationTiming              nodeops.Timing
+	RunsOutside                  bool
+
+	Memories                          Memories
+	SchedulerTrigger, ExecutorTrigger Trigger
+}
+
+// Scope is one Cluster during one reconcile. Its Connection is nil until the scheduler has made one.
+type Scope struct {
+	*Manager
+	*Connection
+
+	Key     client.ObjectKey
+	Cluster *clusterv1.Cluster
+	TCP     *controlplanev1.TalosControlPlane
+	Memory  *Memory
+}
+
+// Connection is what the scheduler prepares once for the executors of all Machines of a Cluster. It is immutable.
+type Connection struct {
+	Talos  *talos.Nodes
+	Bundle *secrets.Bundle
+
+	// BundleSecret is what Bundle and CARotation were read from.
+	BundleSecret *corev1.Secret
+	CARotation   secrets.CARotation
+
+	// Revision identifies the inputs that Machines share. Referenced are the Secrets and ConfigMaps among them.
+	Revision   string
+	Referenced []machineconfig.ObjectKey
+
+	// SettingsRevision is the part of Revision that all Clusters of the namespace share.
+	SettingsRevision string
+
+	// Path limits the versions that nodes may get now.
+	Path upgradepath.Path
+
+	// Verified holds the signatures of the changes that some node is healthy with. Proofs holds the same for each pool.
+	Verified map[string]bool
+	Proofs   map[nodeops.Proof]bool
+
+	// Leaving names the Machines that are being deleted or remediated.
+	Leaving []string
+}
+
+// ScopeOf returns nil if the Cluster does not exist or has no TalosControlPlane that this manager serves.
+func (m *Manager) ScopeOf(ctx context.Context, reader client.Reader, key client.ObjectKey) (*Scope, error) {
+	s := &Scope{Manager: m, Key: key, Cluster: &clusterv1.Cluster{}, TCP: &controlplanev1.TalosControlPlane{}}
+
+	if err := reader.Get(ctx, key, s.Cluster); err != nil {
+		return nil, client.IgnoreNotFound(err)
+	}
+
+	ref := s.Cluster.Spec.ControlPlaneRef
+	if ref.APIGroup != controlplanev1.GroupVersion.Group || ref.Kind != "TalosControlPlane" {
+		return nil, nil
+	}
+
+	if err := reader.Get(ctx, client.ObjectKey{Namespace: key.Namespace, Name: ref.Name}, s.TCP); err != nil {
+		return nil, client.IgnoreNotFound(err)
+	}
+
+	if !watchfilter.Selects(m.WatchFilter, s.TCP) {
+		return nil, nil
+	}
+
+	s.Memory = m.Memories.Of(key)
+	s.Connection = s.Memory.Connection.Load()
+
+	return s, nil
+}
+
+// Paused reports whether the Cluster or its TalosControlPlane is paused.
+func (s *Scope) Paused() bool { return annotations.IsPaused(s.Cluster, s.TCP) }
+
+// RequireUnpaused reads the Cluster and its TalosControlPlane again, and returns an error if either is paused or gone.
+func (s *Scope) RequireUnpaused(ctx context.Context, reader client.Reader) error {
+	current, err := s.ScopeOf(ctx, reader, s.Key)
+	if err == nil && (current == nil || current.Paused()) {
+		return errors.New("the Cluster is paused")
+	}
+
+	return err
+}
+
+// Deleting reports whether the Cluster or its TalosControlPlane is being deleted.
+func (s *Scope) Deleting() bool {
+	return !s.Cluster.DeletionTimestamp.IsZero() || !s.TCP.DeletionTimestamp.IsZero()
+}
+
+// Machines lists the Cluster's Machines. They are the cache's own objects, and must not be modified.
+func (s *Scope) Machines(ctx context.Context) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace),
+		client.MatchingLabels{clusterv1.ClusterNameLabel: s.Key.Name}, client.UnsafeDisableDeepCopy)
+
+	return list.Items, err
+}
+
+// WorkloadNodes lists the Cluster's Nodes. They are the cache's own objects, and must not be modified.
+func (s *Scope) WorkloadNodes(ctx context.Context, options ...client.ListOption) ([]corev1.Node, error) {
+	reader, err := s.ClusterCache.GetReader(ctx, s.Key)
+	if err != nil {
+		return nil, err
+	}
+
+	list := &corev1.NodeList{}
+	err = reader.List(ctx, list, append(options, client.UnsafeDisableDeepCopy)...)
+
+	return list.Items, err
+}
+
+// WorkloadClient returns a client that reads the workload cluster live.
+func (s *Scope) WorkloadClient(ctx context.Context) (client.Client, error) {
+	return s.ClusterCache.GetUncachedClient(ctx, s.Key)
+}
+
+// Clientset is WorkloadClient for the requests that need client-go.
+func (s *Scope) Clientset(ctx context.Context) (kubernetes.Interface, error) {
+	config, err := s.ClusterCache.GetRESTConfig(ctx, s.Key)
+	if err != nil {
+		return nil, err
+	}
+
+	return kubernetes.NewForConfig(config)
+}
+
+// AnnotateTCP sets an annotation of the TalosControlPlane in the API. s.TCP stays as it was read.
+func (s *Scope) AnnotateTCP(ctx context.Context, key, value string) error {
+	changed := s.TCP.DeepCopy()
+	metav1.SetMetaDataAnnotation(&changed.ObjectMeta, key, value)
+
+	return s.Client.Patch(ctx, changed, client.MergeFrom(s.TCP))
+}
+
+// Event records an event, and shortens its message to the API server's limit.
+func (s *Scope) Event(object client.Object, eventType, reason, action, message string) {
+	s.Recorder.Eventf(object, nil, eventType, reason, action, "%s", prose.ShortenTo(message, MaxEventNote))
+}
+
+// WakeScheduler has the Cluster reconciled after a delay.
+func (s *Scope) WakeScheduler(after time.Duration) { s.SchedulerTrigger.add(s.Key, after) }
+
+// WakeExecutor has a Machine reconciled after a delay.
+func (s *Scope) WakeExecutor(machine string, after time.Duration) {
+	s.ExecutorTrigger.add(client.ObjectKey{Namespace: s.Key.Namespace, Name: machine}, after)
+}
+
+// Covers reports whether node operations cover a Machine: it needs a TalosConfig of its own, which a MachinePool's Machines lack.
+func Covers(machine *clusterv1.Machine) bool {
+	ref := machine.Spec.Bootstrap.ConfigRef
+
+	return ref.APIGroup == bootstrapv1.GroupVersion.Group && ref.Kind == machineconfig.KindTalosConfig
+}
+
+// NodeName returns the name of a Machine's Node, or else the name under which its kubelet registers. That Node may exist and run pods:
+// Cluster API links it only by its provider ID, and a move drops the link for a while.
+func (s *Scope) NodeName(machine *clusterv1.Machine) string {
+	if machine.Status.NodeRef.IsDefined() {
+		return machine.Status.NodeRef.Name
+	}
+
+	return s.Memory.UnjoinedNode(machine.Name).Name
+}
+
+// NeverServed reports whether no API server of the cluster has ever responded. The annotations survive a move.
+func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
+	record, recorded := s.TCP.Annotations[controlplanev1.BootstrapAnnotation]
+	mark := controlplane.ParseBootstrapMark(record, recorded)
+
+	mayBeBootstrapped := mark.Record.Done || mark.Problem != ""
+	initialized := ptr.Deref(s.TCP.Status.Initialization.ControlPlaneInitialized, false)
+	servedElsewhere := metav1.HasAnnotation(s.TCP.ObjectMeta, controlplanev1.ServedElsewhereAnnotation)
+
+	if mayBeBootstrapped || initialized || servedElsewhere {
+		return false
+	}
+
+	return !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
+}
+
+// Basis identifies all that an assessment takes from the connection, and the Machine's values. The revision lacks the Talos hop, which
+// no config depends on.
+func (c *Connection) Basis(machine *clusterv1.Machine) string {
+	return c.Revision + c.Path.TalosHop() + values.OfMachine(machine.Annotations).Encode()
+}
+
+// ControlPlaneVersion returns the Kubernetes version that the control plane is to have now.
+func (s *Scope) ControlPlaneVersion() string {
+	return s.Path.ControlPlaneSpec(&s.TCP.Spec, "").Version
+}
+
+// Uncovered names the MachinePools and Machines that node operations do not cover.
+func (s *Scope) Uncovered(ctx context.Context, machines []clusterv1.Machine) ([]string, error) {
+	pools := &clusterv1.MachinePoolList{}
+	if err := s.Client.List(ctx, pools, client.InNamespace(s.Key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: s.Key.Name}); err != nil {
+		return nil, err
+	}
+
+	var uncovered []string
+
+	for i := range pools.Items {
+		uncovered = append(uncovered, "MachinePool "+pools.Items[i].Name)
+	}
+
+	for i := range machines {
+		if m := &machines[i]; !Covers(m) && m.Labels[clusterv1.MachinePoolNameLabel] == "" {
+			uncovered = append(uncovered, "Machine "+m.Name)
+		}
+	}
+
+	return uncovered, nil
+}
+
+// ReadManagerNode returns the Node on which the manager runs, or "" if it runs outside the cluster.
+func (s *Scope) ReadManagerNode(ctx context.Context) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, KubernetesTimeout)
+	defer cancel()
+
+	live, err := s.WorkloadClient(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	pod, err := workload.FindPod(ctx, live, s.Pod)
+	if pod == nil {
+		return "", err
+	}
+
+	return pod.Spec.NodeName, nil
+}
+
+// IsLeaving reports whether a Machine is being deleted, or waits for its remediation.
+func IsLeaving(m *clusterv1.Machine) bool {
+	return !m.DeletionTimestamp.IsZero() || conditions.IsFalse(m, clusterv1.MachineOwnerRemediatedCondition)
+}
+
+// NodeInfo returns the zero value for a Machine without a Node.
+func NodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {
+	return ptr.Deref(machine.Status.NodeInfo, corev1.NodeSystemInfo{})
+}

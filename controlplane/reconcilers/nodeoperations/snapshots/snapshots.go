@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package snapshots
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+const (
+	defaultRetention = 10
+	snapshotTimeout  = time.Hour
+)
+
+var (
+	lastSuccessGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_etcd_snapshot_last_success_timestamp_seconds",
+		Help: "Time of a Cluster's last successful etcd snapshot.",
+	}, []string{"namespace", "cluster"})
+
+	dueGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_etcd_snapshot_due_timestamp_seconds",
+		Help: "Time at which a Cluster's next scheduled etcd snapshot is or was due.",
+	}, []string{"namespace", "cluster"})
+)
+
+func init() { ctrlmetrics.Registry.MustRegister(lastSuccessGauge, dueGauge) }
+
+// DeleteMetrics deletes the series of a Cluster.
+func DeleteMetrics(cluster client.ObjectKey) {
+	lastSuccessGauge.DeleteLabelValues(cluster.Namespace, cluster.Name)
+	dueGauge.DeleteLabelValues(cluster.Namespace, cluster.Name)
+}
+
+// Taker takes the etcd snapshots of one Cluster.
+type Taker struct {
+	*scope.Scope
+
+	tasks *scope.Tasks
+	root  string
+}
+
+// New returns a Taker that runs its snapshots as tasks. root is the directory that may hold snapshots, or empty.
+func New(s *scope.Scope, tasks *scope.Tasks, root string) *Taker { return &Taker{s, tasks, root} }
+
+// Check blocks the upgrade of a control-plane Machine that has passed all other preconditions, until its etcd snapshot is stored.
+func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
+	record := schedule.SnapshotRecordOf(s.TCP)
+
+	upgrade := s.ControlPlaneVersion()
+	if m.Work().Kind == nodeops.KindUpgrade {
+		upgrade = m.Work().Goal
+	}
+
+	if s.TCP.Spec.NodeOperations.EtcdSnapshot.Mode != controlplanev1.SnapshotBeforeUpgrade || record.Covers(upgrade, s.Clock.Now()) {
+		return nodeops.Blocker{}
+	}
+
+	s.start(ctx, upgrade)
+
+	if record.Failure != "" {
+		return nodeops.Blocked(controlplanev1.WaitingForSnapshotReason, "failed to take an etcd snapshot; retrying: %s", record.Failure)
+	}
+
+	return nodeops.Blocked(controlplanev1.WaitingForSnapshotReason, "taking an etcd snapshot")
+}
+
+// TakeIfDue starts a scheduled snapshot when one is due.
+func (s *Taker) TakeIfDue(ctx context.Context) {
+	record, cron := schedule.SnapshotRecordOf(s.TCP), s.TCP.Spec.NodeOperations.EtcdSnapshot.Schedule
+	if !record.LastSuccessTime.IsZero() || cron != "" {
+		lastSuccessGauge.WithLabelValues(s.Key.Namespace, s.Key.Name).Set(float64(max(record.LastSuccessTime.Unix(), 0)))
+	}
+
+	if due, scheduled := record.NextDue(cron); scheduled {
+		dueGauge.WithLabelValues(s.Key.Namespace, s.Key.Name).Set(float64(max(due.Unix(), 0)))
+	} else {
+		dueGauge.DeleteLabelValues(s.Key.Namespace, s.Key.Name)
+	}
+
+	if s.Connection != nil && conditions.IsTrue(s.TCP, controlplanev1.InitializedCondition) && record.Due(cron, s.Clock.Now()) {
+		s.start(ctx, "")
+	}
+}
+
+// start leaves a gap between attempts, which limits retries and lets the cache catch up with the last record. upgrade is empty
+// for a scheduled snapshot.
+func (s *Taker) start(ctx context.Context, upgrade string) {
+	if ended := s.Memory.SnapshotEnded.Load(); ended != nil && s.Clock.Since(*ended) < 3*s.PollInterval {
+		return
+	}
+
+	// No Machine can have this name.
+	key := client.ObjectKey{Namespace: s.Key.Namespace, Name: s.Key.Name + "/snapshot"}
+
+	s.tasks.Run(ctx, key, func(ctx context.Context) error {
+		defer func() { s.Memory.SnapshotEnded.Store(new(s.Clock.Now())) }()
+
+		return s.take(ctx, upgrade)
+	}, func(err error) {
+		if err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to record the etcd snapshot; retrying")
+		}
+	})
+}
+
+func (s *Taker) take(ctx context.Context, upgrade string) error {
+	record := schedule.SnapshotRecordOf(s.TCP)
+	now := s.Clock.Now()
+	next := record.With(snapshot.Name(now), now, upgrade)
+
+	saved, err := s.save(ctx, next)
+	if saved {
+		record = next
+		s.Recorder.Eventf(s.TCP, nil, corev1.EventTypeNormal, "EtcdSnapshotSaved", "Snapshot", "Saved etcd snapshot %s", record.Name)
+	}
+
+	if err != nil {
+		record.Failure = prose.ShortenTo(err.Error(), scope.MaxEventNote)
+		s.Recorder.Eventf(s.TCP, nil, corev1.EventTypeWarning, "EtcdSnapshotFailed", "Snapshot", "%s", record.Failure)
+	}
+
+	encoded, err := json.Marshal(record)
+	if err != nil {
+		return err
+	}
+
+	return s.AnnotateTCP(ctx, controlplanev1.EtcdSnapshotAnnotation, string(encoded))
+}
+
+func (s *Taker) save(ctx context.Context, record schedule.SnapshotRecord) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
+	defer cancel()
+
+	store, err := s.openStore(ctx)
+	if err != nil {
+		return false, err
+	}
+
+	content, err := s.Talos.Snapshot(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer content.Close() //nolint:errcheck // Closing a pipe cannot fail.
+
+	retention := cmp.Or(s.TCP.Spec.NodeOperations.EtcdSnapshot.Retention, defaultRetention)
+
+	return snapshot.Save(ctx, store, record.Name, content, int(retention), record.Pinned...)
+}
+
+func (s *Taker) openStore(ctx context.Context) (snapshot.Store, error) {
+	spec := s.TCP.Spec.NodeOperations.EtcdSnapshot
+
+	ref := spec.S3.CredentialsSecretRef
+	if ref == nil {
+		return snapshot.NewDirectory(s.root, spec.Directory, s.Key)
+	}
+
+	secret := &corev1.Secret{}
+	if err := s.APIReader.Get(ctx, client.ObjectKey{Namespace: s.Key.Namespace, Name: ref.Name}, secret); err != nil {
+		return nil, &secrets.ReadError{Object: "Secret " + ref.Name, Err: err}
+	}
+
+	return snapshot.NewBucket(spec.S3, secret, s.Key)
+}
