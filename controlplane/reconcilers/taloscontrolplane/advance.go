@@ -45,7 +45,7 @@ func passesReadinessGates(machine *clusterv1.Machine) bool {
 }
 
 // startingNodeChanged probes only the starting nodes that are due, and reports whether any changed.
-func (r *Reconciler) startingNodeChanged(ctx context.Context, seen *observation) bool {
+func (r observer) startingNodeChanged(ctx context.Context, seen *observation) bool {
 	var (
 		coming []*machine
 		off    bool

@@ -97,11 +97,11 @@ func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 		last.Deletion, last.Hook, last.ShutdownCalled = &controlplane.Deletion{}, w.deleting.Hook, w.deleting.ShutdownCalled
 	}
 
-	if w.r.isProbeDue(seen) || w.r.startingNodeChanged(ctx, seen) {
-		w.r.observeNodes(ctx, seen)
+	if w.r.observer().isProbeDue(seen) || w.r.observer().startingNodeChanged(ctx, seen) {
+		w.r.observer().observeNodes(ctx, seen)
 	}
 
-	w.clock.Step(w.r.requeueDelay(seen, controlplane.Decision{Action: controlplane.Wait{}, RetryAfter: pollPeriod}))
+	w.clock.Step(w.r.reporter().requeueDelay(seen, controlplane.Decision{Action: controlplane.Wait{}, RetryAfter: pollPeriod}))
 
 	return seen.fresh
 }

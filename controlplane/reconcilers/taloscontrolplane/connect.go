@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) error {
+func (r observer) observeSecrets(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 }
 
 // connect prepares the Talos connections if the secrets exist and the nodes are needed.
-func (r *Reconciler) connect(ctx context.Context, seen *observation) error {
+func (r observer) connect(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil || seen.bundle == nil || !seen.etcdMatters() {
 		return nil
 	}

@@ -94,6 +94,23 @@ type Reconciler struct {
 	retries workqueue.TypedRateLimiter[client.ObjectKey]
 }
 
+// The Reconciler has one type for each of its jobs.
+type (
+	observer   struct{ *Reconciler } // reads the objects and the nodes
+	actor      struct{ *Reconciler } // performs the action of a decision
+	creator    struct{ *Reconciler } // creates a Machine with its objects
+	maintainer struct{ *Reconciler } // does the upkeep that is safe at any time
+	reporter   struct{ *Reconciler } // writes conditions and status
+	mapper     struct{ *Reconciler } // maps watched objects to control planes
+)
+
+func (r *Reconciler) observer() observer     { return observer{r} }
+func (r *Reconciler) actor() actor           { return actor{r} }
+func (r *Reconciler) creator() creator       { return creator{r} }
+func (r *Reconciler) maintainer() maintainer { return maintainer{r} }
+func (r *Reconciler) reporter() reporter     { return reporter{r} }
+func (r *Reconciler) mapper() mapper         { return mapper{r} }
+
 // conflictDelay is the requeue delay after a write conflict.
 const conflictDelay = time.Second
 
@@ -169,17 +186,17 @@ func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fau
 
 // step observes, decides, executes and reports.
 func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (ctrl.Result, error) {
-	seen, err := r.observe(ctx, cluster, tcp)
+	seen, err := r.observer().observe(ctx, cluster, tcp)
 	if err != nil {
 		countAction(actionObserve, err)
 
-		return ctrl.Result{}, errors.Join(fmt.Errorf("observe: %w", err), r.reportObservationFailed(ctx, tcp))
+		return ctrl.Result{}, errors.Join(fmt.Errorf("observe: %w", err), r.reporter().reportObservationFailed(ctx, tcp))
 	}
 
 	decision := r.decide(ctx, seen)
-	fault := r.execute(ctx, seen, decision)
+	fault := r.actor().execute(ctx, seen, decision)
 
-	result, err := r.report(ctx, seen, decision, fault)
+	result, err := r.reporter().report(ctx, seen, decision, fault)
 	if err != nil {
 		countAction(actionReport, err)
 	}
@@ -213,7 +230,7 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) controlplane
 	decision := controlplane.Plan(seen.snapshot)
 
 	if acts(decision.Action) && !seen.fresh {
-		r.inspect(ctx, seen, true)
+		r.observer().inspect(ctx, seen, true)
 
 		decision = controlplane.Plan(seen.snapshot)
 	}

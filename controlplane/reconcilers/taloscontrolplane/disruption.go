@@ -17,7 +17,7 @@ import (
 )
 
 // observeLease marks the Machines whose lease entry another controller is using.
-func (r *Reconciler) observeLease(ctx context.Context, seen *observation) (err error) {
+func (r observer) observeLease(ctx context.Context, seen *observation) (err error) {
 	if seen.cluster == nil || !seen.cluster.DeletionTimestamp.IsZero() {
 		return nil
 	}
@@ -44,7 +44,7 @@ func (m *machine) hasStorageHook() bool {
 }
 
 // acquireLease takes the Deletion entry that an action needs. It returns a conflict if the lease changed since the plan was made.
-func (r *Reconciler) acquireLease(ctx context.Context, seen *observation, action controlplane.Action) error {
+func (r actor) acquireLease(ctx context.Context, seen *observation, action controlplane.Action) error {
 	name := controlplane.Disrupts(seen.snapshot, action)
 	if name == "" || seen.lease == nil {
 		return nil
@@ -78,7 +78,7 @@ func (r *Reconciler) acquireLease(ctx context.Context, seen *observation, action
 }
 
 // releaseUnusedEntry releases a Deletion entry whose Machine was not deleted after all.
-func (r *Reconciler) releaseUnusedEntry(ctx context.Context, seen *observation) error {
+func (r maintainer) releaseUnusedEntry(ctx context.Context, seen *observation) error {
 	for _, m := range seen.machines {
 		if seen.lease == nil || seen.lease.Entries[m.object.Name].Operation != disruption.Deletion || !m.object.DeletionTimestamp.IsZero() {
 			continue

@@ -61,7 +61,7 @@ func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 				seen.plane.views[object.UID] = view{node: node}
 			}
 
-			r.evaluateHealth(seen)
+			r.observer().evaluateHealth(seen)
 
 			var got []string
 

@@ -24,7 +24,7 @@ const (
 const actionKubeconfig = "KeepKubeconfig"
 
 // recordAction emits one event per action, except for bookkeeping.
-func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decision, fault error) {
+func (r actor) recordAction(seen *observation, decision controlplane.Decision, fault error) {
 	if _, waits := errors.AsType[*notYetError](fault); waits || apierrors.IsConflict(fault) {
 		return
 	}
@@ -82,6 +82,6 @@ func eventSubject(action controlplane.Action) (machine string, news bool) {
 	return "", true
 }
 
-func (r *Reconciler) recordKubeconfig(seen *observation, secret *corev1.Secret, reason, note string, args ...any) {
+func (r maintainer) recordKubeconfig(seen *observation, secret *corev1.Secret, reason, note string, args ...any) {
 	r.Recorder.Eventf(seen.controlPlane, secret, corev1.EventTypeNormal, reason, actionKubeconfig, note, args...)
 }

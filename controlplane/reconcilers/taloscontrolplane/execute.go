@@ -17,9 +17,9 @@ import (
 
 // execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig, which
 // is needed to detect the first API server.
-func (r *Reconciler) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
+func (r actor) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	if !acts(decision.Action) {
-		return r.settle(ctx, seen)
+		return r.maintainer().settle(ctx, seen)
 	}
 
 	if r.hasLostCluster(ctx, seen, decision.Action) {
@@ -37,7 +37,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 
 	// A persistent failure must not block kubeconfig renewal or a new drain timeout.
 	if err != nil && !apierrors.IsConflict(err) && ctx.Err() == nil {
-		if other := r.settle(ctx, seen); !apierrors.IsConflict(other) {
+		if other := r.maintainer().settle(ctx, seen); !apierrors.IsConflict(other) {
 			err = errors.Join(err, other)
 		}
 	}
@@ -47,7 +47,7 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 
 // hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. The deletion of a Cluster
 // waits only for its pause.
-func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
+func (r actor) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
 	switch any(action).(type) {
 	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode:
 		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && holding.Lost(ctx, r.Client, r.ClusterCache, seen.cluster)
@@ -57,7 +57,7 @@ func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, acti
 }
 
 // settle performs the maintenance that is safe at any time, and counts its failures.
-func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
+func (r maintainer) settle(ctx context.Context, seen *observation) error {
 	if seen.cluster == nil || !seen.controlPlane.DeletionTimestamp.IsZero() {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (r *Reconciler) settle(ctx context.Context, seen *observation) error {
 }
 
 //nolint:gocyclo // One case for each action.
-func (r *Reconciler) act(ctx context.Context, seen *observation, decision controlplane.Decision) error {
+func (r actor) act(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	switch action := decision.Action.(type) {
 	case controlplane.Rest, controlplane.Wait:
 		return nil
@@ -94,7 +94,7 @@ func (r *Reconciler) act(ctx context.Context, seen *observation, decision contro
 	case controlplane.Bootstrap:
 		return r.bootstrap(ctx, seen, action.Machine)
 	case controlplane.CreateMachine:
-		return r.createMachine(ctx, seen, action)
+		return r.creator().createMachine(ctx, seen, action)
 	case controlplane.DeleteMachine:
 		return r.deleteMachine(ctx, seen, action.Machine)
 	case controlplane.RecordRemediation:

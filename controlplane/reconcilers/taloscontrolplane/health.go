@@ -47,7 +47,7 @@ var components = map[string]string{
 }
 
 // evaluateHealth derives the Machines' conditions, for status and for the planner, from the probes.
-func (r *Reconciler) evaluateHealth(seen *observation) {
+func (r observer) evaluateHealth(seen *observation) {
 	if !seen.etcdMatters() {
 		return
 	}
@@ -131,7 +131,7 @@ func (o *observation) lastObservation(last view, asked bool) talos.Node {
 }
 
 // withGracePeriod keeps a condition unchanged while the node is unreachable within the grace period.
-func (r *Reconciler) withGracePeriod(now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
+func (r observer) withGracePeriod(now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
 	never := before == nil || before.Reason == controlplanev1.MachineNotInspectedReason
 
 	switch {

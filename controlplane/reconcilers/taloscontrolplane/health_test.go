@@ -282,7 +282,7 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := r.withGracePeriod(test.now, test.before, test.unreachable)
+			got := r.observer().withGracePeriod(test.now, test.before, test.unreachable)
 			check.Equal(t, test.want, string(got.Status)+" "+got.Reason)
 		})
 	}
@@ -301,7 +301,7 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 
 	evaluated := func(after time.Duration, connection nodes, disconnected string) string {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
-		r.evaluateHealth(&observation{
+		r.observer().evaluateHealth(&observation{
 			controlPlane: planeWith(nil), machines: []*machine{m}, plane: p, nodes: connection, disconnected: disconnected,
 			snapshot: controlplane.Snapshot{Now: begin.Add(after), Machines: []controlplane.Machine{{Name: "cp-1", Ours: true}}},
 		})

@@ -31,7 +31,7 @@ type nodes interface {
 
 // inspect adds node state to the snapshot. It probes when forced, due, or when a starting node changed, and otherwise
 // reuses the last result. Nodes are probed together for a consistent view.
-func (r *Reconciler) inspect(ctx context.Context, seen *observation, now bool) {
+func (r observer) inspect(ctx context.Context, seen *observation, now bool) {
 	if now || r.isProbeDue(seen) || r.startingNodeChanged(ctx, seen) {
 		r.observeNodes(ctx, seen)
 	}
@@ -58,7 +58,7 @@ func (r *Reconciler) inspect(ctx context.Context, seen *observation, now bool) {
 }
 
 // isProbeDue reports whether an observation is missing, expired or for other addresses.
-func (r *Reconciler) isProbeDue(seen *observation) bool {
+func (r observer) isProbeDue(seen *observation) bool {
 	if seen.nodes == nil {
 		return false
 	}
@@ -83,7 +83,7 @@ func probeKey(m *controlplane.Machine) string {
 	return fmt.Sprint(m.Addresses, m.NodeName, m.RecordedMembers)
 }
 
-func (r *Reconciler) observeNodes(ctx context.Context, seen *observation) {
+func (r observer) observeNodes(ctx context.Context, seen *observation) {
 	seen.fresh = true
 
 	if seen.nodes == nil || len(seen.machines) == 0 {
@@ -114,7 +114,7 @@ func (r *Reconciler) observeNodes(ctx context.Context, seen *observation) {
 }
 
 // workloadNodes are the Nodes of the cluster, read only when a decision may depend on them.
-func (r *Reconciler) workloadNodes(ctx context.Context, seen *observation) controlplane.Nodes {
+func (r observer) workloadNodes(ctx context.Context, seen *observation) controlplane.Nodes {
 	nodes, err := workload.Nodes(ctx, r.ClusterCache, seen.plane.cluster)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(3).Info("Failed to list workload cluster Nodes", "err", err.Error())
@@ -127,7 +127,7 @@ func (r *Reconciler) workloadNodes(ctx context.Context, seen *observation) contr
 
 // detectInitialization checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
 // result.
-func (r *Reconciler) detectInitialization(ctx context.Context, seen *observation) {
+func (r observer) detectInitialization(ctx context.Context, seen *observation) {
 	s := &seen.snapshot
 	if s.ControlPlane.Initialized || s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set || !seen.fresh {
 		return
@@ -153,7 +153,7 @@ func (r *Reconciler) detectInitialization(ctx context.Context, seen *observation
 
 // endpointIsServed probes the endpoint before a new cluster is started, because a running cluster's secrets may be restored before
 // its Machines. Only a server signed by the cluster CA counts.
-func (r *Reconciler) endpointIsServed(ctx context.Context, seen *observation) bool {
+func (r observer) endpointIsServed(ctx context.Context, seen *observation) bool {
 	if seen.cluster == nil || seen.bundle == nil || !seen.cluster.Spec.ControlPlaneEndpoint.IsValid() {
 		return false
 	}

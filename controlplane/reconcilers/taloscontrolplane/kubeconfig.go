@@ -37,7 +37,7 @@ func MetadataAnnotations() []string { return []string{rotation.Ask, rotation.Ans
 
 // ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, when the
 // CA or endpoint changes, and on request.
-func (r *Reconciler) ensureKubeconfig(ctx context.Context, seen *observation) error {
+func (r maintainer) ensureKubeconfig(ctx context.Context, seen *observation) error {
 	endpoint := seen.cluster.Spec.ControlPlaneEndpoint
 	if !endpoint.IsValid() {
 		return nil
@@ -68,7 +68,7 @@ func (r *Reconciler) ensureKubeconfig(ctx context.Context, seen *observation) er
 }
 
 // authority returns the Kubernetes CA Secret, or nil if it is not usable.
-func (r *Reconciler) authority(ctx context.Context, seen *observation) (*corev1.Secret, error) {
+func (r maintainer) authority(ctx context.Context, seen *observation) (*corev1.Secret, error) {
 	if seen.bundle == nil || seen.secretsErr != nil {
 		return nil, nil //nolint:nilerr // The CertificatesAvailable condition reports the error.
 	}
@@ -105,7 +105,7 @@ func (o *observation) noteUserManaged(secret metav1.Object) {
 	}
 }
 
-func (r *Reconciler) createKubeconfig(ctx context.Context, seen *observation, authority *corev1.Secret, key client.ObjectKey) error {
+func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, authority *corev1.Secret, key client.ObjectKey) error {
 	// An unlabeled user Secret is only in the metadata cache.
 	unlabelled := &metav1.PartialObjectMetadata{}
 	unlabelled.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
@@ -140,7 +140,7 @@ func (r *Reconciler) createKubeconfig(ctx context.Context, seen *observation, au
 	return nil
 }
 
-func (r *Reconciler) renewKubeconfig(ctx context.Context, seen *observation, authority, existing *corev1.Secret) error {
+func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, authority, existing *corev1.Secret) error {
 	wanted := existing.DeepCopy()
 	owner := *metav1.NewControllerRef(seen.controlPlane, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))
 

@@ -69,7 +69,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 
 	const want = "secret prod-kubeconfig: the annotation controlplane.ichor.maesh.dev/rotate requests a rotation, but the Secret is immutable: delete it to regenerate it"
 
-	w.Expect(w.ensureKubeconfig(t.Context(), w.seen())).To(MatchError(want))
+	w.Expect(w.maintainer().ensureKubeconfig(t.Context(), w.seen())).To(MatchError(want))
 	w.Expect(w.secret().Annotations).NotTo(HaveKey(controlplanev1.RotatedAnnotation))
 	w.Expect(w.secret().Data).To(Equal(before.Data))
 
@@ -88,7 +88,7 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		t.Helper()
 
 		seen := w.seen()
-		w.Expect(w.ensureKubeconfig(t.Context(), seen)).To(Succeed())
+		w.Expect(w.maintainer().ensureKubeconfig(t.Context(), seen)).To(Succeed())
 
 		seen.kubeconfigChecked = true
 		w.Expect(certificatesCondition(seen)).To(And(HaveField("Status", metav1.ConditionTrue), HaveField("Message", want)))
@@ -153,7 +153,7 @@ func (w *kubeconfigEnv) seen() *observation {
 func (w *kubeconfigEnv) ensure() {
 	w.t.Helper()
 
-	w.Expect(w.ensureKubeconfig(w.t.Context(), w.seen())).To(Succeed())
+	w.Expect(w.maintainer().ensureKubeconfig(w.t.Context(), w.seen())).To(Succeed())
 }
 
 func (w *kubeconfigEnv) secret() *corev1.Secret {

@@ -200,7 +200,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 			}
 			seen := &observation{controlPlane: planeWith(nil), cluster: cluster, clusterName: "prod", bundle: &corev1.Secret{}}
 
-			check.NoError(t, r.ensureKubeconfig(t.Context(), seen))
+			check.NoError(t, r.maintainer().ensureKubeconfig(t.Context(), seen))
 
 			got := &corev1.Secret{}
 

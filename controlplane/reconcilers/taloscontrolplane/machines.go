@@ -31,7 +31,7 @@ var (
 )
 
 // createMachine creates the infrastructure machine, TalosConfig and Machine under one name, and cleans up on failure.
-func (r *Reconciler) createMachine(ctx context.Context, seen *observation, action controlplane.CreateMachine) error {
+func (r creator) createMachine(ctx context.Context, seen *observation, action controlplane.CreateMachine) error {
 	if err := r.activate(ctx, seen); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func (r *Reconciler) createMachine(ctx context.Context, seen *observation, actio
 	return nil
 }
 
-func (r *Reconciler) createNamed(ctx context.Context, seen *observation, action controlplane.CreateMachine, name string) error {
+func (r creator) createNamed(ctx context.Context, seen *observation, action controlplane.CreateMachine, name string) error {
 	tcp := seen.controlPlane
 
 	infrastructure, err := r.newInfrastructure(ctx, seen, name)
@@ -100,7 +100,7 @@ const finalReadTimeout = 5 * time.Second
 
 // handleCreateFailure cleans up after a failed creation. If the outcome is unknown, the Machine may still appear, so cleanup is left
 // to sweep.
-func (r *Reconciler) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, created ...client.Object) error {
+func (r creator) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, created ...client.Object) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
 
@@ -130,7 +130,7 @@ func isDefiniteRejection(err error) bool {
 const maxNames = 5
 
 // freeName generates an unused name, because an apply would modify an existing object.
-func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, error) {
+func (r creator) freeName(ctx context.Context, seen *observation) (string, error) {
 	for range maxNames {
 		name, err := controlplane.MachineName(seen.controlPlane.Spec.MachineNaming.Template, controlplane.Naming{
 			Cluster: seen.clusterName, ControlPlane: seen.controlPlane.Name, Random: rand.String(controlplane.RandomLength),
@@ -153,7 +153,7 @@ func (r *Reconciler) freeName(ctx context.Context, seen *observation) (string, e
 }
 
 // isNameInUse reports whether a Machine, a TalosConfig or an infrastructure machine has a name.
-func (r *Reconciler) isNameInUse(ctx context.Context, seen *observation, name string) (bool, error) {
+func (r creator) isNameInUse(ctx context.Context, seen *observation, name string) (bool, error) {
 	key := client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: name}
 
 	for _, object := range []client.Object{&clusterv1.Machine{}, &bootstrapv1.TalosConfig{}} {
@@ -179,7 +179,7 @@ func (r *Reconciler) isNameInUse(ctx context.Context, seen *observation, name st
 }
 
 // cleanUp deletes the objects created before a failure. It returns first, joined with any cleanup errors.
-func (r *Reconciler) cleanUp(ctx context.Context, first error, created ...client.Object) error {
+func (r creator) cleanUp(ctx context.Context, first error, created ...client.Object) error {
 	errs := []error{first}
 
 	for _, object := range created {
@@ -197,7 +197,7 @@ func (r *Reconciler) cleanUp(ctx context.Context, first error, created ...client
 }
 
 // deleteMachine deletes a Machine if it is unchanged since the decision.
-func (r *Reconciler) deleteMachine(ctx context.Context, seen *observation, name string) error {
+func (r actor) deleteMachine(ctx context.Context, seen *observation, name string) error {
 	m, err := seen.machine(name)
 	if err != nil {
 		return err
@@ -222,7 +222,7 @@ func (r *Reconciler) deleteMachine(ctx context.Context, seen *observation, name 
 }
 
 // adopt makes the control plane the controller of a Machine.
-func (r *Reconciler) adopt(ctx context.Context, seen *observation, name string) error {
+func (r actor) adopt(ctx context.Context, seen *observation, name string) error {
 	stays, err := r.controlPlaneIsLive(ctx, seen)
 	if err != nil {
 		return fmt.Errorf("adopt Machine %s: %w", name, err)
@@ -258,7 +258,7 @@ func (r *Reconciler) controlPlaneIsLive(ctx context.Context, seen *observation) 
 }
 
 // setHook adds or removes a Machine's etcd pre-terminate hook.
-func (r *Reconciler) setHook(ctx context.Context, seen *observation, name string, on bool) error {
+func (r actor) setHook(ctx context.Context, seen *observation, name string, on bool) error {
 	if on {
 		return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, new(""))
 	}
@@ -266,7 +266,7 @@ func (r *Reconciler) setHook(ctx context.Context, seen *observation, name string
 	return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, nil)
 }
 
-func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action controlplane.RecordMember) error {
+func (r actor) recordMember(ctx context.Context, seen *observation, action controlplane.RecordMember) error {
 	m, err := seen.machine(action.Machine)
 	if err != nil {
 		return err
@@ -290,13 +290,13 @@ func (r *Reconciler) recordMember(ctx context.Context, seen *observation, action
 }
 
 // changeAsSeen patches a Machine's metadata with an optimistic lock.
-func (r *Reconciler) changeAsSeen(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
+func (r actor) changeAsSeen(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
 	return r.applyPatchResult(seen, m, wanted, r.Client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
 }
 
 // annotateMachine sets an annotation, or removes it with nil. It takes no lock, because only Ichor writes it and Cluster
 // API updates starting Machines often.
-func (r *Reconciler) annotateMachine(ctx context.Context, seen *observation, name, annotation string, value *string) error {
+func (r actor) annotateMachine(ctx context.Context, seen *observation, name, annotation string, value *string) error {
 	m, err := seen.machine(name)
 	if err != nil {
 		return err
@@ -314,7 +314,7 @@ func (r *Reconciler) annotateMachine(ctx context.Context, seen *observation, nam
 }
 
 // applyPatchResult updates the observation with the result of a metadata patch.
-func (r *Reconciler) applyPatchResult(seen *observation, m *machine, after *clusterv1.Machine, err error) error {
+func (r actor) applyPatchResult(seen *observation, m *machine, after *clusterv1.Machine, err error) error {
 	switch {
 	case apierrors.IsNotFound(err):
 		return nil // a deleted Machine needs no change

@@ -23,18 +23,18 @@ import (
 
 // activate enables node operations before a new cluster gets its first Machine. Existing clusters wait for the user, so that
 // upgrading Ichor reboots nothing.
-func (r *Reconciler) activate(ctx context.Context, seen *observation) error {
+func (r creator) activate(ctx context.Context, seen *observation) error {
 	meta := seen.controlPlane.ObjectMeta
 	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || metav1.HasAnnotation(meta, controlplanev1.EtcdLostAnnotation) {
 		return nil
 	}
 
-	return r.annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+	return r.actor().annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 }
 
 // observeNodeOperations reads the scheduler's summary. A difference whose config change turned out to be impossible is left to the
 // fallback of the InPlace strategy.
-func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
+func (r observer) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
 	if seen.cluster == nil {
 		return nil
 	}
@@ -55,7 +55,7 @@ func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observatio
 }
 
 // joinProblem reports a bootVersion whose etcd is too old for the cluster's data.
-func (r *Reconciler) joinProblem(ctx context.Context, seen *observation) string {
+func (r observer) joinProblem(ctx context.Context, seen *observation) string {
 	// The bootstrap provider reports invalid settings.
 	config, _ := talos.ClusterConfig(ctx, r.Client, seen.cluster)
 	settings, _ := machineconfig.TalosFor(config, labelsFor(seen.controlPlane, seen.clusterName))

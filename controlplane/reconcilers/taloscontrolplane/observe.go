@@ -134,7 +134,7 @@ func clusterName(tcp *controlplanev1.TalosControlPlane, cluster *clusterv1.Clust
 }
 
 // observe reads all state once. An unreachable node is not an error.
-func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (*observation, error) {
+func (r observer) observe(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (*observation, error) {
 	seen := &observation{
 		controlPlane: tcp, cluster: cluster, clusterName: clusterName(tcp, cluster),
 		plane: r.memory.of(client.ObjectKeyFromObject(tcp), tcp.UID),
@@ -179,7 +179,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 	return seen, r.observeNodeOperations(ctx, seen)
 }
 
-func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) error {
+func (r observer) observeMachines(ctx context.Context, seen *observation) error {
 	if seen.clusterName == "" {
 		return nil
 	}
@@ -241,7 +241,7 @@ func (r *Reconciler) observeMachines(ctx context.Context, seen *observation) err
 }
 
 // config is a Machine's TalosConfig, or nil.
-func (r *Reconciler) config(ctx context.Context, machine *clusterv1.Machine) (*bootstrapv1.TalosConfig, error) {
+func (r observer) config(ctx context.Context, machine *clusterv1.Machine) (*bootstrapv1.TalosConfig, error) {
 	if !hasTalosConfig(machine) {
 		return nil, nil
 	}
@@ -256,7 +256,7 @@ func hasTalosConfig(machine *clusterv1.Machine) bool {
 }
 
 // workers names the other Machines and MachinePools, which matter only for deletion.
-func (r *Reconciler) workers(ctx context.Context, seen *observation) ([]string, error) {
+func (r observer) workers(ctx context.Context, seen *observation) ([]string, error) {
 	if seen.controlPlane.DeletionTimestamp.IsZero() || seen.clusterName == "" {
 		return nil, nil
 	}

@@ -85,7 +85,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 
 			l.orphan(created, l.seen.controlPlane.DeepCopy())
 
-			if err := l.r.propagate(l.t.Context(), l.seen); err == nil {
+			if err := l.r.maintainer().propagate(l.t.Context(), l.seen); err == nil {
 				l.t.Error("the concurrent change of the Machine was not reported")
 			}
 
@@ -95,7 +95,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 			found := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: testNamespace, Name: "prod-kubeconfig"}, Type: clusterv1.ClusterSecretType}
 			check.NoError(l.t, l.store.Create(l.t.Context(), found))
 			l.orphan(found, l.seen.controlPlane.DeepCopy())
-			check.NoError(l.t, l.r.renewKubeconfig(l.t.Context(), l.seen, &corev1.Secret{}, found.DeepCopy()))
+			check.NoError(l.t, l.r.maintainer().renewKubeconfig(l.t.Context(), l.seen, &corev1.Secret{}, found.DeepCopy()))
 
 			return found
 		},
@@ -106,7 +106,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 
 			l.seen.template = &metav1.PartialObjectMetadata{ObjectMeta: *template.ObjectMeta.DeepCopy()}
 			l.seen.template.SetGroupVersionKind(infrav1.GroupVersion.WithKind("SimMachineTemplate"))
-			check.NoError(l.t, l.r.ownTemplate(l.t.Context(), l.seen))
+			check.NoError(l.t, l.r.maintainer().ownTemplate(l.t.Context(), l.seen))
 
 			return template
 		},
@@ -128,7 +128,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 				},
 			})
 
-			if err := l.r.applyNew(l.t.Context(), l.seen, created); err == nil {
+			if err := l.r.creator().applyNew(l.t.Context(), l.seen, created); err == nil {
 				l.t.Error("a Machine was created from objects that the control plane no longer owns")
 			}
 
@@ -175,7 +175,7 @@ func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) 
 		},
 	})
 
-	check.NoError(l.t, l.r.applyNew(t.Context(), l.seen, created))
+	check.NoError(l.t, l.r.creator().applyNew(t.Context(), l.seen, created))
 
 	if !ownedBy(config, l.seen.controlPlane) || len(config.Finalizers) != 3 {
 		t.Errorf("want the control plane as owner and 3 finalizers, got %+v", config.ObjectMeta)

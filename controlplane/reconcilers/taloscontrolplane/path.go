@@ -15,7 +15,7 @@ import (
 )
 
 // observePath derives the upgrade path, which limits the Kubernetes version that Machines are compared with and created with.
-func (r *Reconciler) observePath(ctx context.Context, seen *observation) {
+func (r observer) observePath(ctx context.Context, seen *observation) {
 	if seen.cluster == nil || !seen.controlPlane.Spec.NodeOperations.UpgradePath.Enabled() {
 		return
 	}

@@ -32,7 +32,7 @@ const (
 )
 
 // propagate updates labels, annotations, timeouts, taints and readiness gates without a rollout.
-func (r *Reconciler) propagate(ctx context.Context, seen *observation) error {
+func (r maintainer) propagate(ctx context.Context, seen *observation) error {
 	var errs []error
 
 	for i, m := range seen.machines {
@@ -48,7 +48,7 @@ func (r *Reconciler) propagate(ctx context.Context, seen *observation) error {
 	return errors.Join(errs...)
 }
 
-func (r *Reconciler) propagateTo(ctx context.Context, seen *observation, m *machine) error {
+func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machine) error {
 	wanted, err := toUnstructured(r.Client.Scheme(), machineFor(seen.controlPlane, seen.clusterName, m.stored))
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (r *Reconciler) propagateTo(ctx context.Context, seen *observation, m *mach
 }
 
 // propagateToLeaving updates the fields that affect a Machine's ongoing deletion.
-func (r *Reconciler) propagateToLeaving(ctx context.Context, seen *observation, m *machine) error {
+func (r maintainer) propagateToLeaving(ctx context.Context, seen *observation, m *machine) error {
 	template := &seen.controlPlane.Spec.MachineTemplate.Spec
 
 	wanted := m.stored.DeepCopy()
@@ -112,7 +112,7 @@ func (r *Reconciler) propagateToLeaving(ctx context.Context, seen *observation, 
 }
 
 // propagateMetadata applies the template's labels and annotations to an object.
-func (r *Reconciler) propagateMetadata(ctx context.Context, seen *observation, m *machine, object metav1.Object, apiVersion, kind string) error {
+func (r maintainer) propagateMetadata(ctx context.Context, seen *observation, m *machine, object metav1.Object, apiVersion, kind string) error {
 	wanted := seen.templateMetadata(object, apiVersion, kind)
 
 	after, err := r.applyOnce(ctx, seen, m, metadataFieldManager, wanted, "", stateOf(object, nil))
@@ -143,7 +143,7 @@ func (o *observation) templateMetadata(object metav1.Object, apiVersion, kind st
 }
 
 // applyOnce skips applies that were already made, returning nil. A version acts as an optimistic lock.
-func (r *Reconciler) applyOnce(
+func (r maintainer) applyOnce(
 	ctx context.Context, seen *observation, m *machine, manager string, wanted *unstructured.Unstructured, version, state string,
 ) (*unstructured.Unstructured, error) {
 	if seen.plane.applied[m.stored.UID][wanted.GroupVersionKind().GroupKind()] == digest(wanted.Object)+state {
@@ -167,7 +167,7 @@ func (r *Reconciler) apply(ctx context.Context, manager string, object *unstruct
 
 // applyNew creates an object and transfers the control plane's labels and annotations to the metadata field manager. Those
 // from the infrastructure template are not transferred.
-func (r *Reconciler) applyNew(ctx context.Context, seen *observation, object *unstructured.Unstructured) error {
+func (r creator) applyNew(ctx context.Context, seen *observation, object *unstructured.Unstructured) error {
 	rest := object.DeepCopy()
 
 	if err := r.apply(ctx, fieldManager, object); err != nil {
@@ -191,7 +191,7 @@ func (r *Reconciler) applyNew(ctx context.Context, seen *observation, object *un
 var takeoverBackoff = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, Factor: 1.5, Jitter: 0.1}
 
 // takeOver splits field ownership between the two managers, without restoring an owner reference that was removed.
-func (r *Reconciler) takeOver(ctx context.Context, seen *observation, object, rest *unstructured.Unstructured) error {
+func (r creator) takeOver(ctx context.Context, seen *observation, object, rest *unstructured.Unstructured) error {
 	metadata := seen.templateMetadata(object, object.GetAPIVersion(), object.GetKind())
 
 	if err := r.apply(ctx, metadataFieldManager, metadata); err != nil {

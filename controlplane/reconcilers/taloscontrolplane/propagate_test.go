@@ -58,7 +58,7 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 		before := writes.applied
 
 		for _, seen := range fleet {
-			NewWithT(t).Expect(r.propagate(t.Context(), seen)).To(Succeed())
+			NewWithT(t).Expect(r.maintainer().propagate(t.Context(), seen)).To(Succeed())
 		}
 
 		return writes.applied - before

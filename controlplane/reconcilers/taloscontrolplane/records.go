@@ -26,7 +26,7 @@ import (
 
 // recordBootstrap writes the record to the Secret first, because it outlives the control plane. Both writes use optimistic
 // locks.
-func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, record controlplane.BootstrapRecord) error {
+func (r actor) recordBootstrap(ctx context.Context, seen *observation, record controlplane.BootstrapRecord) error {
 	if seen.bundle == nil {
 		return fmt.Errorf("record the bootstrap: Secret %s does not exist", secrets.BundleName(seen.clusterName))
 	}
@@ -52,7 +52,7 @@ func (r *Reconciler) recordBootstrap(ctx context.Context, seen *observation, rec
 }
 
 // annotate sets an annotation on the control plane with an optimistic lock. An empty value removes it.
-func (r *Reconciler) annotate(ctx context.Context, seen *observation, name, value string) error {
+func (r actor) annotate(ctx context.Context, seen *observation, name, value string) error {
 	return r.changeControlPlane(ctx, seen, func(tcp *controlplanev1.TalosControlPlane) {
 		if value == "" {
 			delete(tcp.Annotations, name)
@@ -62,7 +62,7 @@ func (r *Reconciler) annotate(ctx context.Context, seen *observation, name, valu
 	})
 }
 
-func (r *Reconciler) changeControlPlane(ctx context.Context, seen *observation, change func(*controlplanev1.TalosControlPlane)) error {
+func (r actor) changeControlPlane(ctx context.Context, seen *observation, change func(*controlplanev1.TalosControlPlane)) error {
 	before := seen.controlPlane
 	wanted := before.DeepCopy()
 	change(wanted)
@@ -84,7 +84,7 @@ var bootstrapNotStartedErrors = []error{
 }
 
 // bootstrap verifies the record with a live read, then calls Bootstrap.
-func (r *Reconciler) bootstrap(ctx context.Context, seen *observation, machine string) error {
+func (r actor) bootstrap(ctx context.Context, seen *observation, machine string) error {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); err != nil {
 		return fmt.Errorf("bootstrap etcd: %w", err)
@@ -102,7 +102,7 @@ func (r *Reconciler) bootstrap(ctx context.Context, seen *observation, machine s
 }
 
 // callBootstrap records the time of any call that may have succeeded, because an early retry would stop the starting etcd.
-func (r *Reconciler) callBootstrap(ctx context.Context, seen *observation, machine string) error {
+func (r actor) callBootstrap(ctx context.Context, seen *observation, machine string) error {
 	m, err := seen.machine(machine)
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ type notYetError struct{ error }
 
 func (e *notYetError) Unwrap() error { return e.error }
 
-func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action controlplane.LeaveEtcd) error {
+func (r actor) leaveEtcd(ctx context.Context, seen *observation, action controlplane.LeaveEtcd) error {
 	m, err := seen.machine(action.Machine)
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func (r *Reconciler) leaveEtcd(ctx context.Context, seen *observation, action co
 // maxForwards limits leadership transfer attempts. After that, the member leaves while still the leader.
 const maxForwards = 3
 
-func (r *Reconciler) forwardLeadership(ctx context.Context, seen *observation, action controlplane.ForwardLeadership) error {
+func (r actor) forwardLeadership(ctx context.Context, seen *observation, action controlplane.ForwardLeadership) error {
 	m, err := seen.machine(action.Machine)
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (r *Reconciler) forwardLeadership(ctx context.Context, seen *observation, a
 }
 
 // shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures.
-func (r *Reconciler) shutDownNode(ctx context.Context, seen *observation, machine string) error {
+func (r actor) shutDownNode(ctx context.Context, seen *observation, machine string) error {
 	m, err := seen.machine(machine)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func (r *Reconciler) shutDownNode(ctx context.Context, seen *observation, machin
 }
 
 // release removes the finalizer.
-func (r *Reconciler) release(ctx context.Context, seen *observation) error {
+func (r actor) release(ctx context.Context, seen *observation) error {
 	err := r.changeControlPlane(ctx, seen, func(tcp *controlplanev1.TalosControlPlane) {
 		controllerutil.RemoveFinalizer(tcp, controlplanev1.TalosControlPlaneFinalizer)
 	})

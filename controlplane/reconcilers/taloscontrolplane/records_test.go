@@ -70,7 +70,7 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 			seen := &observation{plane: plane, nodes: bootstrapStub{err: err}, machines: []*machine{{object: object}}}
 			r := &Reconciler{Clock: clocktesting.NewFakePassiveClock(now)}
 
-			if got := r.callBootstrap(t.Context(), seen, "cp-1"); (got != nil) != tc.fails {
+			if got := r.actor().callBootstrap(t.Context(), seen, "cp-1"); (got != nil) != tc.fails {
 				t.Errorf("callBootstrap returned %v", got)
 			}
 
@@ -106,6 +106,6 @@ func TestStaleWriteDoesNotOverwriteTheEtcdMembersAnnotation(t *testing.T) {
 	seen := &observation{controlPlane: f.controlPlane(), machines: []*machine{{object: m.DeepCopy(), stored: m.DeepCopy()}}}
 
 	record(both)
-	f.Expect(f.r.recordMember(f.ctx, seen, controlplane.RecordMember{Machine: m.Name, Member: 12})).To(Satisfy(apierrors.IsConflict))
+	f.Expect(f.r.actor().recordMember(f.ctx, seen, controlplane.RecordMember{Machine: m.Name, Member: 12})).To(Satisfy(apierrors.IsConflict))
 	f.Expect(f.machines()[0].Annotations).To(HaveKeyWithValue(controlplanev1.EtcdMembersAnnotation, both))
 }

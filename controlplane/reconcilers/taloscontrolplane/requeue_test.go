@@ -88,7 +88,7 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 			recorder := events.NewFakeRecorder(2)
 			r := &Reconciler{Recorder: recorder}
 
-			r.recordAction(&observation{controlPlane: planeWith(nil)}, controlplane.Decision{Action: controlplane.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
+			r.actor().recordAction(&observation{controlPlane: planeWith(nil)}, controlplane.Decision{Action: controlplane.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
 
 			check.Equal(t, test.want, len(recorder.Events))
 		})
@@ -106,7 +106,7 @@ func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 		Clock:     clocktesting.NewFakePassiveClock(time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC)),
 	}
 	call := func(class error) error {
-		return r.bootstrap(t.Context(), &observation{
+		return r.actor().bootstrap(t.Context(), &observation{
 			controlPlane: tcp, plane: newMemory().of(client.ObjectKeyFromObject(tcp), tcp.UID),
 			nodes:    bootstrapStub{err: &talos.Error{Machine: "cp-1", Class: class}},
 			machines: []*machine{{object: &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "cp-1", UID: "u1"}}}},

@@ -32,7 +32,7 @@ import (
 const afterAction = time.Second
 
 // report patches the changed status of the Machines and the control plane, and returns the requeue delay.
-func (r *Reconciler) report(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) (ctrl.Result, error) {
+func (r reporter) report(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) (ctrl.Result, error) {
 	if seen.released {
 		return ctrl.Result{}, nil
 	}
@@ -57,7 +57,7 @@ func (r *Reconciler) report(ctx context.Context, seen *observation, decision con
 const maxObservationFailures = 2
 
 // reportObservationFailed replaces a stale plan with a fixed message, so that it is written only once. The error is logged.
-func (r *Reconciler) reportObservationFailed(ctx context.Context, tcp *controlplanev1.TalosControlPlane) error {
+func (r reporter) reportObservationFailed(ctx context.Context, tcp *controlplanev1.TalosControlPlane) error {
 	key := client.ObjectKeyFromObject(tcp)
 	if tcp.Status.Plan.Reason == controlplanev1.PlanObservationFailedReason || r.retries.NumRequeues(key) < maxObservationFailures {
 		return nil
@@ -85,7 +85,7 @@ func (r *Reconciler) reportObservationFailed(ctx context.Context, tcp *controlpl
 }
 
 // patchStatus writes the status if it has changed, with an optimistic lock. It ignores NotFound.
-func (r *Reconciler) patchStatus(ctx context.Context, before, tcp *controlplanev1.TalosControlPlane) error {
+func (r reporter) patchStatus(ctx context.Context, before, tcp *controlplanev1.TalosControlPlane) error {
 	if equality.Semantic.DeepEqual(before.Status, tcp.Status) {
 		return nil
 	}
@@ -100,7 +100,7 @@ func (r *Reconciler) patchStatus(ctx context.Context, before, tcp *controlplanev
 }
 
 // requeueDelay returns the time until the next reconcile.
-func (r *Reconciler) requeueDelay(seen *observation, decision controlplane.Decision) time.Duration {
+func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision) time.Duration {
 	_, rests := decision.Action.(controlplane.Rest)
 	seen.plane.settled = rests
 
@@ -132,7 +132,7 @@ func (r *Reconciler) requeueDelay(seen *observation, decision controlplane.Decis
 }
 
 // setStatus fills in the status of the control plane.
-func (r *Reconciler) setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) {
+func (r reporter) setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) {
 	tcp := seen.controlPlane
 	status := &tcp.Status
 	machines := seen.own()

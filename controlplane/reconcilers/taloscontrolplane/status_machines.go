@@ -23,7 +23,7 @@ import (
 )
 
 // reportMachines writes the conditions of the Machines.
-func (r *Reconciler) reportMachines(ctx context.Context, seen *observation, decision controlplane.Decision) error {
+func (r reporter) reportMachines(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	var errs []error
 
 	for i, m := range seen.machines {
@@ -41,7 +41,7 @@ func (r *Reconciler) reportMachines(ctx context.Context, seen *observation, deci
 
 // reportHealth applies Ichor's conditions without a lock, which would keep conflicting with Cluster API's frequent
 // updates.
-func (r *Reconciler) reportHealth(ctx context.Context, seen *observation, m *machine) error {
+func (r reporter) reportHealth(ctx context.Context, seen *observation, m *machine) error {
 	observed := ownedConditions(m.object)
 	if equality.Semantic.DeepEqual(ownedConditions(m.stored), observed) {
 		return nil
@@ -74,7 +74,7 @@ func ownedConditions(machine *clusterv1.Machine) []metav1.Condition {
 }
 
 // reportRemediation updates the OwnerRemediated condition, which Cluster API's MachineHealthCheck creates and removes.
-func (r *Reconciler) reportRemediation(ctx context.Context, m *machine, note *controlplane.RemediationNote) error {
+func (r reporter) reportRemediation(ctx context.Context, m *machine, note *controlplane.RemediationNote) error {
 	change := remediation(m.object, note)
 	if change == nil {
 		return nil

@@ -28,7 +28,7 @@ func TestMachineConditionIsWrittenOnce(t *testing.T) {
 	seen.snapshot.Machines = []controlplane.Machine{{Ours: true}}
 
 	writes := f.store.writes
-	f.Expect(f.r.reportMachines(f.ctx, seen, controlplane.Decision{})).To(Succeed())
+	f.Expect(f.r.reporter().reportMachines(f.ctx, seen, controlplane.Decision{})).To(Succeed())
 	f.Expect(f.store.writes).To(Equal(writes + 1))
 	f.Expect(conditions.GetMessage(&f.machines()[0], controlplanev1.MachineTalosHealthyCondition)).To(Equal("unhealthy"))
 }

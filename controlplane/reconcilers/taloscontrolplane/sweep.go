@@ -22,7 +22,7 @@ const sweepAge = 2 * time.Minute
 
 // sweep deletes the TalosConfigs and infrastructure machines left by an interrupted creation: those owned by the control
 // plane and by no Machine.
-func (r *Reconciler) sweep(ctx context.Context, seen *observation) error {
+func (r maintainer) sweep(ctx context.Context, seen *observation) error {
 	configs := &bootstrapv1.TalosConfigList{}
 	if err := r.listOwn(ctx, seen, configs); err != nil {
 		return fmt.Errorf("list TalosConfigs: %w", err)
@@ -45,7 +45,7 @@ func (r *Reconciler) sweep(ctx context.Context, seen *observation) error {
 }
 
 // infrastructureMachines lists the control plane's objects of the current template's kind only.
-func (r *Reconciler) infrastructureMachines(ctx context.Context, seen *observation) ([]metav1.PartialObjectMetadata, error) {
+func (r maintainer) infrastructureMachines(ctx context.Context, seen *observation) ([]metav1.PartialObjectMetadata, error) {
 	if seen.template == nil {
 		return nil, nil
 	}
@@ -66,12 +66,12 @@ func (r *Reconciler) infrastructureMachines(ctx context.Context, seen *observati
 	return list.Items, nil
 }
 
-func (r *Reconciler) listOwn(ctx context.Context, seen *observation, list client.ObjectList) error {
+func (r maintainer) listOwn(ctx context.Context, seen *observation, list client.ObjectList) error {
 	return r.Client.List(ctx, list, client.InNamespace(seen.controlPlane.Namespace),
 		client.MatchingLabels{clusterv1.ClusterNameLabel: seen.clusterName, clusterv1.MachineControlPlaneLabel: ""})
 }
 
-func (r *Reconciler) sweepOne(ctx context.Context, seen *observation, object client.Object) error {
+func (r maintainer) sweepOne(ctx context.Context, seen *observation, object client.Object) error {
 	// Restored objects may arrive before their Machines. Their owner has this name but another UID.
 	if _, err := seen.machine(object.GetName()); err == nil || !ownedBy(object, seen.controlPlane) || metav1.GetControllerOf(object) != nil ||
 		!object.GetDeletionTimestamp().IsZero() || seen.snapshot.Now.Sub(object.GetCreationTimestamp().Time) < sweepAge {

@@ -98,8 +98,8 @@ func (w *sweepEnv) manager(through client.Client, now time.Time) (*Reconciler, *
 		controlPlane: w.plane, cluster: w.cluster, clusterName: w.cluster.Name, plane: newMemory().of(client.ObjectKeyFromObject(w.plane), w.plane.UID),
 		snapshot: controlplane.Snapshot{Now: now},
 	}
-	w.Expect(r.observeMachines(w.ctx, seen)).To(Succeed())
-	w.Expect(r.observeTemplate(w.ctx, seen)).To(Succeed())
+	w.Expect(r.observer().observeMachines(w.ctx, seen)).To(Succeed())
+	w.Expect(r.observer().observeTemplate(w.ctx, seen)).To(Succeed())
 	w.Expect(seen.missing).To(BeEmpty())
 
 	return r, seen
@@ -110,7 +110,7 @@ func (w *sweepEnv) sweep(after time.Duration) {
 	w.t.Helper()
 
 	r, seen := w.manager(w.client, time.Now().Add(after))
-	w.Expect(r.sweep(w.ctx, seen)).To(Succeed())
+	w.Expect(r.maintainer().sweep(w.ctx, seen)).To(Succeed())
 }
 
 // resourceVersions returns the resource versions of the TalosConfigs, infrastructure machines and Machines, by kind and name.
@@ -223,7 +223,7 @@ func (w *sweepEnv) checkInterruptedCreation() {
 		for _, after := range []bool{false, true} {
 			d := &killedManager{at: step, after: after}
 			r, seen := w.manager(d.through(w.client), time.Now())
-			err := r.createMachine(w.ctx, seen, controlplane.CreateMachine{})
+			err := r.creator().createMachine(w.ctx, seen, controlplane.CreateMachine{})
 
 			if !d.dead {
 				// The manager was not killed, so step is 8: creating a Machine takes only seven writes, three each for the infrastructure
@@ -344,7 +344,7 @@ func (w *sweepEnv) checkForeignObjectsAreKept() {
 	before := w.resourceVersions()
 
 	// A write just before the cleanup's delete causes a conflict and a requeue.
-	err := r.sweep(w.ctx, seen)
+	err := r.maintainer().sweep(w.ctx, seen)
 	w.Expect(err).To(MatchError(ContainSubstring("taken-in-the-moment")))
 	w.Expect(err).NotTo(MatchError(ContainSubstring("begun")))
 	w.sweep(sweepAge + time.Minute)
@@ -384,7 +384,7 @@ func (w *sweepEnv) checkNameCollision() {
 		before := w.resourceVersions()
 		r, seen := w.manager(w.client, time.Now())
 
-		err := r.createMachine(w.ctx, seen, controlplane.CreateMachine{})
+		err := r.creator().createMachine(w.ctx, seen, controlplane.CreateMachine{})
 		w.Expect(err).To(MatchError(ContainSubstring("spec.machineNaming.template generates names that are already in use")), "%T", object)
 		w.Expect(w.resourceVersions()).To(Equal(before), "%T", object)
 		w.clear()
@@ -411,12 +411,12 @@ func (w *sweepEnv) checkOrphaningDeletion() {
 	r, seen := w.manager(w.client, time.Now())
 	seen.controlPlane = plane.DeepCopy()
 	seen.controlPlane.DeletionTimestamp = nil
-	w.Expect(r.adopt(w.ctx, seen, "cp-1")).To(MatchError(ContainSubstring("the control plane is being deleted")))
+	w.Expect(r.actor().adopt(w.ctx, seen, "cp-1")).To(MatchError(ContainSubstring("the control plane is being deleted")))
 	w.Expect(w.client.Get(w.ctx, client.ObjectKeyFromObject(machine), machine)).To(Succeed())
 	w.Expect(machine.OwnerReferences).To(BeEmpty())
 
 	seen.controlPlane = w.plane
-	w.Expect(r.adopt(w.ctx, seen, "cp-1")).To(Succeed())
+	w.Expect(r.actor().adopt(w.ctx, seen, "cp-1")).To(Succeed())
 	w.Expect(w.client.Get(w.ctx, client.ObjectKeyFromObject(machine), machine)).To(Succeed())
 	w.Expect(metav1.IsControlledBy(machine, w.plane)).To(BeTrue())
 

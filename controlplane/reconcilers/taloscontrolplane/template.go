@@ -92,7 +92,7 @@ func (o *observation) unreadable() string {
 }
 
 // metadata returns the referenced object's metadata, or nil if it does not exist. Cluster API resolves the API version.
-func (r *Reconciler) metadata(
+func (r observer) metadata(
 	ctx context.Context, seen *observation, ref clusterv1.ContractVersionedObjectReference, namespace string,
 ) (*metav1.PartialObjectMetadata, error) {
 	metadata := &metav1.PartialObjectMetadata{}
@@ -110,7 +110,7 @@ func (r *Reconciler) metadata(
 }
 
 // infrastructure is the metadata of a Machine's infrastructure machine, or nil.
-func (r *Reconciler) infrastructure(ctx context.Context, seen *observation, machine *clusterv1.Machine) (*metav1.PartialObjectMetadata, error) {
+func (r observer) infrastructure(ctx context.Context, seen *observation, machine *clusterv1.Machine) (*metav1.PartialObjectMetadata, error) {
 	metadata, err := r.metadata(ctx, seen, machine.Spec.InfrastructureRef, machine.Namespace)
 	if err != nil {
 		return nil, fmt.Errorf("infrastructure of Machine %s: %w", machine.Name, err)
@@ -120,7 +120,7 @@ func (r *Reconciler) infrastructure(ctx context.Context, seen *observation, mach
 }
 
 // observeTemplate records whether the infrastructure template exists.
-func (r *Reconciler) observeTemplate(ctx context.Context, seen *observation) error {
+func (r observer) observeTemplate(ctx context.Context, seen *observation) error {
 	tcp := seen.controlPlane
 	if seen.cluster == nil || !tcp.DeletionTimestamp.IsZero() || !seen.cluster.DeletionTimestamp.IsZero() {
 		return nil
@@ -150,7 +150,7 @@ func (o *observation) infrastructureKind() schema.GroupVersionKind {
 }
 
 // ownTemplate makes the Cluster an owner of the template, so that clusterctl move includes it.
-func (r *Reconciler) ownTemplate(ctx context.Context, seen *observation) error {
+func (r maintainer) ownTemplate(ctx context.Context, seen *observation) error {
 	template := seen.template
 	if template == nil {
 		return nil
@@ -185,7 +185,7 @@ func (r *Reconciler) ownTemplate(ctx context.Context, seen *observation) error {
 }
 
 // newInfrastructure builds an infrastructure machine from the current template.
-func (r *Reconciler) newInfrastructure(ctx context.Context, seen *observation, name string) (*unstructured.Unstructured, error) {
+func (r creator) newInfrastructure(ctx context.Context, seen *observation, name string) (*unstructured.Unstructured, error) {
 	tcp := seen.controlPlane
 	ref := tcp.Spec.MachineTemplate.Spec.InfrastructureRef
 

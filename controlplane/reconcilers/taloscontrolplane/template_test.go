@@ -70,18 +70,18 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 		begun := time.Now()
 
 		for range 5 {
-			if _, err := r.infrastructure(t.Context(), seen, machine); err == nil {
+			if _, err := r.observer().infrastructure(t.Context(), seen, machine); err == nil {
 				t.Error("an infrastructure machine was read")
 			}
 		}
 
-		check.NoError(t, r.observeTemplate(t.Context(), seen))
+		check.NoError(t, r.observer().observeTemplate(t.Context(), seen))
 
 		// Now the infrastructure template is readable, but the infrastructure machines cannot be listed.
 		listing := &observation{controlPlane: tcp, unread: seen.unread, template: &metav1.PartialObjectMetadata{}}
 		listing.template.SetGroupVersionKind(schema.GroupVersionKind{Group: "infrastructure.example.com", Version: "v1", Kind: "FooMachineTemplate"})
 
-		if _, err := r.infrastructureMachines(t.Context(), listing); err == nil {
+		if _, err := r.maintainer().infrastructureMachines(t.Context(), listing); err == nil {
 			t.Error("infrastructure machines were listed")
 		}
 

@@ -69,12 +69,12 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&controlplanev1.TalosControlPlane{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
 		Named(controllerName).
-		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.forMachine)).
+		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forMachine)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(forCluster)).
-		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(r.forConfig), predicate.GenerationChangedPredicate{}).
-		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.forClusterConfig), predicate.GenerationChangedPredicate{}).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.forLabeled), predicate.Funcs{UpdateFunc: concernsControlPlane}).
+		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forConfig), predicate.GenerationChangedPredicate{}).
+		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forClusterConfig), predicate.GenerationChangedPredicate{}).
+		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forSecret)).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forLabeled), predicate.Funcs{UpdateFunc: concernsControlPlane}).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(controllerName, forCluster, clustercache.WatchForProbeFailure(r.GracePeriod))).
 		WatchesRawSource(capped.Source()).
 		WithOptions(options).
@@ -110,7 +110,7 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 
 // forLabeled returns the control plane of the Cluster in an object's label. If the Cluster is gone, it returns its former control planes,
 // which may still be deleting. The watched ConfigMaps are the disruption lease and the node operations plan.
-func (r *Reconciler) forLabeled(ctx context.Context, object client.Object) []reconcile.Request {
+func (r mapper) forLabeled(ctx context.Context, object client.Object) []reconcile.Request {
 	namespace, name := object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel]
 	if name == "" {
 		return nil
@@ -129,7 +129,7 @@ func (r *Reconciler) forLabeled(ctx context.Context, object client.Object) []rec
 }
 
 // forMachine handles control-plane Machines, and deleted workers, which block the control plane's deletion.
-func (r *Reconciler) forMachine(ctx context.Context, object client.Object) []reconcile.Request {
+func (r mapper) forMachine(ctx context.Context, object client.Object) []reconcile.Request {
 	if _, ours := object.GetLabels()[clusterv1.MachineControlPlaneLabel]; !ours && object.GetDeletionTimestamp().IsZero() {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (r *Reconciler) forMachine(ctx context.Context, object client.Object) []rec
 	return r.forLabeled(ctx, object)
 }
 
-func (r *Reconciler) forConfig(ctx context.Context, object client.Object) []reconcile.Request {
+func (r mapper) forConfig(ctx context.Context, object client.Object) []reconcile.Request {
 	if _, ours := object.GetLabels()[clusterv1.MachineControlPlaneLabel]; !ours {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) []reco
 }
 
 // forSecret handles cluster-level Secrets. It ignores bootstrap data, which has the same label.
-func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
+func (r mapper) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
 	if !slices.Contains(secrets.OwnNames(object.GetLabels()[clusterv1.ClusterNameLabel]), object.GetName()) {
 		return nil
 	}
@@ -154,7 +154,7 @@ func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reco
 	return r.forLabeled(ctx, object)
 }
 
-func (r *Reconciler) forClusterConfig(ctx context.Context, object client.Object) []reconcile.Request {
+func (r mapper) forClusterConfig(ctx context.Context, object client.Object) []reconcile.Request {
 	config, ok := object.(*bootstrapv1.TalosClusterConfig)
 	if !ok {
 		return nil

@@ -16,12 +16,12 @@ func (p *planner) adopting() bool {
 }
 
 // adoptionHold waits until the Machines represent the whole running control plane, and records that once.
-func (p *planner) adoptionHold() *Decision {
+func adoptionHold(p *planner) *Decision {
 	if !p.adopting() {
 		return nil
 	}
 
-	if gap := p.adoptionGap(); gap != "" {
+	if gap := adoptionGap(p); gap != "" {
 		return wait(controlplanev1.PlanAdoptionIncompleteReason, "Waiting to adopt the control plane, and changing nothing: %s", gap)
 	}
 
@@ -29,8 +29,8 @@ func (p *planner) adoptionHold() *Decision {
 }
 
 // adoptionGap returns what would make Ichor change the control plane if the hold ended now, or "".
-func (p *planner) adoptionGap() string {
-	switch foreign := p.foreign(); {
+func adoptionGap(p *planner) string {
+	switch foreign := foreignMachines(p); {
 	case p.ControlPlane.SecretsProblem != "":
 		return p.ControlPlane.SecretsProblem
 	case len(foreign) > 0:
@@ -42,7 +42,7 @@ func (p *planner) adoptionGap() string {
 	}
 
 	for _, m := range p.live {
-		if gap := p.machineGap(m); gap != "" {
+		if gap := machineGap(p, m); gap != "" {
 			return "Machine " + m.Name + " " + gap
 		}
 	}
@@ -59,7 +59,7 @@ func (p *planner) adoptionGap() string {
 	}
 }
 
-func (p *planner) machineGap(m *Machine) string {
+func machineGap(p *planner, m *Machine) string {
 	switch {
 	case !m.Etcd.Answered:
 		return "has not responded: " + m.notStartedReason()
@@ -74,8 +74,8 @@ func (p *planner) machineGap(m *Machine) string {
 	}
 }
 
-// foreign names the control-plane Machines that belong to another controller or bootstrap provider.
-func (p *planner) foreign() []string {
+// foreignMachines names the control-plane Machines that belong to another controller or bootstrap provider.
+func foreignMachines(p *planner) []string {
 	var names []string
 
 	for i := range p.Machines {

@@ -21,12 +21,12 @@ import (
 // repeating it would interrupt that.
 const BootstrapWait = 5 * time.Minute
 
-// bootstrap bootstraps etcd exactly once, across restarts and lost status. It writes the record first, calls only the
+// planBootstrap bootstraps etcd exactly once, across restarts and lost status. It writes the record first, calls only the
 // recorded Machine, and only while every Machine that ever had an address reports no etcd data.
 //
 // Its waits do not block later steps, so a Machine that never starts can be deleted or remediated.
-func (p *planner) bootstrap() *Decision {
-	bad := p.invalidRecord()
+func planBootstrap(p *planner) *Decision {
+	bad := invalidRecord(p)
 
 	switch {
 	case bad != nil && p.initialized: // an initialized cluster is never bootstrapped, regardless of the record
@@ -36,14 +36,14 @@ func (p *planner) bootstrap() *Decision {
 	case bad != nil:
 		return bad
 	case p.initialized:
-		return p.recordDone()
+		return recordDone(p)
 	case len(p.live) == 0:
 		return nil // scale creates the first Machine
 	}
 
 	d := secretsUsable(p, nil)
 	if d == nil {
-		d = p.bootstrapOnce()
+		d = bootstrapOnce(p)
 	}
 
 	if d != nil && !acts(d.Action) {
@@ -55,24 +55,24 @@ func (p *planner) bootstrap() *Decision {
 	return d
 }
 
-func (p *planner) bootstrapOnce() *Decision {
+func bootstrapOnce(p *planner) *Decision {
 	record, complete := p.record()
 
 	if holder := p.machineWithEtcdData(); holder != nil {
 		if record == nil || !complete {
-			return do(RecordBootstrap{BootstrapRecord{Machine: p.recordedOr(record, holder.Name)}}, controlplanev1.PlanRecordingReason,
+			return do(RecordBootstrap{BootstrapRecord{Machine: recordedOr(p, record, holder.Name)}}, controlplanev1.PlanRecordingReason,
 				"Machine %s has etcd data: etcd is bootstrapped", holder.Name)
 		}
 
-		return p.awaitAPIServer(*record)
+		return awaitAPIServer(p, *record)
 	}
 
 	if p.ControlPlane.ServedElsewhere {
-		return p.served()
+		return servedElsewhere(p)
 	}
 
 	if record != nil {
-		return p.callBootstrap(*record, complete)
+		return callBootstrap(p, *record, complete)
 	}
 
 	candidate := p.bootstrapCandidate()
@@ -80,7 +80,7 @@ func (p *planner) bootstrapOnce() *Decision {
 		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start: %s", p.live[0].Name, p.live[0].notStartedReason())
 	}
 
-	if d := cmp.Or(p.awaitEtcdDataReports(), p.releasedMachines(), p.served()); d != nil {
+	if d := cmp.Or(awaitEtcdDataReports(p), releasedMachines(p), servedElsewhere(p)); d != nil {
 		return d
 	}
 
@@ -89,13 +89,13 @@ func (p *planner) bootstrapOnce() *Decision {
 }
 
 // callBootstrap calls Bootstrap on the recorded Machine, for the first time or after an unknown outcome.
-func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision {
+func callBootstrap(p *planner, record BootstrapRecord, complete bool) *Decision {
 	m := p.machine(record.Machine)
 
 	switch {
 	case m == nil: // do not restore the record: the user may be removing its two copies one at a time
 		return wait(controlplanev1.PlanBootstrapMachineGoneReason,
-			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, p.etcdLostAdvice())
+			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, etcdLostAdvice(p))
 	case !complete:
 		return do(RecordBootstrap{record}, controlplanev1.PlanRecordingReason, "Preparing to bootstrap etcd on Machine %s", record.Machine)
 	case m.Deletion != nil:
@@ -105,7 +105,7 @@ func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision
 			"Waiting for Machine %s to start etcd; the bootstrap will be retried if it still has no etcd data after %s", m.Name, minutes(BootstrapWait))
 	}
 
-	if d := cmp.Or(p.awaitEtcdDataReports(), p.releasedMachines()); d != nil {
+	if d := cmp.Or(awaitEtcdDataReports(p), releasedMachines(p)); d != nil {
 		return d
 	}
 
@@ -113,7 +113,7 @@ func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision
 		return wait(controlplanev1.PlanWaitingForMachineReason, "Waiting for Machine %s to start before bootstrapping etcd on it: %s", m.Name, m.notStartedReason())
 	}
 
-	if d := p.served(); d != nil {
+	if d := servedElsewhere(p); d != nil {
 		return d
 	}
 
@@ -135,7 +135,7 @@ func (p *planner) callBootstrap(record BootstrapRecord, complete bool) *Decision
 const apiServerAdviceAfter = 15 * time.Minute
 
 // awaitAPIServer waits for the first API server. No rollout starts before then, so the user must fix a broken config.
-func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
+func awaitAPIServer(p *planner, record BootstrapRecord) *Decision {
 	message := fmt.Sprintf("Etcd is bootstrapped on Machine %s; the Kubernetes API server has not responded yet", record.Machine)
 
 	m := p.machine(record.Machine)
@@ -156,7 +156,7 @@ func (p *planner) awaitAPIServer(record BootstrapRecord) *Decision {
 }
 
 // etcdLostAdvice tells the user how to confirm that etcd is lost.
-func (p *planner) etcdLostAdvice() string {
+func etcdLostAdvice(p *planner) string {
 	machine := p.ControlPlane.Name
 	if record, _ := p.record(); record != nil {
 		machine = record.Machine
@@ -167,7 +167,7 @@ func (p *planner) etcdLostAdvice() string {
 }
 
 // invalidRecord stops everything when the records cannot be trusted.
-func (p *planner) invalidRecord() *Decision {
+func invalidRecord(p *planner) *Decision {
 	own, bundle := p.ControlPlane.Bootstrap, p.ControlPlane.BundleBootstrap
 
 	switch {
@@ -203,7 +203,7 @@ func (p *planner) record() (*BootstrapRecord, bool) {
 
 // recordDone completes the record once the API server has responded, so that the fact survives loss of status. It needs
 // the bundle Secret, without which nothing is bootstrapped either.
-func (p *planner) recordDone() *Decision {
+func recordDone(p *planner) *Decision {
 	record, complete := p.record()
 	if (record != nil && record.Done && complete) || p.ControlPlane.SecretsProblem != "" {
 		return nil
@@ -226,7 +226,7 @@ func (p *planner) recordDone() *Decision {
 		"Recording that the control plane is initialized, so etcd is never bootstrapped again")
 }
 
-func (p *planner) recordedOr(record *BootstrapRecord, machine string) string {
+func recordedOr(p *planner, record *BootstrapRecord, machine string) string {
 	if record != nil {
 		return record.Machine
 	}
@@ -257,7 +257,7 @@ func (p *planner) bootstrapCandidate() *Machine {
 }
 
 // awaitEtcdDataReports names the machines that may have etcd data.
-func (p *planner) awaitEtcdDataReports() *Decision {
+func awaitEtcdDataReports(p *planner) *Decision {
 	var uncertain []string
 
 	for i := range p.Machines {
@@ -278,7 +278,7 @@ func (p *planner) awaitEtcdDataReports() *Decision {
 
 // releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and then break
 // its quorum.
-func (p *planner) releasedMachines() *Decision {
+func releasedMachines(p *planner) *Decision {
 	var going []string
 
 	for i := range p.Machines {
@@ -295,9 +295,9 @@ func (p *planner) releasedMachines() *Decision {
 		"Cannot bootstrap etcd while a Machine is being deleted, because its node could join and then break quorum. See its Deleting condition: %s", prose.Names(going))
 }
 
-// served blocks bootstrap and the first Machine while another control plane serves this cluster. One response is recorded,
+// servedElsewhere blocks bootstrap and the first Machine while another control plane serves this cluster. One response is recorded,
 // because a later failed probe may be transient.
-func (p *planner) served() *Decision {
+func servedElsewhere(p *planner) *Decision {
 	switch {
 	case p.ControlPlane.ServedElsewhere:
 		return wait(controlplanev1.PlanServedElsewhereReason,
@@ -320,7 +320,7 @@ func Begins(s Snapshot) bool {
 		return false
 	}
 
-	action := p.plan().Action
+	action := runSteps(p).Action
 	if record, is := action.(RecordBootstrap); is {
 		return !record.Record.Done && p.machineWithEtcdData() == nil
 	}

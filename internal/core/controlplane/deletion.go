@@ -11,9 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// deletion deletes the whole control plane, ignoring etcd. It waits for workers, whose drain needs the API server, unless
+// planDeletion deletes the whole control plane, ignoring etcd. It waits for workers, whose drain needs the API server, unless
 // the Cluster is gone.
-func (p *planner) deletion() *Decision {
+func planDeletion(p *planner) *Decision {
 	if !p.ControlPlane.Deleting {
 		return nil
 	}
@@ -28,7 +28,7 @@ func (p *planner) deletion() *Decision {
 	// A control plane without Machines has no reason to wait for workers.
 	if p.Cluster != nil && len(p.Workers) > 0 && len(p.ours) > 0 {
 		// A Machine deleted earlier still leaves etcd normally, because the workers need etcd.
-		if d := p.leave(); d != nil && acts(d.Action) {
+		if d := planLeave(p); d != nil && acts(d.Action) {
 			return d
 		}
 

@@ -45,7 +45,7 @@ func noOperationInterferes(p *planner, m *Machine) *rejection {
 		return nil
 	}
 
-	return deferral(p.otherOperation(nil))
+	return deferral(otherOperation(p, nil))
 }
 
 func storageAllows(_ *planner, m *Machine) *Decision {
@@ -74,7 +74,7 @@ func (m *Machine) heldByStorage() bool { return m.Hook && m.StorageBlocker != ""
 
 // removeHeldMember removes the dead member of a Machine that storage holds, because no other can join until then. The condition stays
 // true during a short outage.
-func (p *planner) removeHeldMember(m *Machine) *Decision {
+func removeHeldMember(p *planner, m *Machine) *Decision {
 	members := p.etcd.MembersOf(m.Name)
 	dead := len(members) > 0 && p.obstructs(m) && !m.isConditionTrue(controlplanev1.MachineEtcdMemberHealthyCondition)
 
@@ -82,7 +82,7 @@ func (p *planner) removeHeldMember(m *Machine) *Decision {
 		return nil
 	}
 
-	return p.removeMember(m, members[0])
+	return removeMember(p, m, members[0])
 }
 
 // heldOutsideEtcd reports whether a deleted Machine certainly has no member, and is kept only for its disks.
@@ -94,5 +94,5 @@ func (p *planner) heldOutsideEtcd(m *Machine) bool {
 // for a surge Machine that never joins.
 func (p *planner) remediatesDuringStorageWait() bool {
 	return slices.ContainsFunc(p.leaving, (*Machine).heldByStorage) &&
-		slices.ContainsFunc(p.unhealthy(), func(m *Machine) bool { return p.mayReplace(m) == nil })
+		slices.ContainsFunc(p.unhealthy(), func(m *Machine) bool { return mayReplace(p, m) == nil })
 }

@@ -13,7 +13,7 @@ func PlanRecordingOrphans(s Snapshot, record func([]etcd.MemberID)) Decision {
 	p := newPlanner(&s)
 	record(orphansOf(p.etcd))
 
-	return p.plan()
+	return runSteps(p)
 }
 
 // ConfigFields returns the fields of a TalosConfigSpec that are compared.

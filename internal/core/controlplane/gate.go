@@ -44,7 +44,7 @@ var removal = []gate{
 	{"Cluster deletion takes precedence.", clusterNotDeleting},
 	{"A pending topology version change would cause a needless replacement.", topologySettled},
 	{"One machine at a time.", noMachineDeleting},
-	{"An in-place operation already disrupts one node.", (*planner).otherOperation},
+	{"An in-place operation already disrupts one node.", otherOperation},
 	{"A Machine is deleted only if its replacement can be created.", replaceable},
 	{"Each remaining Machine must have a Node and true health conditions; Unknown does not count.", othersHealthy},
 	{"The remaining members must form a quorum.", memberMayLeave},
@@ -77,8 +77,8 @@ func Gates() map[string][]string {
 	}
 }
 
-// pass returns the decision of the first gate that blocks, or nil.
-func (p *planner) pass(gates []gate, m *Machine) *Decision {
+// passGates returns the decision of the first gate that blocks, or nil.
+func passGates(p *planner, gates []gate, m *Machine) *Decision {
 	for _, each := range gates {
 		if d := each.check(p, m); d != nil {
 			return d
@@ -134,7 +134,7 @@ func replaceable(p *planner, _ *Machine) *Decision {
 		return nil
 	}
 
-	return p.pass(first, nil)
+	return passGates(p, first, nil)
 }
 
 func topologySettled(p *planner, _ *Machine) *Decision {
@@ -170,7 +170,7 @@ func (p *planner) lastMachineDeleting() bool {
 }
 
 // otherOperation checks for an in-place operation or a storage evacuation on another Machine.
-func (p *planner) otherOperation(beside *Machine) *Decision {
+func otherOperation(p *planner, beside *Machine) *Decision {
 	for _, m := range p.ours {
 		if m != beside && m.Operation != "" {
 			return wait(controlplanev1.PlanOperationRunningReason, "An operation is running on Machine %s: %s", m.Name, m.Operation)
@@ -230,7 +230,7 @@ func anyMachineExists(p *planner, _ *Machine) *Decision {
 	return wait(controlplanev1.PlanControlPlaneLostReason,
 		"Etcd was bootstrapped, but Cluster %s has no control-plane Machines. If the nodes still run, move or restore their Machines. "+
 			"Otherwise, restore a snapshot with %s. If there is no snapshot, %s",
-		p.Cluster.Name, prose.Command("etcd", "restore", "--cluster", p.Cluster.Name, "FILE"), p.etcdLostAdvice())
+		p.Cluster.Name, prose.Command("etcd", "restore", "--cluster", p.Cluster.Name, "FILE"), etcdLostAdvice(p))
 }
 
 func memberMayJoin(p *planner, _ *Machine) *Decision {

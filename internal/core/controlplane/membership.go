@@ -12,21 +12,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// leave removes the etcd members of deleted Machines and releases their hooks. No other step removes a Machine's member.
+// planLeave removes the etcd members of deleted Machines and releases their hooks. No other step removes a Machine's member.
 // Progress is derived from the member list, so a failed or interrupted leave is retried.
-func (p *planner) leave() *Decision {
+func planLeave(p *planner) *Decision {
 	if len(p.leaving) == 0 {
 		return nil
 	}
 
-	if d := p.awaitUnhookedDeletions(); d != nil {
+	if d := awaitUnhookedDeletions(p); d != nil {
 		return d
 	}
 
 	var blocked, begun *Decision
 
 	for _, m := range p.leaving {
-		d := p.leaveInTurn(m)
+		d := leaveInTurn(p, m)
 
 		if _, done := d.Action.(ReleaseHook); done { // first finish Machines that have left etcd
 			return d
@@ -60,7 +60,7 @@ func (p *planner) leave() *Decision {
 
 // awaitUnhookedDeletions waits for deleted Machines without the hook. If one joined etcd after its release, the member must be removed
 // while the node runs: a two-member cluster cannot remove a dead member.
-func (p *planner) awaitUnhookedDeletions() *Decision {
+func awaitUnhookedDeletions(p *planner) *Decision {
 	var waits *Decision
 
 	for _, m := range p.leaving {
@@ -68,7 +68,7 @@ func (p *planner) awaitUnhookedDeletions() *Decision {
 			continue
 		}
 
-		if d := p.lateMember(m); d != nil && acts(d.Action) && (p.removesDeadMember(d.Action) || p.otherOperation(m) == nil) {
+		if d := lateMember(p, m); d != nil && acts(d.Action) && (p.removesDeadMember(d.Action) || otherOperation(p, m) == nil) {
 			return d
 		}
 
@@ -80,7 +80,7 @@ func (p *planner) awaitUnhookedDeletions() *Decision {
 }
 
 // lateMember removes a member that belongs to this Machine, or certainly to some deleted Machine.
-func (p *planner) lateMember(m *Machine) *Decision {
+func lateMember(p *planner, m *Machine) *Decision {
 	for _, member := range p.etcd.MembersOf(m.Name) {
 		if p.etcd.MayRemove(member.ID).OK {
 			through := p.leaderCandidate(member.ID).Host
@@ -94,15 +94,15 @@ func (p *planner) lateMember(m *Machine) *Decision {
 		return nil
 	}
 
-	return p.removeUnmatchedMember(m)
+	return removeUnmatchedMember(p, m)
 }
 
 // leaveInTurn calls leaveOne unless another Machine has an in-place operation, so that etcd sees one disruption at a time.
-func (p *planner) leaveInTurn(m *Machine) *Decision {
-	d := p.leaveOne(m)
+func leaveInTurn(p *planner, m *Machine) *Decision {
+	d := leaveOne(p, m)
 
 	if _, done := d.Action.(ReleaseHook); acts(d.Action) && !done && !p.removesDeadMember(d.Action) {
-		if busy := p.otherOperation(m); busy != nil {
+		if busy := otherOperation(p, m); busy != nil {
 			return busy
 		}
 	}
@@ -110,8 +110,8 @@ func (p *planner) leaveInTurn(m *Machine) *Decision {
 	return d
 }
 
-func (p *planner) leaveOne(m *Machine) *Decision {
-	if d := p.removeHeldMember(m); d != nil {
+func leaveOne(p *planner, m *Machine) *Decision {
+	if d := removeHeldMember(p, m); d != nil {
 		return d
 	}
 
@@ -121,8 +121,8 @@ func (p *planner) leaveOne(m *Machine) *Decision {
 	case len(m.OtherHooks) > 0:
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s will leave etcd after its other pre-terminate hooks are removed: %s", m.Name, prose.Names(m.OtherHooks))
 	case p.nothingToLeave(m):
-		if d := p.served(); d != nil && p.mayServe(m) {
-			return p.holdPossibleAPIServer(m, d)
+		if d := servedElsewhere(p); d != nil && p.mayServe(m) {
+			return holdPossibleAPIServer(p, m, d)
 		}
 
 		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Allowing deletion of Machine %s: the control plane is not initialized and no other Machine has joined its etcd", m.Name)
@@ -130,13 +130,13 @@ func (p *planner) leaveOne(m *Machine) *Decision {
 
 	members := p.etcd.MembersOf(m.Name)
 	if len(members) == 0 {
-		return p.releaseMachine(m)
+		return releaseMachine(p, m)
 	}
 
 	// Remove a stopped member first.
 	slices.SortStableFunc(members, func(a, b etcd.MemberState) int { return int(a.Evidence) - int(b.Evidence) })
 
-	return p.removeMember(m, members[0])
+	return removeMember(p, m, members[0])
 }
 
 // nothingToLeave is true before initialization if every other Machine reports no etcd data or never had an address.
@@ -156,7 +156,7 @@ func (p *planner) mayServe(m *Machine) bool {
 
 // holdPossibleAPIServer blocks deleting such a Machine once an API server has responded. The override is the Machine's hook, because the
 // next probe would restore the control plane's annotation.
-func (p *planner) holdPossibleAPIServer(m *Machine, served *Decision) *Decision {
+func holdPossibleAPIServer(p *planner, m *Machine, served *Decision) *Decision {
 	if acts(served.Action) {
 		return served
 	}
@@ -185,11 +185,11 @@ func (p *planner) anotherBootstraps(m *Machine) bool {
 	}
 
 	// The call is next once every node has reported whether it has etcd data.
-	return p.awaitEtcdDataReports() == nil && first.hasNoEtcdData()
+	return awaitEtcdDataReports(p) == nil && first.hasNoEtcdData()
 }
 
 // removeMember makes a member leave, or removes it by ID if its node cannot do that.
-func (p *planner) removeMember(m *Machine, member etcd.MemberState) *Decision {
+func removeMember(p *planner, m *Machine, member etcd.MemberState) *Decision {
 	if verdict := p.etcd.MayRemove(member.ID); !verdict.OK {
 		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until its etcd member can be removed")
 	}
@@ -226,12 +226,12 @@ func (p *planner) leaderCandidates() []*Machine {
 }
 
 // releaseMachine removes the hook once the Machine certainly has no member and the rest form a quorum.
-func (p *planner) releaseMachine(m *Machine) *Decision {
+func releaseMachine(p *planner, m *Machine) *Decision {
 	if verdict := p.etcd.HasQuorum(); !verdict.OK {
 		return blockedByEtcd(verdict, "Machine "+m.Name+" cannot be deleted until etcd is healthy without it")
 	}
 
-	if d := p.shutDown(m); d != nil {
+	if d := shutDown(p, m); d != nil {
 		return d
 	}
 
@@ -240,14 +240,14 @@ func (p *planner) releaseMachine(m *Machine) *Decision {
 			return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: a newly added etcd member may belong to it", m.Name)
 		}
 
-		if d := p.mayJoin(m); d != nil {
+		if d := mayJoin(p, m); d != nil {
 			return d
 		}
 
 		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Allowing deletion of Machine %s: it has no etcd member and etcd is healthy without it", m.Name)
 	}
 
-	return p.removeUnmatchedMember(m)
+	return removeUnmatchedMember(p, m)
 }
 
 // accounted is true when it is certain which members are on a machine.
@@ -257,7 +257,7 @@ func (p *planner) accounted(m *Machine) bool {
 
 // removeUnmatchedMember removes an unmatched member when the deleted Machine never reported its ID. If all remaining Machines
 // know their members, it belongs to this Machine or to one that is gone.
-func (p *planner) removeUnmatchedMember(m *Machine) *Decision {
+func removeUnmatchedMember(p *planner, m *Machine) *Decision {
 	unmatchedMember, uncertainty := p.unmatchedMember(func(name string) bool {
 		going := p.machine(name).Deletion
 
@@ -285,7 +285,7 @@ func (p *planner) removeUnmatchedMember(m *Machine) *Decision {
 	}
 
 	// A Machine without an address is unlikely to have joined. The voter may be a rebooting node that has no Machine.
-	if left := p.graceOf(unmatchedMember.ID); left > 0 && !m.HadAddress && unmatchedMember.Evidence == etcd.NoEvidence && !unmatchedMember.Learner {
+	if left := graceOf(p, unmatchedMember.ID); left > 0 && !m.HadAddress && unmatchedMember.Evidence == etcd.NoEvidence && !unmatchedMember.Learner {
 		d := wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s, which never had an address: etcd member %s matches no Machine and will be removed if still unmatched after %s",
 			m.Name, unmatchedMember, minutes(OrphanGrace))
 		d.RetryAfter = min(left, pollInterval)
@@ -302,7 +302,7 @@ func (p *planner) removeUnmatchedMember(m *Machine) *Decision {
 // justAdded is true for an unmatched learner. etcd lists a member before its node reports it, so it may belong to any
 // Machine without etcd data until OrphanGrace has passed.
 func (p *planner) justAdded(member etcd.MemberState) bool {
-	return member.Learner && member.Orphan() && p.graceOf(member.ID) > 0
+	return member.Learner && member.Orphan() && graceOf(p, member.ID) > 0
 }
 
 // ShutdownWait limits the wait for a shutdown, after which the Machine is released anyway.
@@ -311,7 +311,7 @@ const ShutdownWait = time.Minute
 // shutDown stops a starting node from joining etcd after its release, which could break a two-member quorum. Former
 // members do not rejoin. While a member is unmatched the node stays up, so that it can report that the member is not its
 // own.
-func (p *planner) shutDown(m *Machine) *Decision {
+func shutDown(p *planner, m *Machine) *Decision {
 	if !p.initialized || !m.hasNoEtcdData() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
 		return nil
 	}
@@ -331,7 +331,7 @@ func (p *planner) shutDown(m *Machine) *Decision {
 
 // mayJoin holds a starting Machine that cannot be shut down because it has not confirmed that it has no etcd data. It
 // could become the second voter and then break quorum unnoticed, for example during a pause.
-func (p *planner) mayJoin(m *Machine) *Decision {
+func mayJoin(p *planner, m *Machine) *Decision {
 	isStarting := p.isNew(m) && m.HadAddress && len(m.RecordedMembers) == 0
 	if !isStarting || p.etcd.Voters() > 1 || m.hasNoEtcdData() || !m.ShutdownCalled.IsZero() {
 		return nil

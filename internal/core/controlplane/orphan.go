@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// orphans removes etcd members that no Machine has, or that never start, one at a time.
-func (p *planner) orphans() *Decision {
+// planOrphanRemoval removes etcd members that no Machine has, or that never start, one at a time.
+func planOrphanRemoval(p *planner) *Decision {
 	if !p.initialized {
 		return nil
 	}
@@ -48,8 +48,8 @@ func (p *planner) orphans() *Decision {
 		return nil
 	}
 
-	if d := p.orphanRemovalBlocker(orphan, what); d != nil {
-		if !orphan.Pending || p.graceOf(orphan.ID) <= OrphanGrace-time.Minute { // every new member is briefly pending
+	if d := orphanRemovalBlocker(p, orphan, what); d != nil {
+		if !orphan.Pending || graceOf(p, orphan.ID) <= OrphanGrace-time.Minute { // every new member is briefly pending
 			p.hold(d)
 		}
 
@@ -63,12 +63,12 @@ func (p *planner) orphans() *Decision {
 }
 
 // orphanRemovalBlocker returns what blocks an orphan's removal, or nil.
-func (p *planner) orphanRemovalBlocker(orphan *etcd.MemberState, what string) *Decision {
+func orphanRemovalBlocker(p *planner, orphan *etcd.MemberState, what string) *Decision {
 	if verdict := p.etcd.MaySpare(orphan.ID); !verdict.OK {
 		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s but cannot be removed safely yet", orphan, what))
 	}
 
-	if left := p.graceOf(orphan.ID); left > 0 {
+	if left := graceOf(p, orphan.ID); left > 0 {
 		d := wait(controlplanev1.PlanRemovingOrphanReason, "Etcd member %s %s and will be removed if this persists for %s", orphan, what, minutes(OrphanGrace))
 		d.RetryAfter = min(left, pollInterval)
 
@@ -79,12 +79,12 @@ func (p *planner) orphanRemovalBlocker(orphan *etcd.MemberState, what string) *D
 		return nil // See removesDeadMember.
 	}
 
-	return p.otherOperation(nil)
+	return otherOperation(p, nil)
 }
 
 // graceOf returns the remaining grace period of an unmatched or unstarted member. It only elapses for members listed by
 // Orphans.
-func (p *planner) graceOf(orphan etcd.MemberID) time.Duration {
+func graceOf(p *planner, orphan etcd.MemberID) time.Duration {
 	since, seen := p.Orphans[orphan]
 	if !seen {
 		return OrphanGrace
@@ -154,7 +154,7 @@ func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.
 
 		at := slices.IndexFunc(m.Candidates, func(name string) bool { return !excused(name) })
 
-		switch node := p.liveNode(m); {
+		switch node := liveNode(p, m); {
 		case at >= 0:
 			uncertainty = fmt.Sprintf("etcd member %s has the name or address of Machine %s and may belong to it", m, m.Candidates[at])
 		case node != "":
@@ -168,11 +168,11 @@ func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.
 }
 
 // liveNode returns a ready Node without a Machine that may run the member, or "".
-func (p *planner) liveNode(member *etcd.MemberState) string {
+func liveNode(p *planner, member *etcd.MemberState) string {
 	addresses := etcd.PeerAddresses(member.PeerURLs)
 
 	for _, node := range p.Nodes.Items {
-		if !node.Ready || p.hasMachine(node.Name) {
+		if !node.Ready || hasMachine(p, node.Name) {
 			continue
 		}
 
@@ -185,7 +185,7 @@ func (p *planner) liveNode(member *etcd.MemberState) string {
 	return ""
 }
 
-func (p *planner) hasMachine(node string) bool {
+func hasMachine(p *planner, node string) bool {
 	return slices.ContainsFunc(p.Machines, func(m Machine) bool { return m.NodeName == node })
 }
 

@@ -59,36 +59,36 @@ type step struct {
 
 // steps are ordered: protect before changing, and finish before starting.
 var steps = []step{
-	{"A paused control plane takes no action, including deletion.", (*planner).paused},
-	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", (*planner).deletion},
-	{"Without a Cluster nothing can be decided.", (*planner).clusterMissing},
-	{"While a restore deletes the Machines, none is replaced, protected or removed from etcd.", (*planner).restoreHold},
-	{"A control-plane Machine without an owner is adopted before it is counted.", (*planner).adopt},
-	{"Every Machine gets the etcd hook before anything may delete it.", (*planner).protect},
-	{"Member IDs are recorded while the node can still report them.", (*planner).recordMember},
-	{"Having had an address is recorded before bootstrap: the node may hold etcd data, and a move drops status.", (*planner).recordAddress},
-	{"Nothing is created, bootstrapped or removed while a running control plane is being adopted.", (*planner).adoptionHold},
-	{"Etcd is bootstrapped only once: the record precedes the call, and both precede all later steps.", (*planner).bootstrap},
-	{"An unmatched member counts against quorum, so it is removed first, after a grace period.", (*planner).orphans},
-	{"Deleted Machines leave etcd one at a time, and all later steps wait for them.", (*planner).leave},
-	{"The record of a finished remediation is cleared.", (*planner).forgetRemediation},
-	{"An unhealthy machine is replaced before anything else is changed.", (*planner).remediate},
-	{"Outdated Machines are replaced before scaling, so that every new Machine is up to date.", (*planner).roll},
-	{"The number of Machines must match spec.replicas.", (*planner).scale},
-	{"The control plane is settled once every Machine is healthy.", (*planner).awaitHealthy},
+	{"A paused control plane takes no action, including deletion.", waitWhilePaused},
+	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", planDeletion},
+	{"Without a Cluster nothing can be decided.", clusterMissing},
+	{"While a restore deletes the Machines, none is replaced, protected or removed from etcd.", restoreHold},
+	{"A control-plane Machine without an owner is adopted before it is counted.", planAdoption},
+	{"Every Machine gets the etcd hook before anything may delete it.", planHooks},
+	{"Member IDs are recorded while the node can still report them.", recordMember},
+	{"Having had an address is recorded before bootstrap: the node may hold etcd data, and a move drops status.", recordAddress},
+	{"Nothing is created, bootstrapped or removed while a running control plane is being adopted.", adoptionHold},
+	{"Etcd is bootstrapped only once: the record precedes the call, and both precede all later steps.", planBootstrap},
+	{"An unmatched member counts against quorum, so it is removed first, after a grace period.", planOrphanRemoval},
+	{"Deleted Machines leave etcd one at a time, and all later steps wait for them.", planLeave},
+	{"The record of a finished remediation is cleared.", forgetRemediation},
+	{"An unhealthy machine is replaced before anything else is changed.", planRemediation},
+	{"Outdated Machines are replaced before scaling, so that every new Machine is up to date.", planRollout},
+	{"The number of Machines must match spec.replicas.", planScaling},
+	{"The control plane is settled once every Machine is healthy.", awaitHealthy},
 }
 
 // Plan decides what happens next.
-func Plan(s Snapshot) Decision { return newPlanner(&s).plan() }
+func Plan(s Snapshot) Decision { return runSteps(newPlanner(&s)) }
 
-func (p *planner) plan() Decision {
+func runSteps(p *planner) Decision {
 	for _, each := range steps {
 		if d := each.plan(p); d != nil {
-			return p.finish(*d)
+			return finishPlan(p, *d)
 		}
 	}
 
-	return p.finish(Decision{Action: Rest{}, Reason: controlplanev1.PlanUpToDateReason, Message: "All control-plane Machines are up to date"})
+	return finishPlan(p, Decision{Action: Rest{}, Reason: controlplanev1.PlanUpToDateReason, Message: "All control-plane Machines are up to date"})
 }
 
 func newPlanner(s *Snapshot) *planner {
@@ -148,13 +148,13 @@ func (p *planner) machine(name string) *Machine {
 	return nil
 }
 
-// finish adds the held waits and the requeue delay.
-func (p *planner) finish(d Decision) Decision {
+// finishPlan adds the held waits and the requeue delay.
+func finishPlan(p *planner, d Decision) Decision {
 	if !acts(d.Action) && len(p.held) > 0 {
-		d = p.heldWaits(d)
+		d = heldWaits(p, d)
 	}
 
-	d = p.explainLostQuorum(d)
+	d = explainLostQuorum(p, d)
 	d.Remediation = p.note(d)
 
 	switch _, rests := d.Action.(Rest); {
@@ -183,7 +183,7 @@ func (p *planner) note(d Decision) *RemediationNote {
 }
 
 // heldWaits merges the held waits, using the first one's reason.
-func (p *planner) heldWaits(last Decision) Decision {
+func heldWaits(p *planner, last Decision) Decision {
 	all := p.held
 	if _, waits := last.Action.(Wait); waits {
 		all = append(slices.Clip(all), last)
@@ -216,7 +216,7 @@ func do(action Action, reason, format string, args ...any) *Decision {
 	return &Decision{Action: action, Reason: reason, Message: prose.Shorten(fmt.Sprintf(format, args...))}
 }
 
-func (p *planner) paused() *Decision {
+func waitWhilePaused(p *planner) *Decision {
 	switch {
 	case p.Cluster != nil && p.Cluster.Paused && p.Cluster.HeldElsewhere != "":
 		return wait(controlplanev1.PlanHeldElsewhereReason, "%s", p.Cluster.HeldElsewhere)
@@ -229,7 +229,7 @@ func (p *planner) paused() *Decision {
 	}
 }
 
-func (p *planner) clusterMissing() *Decision {
+func clusterMissing(p *planner) *Decision {
 	if p.Cluster != nil {
 		return nil
 	}
@@ -238,7 +238,7 @@ func (p *planner) clusterMissing() *Decision {
 		"No Cluster owns TalosControlPlane %s: reference it in a Cluster's spec.controlPlaneRef", p.ControlPlane.Name)
 }
 
-func (p *planner) adopt() *Decision {
+func planAdoption(p *planner) *Decision {
 	for i := range p.Machines {
 		// Also adopt a deleted Machine with the etcd hook, or its deletion would hang.
 		if m := &p.Machines[i]; m.Orphan && (m.Deletion == nil || m.Hook) {
@@ -249,8 +249,8 @@ func (p *planner) adopt() *Decision {
 	return nil
 }
 
-// protect adds missing hooks. A deleted Machine gets one only while it has an etcd member and its infrastructure exists.
-func (p *planner) protect() *Decision {
+// planHooks adds missing hooks. A deleted Machine gets one only while it has an etcd member and its infrastructure exists.
+func planHooks(p *planner) *Decision {
 	// During an adoption no member is removed, so a hook would only make the deletion of a mistaken Machine hang.
 	if p.adopting() {
 		return nil
@@ -269,7 +269,7 @@ func (p *planner) protect() *Decision {
 	return nil
 }
 
-func (p *planner) recordMember() *Decision {
+func recordMember(p *planner) *Decision {
 	for _, m := range p.ours {
 		if m.Deletion != nil && !m.Hook {
 			continue // removing its member is more urgent (see awaitUnhookedDeletions)
@@ -288,7 +288,7 @@ func (p *planner) recordMember() *Decision {
 	return nil
 }
 
-func (p *planner) recordAddress() *Decision {
+func recordAddress(p *planner) *Decision {
 	for _, m := range p.ours {
 		// Removing the member of a released Machine is more urgent (see awaitUnhookedDeletions).
 		noted := m.AddressRecorded || len(m.RecordedMembers) > 0 || (m.Deletion != nil && !m.Hook)
@@ -301,7 +301,7 @@ func (p *planner) recordAddress() *Decision {
 }
 
 // awaitHealthy waits for unhealthy or starting Machines and members.
-func (p *planner) awaitHealthy() *Decision {
+func awaitHealthy(p *planner) *Decision {
 	if !p.initialized {
 		return nil // bootstrap already reported the wait
 	}

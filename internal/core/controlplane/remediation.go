@@ -56,29 +56,29 @@ var remediation = []struct {
 	{"The remaining members must form a quorum.", quorumIsKept},
 }
 
-// remediate replaces the first unhealthy Machine that passes the gates, since a blocked one may be waiting for it. It
+// planRemediation replaces the first unhealthy Machine that passes the gates, since a blocked one may be waiting for it. It
 // writes the record before deleting, so the replacement is recognized after a restart.
-func (p *planner) remediate() *Decision {
+func planRemediation(p *planner) *Decision {
 	all := p.unhealthy()
 	if len(all) == 0 {
-		p.noteDeleting()
+		noteDeleting(p)
 
 		return nil
 	}
 
 	for _, m := range all {
-		if p.mayReplace(m) == nil {
-			return p.replace(m)
+		if mayReplace(p, m) == nil {
+			return replaceUnhealthy(p, m)
 		}
 	}
 
-	p.recordRejection(all[0], p.mayReplace(all[0]))
+	recordRejection(p, all[0], mayReplace(p, all[0]))
 
 	return nil
 }
 
 // mayReplace returns the first gate's rejection, or nil.
-func (p *planner) mayReplace(m *Machine) *rejection {
+func mayReplace(p *planner, m *Machine) *rejection {
 	for _, each := range remediation {
 		if n := each.check(p, m); n != nil {
 			return n
@@ -88,12 +88,12 @@ func (p *planner) mayReplace(m *Machine) *rejection {
 	return nil
 }
 
-func (p *planner) replace(m *Machine) *Decision {
+func replaceUnhealthy(p *planner, m *Machine) *Decision {
 	record := p.ControlPlane.Remediation
 	message := fmt.Sprintf("Replacing unhealthy Machine %s", m.Name)
 
 	if record == nil || record.Machine != m.Name {
-		next, _ := p.nextRecord(m)
+		next, _ := nextRecord(p, m)
 
 		return do(RecordRemediation{next}, controlplanev1.PlanRecordingReason, "%s", message)
 	}
@@ -103,7 +103,7 @@ func (p *planner) replace(m *Machine) *Decision {
 	return do(DeleteMachine{m.Name}, controlplanev1.PlanRemediatingReason, "%s", message)
 }
 
-func (p *planner) recordRejection(m *Machine, n *rejection) {
+func recordRejection(p *planner, m *Machine, n *rejection) {
 	reason := controlplanev1.MachineCannotBeRemediatedReason
 	if n.deferred {
 		reason = controlplanev1.MachineRemediationDeferredReason
@@ -117,7 +117,7 @@ func (p *planner) recordRejection(m *Machine, n *rejection) {
 }
 
 // noteDeleting keeps the status of a machine that is being deleted because it was unhealthy.
-func (p *planner) noteDeleting() {
+func noteDeleting(p *planner) {
 	if record := p.ControlPlane.Remediation; record != nil {
 		if m := p.machine(record.Machine); m != nil && m.Deletion != nil {
 			p.remediation = &RemediationNote{m.Name, controlplanev1.MachineRemediationMachineDeletingReason, "Machine is being deleted"}
@@ -128,21 +128,21 @@ func (p *planner) noteDeleting() {
 // replaces returns the record of a remediation whose replacement has not been created yet, or nil.
 func (p *planner) replaces() *RemediationRecord {
 	record := p.ControlPlane.Remediation
-	if record == nil || p.machine(record.Machine) != nil || p.replaced(record) {
+	if record == nil || p.machine(record.Machine) != nil || hasReplacement(p, record) {
 		return nil
 	}
 
 	return record
 }
 
-// replaced is true once the replacement Machine exists.
-func (p *planner) replaced(record *RemediationRecord) bool {
+// hasReplacement is true once the replacement Machine exists.
+func hasReplacement(p *planner, record *RemediationRecord) bool {
 	return slices.ContainsFunc(p.ours, func(m *Machine) bool {
 		return m.RemediationFor != nil && m.RemediationFor.Machine == record.Machine
 	})
 }
 
-func (p *planner) forgetRemediation() *Decision {
+func forgetRemediation(p *planner) *Decision {
 	record := p.ControlPlane.Remediation
 	if record == nil {
 		return nil
@@ -153,7 +153,7 @@ func (p *planner) forgetRemediation() *Decision {
 	switch {
 	case m != nil && m.Deletion == nil && !m.unhealthy():
 		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s no longer needs remediation", record.Machine)
-	case m == nil && p.replaced(record):
+	case m == nil && hasReplacement(p, record):
 		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s has been replaced", record.Machine)
 	case m == nil && len(p.live) >= p.replicas():
 		return do(ClearRemediation{}, controlplanev1.PlanRecordingReason, "Machine %s is gone and needs no replacement", record.Machine)
@@ -199,7 +199,7 @@ func boolToInt(b bool) int {
 }
 
 // nextRecord returns the record for remediating a Machine, and a rejection if the retry limits forbid that now.
-func (p *planner) nextRecord(m *Machine) (RemediationRecord, *rejection) {
+func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	spec := p.ControlPlane.Spec.Remediation
 	next := RemediationRecord{Machine: m.Name, Timestamp: p.Now.UTC().Truncate(time.Second)}
 
@@ -253,7 +253,7 @@ func retryLimits(p *planner, m *Machine) *rejection {
 		return nil
 	}
 
-	_, n := p.nextRecord(m)
+	_, n := nextRecord(p, m)
 
 	return n
 }
@@ -274,7 +274,7 @@ func noOtherDeletion(p *planner, m *Machine) *rejection {
 			return deferral(noMachineDeleting(p, m))
 		}
 
-		switch p.leaveOne(other).Reason {
+		switch leaveOne(p, other).Reason {
 		case controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason, controlplanev1.PlanEtcdLastMemberReason:
 		default:
 			return deferral(noMachineDeleting(p, m))

@@ -23,12 +23,12 @@ func IsRestoreHold(value string) bool { return strings.HasPrefix(value, holdPref
 
 // restoreHold takes no action, so the annotation alone never destroys anything. The command deletes Machines only while the reason is
 // WaitingForRestore, which shows that their replacement can be created.
-func (p *planner) restoreHold() *Decision {
+func restoreHold(p *planner) *Decision {
 	if !p.ControlPlane.HeldForRestore {
 		return nil
 	}
 
-	if d := p.pass(first, nil); d != nil {
+	if d := passGates(p, first, nil); d != nil {
 		return d
 	}
 
@@ -39,13 +39,13 @@ func (p *planner) restoreHold() *Decision {
 }
 
 // explainLostQuorum replaces a wait for the members or their Machines with its cause, if that is the loss of most members.
-func (p *planner) explainLostQuorum(d Decision) Decision {
+func explainLostQuorum(p *planner, d Decision) Decision {
 	symptoms := []string{controlplanev1.PlanMachineUnhealthyReason, controlplanev1.PlanEtcdUnknownReason}
 	if _, waits := d.Action.(Wait); !waits || !slices.Contains(symptoms, d.Reason) {
 		return d
 	}
 
-	lost := p.membersThatCostQuorum()
+	lost := membersThatCostQuorum(p)
 	if len(lost) == 0 {
 		return d
 	}
@@ -57,7 +57,7 @@ func (p *planner) explainLostQuorum(d Decision) Decision {
 }
 
 // membersThatCostQuorum needs a survivor without a leader. The manager's own network could explain any number of unreachable nodes.
-func (p *planner) membersThatCostQuorum() (lost []string) {
+func membersThatCostQuorum(p *planner) (lost []string) {
 	var members, survivors int
 
 	for _, m := range p.ours {

@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// roll replaces machines that are not up to date, as far as the strategy allows.
-func (p *planner) roll() *Decision {
+// planRollout replaces machines that are not up to date, as far as the strategy allows.
+func planRollout(p *planner) *Decision {
 	if !p.initialized {
 		return nil
 	}
@@ -25,20 +25,20 @@ func (p *planner) roll() *Decision {
 	message := "Machine " + m.Name + " is being replaced: " + m.describeDifferences()
 
 	if len(p.live) >= p.replicas()+p.surge() {
-		if d := p.pass(removal, m); d != nil {
+		if d := passGates(p, removal, m); d != nil {
 			return d
 		}
 
 		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message)
 	}
 
-	d := p.pass(creation, nil)
+	d := passGates(p, creation, nil)
 	if d == nil {
 		return do(p.create(), controlplanev1.PlanRollingOutReason, "%s", message+"; creating its replacement first")
 	}
 
 	// Delete an unhealthy outdated Machine first, so that it cannot block its replacement.
-	if !m.isHealthy() && len(p.live) > 1 && p.pass(removal, m) == nil {
+	if !m.isHealthy() && len(p.live) > 1 && passGates(p, removal, m) == nil {
 		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message+"; deleting it first because it is unhealthy")
 	}
 
@@ -96,16 +96,16 @@ func (p *planner) surge() int {
 	return 1
 }
 
-// scale creates or deletes a Machine to match spec.replicas.
-func (p *planner) scale() *Decision {
+// planScaling creates or deletes a Machine to match spec.replicas.
+func planScaling(p *planner) *Decision {
 	have, want := len(p.live), p.replicas()
 
-	switch foreign := p.foreign(); {
+	switch foreign := foreignMachines(p); {
 	case have < want && len(foreign) > 0:
 		return wait(controlplanev1.PlanAdoptionIncompleteReason, "Not creating a Machine beside control-plane Machines that the TalosControlPlane does "+
 			"not own. Migrate or delete them: %s", prose.Names(foreign))
 	case have == 0 && !p.initialized && len(p.leaving) == 0:
-		if d := cmp.Or(p.pass(first, nil), p.served()); d != nil {
+		if d := cmp.Or(passGates(p, first, nil), servedElsewhere(p)); d != nil {
 			return d
 		}
 
@@ -113,7 +113,7 @@ func (p *planner) scale() *Decision {
 	case !p.initialized:
 		return nil
 	case have < want:
-		if d := p.pass(creation, nil); d != nil {
+		if d := passGates(p, creation, nil); d != nil {
 			return d
 		}
 
@@ -124,7 +124,7 @@ func (p *planner) scale() *Decision {
 		return do(p.create(), controlplanev1.PlanScalingUpReason, "Scaling up: %d of %d Machines exist", have, want)
 	case have > want:
 		m := p.nextToDelete(p.live)
-		if d := p.pass(removal, m); d != nil {
+		if d := passGates(p, removal, m); d != nil {
 			return d
 		}
 

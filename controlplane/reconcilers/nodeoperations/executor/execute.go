@@ -115,7 +115,7 @@ func (o actor) act(ctx context.Context, decision steps.Decision) error {
 }
 
 func (o actor) perform(ctx context.Context, decision steps.Decision) error {
-	if o.facts.Keeps(decision) {
+	if o.facts.MustKeepActiveConfig(decision) {
 		if err := o.keeper.keep(ctx); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to start a config change; retrying")
 

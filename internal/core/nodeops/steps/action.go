@@ -82,8 +82,8 @@ type (
 	Rollback struct{}
 )
 
-// is reports whether an action has a type.
-func is[T Action](action Action) bool {
+// actionIs reports whether an action has a type.
+func actionIs[T Action](action Action) bool {
 	_, ok := action.(T)
 
 	return ok

@@ -27,38 +27,38 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 	manifests.RevertedObjects = manifests.RevertedObjects.Including(result.RevertedObjects)
 
 	if result.Error == "" {
-		return o.ended(&previous, o.succeeded(d))
+		return completeIfEnded(&o, &previous, afterSuccess(&o, d))
 	}
 
-	return o.ended(&previous, o.failed(d, result))
+	return completeIfEnded(&o, &previous, afterFailure(&o, d, result))
 }
 
-func (o *Operation) failed(d Decision, result Result) nodeops.State {
+func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	// An attempt that timed out has restarted the kubelet all the same.
 	o.State.Record.Handovers, o.State.Record.Readmissions = d.State.Record.Handovers, d.State.Record.Readmissions
 
-	if is[SyncManifests](d.Action) {
-		o.State = o.syncFailed(d.State, result.Error)
+	if actionIs[SyncManifests](d.Action) {
+		o.State = afterFailedSync(o, d.State, result.Error)
 		if o.State.Record.Step != nodeops.StepSync {
 			return o.State
 		}
 	}
 
-	if is[Pull](d.Action) {
+	if actionIs[Pull](d.Action) {
 		return o.postpone("%s", result.Error)
 	}
 
-	if is[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore {
-		return o.skipCanary(result.Error)
+	if actionIs[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore {
+		return skipCanary(o, result.Error)
 	}
 
 	// The confirmation needs a new connection, which a firewall may block although probes still pass. A kept config has accepted one
 	// before, and gets another attempt.
-	if is[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts() {
+	if actionIs[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts() {
 		o.State.Record.Harm.Problem = "the node did not accept the confirmation: " + result.Error
 	}
 
-	if state, final := o.rejected(d, result); final {
+	if state, final := afterRejection(o, d, result); final {
 		return state
 	}
 
@@ -67,14 +67,14 @@ func (o *Operation) failed(d Decision, result Result) nodeops.State {
 	}
 
 	// A rollback is the consequence of a deadline, and only Next may decide on its call.
-	if overdue := o.enforceDeadline(o.wait("%s", result.Error)); overdue.Action == nil {
+	if overdue := enforceDeadline(o, o.wait("%s", result.Error)); overdue.Action == nil {
 		return overdue.State
 	}
 
 	return o.State.Stuck("failed to roll the node back: %s. %s", result.Error, o.repairHint())
 }
 
-func (o *Operation) succeeded(d Decision) nodeops.State {
+func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
 		// The installer is not among the images of a node that has yet to boot what it installed.
@@ -82,13 +82,13 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 			o.State.History.Repull = false
 		}
 
-		return o.State.At(o.afterPull(&o.State.Record), o.Now)
+		return o.State.At(stepAfterPull(o, &o.State.Record), o.Now)
 	case Install:
-		return o.installed(o.State, true)
+		return afterInstall(o, o.State, true)
 	case SyncManifests:
-		return o.synced(d.State)
+		return afterSync(o, d.State)
 	case Restore:
-		return o.restored()
+		return afterRestore(o)
 	case StartHook:
 		return o.State.At(o.State.Record.Step, o.Now) // each Job gets the whole timeout
 	case Rollback:
@@ -103,17 +103,17 @@ func (o *Operation) succeeded(d Decision) nodeops.State {
 	return d.State
 }
 
-// rejected ends the operation if the node has rejected the call, and repeating it at once would not help.
-func (o *Operation) rejected(d Decision, result Result) (state nodeops.State, final bool) {
+// afterRejection ends the operation if the node has rejected the call, and repeating it at once would not help.
+func afterRejection(o *Operation, d Decision, result Result) (state nodeops.State, final bool) {
 	work := &d.State.Record.Work
 	recorded := o.State.Record.Step == d.State.Record.Step
-	changesNode := is[Reboot](d.Action) || is[Try](d.Action) || is[Revert](d.Action)
+	changesNode := actionIs[Reboot](d.Action) || actionIs[Try](d.Action) || actionIs[Revert](d.Action)
 
 	switch {
 	case !result.Rejected:
-	case is[Install](d.Action) && !recorded:
+	case actionIs[Install](d.Action) && !recorded:
 		return o.postpone("failed to prepare the install of %s: %s", work.Installer, result.Error), true
-	case is[Install](d.Action):
+	case actionIs[Install](d.Action):
 		o.State.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: o.State.Record.Before.BootID, Work: *work, Unconfirmed: true, Failed: true}
 
 		return o.fail("failed to install %s: %s", work.Installer, result.Error), true

@@ -17,8 +17,8 @@ func (o *Operation) ReadsDefaultEntry() bool {
 	return o.Node.BootID != "" && o.Node.System == replaced.System && o.Node.BootID != replaced.BootID
 }
 
-// replaced brings the record of the replaced image up to date. What an earlier boot has shown holds until another shows more.
-func (o *Operation) replaced() nodeops.Replaced {
+// currentReplaced brings the record of the replaced image up to date. What an earlier boot has shown holds until another shows more.
+func currentReplaced(o *Operation) nodeops.Replaced {
 	replaced, record := o.State.History.Replaced, &o.State.Record
 	if ofEarlierRelease := replaced == (nodeops.Replaced{}) && record.Step == nodeops.StepReboot; ofEarlierRelease && record.Work.Kind == nodeops.KindUpgrade {
 		replaced = nodeops.Replaced{System: record.Before.System, BootID: record.Before.BootID}
@@ -42,24 +42,24 @@ func (o *Operation) replaced() nodeops.Replaced {
 }
 
 // restoreDefaultFirst replaces an install or a reboot while the running image is not the default. The work is granted again afterwards.
-func (o *Operation) restoreDefaultFirst(d Decision) Decision {
-	usesDefault := is[Install](d.Action) || is[Reboot](d.Action) || is[RebootAgain](d.Action)
+func restoreDefaultFirst(o *Operation, d Decision) Decision {
+	usesDefault := actionIs[Install](d.Action) || actionIs[Reboot](d.Action) || actionIs[RebootAgain](d.Action)
 	if !usesDefault || !o.State.History.Replaced.NotDefault {
 		return d
 	}
 
-	return o.startRollback(o.State)
+	return startRollback(o, o.State)
 }
 
-func (o *Operation) startRollback(s nodeops.State) Decision {
+func startRollback(o *Operation, s nodeops.State) Decision {
 	s.Record.Before.BootID = o.Node.BootID
 
 	return Decision{s.At(nodeops.StepRollback, o.Now), Rollback{}}
 }
 
-// notUpgraded stops the rollout, unless the installer may never have run. A node that was started from the boot menu is still drained, so
+// handleWrongImage stops the rollout, unless the installer may never have run. A node that was started from the boot menu is still drained, so
 // it gets its default entry back now.
-func (o *Operation) notUpgraded() Decision {
+func handleWrongImage(o *Operation) Decision {
 	s, target := o.State, o.State.Record.Work.Target
 
 	switch {
@@ -69,16 +69,16 @@ func (o *Operation) notUpgraded() Decision {
 		s = s.WithFailure("the node did not start with Talos %s, and was booted from its previous entry; its console shows why", target)
 
 		if !o.Settings.Hold.Blocks() && !o.Disruption.CheckEtcd().Blocks() {
-			return o.startRollback(s)
+			return startRollback(o, s)
 		}
 	case !s.Record.Unconfirmed:
-		s = s.WithFailure("the node rolled back to Talos %s instead of running %s; check its console log%s", o.Node.System, target, o.adviceIfDefaultUnknown())
+		s = s.WithFailure("the node rolled back to Talos %s instead of running %s; check its console log%s", o.Node.System, target, adviceIfDefaultUnknown(o))
 	}
 
 	return store(s.At(nodeops.StepRecover, o.Now))
 }
 
-func (o *Operation) adviceIfDefaultUnknown() string {
+func adviceIfDefaultUnknown(o *Operation) string {
 	if o.State.History.Replaced == (nodeops.Replaced{}) {
 		return ""
 	}
@@ -87,7 +87,7 @@ func (o *Operation) adviceIfDefaultUnknown() string {
 }
 
 // consoleHint tells the user how to start a node that does not respond.
-func (o *Operation) consoleHint() string {
+func consoleHint(o *Operation) string {
 	const powerCycle = "Check its console, and power-cycle it"
 
 	record := &o.State.Record
@@ -103,11 +103,11 @@ func (o *Operation) consoleHint() string {
 
 // mustDropFallback reports whether Talos could go back to an image that cannot read etcd's data. It does that by itself if the boot fails,
 // at the latest after 70 minutes. A node that becomes ready drops its fallback itself.
-func (o *Operation) mustDropFallback() bool {
+func mustDropFallback(o *Operation) bool {
 	record := &o.State.Record
 	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
 
-	return o.VerifiesEtcdUpgrade() && lingers && !record.FallbackDropped && !o.etcdReadable()
+	return o.VerifiesEtcdUpgrade() && lingers && !record.FallbackDropped && !previousImageReadsEtcd(o)
 }
 
 // dropFallback also forgets the previous image, which must never become the default again.
@@ -117,12 +117,12 @@ func dropFallback(s nodeops.State) Decision {
 	return Decision{s, DropFallback{}}
 }
 
-// forwardHint returns how to boot the new image again, if the node is back on one that may not read etcd's data.
-func (o *Operation) forwardHint() string {
+// etcdConvertedHint returns how to boot the new image again, if the node is back on one that may not read etcd's data.
+func etcdConvertedHint(o *Operation) string {
 	record := &o.State.Record
 	wentBack := record.Work.Kind == nodeops.KindUpgrade && o.Node.System == record.Before.System && record.Step == nodeops.StepRecover
 
-	if !wentBack || !o.Disruption.ControlPlane || !record.EtcdWritten || o.sameEtcd() {
+	if !wentBack || !o.Disruption.ControlPlane || !record.EtcdWritten || sameEtcdMinor(o) {
 		return ""
 	}
 

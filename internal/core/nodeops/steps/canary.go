@@ -30,13 +30,13 @@ var (
 		return o.CanaryTimeout() + o.Timing.Grace
 	}}
 
-	canarySkipped = Consequence{"The change goes on without the canary", (*Operation).skipCanary}
+	canarySkipped = Consequence{"The change goes on without the canary", skipCanary}
 
-	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Otherwise stuck", (*Operation).unserved}
+	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Otherwise stuck", handleCanaryUnavailable}
 )
 
-// unserved handles requests for the canary that keep failing. It counts the time anew, because the manager may have been down.
-func (o *Operation) unserved(cause string) nodeops.State {
+// handleCanaryUnavailable handles requests for the canary that keep failing. It counts the time anew, because the manager may have been down.
+func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	s := o.State
 	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
 		return stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
@@ -47,11 +47,11 @@ func (o *Operation) unserved(cause string) nodeops.State {
 		return s
 	}
 
-	return o.failInService(s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
+	return failInService(o, s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
 }
 
 // needsCanary leaves out a revert that is probably a repair, because the first run would only wait for its timeout on the broken node.
-func (o *Operation) needsCanary(work *nodeops.Work) bool {
+func needsCanary(o *Operation, work *nodeops.Work) bool {
 	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.Previous
 	repairs := work.Reverts() && (justChanged || o.Orders.Failing)
 
@@ -62,27 +62,27 @@ func (o *Operation) needsCanary(work *nodeops.Work) bool {
 	return untested && !repairs && o.Verdict.RunsCanary(o.Settings.Canary, work)
 }
 
-func (o *Operation) canaryBefore() Decision {
+func canaryBeforeStep(o *Operation) Decision {
 	switch {
 	case o.Settings.Canary.Image == "":
-		return store(o.skipCanary(""))
+		return store(skipCanary(o, ""))
 	case o.Canary.Obstacle != "":
-		return store(o.skipCanary(o.Canary.Obstacle))
+		return store(skipCanary(o, o.Canary.Obstacle))
 	default:
-		return o.runCanary((*Operation).recordCanary)
+		return runCanary(o, recordCanary)
 	}
 }
 
 // skipCanary continues the operation without the canary.
-func (o *Operation) skipCanary(why string) nodeops.State {
+func skipCanary(o *Operation, why string) nodeops.State {
 	s := o.State
 	s.Record.Canary = nodeops.CanaryRecord{}
 
-	return s.WithWarning("the canary pod could not run", why).At(o.afterCanary(s.Record.Work), o.Now)
+	return s.WithWarning("the canary pod could not run", why).At(stepAfterCanary(o, s.Record.Work), o.Now)
 }
 
 // recordCanary keeps what worked before the change. Nothing else counts after it.
-func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
+func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	var worked []string
 
 	for _, check := range result {
@@ -92,9 +92,9 @@ func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) 
 		case check.Name == nodeops.CanaryPlacement && o.Canary.PassedElsewhere:
 			s.Record.Canary.Worked = []string{check.Name} // a node with the change may have become the leader since
 
-			return s.At(o.afterCanary(s.Record.Work), o.Now)
+			return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 		case check.Name == nodeops.CanaryStart:
-			return o.skipCanary(check.Problem)
+			return skipCanary(o, check.Problem)
 		}
 	}
 
@@ -103,10 +103,10 @@ func (o *Operation) recordCanary(s nodeops.State, result []nodeops.CanaryCheck) 
 		s.Record.Canary.StorageClass = o.Canary.StorageClass
 	}
 
-	return s.At(o.afterCanary(s.Record.Work), o.Now)
+	return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 }
 
-func (o *Operation) canaryAfter() Decision {
+func canaryAfterStep(o *Operation) Decision {
 	s := o.State
 
 	// Longhorn starts no instance manager on a Node that the user keeps cordoned, so no volume attaches there after the reboot.
@@ -118,13 +118,13 @@ func (o *Operation) canaryAfter() Decision {
 
 		return store(s.End())
 	case !o.Verdict.RunsCanary(o.Settings.Canary, &s.Record.Work):
-		return store(o.awaitWorkloads(s))
+		return store(awaitWorkloads(o, s))
 	case cannotAttach:
 		s.Record.Verified = false
 
-		return store(o.awaitWorkloads(s.WithWarning("the canary pod is left to the pool's next node", "Longhorn attaches no volume on a cordoned Node")))
+		return store(awaitWorkloads(o, s.WithWarning("the canary pod is left to the pool's next node", "Longhorn attaches no volume on a cordoned Node")))
 	default:
-		return o.repeatCanary((*Operation).evaluateCanary)
+		return repeatCanary(o, evaluateCanary)
 	}
 }
 
@@ -132,7 +132,7 @@ func (o *Operation) canaryAfter() Decision {
 type canaryEvaluation func(*Operation, nodeops.State, []nodeops.CanaryCheck) nodeops.State
 
 // repeatCanary is runCanary with a delay after a failed run.
-func (o *Operation) repeatCanary(ended canaryEvaluation) Decision {
+func repeatCanary(o *Operation, ended canaryEvaluation) Decision {
 	canary := &o.State.Record.Canary
 	pausing := canary.Cause != "" && canary.Result == nil && !o.Canary.Exists && o.elapsed() < o.Timing.Tolerance
 
@@ -142,12 +142,12 @@ func (o *Operation) repeatCanary(ended canaryEvaluation) Decision {
 	case pausing:
 		return o.wait("running the canary pod again: %s", canary.Cause)
 	default:
-		return o.runCanary(ended)
+		return runCanary(o, ended)
 	}
 }
 
 // evaluateCanary stops the rollout if something that worked before the change keeps failing.
-func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
+func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	canary := &s.Record.Canary
 
 	lost := slices.IndexFunc(result, func(check nodeops.CanaryCheck) bool {
@@ -162,7 +162,7 @@ func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck
 		s = s.WithWarning("the canary pod ignores what failed before the change", problems)
 		s.History.Canary = s.Record.Work.Signature
 
-		return o.awaitWorkloads(s.WithWarning("the canary pod could not test what another node leads", prose.Names(o.Canary.Untested)))
+		return awaitWorkloads(o, s.WithWarning("the canary pod could not test what another node leads", prose.Names(o.Canary.Untested)))
 	}
 
 	if canary.Cause == "" {
@@ -173,11 +173,11 @@ func (o *Operation) evaluateCanary(s nodeops.State, result []nodeops.CanaryCheck
 		return s.At(nodeops.StepCanaryAfter, o.Now)
 	}
 
-	return o.failInService(s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
+	return failInService(o, s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
 }
 
 // runCanary advances one run, and passes its result to ended once the run has left nothing behind.
-func (o *Operation) runCanary(ended canaryEvaluation) Decision {
+func runCanary(o *Operation, ended canaryEvaluation) Decision {
 	s := o.State
 	step := s.Record.Step
 	overdue := o.elapsed() > o.CanaryTimeout()

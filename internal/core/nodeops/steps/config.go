@@ -16,17 +16,17 @@ import (
 // Every live change goes through Talos' try mode. The node itself then undoes a change that is not confirmed, whether or not the
 // manager runs and can reach it.
 
-// runsWork reports whether the work's config is active.
-func (o *Operation) runsWork() bool {
+// runsNewConfig reports whether the work's config is active.
+func (o *Operation) runsNewConfig() bool {
 	return o.Unreachable == "" && nodeops.Hash(o.Node.Active) == o.State.Record.Work.ConfigHash
 }
 
-// applied reports whether the node runs the work's config and keeps it at the next boot.
-func (o *Operation) applied() bool {
+// keepsNewConfig reports whether the node runs the work's config and keeps it at the next boot.
+func (o *Operation) keepsNewConfig() bool {
 	inTryMode := o.State.Record.Step == nodeops.StepTry || o.State.Record.Step == nodeops.StepUndo
 	bootedWithIt := o.Node.Persistent == nil && (!inTryMode || o.rebooted())
 
-	return o.runsWork() && (bootedWithIt || bytes.Equal(o.Node.Active, o.Node.Persistent))
+	return o.runsNewConfig() && (bootedWithIt || bytes.Equal(o.Node.Active, o.Node.Persistent))
 }
 
 // tryTimeout leaves time for a restart if the change may cause one. On a control-plane node, a network change can too. A second attempt
@@ -35,45 +35,45 @@ func (o *Operation) tryTimeout() time.Duration {
 	work := &o.State.Record.Work
 	restartsNothing := work.Light() || work.Impact == nodeops.ImpactNetwork && !o.Disruption.ControlPlane
 
-	if restartsNothing && !o.secondAttempt() && len(work.Volumes) == 0 {
+	if restartsNothing && !o.isSecondAttempt() && len(work.Volumes) == 0 {
 		return o.Timing.TryTimeout
 	}
 
 	return o.Timing.RestartTimeout
 }
 
-func (o *Operation) apply() Decision {
-	if o.applied() {
+func applyStep(o *Operation) Decision {
+	if o.keepsNewConfig() {
 		return store(o.State.At(nodeops.StepVerify, o.Now))
 	}
 
-	if unsafe := o.unsafe(); unsafe != "" {
+	if unsafe := o.whyUnsafe(); unsafe != "" {
 		return o.wait("%s", unsafe)
 	}
 
-	s := o.withWorkloads(o.withBaseline(), o.Workloads)
+	s := withWorkloads(o, withBaseline(o), o.Workloads)
 
 	// Talos resigns only while it has the API server's pod status. A node that does not serve has nothing to interrupt.
-	checks := o.health()
+	checks := o.allChecks()
 	canResign := checks.Passes(health.CheckKubelet) && checks.Passes(health.CheckAPIServer) && checks.Passes(health.CheckReadyz)
 
 	if o.HoldsVIP && canResign && s.Record.Work.InterruptsAPIServer() {
 		return store(s.At(nodeops.StepMoveVIP, o.Now))
 	}
 
-	return o.startTry(s)
+	return startTry(o, s)
 }
 
 // maxHandovers is how often one operation tries to move a virtual IP.
 const maxHandovers = 2
 
-// moveVIP waits for the node after each attempt, because moving the address restarts the kubelet. If the address keeps returning, only a
+// moveVIPStep waits for the node after each attempt, because moving the address restarts the kubelet. If the address keeps returning, only a
 // change that may repair that goes on.
-func (o *Operation) moveVIP() Decision {
+func moveVIPStep(o *Operation) Decision {
 	s := o.State
 
-	switch problem := cmp.Or(o.unsafe(), o.problem().Problem); {
-	case o.applied():
+	switch problem := cmp.Or(o.whyUnsafe(), o.worstProblem().Problem); {
+	case o.keepsNewConfig():
 		return store(s.At(nodeops.StepVerify, o.Now))
 	case problem != "":
 		return o.wait("waiting for the node: %s", problem)
@@ -82,54 +82,54 @@ func (o *Operation) moveVIP() Decision {
 
 		return Decision{s.WithMessage("the node still holds the virtual IP"), MoveVIP{WithLeadership: s.Record.Handovers > 1}}
 	case o.HoldsVIP && !s.Record.Work.Reverts() && !o.Verdict.Insisted:
-		return store(o.abandon(o.harmed(s, nodeops.Harm{Problem: "no other node takes the virtual IP"})))
+		return store(o.abandon(blameChange(o, s, nodeops.Harm{Problem: "no other node takes the virtual IP"})))
 	default:
-		return o.startTry(s)
+		return startTry(o, s)
 	}
 }
 
-func (o *Operation) startTry(s nodeops.State) Decision {
+func startTry(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepTry, o.Now), Try{Timeout: o.tryTimeout()}}
 }
 
-func (o *Operation) try() Decision {
-	problem := o.problem()
+func tryStep(o *Operation) Decision {
+	problem := o.worstProblem()
 
 	// The node still gets the time to restart its components, so that the next one does not restart at once.
-	insisted := o.Verdict.Insisted && o.runsWork() && o.elapsed() > o.tryTimeout()/2
+	insisted := o.Verdict.Insisted && o.runsNewConfig() && o.elapsed() > o.tryTimeout()/2
 
 	switch {
 	case o.TakesBack():
 		return store(o.State.At(nodeops.StepUndo, o.Now))
-	case o.applied() && o.State.Record.Work.Urgent():
+	case o.keepsNewConfig() && o.State.Record.Work.Urgent():
 		return store(o.State.At(nodeops.StepRecover, o.Now))
-	case o.applied() && problem.Problem != "" && !insisted:
+	case o.keepsNewConfig() && problem.Problem != "" && !insisted:
 		return store(o.State.At(nodeops.StepVerify, o.Now))
-	case o.applied():
-		return store(o.passed(o.State))
-	case o.Unreachable == "" && !o.runsWork():
-		return o.notTrying()
+	case o.keepsNewConfig():
+		return store(afterPassing(o, o.State))
+	case o.Unreachable == "" && !o.runsNewConfig():
+		return handleOtherConfig(o)
 	case insisted:
 		return Decision{o.State, Confirm{}}
 	case problem.Problem != "":
-		return o.tryingWith(problem)
+		return handleProblemInTry(o, problem)
 	}
 
 	o.State.Record.ProbeFailed = time.Time{}
 	o.State.Record.Harm.Probe = false
 
-	s, longEnough := o.stayedHealthy()
+	s, longEnough := trackHealthyPeriod(o)
 	if longEnough {
-		return o.confirmWithWorkloads(s)
+		return confirmWithWorkloads(o, s)
 	}
 
 	return store(s)
 }
 
-// tryingWith handles a problem that the node did not have before the change. Most pass once the components have restarted.
-func (o *Operation) tryingWith(problem health.Check) Decision {
-	problem.Severity = o.severityOf(problem)
-	s, probeFails := o.trackProbes(o.unhealthy("%s", problem.Problem))
+// handleProblemInTry handles a problem that the node did not have before the change. Most pass once the components have restarted.
+func handleProblemInTry(o *Operation, problem health.Check) Decision {
+	problem.Severity = severityOf(o, problem)
+	s, probeFails := trackProbes(o, whileUnhealthy(o, "%s", problem.Problem))
 
 	// A component that the change has yet to reach fails because of its previous config, which the change may repair.
 	causedByChange := problem.Severity != health.Outdated && !o.Health.IsOutdated(problem.Name)
@@ -151,7 +151,7 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 	case o.Verdict.Insisted, mayBeOldCrash && !problem.Probe:
 		return store(s)
 	case causedByChange && problem.Severity == health.Crashing, probeFails:
-		return store(o.suspect(s, cause).At(nodeops.StepUndo, o.Now))
+		return store(investigateOrBlame(o, s, cause).At(nodeops.StepUndo, o.Now))
 	default:
 		return store(s)
 	}
@@ -159,7 +159,7 @@ func (o *Operation) tryingWith(problem health.Check) Decision {
 
 // severityOf excuses crashes if the kubelet restarts together with the static pods. It stops the previous pods only once it has reached the
 // API, for which it may need a new certificate. Until then, the new pods exit because their ports are in use.
-func (o *Operation) severityOf(problem health.Check) health.Severity {
+func severityOf(o *Operation, problem health.Check) health.Severity {
 	work := &o.State.Record.Work
 	portInUse := slices.Contains(work.Along, health.CheckKubelet) && strings.Contains(problem.Problem, "address already in use")
 
@@ -172,8 +172,8 @@ func (o *Operation) severityOf(problem health.Check) health.Severity {
 
 // trackProbes reports whether probes have been the node's only problem for longer than the tolerance. Until the other checks pass, a
 // restart may explain them. A workload explains nothing.
-func (o *Operation) trackProbes(s nodeops.State) (nodeops.State, bool) {
-	checks := o.required()
+func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
+	checks := o.requiredChecks()
 	probeProblem := slices.ContainsFunc(checks, func(check health.Check) bool { return check.Problem != "" && check.Probe })
 	otherProblem := slices.ContainsFunc(checks, func(check health.Check) bool {
 		return check.Problem != "" && !check.Probe && check.Name != health.CheckWorkloads
@@ -196,26 +196,26 @@ func (o *Operation) trackProbes(s nodeops.State) (nodeops.State, bool) {
 	return s, o.Now.Sub(s.Record.ProbeFailed) >= o.Timing.Tolerance
 }
 
-// notTrying handles a node that runs another config: the call has not arrived, or Talos has undone the change.
-func (o *Operation) notTrying() Decision {
+// handleOtherConfig handles a node that runs another config: the call has not arrived, or Talos has undone the change.
+func handleOtherConfig(o *Operation) Decision {
 	switch {
 	case o.elapsed() <= o.Timing.Grace:
 		return store(o.State)
 	case o.State.Record.Harm == nodeops.Harm{} && o.elapsed() < o.tryTimeout() && !o.rebooted():
 		return store(o.postponeFor(o.State, o.Timing.Grace, "%s", cmp.Or(o.State.Record.Message, "the config did not reach the node")))
 	default:
-		return store(o.unconfirmed(""))
+		return store(undoUnconfirmed(o, ""))
 	}
 }
 
 // maxUnconfirmed is how often a node gets a change that the manager then fails to confirm.
 const maxUnconfirmed = 3
 
-// unconfirmed undoes a change that did not pass in time. A worker that showed no problem gets it again, a few times. A control-plane node
+// undoUnconfirmed undoes a change that did not pass in time. A worker that showed no problem gets it again, a few times. A control-plane node
 // gets only a kept config again, because a new one may have taken a self-hosted manager down with it.
-func (o *Operation) unconfirmed(string) nodeops.State {
-	if cause := o.harm(); cause.Problem != "" {
-		return o.suspect(o.State, cause).At(nodeops.StepUndo, o.Now)
+func undoUnconfirmed(o *Operation, _ string) nodeops.State {
+	if cause := likeliestHarm(o); cause.Problem != "" {
+		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
 	}
 
 	// Work that is never reversed has its own delay between attempts, and no limit.
@@ -230,32 +230,32 @@ func (o *Operation) unconfirmed(string) nodeops.State {
 
 	if mayHaveStoppedManager || s.History.Retries.Count >= maxUnconfirmed {
 		s.History.Retries = nodeops.Retries{}
-		s = o.failedCheck(s, nodeops.Harm{Problem: "the manager did not confirm it in time; check whether the change stops the manager"})
+		s = withFailedCheck(o, s, nodeops.Harm{Problem: "the manager did not confirm it in time; check whether the change stops the manager"})
 	}
 
 	return s.At(nodeops.StepUndo, o.Now)
 }
 
-// harm returns the best explanation of why a tried config did not pass, or the zero value. A problem that may pass by itself explains
+// likeliestHarm returns the best explanation of why a tried config did not pass, or the zero value. A problem that may pass by itself explains
 // nothing once a later one is known, or if no manager was there to see it pass.
-func (o *Operation) harm() nodeops.Harm {
+func likeliestHarm(o *Operation) nodeops.Harm {
 	recorded := o.State.Record.Harm
-	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsWork()
+	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsNewConfig()
 
 	switch {
 	case recorded.Severity >= health.Restarting:
 		return recorded
 	case managerWasAway:
 		return nodeops.Harm{}
-	case o.runsWork():
-		return cmp.Or(nodeops.HarmOf(o.problem()), recorded)
+	case o.runsNewConfig():
+		return cmp.Or(nodeops.HarmOf(o.worstProblem()), recorded)
 	default:
 		return recorded
 	}
 }
 
-// undo applies the persistent config only if that is what the node ran before.
-func (o *Operation) undo() Decision {
+// undoStep applies the persistent config only if that is what the node ran before.
+func undoStep(o *Operation) Decision {
 	previous := o.State.Record.Before.ConfigHash
 	trial := &o.State.History.Trial
 
@@ -264,10 +264,10 @@ func (o *Operation) undo() Decision {
 
 	switch {
 	case o.Unreachable != "" && reclaimed:
-		return store(o.compared(""))
+		return store(endComparison(o, ""))
 	case o.Unreachable != "":
 		return o.wait("waiting for Talos to revert the change: %s", o.Unreachable)
-	case !o.runsWork() || nodeops.Hash(o.Node.Active) == previous || o.applied():
+	case !o.runsNewConfig() || nodeops.Hash(o.Node.Active) == previous || o.keepsNewConfig():
 		return store(o.State.At(nodeops.StepRecover, o.Now))
 	case nodeops.Hash(o.Node.Persistent) == previous:
 		return Decision{o.State.WithMessage("putting the previous config back"), Undo{}}

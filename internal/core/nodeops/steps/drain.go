@@ -8,17 +8,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// prepare repeats the checks, because the pull may have taken long.
-func (o *Operation) prepare() Decision {
+// prepareStep repeats the checks, because the pull may have taken long.
+func prepareStep(o *Operation) Decision {
 	if o.Node.Platform == "container" {
 		return store(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
 	}
 
-	if unsafe := o.unsafe(); unsafe != "" {
+	if unsafe := o.whyUnsafe(); unsafe != "" {
 		return o.wait("%s", unsafe)
 	}
 
-	s := o.withWorkloads(o.withBaseline(), recreatable(o.Workloads))
+	s := withWorkloads(o, withBaseline(o), recreatable(o.Workloads))
 	d := o.Disruption
 
 	checksStorage := d.Longhorn != nil && d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
@@ -36,7 +36,7 @@ func (o *Operation) prepare() Decision {
 	return store(s.At(nodeops.StepDrain, o.Now))
 }
 
-func (o *Operation) evict() Decision {
+func evictStep(o *Operation) Decision {
 	if !o.Disruption.Evicts() {
 		return store(o.postpone("Longhorn can no longer evict the node's replicas"))
 	}
@@ -52,25 +52,25 @@ func (o *Operation) evict() Decision {
 	case verdict.Eviction == storage.EvictionInfeasible:
 		return store(o.postpone("%s", verdict.Message()))
 	default:
-		return Decision{o.tracking(verdict).WithMessage("%s", verdict.Message()), EvictReplicas{}}
+		return Decision{withProgress(o, verdict).WithMessage("%s", verdict.Message()), EvictReplicas{}}
 	}
 }
 
-func (o *Operation) drain() Decision {
+func drainStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned:
 		return Decision{o.State.At(nodeops.StepDrain, o.Now), Drain{}} // the drain counts from the cordon
-	case o.podsRemain():
-		return o.evictPods()
+	case podsRemain(o):
+		return evictPods(o)
 	default:
 		return store(o.State.At(nodeops.StepStopStorage, o.Now))
 	}
 }
 
-func (o *Operation) podsRemain() bool { return o.Undrained != "" }
+func podsRemain(o *Operation) bool { return o.Undrained != "" }
 
 // evictPods keeps the last message once the drain is overdue, because only a rejected eviction names the PodDisruptionBudget.
-func (o *Operation) evictPods() Decision {
+func evictPods(o *Operation) Decision {
 	overdue := o.elapsed() > o.Settings.DrainTimeout
 	causeRecorded := o.State.Record.Message != ""
 
@@ -81,21 +81,21 @@ func (o *Operation) evictPods() Decision {
 	return Decision{o.State.WithMessage("%s", o.Undrained), Drain{}}
 }
 
-// stopStorage evicts Longhorn's pods only while the node's replicas can be spared.
-func (o *Operation) stopStorage() Decision {
+// stopStorageStep evicts Longhorn's pods only while the node's replicas can be spared.
+func stopStorageStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned:
 		return store(o.State.At(nodeops.StepDrain, o.Now)) // workloads may have returned
-	case o.unsafe() != "":
-		return o.awaitSafety()
-	case o.podsRemain():
-		return o.evictPods()
+	case o.whyUnsafe() != "":
+		return awaitSafety(o)
+	case podsRemain(o):
+		return evictPods(o)
 	}
 
 	s := o.State
 	s.Record.Before.BootID = o.Node.BootID
 
-	if o.installsBeforeReboot() {
+	if installsBeforeReboot(o) {
 		return Decision{s.At(nodeops.StepInstall, o.Now), Install{}}
 	}
 
@@ -103,7 +103,7 @@ func (o *Operation) stopStorage() Decision {
 }
 
 // installsBeforeReboot reports whether the installer has yet to run as a step of its own.
-func (o *Operation) installsBeforeReboot() bool {
+func installsBeforeReboot(o *Operation) bool {
 	work := o.State.Record.Work
 	hasInstaller := work.Installer != ""
 	installsWhileRebooting := work.Impact == nodeops.ImpactLegacyUpgrade
@@ -112,10 +112,10 @@ func (o *Operation) installsBeforeReboot() bool {
 	return hasInstaller && !installsWhileRebooting && !alreadyInstalled
 }
 
-func (o *Operation) awaitSafety() Decision {
+func awaitSafety(o *Operation) Decision {
 	if o.upgradeInstalled() {
-		return o.wait("the reboot is not safe: %s; the next boot starts Talos %s", o.unsafe(), o.State.Record.Work.Target)
+		return o.wait("the reboot is not safe: %s; the next boot starts Talos %s", o.whyUnsafe(), o.State.Record.Work.Target)
 	}
 
-	return o.wait("the reboot is not safe: %s", o.unsafe())
+	return o.wait("the reboot is not safe: %s", o.whyUnsafe())
 }

@@ -27,7 +27,7 @@ func (o *Operation) fail(format string, args ...any) nodeops.State {
 }
 
 // failInService stops the rollout and ends the operation. An upgrade stays, because a rollback would reboot a node that is back in service.
-func (o *Operation) failInService(s nodeops.State, harm nodeops.Harm) nodeops.State {
+func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	const remedy = "cordon the Node if its workloads are affected"
 
 	s.Record.Verified = false
@@ -38,7 +38,7 @@ func (o *Operation) failInService(s nodeops.State, harm nodeops.Harm) nodeops.St
 	case nodeops.KindReboot:
 		s = s.WithFailure("since the reboot, %s; %s", harm.Problem, remedy)
 	case nodeops.KindConfig:
-		s = o.suspect(s, harm)
+		s = investigateOrBlame(o, s, harm)
 	}
 
 	return s.End()
@@ -49,40 +49,40 @@ func (o *Operation) abandon(s nodeops.State) nodeops.State {
 	s.Record.Storage = nil
 	s.Record.Passed = false
 
-	return o.returnToService(s)
+	return returnToService(o, s)
 }
 
-func (o *Operation) returnToService(s nodeops.State) nodeops.State {
+func returnToService(o *Operation, s nodeops.State) nodeops.State {
 	if s.Record.Step.BeforeDrain() || !s.Record.Cordons() {
-		return o.finish(s)
+		return finishWithHook(o, s)
 	}
 
 	return s.At(nodeops.StepRestore, o.Now)
 }
 
-// finish ends the operation, by way of the second hook if the first may have started.
-func (o *Operation) finish(s nodeops.State) nodeops.State {
+// finishWithHook ends the operation, by way of the second hook if the first may have started.
+func finishWithHook(o *Operation, s nodeops.State) nodeops.State {
 	if s.Record.Hooks.Open() {
 		return s.At(nodeops.StepAfterHook, o.Now)
 	}
 
-	return o.conclude(s)
+	return finishWithTests(o, s)
 }
 
-// conclude ends the operation, after testing whether a node that has passed its own checks still runs workloads. That needs the node back
+// finishWithTests ends the operation, after testing whether a node that has passed its own checks still runs workloads. That needs the node back
 // in service, because Longhorn starts no instance manager on a cordoned Node.
-func (o *Operation) conclude(s nodeops.State) nodeops.State {
+func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 	switch {
-	case o.mustRetest(s):
-		return o.startRetest(s)
-	case o.mustCompare(s):
-		return o.startCompare(s)
+	case mustRetest(o, s):
+		return startRetest(o, s)
+	case mustCompare(o, s):
+		return startCompare(o, s)
 	case !s.Record.Passed:
 		return s.End()
 	case s.Record.Canary.Wanted():
 		return s.At(nodeops.StepCanaryAfter, o.Now)
 	default:
-		return o.awaitWorkloads(s)
+		return awaitWorkloads(o, s)
 	}
 }
 
@@ -91,7 +91,7 @@ func (o *Operation) postpone(format string, args ...any) nodeops.State {
 }
 
 // backOff postpones work for twice as long as the last time.
-func (o *Operation) backOff(format string, args ...any) nodeops.State {
+func backOff(o *Operation, format string, args ...any) nodeops.State {
 	s := o.State.WithRetry(o.State.Record.Work)
 
 	return o.postponeFor(s, s.History.Retries.Delay(o.Timing.Backoff), format, args...)
@@ -102,7 +102,7 @@ const restoreGrace = 30 * time.Second
 
 // abort ends the operation at the user's request, and stops the rollout so that it does not start again. It still undoes a
 // tried config and the cordon, and runs the second hook, unless that step hangs although the Kubernetes API serves.
-func (o *Operation) abort() nodeops.State {
+func abort(o *Operation) nodeops.State {
 	s := o.State
 	if !s.Record.Cleanup {
 		s = s.WithFailure("%s", prose.WithCause("the operation was aborted at step "+string(s.Record.Step), s.Record.Message))
@@ -123,7 +123,7 @@ func (o *Operation) abort() nodeops.State {
 			return s
 		}
 
-		return o.finish(s)
+		return finishWithHook(o, s)
 	case nodeops.StepAfterHook:
 		s.Record.Storage = nil
 
@@ -135,7 +135,7 @@ func (o *Operation) abort() nodeops.State {
 	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare:
 		return s.End()
 	case nodeops.StepInstall:
-		return o.abandon(o.installed(s, false)) // the installer may still change the default boot entry
+		return o.abandon(afterInstall(o, s, false)) // the installer may still change the default boot entry
 	default:
 		return o.abandon(s)
 	}

@@ -10,7 +10,7 @@ import (
 
 var (
 	hookDeadline = Deadline{"`hooks.timeoutSeconds`, or at once if the Job fails", func(o *Operation) time.Duration {
-		if o.awaitedJob().Phase == nodeops.JobFailed {
+		if awaitedJob(o).Phase == nodeops.JobFailed {
 			return -1
 		}
 
@@ -20,7 +20,7 @@ var (
 	hookStuck = Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
 		remedy := "Resolve that, or abort the operation"
 
-		if phase := o.awaitedJob().Phase; phase == nodeops.JobFailed || phase == nodeops.JobRunning {
+		if phase := awaitedJob(o).Phase; phase == nodeops.JobFailed || phase == nodeops.JobRunning {
 			remedy = "Delete the Job to run it again, or abort the operation"
 		}
 
@@ -29,7 +29,7 @@ var (
 )
 
 // awaitedJob returns the Job whose result the running step needs.
-func (o *Operation) awaitedJob() nodeops.Job {
+func awaitedJob(o *Operation) nodeops.Job {
 	if o.State.Record.Step == nodeops.StepBeforeHook {
 		return o.Jobs[nodeops.HookBeforeDrain]
 	}
@@ -37,20 +37,20 @@ func (o *Operation) awaitedJob() nodeops.Job {
 	return o.Jobs[nodeops.HookAfterReboot]
 }
 
-// beforeDrainHook precedes StepPrepare, so that the checks before the drain are as fresh after a slow Job as without one.
-func (o *Operation) beforeDrainHook() Decision {
+// beforeHookStep precedes StepPrepare, so that the checks before the drain are as fresh after a slow Job as without one.
+func beforeHookStep(o *Operation) Decision {
 	switch {
 	case !o.State.Record.Hooks.Open():
-		return o.openHooks()
-	case o.hookDone(nodeops.HookBeforeDrain):
+		return openHooks(o)
+	case hookDone(o, nodeops.HookBeforeDrain):
 		return store(o.State.At(nodeops.StepPrepare, o.Now))
 	default:
-		return o.awaitHook(nodeops.HookBeforeDrain)
+		return awaitHook(o, nodeops.HookBeforeDrain)
 	}
 }
 
 // openHooks needs both templates, so that the first Job starts only if the second can be created too.
-func (o *Operation) openHooks() Decision {
+func openHooks(o *Operation) Decision {
 	s := o.State
 
 	switch {
@@ -68,33 +68,33 @@ func (o *Operation) openHooks() Decision {
 	return store(s.At(nodeops.StepBeforeHook, o.Now))
 }
 
-// afterRebootHook waits until the first Job has no Pods left, which could otherwise redo what the second undoes.
-func (o *Operation) afterRebootHook() Decision {
+// afterHookStep waits until the first Job has no Pods left, which could otherwise redo what the second undoes.
+func afterHookStep(o *Operation) Decision {
 	if o.State.Record.Hooks.BeforeDrain.IsDefined() {
 		switch first := o.Jobs[nodeops.HookBeforeDrain]; first.Phase {
 		case nodeops.JobRunning:
 			return Decision{o.State.WithMessage("stopping Job %s", first.Name), StopHook{}}
 		case nodeops.JobUnknown, nodeops.JobTerminating:
-			return o.awaitHook(nodeops.HookBeforeDrain)
+			return awaitHook(o, nodeops.HookBeforeDrain)
 		case nodeops.JobAbsent, nodeops.JobFailed, nodeops.JobSucceeded:
 		}
 	}
 
-	if !o.hookDone(nodeops.HookAfterReboot) {
-		return o.awaitHook(nodeops.HookAfterReboot)
+	if !hookDone(o, nodeops.HookAfterReboot) {
+		return awaitHook(o, nodeops.HookAfterReboot)
 	}
 
 	closed := *o
 	closed.State.Record.Hooks = nodeops.HookRecord{}
 
-	return store(closed.restored())
+	return store(afterRestore(&closed))
 }
 
-func (o *Operation) hookDone(hook nodeops.Hook) bool {
+func hookDone(o *Operation, hook nodeops.Hook) bool {
 	return !o.State.Record.Hooks.Template(hook).IsDefined() || o.Jobs[hook].Phase == nodeops.JobSucceeded
 }
 
-func (o *Operation) awaitHook(hook nodeops.Hook) Decision {
+func awaitHook(o *Operation, hook nodeops.Hook) Decision {
 	job := o.Jobs[hook]
 
 	switch job.Phase {

@@ -13,23 +13,23 @@ import (
 // An application or an interruptible node can fail at any time, so a change is blamed only if the symptom follows it: the symptom ends
 // when the change is undone on that node, and returns with a second attempt.
 
-// secondAttempt reports whether the running work was undone once because applications failed.
-func (o *Operation) secondAttempt() bool {
+// isSecondAttempt reports whether the running work was undone once because applications failed.
+func (o *Operation) isSecondAttempt() bool {
 	record := &o.State.Record
 
 	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
-// symptoms returns the outages that count against the operation. Try mode is cheap to undo, so any outage is worth that test. In the second
+// relevantOutages returns the outages that count against the operation. Try mode is cheap to undo, so any outage is worth that test. In the second
 // attempt, an application counts only if it has followed the change so far.
-func (o *Operation) symptoms() nodeops.Outages {
+func (o *Operation) relevantOutages() nodeops.Outages {
 	record := &o.State.Record
 
 	return slices.DeleteFunc(slices.Clone(o.Outages), func(outage nodeops.Outage) bool {
 		switch {
 		case outage.Conclusive():
 			return false
-		case o.secondAttempt() && !record.Trial.Investigation.IsSuspect(outage.Workload):
+		case o.isSecondAttempt() && !record.Trial.Investigation.IsSuspect(outage.Workload):
 			return true
 		case record.Step == nodeops.StepTry && o.canTakeBack():
 			return outage.Unread
@@ -40,14 +40,14 @@ func (o *Operation) symptoms() nodeops.Outages {
 }
 
 // investigationOf returns the zero value if the harm needs no further evidence.
-func (o *Operation) investigationOf(harm nodeops.Harm) nodeops.Investigation {
+func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	record := &o.State.Record
 	investigation := nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: harm.Problem}
 	onlyApplications := harm.Check == health.CheckWorkloads && !slices.ContainsFunc(o.Outages, nodeops.Outage.Conclusive)
 
 	if record.Step == nodeops.StepTry {
 		investigation.Phase = nodeops.InvestigationUndoing
-		onlyApplications = onlyApplications && len(o.required().Except([]string{health.CheckWorkloads}).Failing()) == 0
+		onlyApplications = onlyApplications && len(o.requiredChecks().Except([]string{health.CheckWorkloads}).Failing()) == 0
 	}
 
 	switch nodeLost := o.Unreachable != "" || o.Node.GoingDown; {
@@ -55,8 +55,8 @@ func (o *Operation) investigationOf(harm nodeops.Harm) nodeops.Investigation {
 		return nodeops.Investigation{}
 	case nodeLost && record.Trial.MayBeReclaimed():
 		return investigation
-	case onlyApplications && !o.secondAttempt():
-		investigation.Key, investigation.Suspects = record.Work.Key, o.symptoms().Workloads()
+	case onlyApplications && !o.isSecondAttempt():
+		investigation.Key, investigation.Suspects = record.Work.Key, o.relevantOutages().Workloads()
 
 		return investigation
 	default:
@@ -64,19 +64,19 @@ func (o *Operation) investigationOf(harm nodeops.Harm) nodeops.Investigation {
 	}
 }
 
-// suspect has the change undone on this node if the harm needs evidence, and otherwise on all nodes.
-func (o *Operation) suspect(s nodeops.State, harm nodeops.Harm) nodeops.State {
-	if investigation := o.investigationOf(harm); investigation.Started() {
+// investigateOrBlame has the change undone on this node if the harm needs evidence, and otherwise on all nodes.
+func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
+	if investigation := investigationOf(o, harm); investigation.Started() {
 		s.History.Trial.Investigation = investigation
 
 		return s
 	}
 
-	return o.harmed(s, harm)
+	return blameChange(o, s, harm)
 }
 
 // mustCompare reports whether the operation has left the node without a change that is under investigation.
-func (o *Operation) mustCompare(s nodeops.State) bool {
+func mustCompare(o *Operation, s nodeops.State) bool {
 	trial := &s.History.Trial
 	undone := trial.Investigation.Phase == nodeops.InvestigationUndoing && s.Record.Step == nodeops.StepRecover
 	takenBack := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack && o.Assessment.Irreversible == ""
@@ -85,14 +85,14 @@ func (o *Operation) mustCompare(s nodeops.State) bool {
 }
 
 // startCompare keeps only the suspects among the workloads. Each leaves that list once it has recovered.
-func (o *Operation) startCompare(s nodeops.State) nodeops.State {
+func startCompare(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
 	s.Record.Workloads = s.History.Trial.Investigation.Suspects
 
 	return s.At(nodeops.StepCompare, o.Now)
 }
 
-func (o *Operation) compare() Decision {
+func compareStep(o *Operation) Decision {
 	s := o.State
 	s.Record.Workloads = o.Outages.Workloads()
 
@@ -102,12 +102,12 @@ func (o *Operation) compare() Decision {
 	case len(o.Outages) > 0:
 		return store(s.WithMessage("the change is reverted on this node, to see whether these workloads recover without it: %s", namesOf(o.Outages)))
 	default:
-		return store(o.compared(""))
+		return store(endComparison(o, ""))
 	}
 }
 
-// compared ends the operation, after which the scheduler grants the second attempt. A workload that cannot be read stays a suspect.
-func (o *Operation) compared(string) nodeops.State {
+// endComparison ends the operation, after which the scheduler grants the second attempt. A workload that cannot be read stays a suspect.
+func endComparison(o *Operation, _ string) nodeops.State {
 	s := o.State
 	investigation := &s.History.Trial.Investigation
 	investigation.Phase = nodeops.InvestigationUndone
@@ -115,19 +115,19 @@ func (o *Operation) compared(string) nodeops.State {
 	investigation.Suspects = slices.DeleteFunc(slices.Clone(investigation.Suspects), func(w nodeops.Workload) bool { return slices.Contains(investigation.Unexplained, w.String()) })
 
 	if len(investigation.Unexplained) > 0 {
-		s = blameSpared(s, investigation.Problem)
+		s = blameSparedObjects(s, investigation.Problem)
 	}
 
 	if o.Assessment.TakenBack {
-		s = o.takenBack(s)
+		s = withTrialTakenBack(o, s)
 	}
 
 	return s.Awaiting(o.Outages.Known()).End()
 }
 
 // withSuspects adds the suspects to the workloads of a second attempt. Their recent failure may have kept them out.
-func (o *Operation) withSuspects(s nodeops.State) nodeops.State {
-	if !o.secondAttempt() {
+func withSuspects(o *Operation, s nodeops.State) nodeops.State {
+	if !o.isSecondAttempt() {
 		return s
 	}
 
@@ -139,7 +139,7 @@ func (o *Operation) withSuspects(s nodeops.State) nodeops.State {
 
 // withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. It stops the rollout if
 // the change could not be taken back for that.
-func (o *Operation) withCurrentInvestigation(s nodeops.State) nodeops.State {
+func withCurrentInvestigation(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	untestable := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack
 

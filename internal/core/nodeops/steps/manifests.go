@@ -15,30 +15,30 @@ import (
 // StepSync, after the node has passed its checks. Restored ones cannot wait for that, because the node may need them to recover.
 
 // PendingSync returns what a sync has to do now.
-func (o *Operation) PendingSync() nodeops.ManifestSync { return o.withPendingSync().History.Sync }
+func (o *Operation) PendingSync() nodeops.ManifestSync { return withPendingSync(o).History.Sync }
 
 // withPendingSync records what the running work has done to the node's manifests.
-func (o *Operation) withPendingSync() nodeops.State {
+func withPendingSync(o *Operation) nodeops.State {
 	s := o.State
 	record, work := &s.Record, &s.Record.Work
 	sync := nodeops.ManifestSync{Since: nodeops.Stamp(o.Now), Introduced: s.History.Trial.Manifests.Since}
 
 	switch {
 	case !work.SyncsManifests(), record.Manifests.Noted == work.Key:
-	case o.applied(), record.Step == nodeops.StepSync:
+	case o.keepsNewConfig(), record.Step == nodeops.StepSync:
 		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
 		if work.TakesBack() {
-			sync.ToRevert, sync.Before.Objects = o.objectsToRevert(&s, sync.Before.Objects), nil
+			sync.ToRevert, sync.Before.Objects = objectsToRevert(o, &s, sync.Before.Objects), nil
 		}
 
 		record.Manifests = nodeops.ManifestProgress{Noted: work.Key}
 		s.History.Sync = sync.Including(s.History.Sync)
 	case o.Proven: // The objects belong to the node that had the change first.
-	case o.runsWork() && len(o.Manifests.Objects) > 0:
+	case o.runsNewConfig() && len(o.Manifests.Objects) > 0:
 		record.Manifests.Tried = o.Manifests.Objects
 	case record.Step == nodeops.StepRecover && len(record.Manifests.Tried) > 0:
 		tried := nodeops.Without(record.Manifests.Tried, record.Before.Manifests.Objects)
-		sync.ToRevert, record.Manifests.Tried = o.objectsToRevert(&s, tried), nil
+		sync.ToRevert, record.Manifests.Tried = objectsToRevert(o, &s, tried), nil
 	}
 
 	if trial := &s.History.Trial; o.Verdict.FailedRollouts[trial.Rollout] || o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) {
@@ -53,7 +53,7 @@ func (o *Operation) withPendingSync() nodeops.State {
 }
 
 // objectsToRevert returns the objects to revert now. During an investigation, the trial only remembers them.
-func (o *Operation) objectsToRevert(s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
+func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
 	if trial := &s.History.Trial; trial.Investigation.AwaitsComparison() {
 		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)
 
@@ -63,8 +63,8 @@ func (o *Operation) objectsToRevert(s *nodeops.State, objects []nodeops.ObjectRe
 	return objects
 }
 
-// blameSpared has the rollout taken back for a problem that outlasts the undo of an investigation, if the change's new objects may be its cause.
-func blameSpared(s nodeops.State, problem string) nodeops.State {
+// blameSparedObjects has the rollout taken back for a problem that outlasts the undo of an investigation, if the change's new objects may be its cause.
+func blameSparedObjects(s nodeops.State, problem string) nodeops.State {
 	if trial := &s.History.Trial; len(trial.Manifests.Spared) > 0 {
 		s.Failure = cmp.Or(s.Failure, trial.Failure(problem))
 	}
@@ -73,7 +73,7 @@ func blameSpared(s nodeops.State, problem string) nodeops.State {
 }
 
 // syncDue reports whether to attempt a pending sync outside StepSync.
-func (o *Operation) syncDue() bool {
+func syncDue(o *Operation) bool {
 	sync := &o.State.History.Sync
 	if !sync.Pending() || o.Now.Before(sync.Retry) {
 		return false
@@ -81,13 +81,13 @@ func (o *Operation) syncDue() bool {
 
 	prevented := o.Deleting || o.State.Abort || o.Unreachable != "" || o.Settings.Hold.Blocks()
 	rendering := len(sync.Manifests) > 0 && o.Now.Sub(sync.Since) < o.Timing.Settle
-	downloading := len(o.unchangedDownloads()) > 0 && o.Now.Sub(sync.Since) < downloadPeriod
+	downloading := len(unchangedDownloads(o)) > 0 && o.Now.Sub(sync.Since) < downloadPeriod
 
-	return o.keepsConfig() && !prevented && !rendering && !downloading
+	return configIsSettled(o) && !prevented && !rendering && !downloading
 }
 
-// keepsConfig reports whether the node's config is one to stay, as opposed to one that is outdated, on trial or has failed.
-func (o *Operation) keepsConfig() bool {
+// configIsSettled reports whether the node's config is one to stay, as opposed to one that is outdated, on trial or has failed.
+func configIsSettled(o *Operation) bool {
 	switch s := &o.State; s.Record.Step {
 	case nodeops.StepRecover, nodeops.StepRetest:
 		return true
@@ -100,33 +100,33 @@ func (o *Operation) keepsConfig() bool {
 	}
 }
 
-func (o *Operation) syncManifests() Decision {
+func syncStep(o *Operation) Decision {
 	if o.mustYieldToRevert() {
 		return store(o.abandon(o.State))
 	}
 
-	if unchanged := o.unchangedDownloads(); len(unchanged) > 0 && o.elapsed() < downloadPeriod {
+	if unchanged := unchangedDownloads(o); len(unchanged) > 0 && o.elapsed() < downloadPeriod {
 		return o.wait("waiting for Talos to download manifest %s", prose.Names(unchanged))
 	}
 
-	return o.attemptSync(o.withManifestWorkloads(o.State))
+	return attemptSync(o, withManifestWorkloads(o, o.State))
 }
 
-func (o *Operation) attemptSync(s nodeops.State) Decision {
-	if unchanged := prose.Names(o.unchangedDownloads()); unchanged != "" {
+func attemptSync(o *Operation, s nodeops.State) Decision {
+	if unchanged := prose.Names(unchangedDownloads(o)); unchanged != "" {
 		s = s.WithWarning("manifest "+unchanged+" has a new URL, but its old content", "if they differ, Talos has failed to download it")
 	}
 
 	return Decision{s, SyncManifests{}}
 }
 
-// synced continues after a successful sync.
-func (o *Operation) synced(s nodeops.State) nodeops.State {
+// afterSync continues after a successful sync.
+func afterSync(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Sync = nodeops.ManifestSync{}
 
 	switch s.Record.Step {
 	case nodeops.StepSync:
-		return o.returnToService(s)
+		return returnToService(o, s)
 	case nodeops.StepRecover:
 		return s.At(nodeops.StepRecover, o.Now) // The recovery may only begin now.
 	default:
@@ -134,8 +134,8 @@ func (o *Operation) synced(s nodeops.State) nodeops.State {
 	}
 }
 
-// syncFailed keeps what the next attempt needs. This one may have updated some workloads.
-func (o *Operation) syncFailed(attempted nodeops.State, problem string) nodeops.State {
+// afterFailedSync keeps what the next attempt needs. This one may have updated some workloads.
+func afterFailedSync(o *Operation, attempted nodeops.State, problem string) nodeops.State {
 	s := o.State
 	s.Record.Workloads, s.Record.Manifests = attempted.Record.Workloads, attempted.Record.Manifests
 	s.History.Sync, s.History.Trial, s.History.Awaited = attempted.History.Sync, attempted.History.Trial, attempted.History.Awaited
@@ -153,7 +153,7 @@ const downloadPeriod = 30 * time.Second
 
 // unchangedDownloads names the manifests that Talos may not have downloaded again. It keeps the old content until that succeeds, which
 // looks the same as a new URL with equal content.
-func (o *Operation) unchangedDownloads() []string {
+func unchangedDownloads(o *Operation) []string {
 	var names []string
 
 	for name, digest := range o.Manifests.Downloads {
@@ -169,7 +169,7 @@ func (o *Operation) unchangedDownloads() []string {
 
 // withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
 // Those that have no available pod hold up nothing, and the first node checks them later.
-func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
+func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	recorded := slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests })
 
 	for _, w := range o.Workloads {
@@ -184,9 +184,9 @@ func (o *Operation) withManifestWorkloads(s nodeops.State) nodeops.State {
 	return s
 }
 
-// manifestTrial adds a stage to the earlier ones of a change. A Kubernetes upgrade is left out, because it is not worth taking back for a
+// manifestTrialOf adds a stage to the earlier ones of a change. A Kubernetes upgrade is left out, because it is not worth taking back for a
 // node that it has not reached.
-func (o *Operation) manifestTrial(work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
+func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
 	earlier.Spared, earlier.RevertedObjects = nil, nodeops.RevertedObjects{}
 
 	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0

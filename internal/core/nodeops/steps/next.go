@@ -140,7 +140,7 @@ func (o *Operation) Reads() Reads {
 		return reads &^ ReadsStorage
 	case record.Step == nodeops.StepVerify && record.Work.Reboots():
 		return reads &^ ReadsOutages // they may need the node back in service
-	case record.Step == nodeops.StepApply && !o.checksWorkloads():
+	case record.Step == nodeops.StepApply && !checksWorkloads(o):
 		return reads &^ ReadsWorkloads
 	case record.Step == nodeops.StepRetest && !record.Canary.Wanted():
 		return reads &^ ReadsCanary
@@ -162,22 +162,22 @@ func (o *Operation) Interrupts(d Decision) bool {
 func Next(o Operation) Decision {
 	previous := o.State.Record
 
-	o.State.History.Replaced = o.replaced()
+	o.State.History.Replaced = currentReplaced(&o)
 
-	o.State = o.withPendingSync()
-	if o.syncDue() {
-		return o.attemptSync(o.State)
+	o.State = withPendingSync(&o)
+	if syncDue(&o) {
+		return attemptSync(&o, o.State)
 	}
 
-	d := o.next()
-	d.State = o.ended(&previous, d.State)
+	d := decide(&o)
+	d.State = completeIfEnded(&o, &previous, d.State)
 
 	return d
 }
 
-// ended completes the state if it ends an operation. Work that must not be reversed passes a stopped rollout, so only a growing delay
+// completeIfEnded completes the state if it ends an operation. Work that must not be reversed passes a stopped rollout, so only a growing delay
 // keeps it from looping if it has no effect.
-func (o *Operation) ended(previous *nodeops.Record, s nodeops.State) nodeops.State {
+func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) nodeops.State {
 	s.History.Repull = s.History.Repull || s.Failure.PulledImages()
 
 	if previous.ID == "" || s.Running() {
@@ -211,36 +211,38 @@ func (o *Operation) ended(previous *nodeops.Record, s nodeops.State) nodeops.Sta
 	return s
 }
 
-func (o *Operation) next() Decision {
+func decide(o *Operation) Decision {
 	rules := RulesOf(o.State.Record.Step)
 
 	switch {
 	case !o.State.Running():
-		return o.idle()
+		return decideWhileIdle(o)
 	case o.State.Abort:
-		return store(o.abort())
+		return store(abort(o))
 	case o.Deleting && rules.Step != nodeops.StepRestore && rules.Step != nodeops.StepAfterHook:
 		return store(o.abandon(o.State)) // Longhorn cannot evict replicas from a drained node
 	case rules.run == nil:
 		return store(o.State.Stuck("this release of Ichor does not know the step; restore the release that started the operation"))
-	case rules.Cancelable && o.canceled():
+	case rules.Cancelable && isCanceled(o):
 		return store(o.abandon(o.State))
-	case o.offline():
-		return o.waitForNetwork()
-	case o.mustGoBack():
-		return store(o.goBack(o.State))
-	case o.mustDeferCleanup():
-		return store(o.deferCleanup())
+	case managerIsOffline(o):
+		return waitForNetwork(o)
+	case mustGoBack(o):
+		return store(goBack(o, o.State))
+	case mustDeferCleanup(o):
+		return store(deferCleanup(o))
 	default:
-		return o.restoreDefaultFirst(o.rebootIfRequested(o.enforceDeadline(rules.run(o))))
+		return restoreDefaultFirst(o, rebootIfRequested(o, enforceDeadline(o, rules.run(o))))
 	}
 }
 
-// offline reports whether the manager's own network explains why the node is unreachable.
-func (o *Operation) offline() bool { return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline) }
+// managerIsOffline reports whether the manager's own network explains why the node is unreachable.
+func managerIsOffline(o *Operation) bool {
+	return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline)
+}
 
 // waitForNetwork enforces no deadline, and forgets any harm that the start of the outage explains.
-func (o *Operation) waitForNetwork() Decision {
+func waitForNetwork(o *Operation) Decision {
 	if o.State.Record.Harm.Severity < health.Restarting {
 		o.State.Record.Harm = nodeops.Harm{}
 	}
@@ -251,7 +253,7 @@ func (o *Operation) waitForNetwork() Decision {
 }
 
 // enforceDeadline replaces a decision to keep waiting with the consequence of the step's deadline, once that has passed.
-func (o *Operation) enforceDeadline(d Decision) Decision {
+func enforceDeadline(o *Operation, d Decision) Decision {
 	before, after := &o.State.Record, &d.State.Record
 	if after.Step != before.Step || !after.Since.Equal(before.Since) {
 		return d
@@ -260,7 +262,7 @@ func (o *Operation) enforceDeadline(d Decision) Decision {
 	rules := RulesOf(after.Step)
 	waitingSince := cmp.Or(after.Progress.Time, after.Since)
 
-	if o.Now.Sub(waitingSince) <= rules.Deadline.of(o) || o.finishing(d) {
+	if o.Now.Sub(waitingSince) <= rules.Deadline.of(o) || onlyNeedsToStayHealthy(o, d) {
 		after.Stuck = false
 
 		return d
@@ -290,8 +292,8 @@ func (o Operation) TimeoutOf(s nodeops.State) time.Duration {
 	return max(rules.Deadline.of(&o), 0)
 }
 
-// finishing reports whether a node is healthy and only has to stay so. It gets one more period for that, except in try mode.
-func (o *Operation) finishing(d Decision) bool {
+// onlyNeedsToStayHealthy reports whether a node is healthy and only has to stay so. It gets one more period for that, except in try mode.
+func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	record := &d.State.Record
 	if record.Step == nodeops.StepTry || record.Healthy.Since.IsZero() {
 		return false
@@ -300,8 +302,8 @@ func (o *Operation) finishing(d Decision) bool {
 	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
 }
 
-// current returns the state of an idle Machine, with its failure and its trial brought up to date.
-func (o *Operation) current() nodeops.State {
+// refreshedState returns the state of an idle Machine, with its failure and its trial brought up to date.
+func refreshedState(o *Operation) nodeops.State {
 	s := o.State
 	s.Abort = false
 
@@ -310,7 +312,7 @@ func (o *Operation) current() nodeops.State {
 		s.Failure = nodeops.Failure{}
 	}
 
-	if o.rolledBackLater() {
+	if rolledBackLater(o) {
 		message := "the node was upgraded to " + o.Assessment.Target.String() + " but now runs " + o.Node.String()
 		s.Failure = nodeops.Failure{Kind: nodeops.KindUpgrade, Goal: s.History.Upgraded, Message: message}
 		s.History.Upgraded = ""
@@ -320,17 +322,17 @@ func (o *Operation) current() nodeops.State {
 		s.History.InstalledUpgrade = nil
 	}
 
-	s = o.withCurrentWarnings(o.withCurrentInvestigation(o.withCarriedTrial(s)))
+	s = withCurrentWarnings(o, withCurrentInvestigation(o, withCarriedTrial(o, s)))
 
 	if o.Assessment.TakenBack {
-		s = o.takenBack(s)
+		s = withTrialTakenBack(o, s)
 	}
 
 	return s
 }
 
-// idle decides for a Machine on which no operation runs.
-func (o *Operation) idle() Decision {
+// decideWhileIdle decides for a Machine on which no operation runs.
+func decideWhileIdle(o *Operation) Decision {
 	// The assessment is for the later trial, so nothing else is decided from it.
 	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
 		o.State.History.Trial = trial
@@ -338,17 +340,17 @@ func (o *Operation) idle() Decision {
 		return store(o.State)
 	}
 
-	s := o.current()
+	s := refreshedState(o)
 
 	if o.Granted == "" || o.Granted == s.History.Last {
-		return store(o.resumeCleanup(s))
+		return store(resumeCleanup(o, s))
 	}
 
-	return o.takeGrant(s)
+	return takeGrant(o, s)
 }
 
 // takeGrant starts or declines a granted operation.
-func (o *Operation) takeGrant(s nodeops.State) Decision {
+func takeGrant(o *Operation, s nodeops.State) Decision {
 	work := o.Assessment.Work
 
 	// The scheduler decides whether work is urgent, and the ID of its grant tells.
@@ -363,21 +365,21 @@ func (o *Operation) takeGrant(s nodeops.State) Decision {
 	stopped := s.Failure.Kind == work.Kind && !work.TakesBack()
 
 	if o.Deleting || grantedForOtherWork || stopped {
-		s = o.current()
+		s = refreshedState(o)
 		s.History.Last = o.Granted
 
 		return store(s)
 	}
 
-	o.State = o.start(s, work)
-	o.State = o.checkPlacement()
+	o.State = startOperation(o, s, work)
+	o.State = checkPlacement(o)
 
 	// StepApply would read nothing for such a change, and skipping it saves a write on every node of a large fleet.
-	checksWorkloads := o.checksWorkloads() && (!o.Proven || o.secondAttempt())
+	checksWorkloads := checksWorkloads(o) && (!o.Proven || o.isSecondAttempt())
 	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !checksWorkloads {
 		o.Disruption.Work = &o.State.Record.Work
 
-		return o.enforceDeadline(o.apply())
+		return enforceDeadline(o, applyStep(o))
 	}
 
 	return store(o.State)
@@ -388,13 +390,13 @@ func (o *Operation) NeedsOnlyPoll(work nodeops.Work) bool {
 	return work.Light() && !o.Disruption.ControlPlane && len(work.Probes) == 0
 }
 
-func (o *Operation) rolledBackLater() bool {
+func rolledBackLater(o *Operation) bool {
 	goal := o.State.History.Upgraded
 
 	return goal != "" && goal == o.Assessment.Goals[nodeops.KindUpgrade] && o.Assessment.Outdated()
 }
 
-func (o *Operation) start(s nodeops.State, work nodeops.Work) nodeops.State {
+func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.State {
 	provenHarmless := work.Light() && o.Proven
 	if work.Urgent() || provenHarmless || o.Verdict.Insisted {
 		work.Probes = nil
@@ -406,13 +408,13 @@ func (o *Operation) start(s nodeops.State, work nodeops.Work) nodeops.State {
 	}
 
 	s.Record = nodeops.Record{
-		ID: o.Granted, Work: work, Trial: o.trialOf(work),
+		ID: o.Granted, Work: work, Trial: trialOf(o, work),
 		Before: nodeops.Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
 	}
 	s.History.Postponed = nil
 	s.History.Warning, s.History.Warned = "", time.Time{}
 
-	if o.needsCanary(&work) {
+	if needsCanary(o, &work) {
 		s.Record.Canary.Started = nodeops.Stamp(o.Now)
 	}
 
@@ -428,18 +430,18 @@ func (o *Operation) start(s nodeops.State, work nodeops.Work) nodeops.State {
 		return s.At(nodeops.StepPull, o.Now)
 	}
 
-	return s.At(o.afterPull(&s.Record), o.Now)
+	return s.At(stepAfterPull(o, &s.Record), o.Now)
 }
 
-func (o *Operation) afterPull(record *nodeops.Record) nodeops.Step {
+func stepAfterPull(o *Operation, record *nodeops.Record) nodeops.Step {
 	if record.Canary.Wanted() {
 		return nodeops.StepCanaryBefore
 	}
 
-	return o.afterCanary(record.Work)
+	return stepAfterCanary(o, record.Work)
 }
 
-func (o *Operation) afterCanary(work nodeops.Work) nodeops.Step {
+func stepAfterCanary(o *Operation, work nodeops.Work) nodeops.Step {
 	switch {
 	case !work.Reboots():
 		return nodeops.StepApply
@@ -450,14 +452,14 @@ func (o *Operation) afterCanary(work nodeops.Work) nodeops.Step {
 	}
 }
 
-func (o *Operation) pull() Decision { return Decision{o.State, Pull{Afresh: o.State.History.Repull}} }
+func pullStep(o *Operation) Decision { return Decision{o.State, Pull{Afresh: o.State.History.Repull}} }
 
-// canceled reports whether the work is no longer wanted or allowed, and has not happened by other means.
-func (o *Operation) canceled() bool {
+// isCanceled reports whether the work is no longer wanted or allowed, and has not happened by other means.
+func isCanceled(o *Operation) bool {
 	record := &o.State.Record
 
 	switch {
-	case record.Step == nodeops.StepRecheck && o.rebooted(), !record.Work.Reboots() && o.applied():
+	case record.Step == nodeops.StepRecheck && o.rebooted(), !record.Work.Reboots() && o.keepsNewConfig():
 		return false
 	case o.Granted != record.ID, o.Settings.Hold.Blocks():
 		return true
@@ -466,14 +468,14 @@ func (o *Operation) canceled() bool {
 		return true
 	}
 
-	return o.unknown() == "" && o.Assessment.Work.Key != record.Work.Key
+	return o.whyUnknown() == "" && o.Assessment.Work.Key != record.Work.Key
 }
 
-// unknown is why the node or its desired state could not be read.
-func (o *Operation) unknown() string { return cmp.Or(o.Unreachable, o.Unassessed) }
+// whyUnknown is why the node or its desired state could not be read.
+func (o *Operation) whyUnknown() string { return cmp.Or(o.Unreachable, o.Unassessed) }
 
-// unsafe is what speaks against disrupting the node now.
-func (o *Operation) unsafe() string {
+// whyUnsafe is what speaks against disrupting the node now.
+func (o *Operation) whyUnsafe() string {
 	if o.Node.GoingDown {
 		return "the node is installing, rebooting or shutting down"
 	}
@@ -484,10 +486,10 @@ func (o *Operation) unsafe() string {
 
 	// No Disruption is read for a light change on a worker, which endangers nothing.
 	if o.Disruption.Work == nil {
-		return o.unknown()
+		return o.whyUnknown()
 	}
 
-	return cmp.Or(o.unknown(), o.Disruption.Check().Message)
+	return cmp.Or(o.whyUnknown(), o.Disruption.Check().Message)
 }
 
 func (o *Operation) elapsed() time.Duration { return o.Now.Sub(o.State.Record.Since) }
@@ -508,5 +510,5 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 		return false
 	}
 
-	return decision.State.Record.Step != step || is[Drain](decision.Action) && evictsPods
+	return decision.State.Record.Step != step || actionIs[Drain](decision.Action) && evictsPods
 }

@@ -12,11 +12,11 @@ import (
 func (o *Operation) StartsChange() bool {
 	granted := o.Granted == nodeops.OperationID(o.Assessment.Work, o.State.History)
 
-	return granted && !o.State.Running() && o.trialOf(o.Assessment.Work) != nil
+	return granted && !o.State.Running() && trialOf(o, o.Assessment.Work) != nil
 }
 
 // checkPlacement ends an operation at its start if a workload would lose its last node. If the user insists, it only warns.
-func (o *Operation) checkPlacement() nodeops.State {
+func checkPlacement(o *Operation) nodeops.State {
 	const problem = "with the new labels and taints, no Node can run these workloads"
 
 	s := o.State.WithWarning("the new labels and taints are not checked", o.PlacementUnknown)
@@ -27,5 +27,5 @@ func (o *Operation) checkPlacement() nodeops.State {
 
 	s.History.Trial = *s.Record.Trial
 
-	return o.harmed(s, nodeops.Harm{Problem: problem + ": " + prose.Names(o.Stranded), Check: health.CheckWorkloads}).End()
+	return blameChange(o, s, nodeops.Harm{Problem: problem + ": " + prose.Names(o.Stranded), Check: health.CheckWorkloads}).End()
 }

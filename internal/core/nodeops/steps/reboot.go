@@ -18,15 +18,15 @@ func (o *Operation) upgradeInstalled() bool {
 // stillUp reports whether the node shows no sign of a reboot.
 func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.GoingDown }
 
-// install runs only if the installer's stream was lost. The call is never repeated; the reboot shows its result.
-func (o *Operation) install() Decision {
+// installStep runs only if the installer's stream was lost. The call is never repeated; the reboot shows its result.
+func installStep(o *Operation) Decision {
 	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.Grace
 
 	switch {
 	case o.rebooted():
-		return store(o.booted(o.installed(o.State, false)))
+		return store(afterBooting(o, afterInstall(o, o.State, false)))
 	case installerEnded:
-		return store(o.installed(o.State, false))
+		return store(afterInstall(o, o.State, false))
 	case o.elapsed() > o.Settings.ReadyTimeout:
 		return o.wait("the installer has not ended after %s", o.Settings.ReadyTimeout)
 	default:
@@ -34,26 +34,26 @@ func (o *Operation) install() Decision {
 	}
 }
 
-func (o *Operation) recheck() Decision {
+func recheckStep(o *Operation) Decision {
 	switch {
 	case o.rebooted():
-		return store(o.booted(o.State))
+		return store(afterBooting(o, o.State))
 	case o.Uncordoned:
 		return store(o.State.At(nodeops.StepDrain, o.Now)) // for example, the user uncordoned the node during a pause
-	case o.unsafe() != "":
-		return o.awaitSafety()
+	case o.whyUnsafe() != "":
+		return awaitSafety(o)
 	default:
 		return Decision{o.State.At(nodeops.StepReboot, o.Now), Reboot{}}
 	}
 }
 
-func (o *Operation) reboot() Decision {
+func rebootStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
 
 	switch {
 	case o.rebooted():
-		return store(o.booted(s))
+		return store(afterBooting(o, s))
 	case !callLost:
 		return store(s)
 	case s.Record.LostCalls == maxLostCalls:
@@ -69,7 +69,7 @@ func (o *Operation) reboot() Decision {
 	return store(s.At(nodeops.StepRecheck, o.Now))
 }
 
-func (o *Operation) booted(s nodeops.State) nodeops.State {
+func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 	if installed := s.History.InstalledUpgrade; installed != nil {
 		s.Record.Unconfirmed = installed.Unconfirmed
 		s.History.InstalledUpgrade = nil
@@ -95,8 +95,8 @@ func (o *Operation) booted(s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepVerify, o.Now)
 }
 
-// installed returns the state after the installer has ended without a known failure.
-func (o *Operation) installed(s nodeops.State, confirmed bool) nodeops.State {
+// afterInstall returns the state after the installer has ended without a known failure.
+func afterInstall(o *Operation, s nodeops.State, confirmed bool) nodeops.State {
 	s.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
 
 	return s.At(nodeops.StepRecheck, o.Now)

@@ -17,18 +17,18 @@ import (
 
 func (o *Operation) repairHint() string {
 	if o.Unreachable != "" {
-		return o.consoleHint()
+		return consoleHint(o)
 	}
 
 	if !o.State.Record.AwaitsReadiness() {
 		return "Repair the node, correct the change, or abort the operation"
 	}
 
-	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), o.forwardHint())
+	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), etcdConvertedHint(o))
 }
 
 // bootTimeout shortens the wait for a node that has booted, if waiting is unlikely to help, or holds up the repair of an outage.
-func (o *Operation) bootTimeout(timeout time.Duration) time.Duration {
+func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
 		return check.GivenUp || check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
 	}
@@ -37,22 +37,22 @@ func (o *Operation) bootTimeout(timeout time.Duration) time.Duration {
 	}
 	outage := o.Disruption.ControlPlane && o.Verdict.EndpointFails
 
-	switch checks := o.required(); {
+	switch checks := o.requiredChecks(); {
 	case !o.State.Record.Work.Reboots():
 		return timeout
 	case slices.ContainsFunc(checks, givenUp):
 		return -1
 	case slices.ContainsFunc(checks, etcdCrashes):
 		return min(timeout, o.Timing.TryTimeout)
-	case outage && (slices.Contains(checks.Failing(), health.CheckTime) || o.mayBeRepaired() || o.rebootRequested()):
+	case outage && (slices.Contains(checks.Failing(), health.CheckTime) || o.nextWorkMayRepair() || o.rebootRequested()):
 		return min(timeout, o.Timing.RestartTimeout)
 	default:
 		return timeout
 	}
 }
 
-// mayBeRepaired reports whether the user has changed something that only the next operation can bring to the node.
-func (o *Operation) mayBeRepaired() bool {
+// nextWorkMayRepair reports whether the user has changed something that only the next operation can bring to the node.
+func (o *Operation) nextWorkMayRepair() bool {
 	next, record := &o.Assessment.Work, &o.State.Record
 	ownReboot := next.Kind == nodeops.KindReboot && record.AwaitsReadiness()
 	changesNode := next.Pending() && next.Purpose != nodeops.PurposeInstallerImage
@@ -67,9 +67,9 @@ func (o *Operation) rebootRequested() bool {
 }
 
 // rebootIfRequested replaces the decision to stay stuck after a boot with the reboot that the user has requested.
-func (o *Operation) rebootIfRequested(d Decision) Decision {
+func rebootIfRequested(o *Operation, d Decision) Decision {
 	s := d.State
-	if !s.Record.Stuck || !s.Record.AwaitsReadiness() || !o.rebootRequested() || o.problem().Problem == "" {
+	if !s.Record.Stuck || !s.Record.AwaitsReadiness() || !o.rebootRequested() || o.worstProblem().Problem == "" {
 		return d
 	}
 
@@ -82,13 +82,13 @@ func (o *Operation) rebootIfRequested(d Decision) Decision {
 	return Decision{s.At(nodeops.StepRebootAgain, o.Now), RebootAgain{}}
 }
 
-// rebootAgain leaves the request pending if the call has had no effect.
-func (o *Operation) rebootAgain() Decision {
+// rebootAgainStep leaves the request pending if the call has had no effect.
+func rebootAgainStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
 
 	switch {
-	case o.unknown() != "":
+	case o.whyUnknown() != "":
 		return store(s)
 	case o.rebooted():
 		s.History.Rebooted = o.Assessment.Goals[nodeops.KindReboot]
@@ -104,17 +104,17 @@ func (o *Operation) rebootAgain() Decision {
 }
 
 // mustDeferCleanup reports whether the cleanup waits for the Kubernetes API, and thereby holds up an abort or the API's repair.
-func (o *Operation) mustDeferCleanup() bool {
+func mustDeferCleanup(o *Operation) bool {
 	record := &o.State.Record
 	cleansUp := record.Step == nodeops.StepRestore || record.Step == nodeops.StepAfterHook
 	needsRepair := o.Disruption.ControlPlane && o.Node.NotReady != ""
-	repairWaits := needsRepair && o.mayBeRepaired() && !o.Assessment.Work.GoesBack()
+	repairWaits := needsRepair && o.nextWorkMayRepair() && !o.Assessment.Work.GoesBack()
 
 	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.Cleanup || repairWaits)
 }
 
 // deferCleanup ends the operation, and keeps what StepRestore and the second hook need. The ID is part of the names of the hooks' Jobs.
-func (o *Operation) deferCleanup() nodeops.State {
+func deferCleanup(o *Operation) nodeops.State {
 	s := o.State
 	s.Record.Verified = false
 	s.History.DeferredCleanup = &nodeops.Record{
@@ -127,7 +127,7 @@ func (o *Operation) deferCleanup() nodeops.State {
 }
 
 // resumeCleanup needs no lease entry, because it disrupts nothing.
-func (o *Operation) resumeCleanup(s nodeops.State) nodeops.State {
+func resumeCleanup(o *Operation, s nodeops.State) nodeops.State {
 	possible := !o.Verdict.EndpointFails || o.Deleting
 	if s.History.DeferredCleanup == nil || !possible {
 		return s

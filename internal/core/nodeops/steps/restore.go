@@ -7,20 +7,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-func (o *Operation) restore() Decision { return Decision{o.State, Restore{}} }
+func restoreStep(o *Operation) Decision { return Decision{o.State, Restore{}} }
 
-func (o *Operation) restored() nodeops.State {
+func afterRestore(o *Operation) nodeops.State {
 	if o.State.Record.Hooks.Open() || o.State.Record.Storage == nil || o.Deleting {
-		return o.finish(o.State)
+		return finishWithHook(o, o.State)
 	}
 
 	return o.State.At(nodeops.StepHeal, o.Now)
 }
 
-func (o *Operation) heal() Decision {
+func healStep(o *Operation) Decision {
 	s := o.State
 	if o.Disruption.Longhorn == nil || s.Record.Storage == nil {
-		return store(o.conclude(s))
+		return store(finishWithTests(o, s))
 	}
 
 	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.Storage)
@@ -31,7 +31,7 @@ func (o *Operation) heal() Decision {
 
 	switch {
 	case verdict.OK():
-		return store(o.conclude(s))
+		return store(finishWithTests(o, s))
 	case o.mustYieldToRevert():
 		return store(s.End())
 	case verdict.Has(storage.ReasonDiskChanged):
@@ -41,13 +41,13 @@ func (o *Operation) heal() Decision {
 
 		return store(s.WithFailure("storage did not recover after the reboot: %s", verdict.Message()).End())
 	default:
-		return store(o.tracking(verdict).WithMessage("waiting for storage to recover: %s", verdict.Message()))
+		return store(withProgress(o, verdict).WithMessage("waiting for storage to recover: %s", verdict.Message()))
 	}
 }
 
-// tracking restarts the step's deadline if Longhorn has less left to do than ever before, or has found more volumes to work on. A
+// withProgress restarts the step's deadline if Longhorn has less left to do than ever before, or has found more volumes to work on. A
 // rebuild that starts over is no progress.
-func (o *Operation) tracking(verdict storage.Verdict) nodeops.State {
+func withProgress(o *Operation, verdict storage.Verdict) nodeops.State {
 	s := o.State
 	best := s.Record.Progress
 	volumes := len(verdict.Blocking())

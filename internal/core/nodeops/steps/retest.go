@@ -24,28 +24,28 @@ var (
 	}}
 
 	stillBroken = Consequence{"The operation ends, and the plan reports what still fails", func(o *Operation, cause string) nodeops.State {
-		return retested(o.State, cmp.Or(o.remainingProblem(), o.State.Record.Canary.Cause, cause))
+		return endRetest(o.State, cmp.Or(remainingProblem(o), o.State.Record.Canary.Cause, cause))
 	}}
 )
 
 // mustRetest reports whether the operation has left the node without the change that failed on it.
-func (o *Operation) mustRetest(s nodeops.State) bool {
+func mustRetest(o *Operation, s nodeops.State) bool {
 	failedHere := s.Failure.Check != "" && s.Failure.Goal == s.Record.Work.Goal
 
-	return failedHere && o.wentBack(&s) && !o.State.Abort && !o.superseded()
+	return failedHere && wentBack(o, &s) && !o.State.Abort && !o.superseded()
 }
 
 // wentBack reports whether the node is as close to its last good config as it can get.
-func (o *Operation) wentBack(s *nodeops.State) bool {
+func wentBack(o *Operation, s *nodeops.State) bool {
 	if withoutTrial := s.Record.Trial == nil && !s.Record.Work.TakesBack(); withoutTrial {
-		return o.Node.Active != nil && !o.runsWork()
+		return o.Node.Active != nil && !o.runsNewConfig()
 	}
 
 	return o.Assessment.TakenBack || nodeops.Hash(o.Node.Active) == cmp.Or(s.Record.Trial, &s.History.Trial).Previous
 }
 
 // startRetest adds the failed check to those that every node passes.
-func (o *Operation) startRetest(s nodeops.State) nodeops.State {
+func startRetest(o *Operation, s nodeops.State) nodeops.State {
 	s.Failure.Retest = nodeops.Retest{}
 	s.Record.Work.Probes = nil
 	s.Record.Canary = nodeops.CanaryRecord{}
@@ -63,12 +63,12 @@ func (o *Operation) startRetest(s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRetest, o.Now)
 }
 
-func (o *Operation) retest() Decision {
+func retestStep(o *Operation) Decision {
 	s := o.State
 	noLongerNeeded := !s.Failed() || o.superseded() || o.Verdict.Insisted
 	canaryDisabled := s.Record.Canary.Wanted() && o.Settings.Canary.Image == ""
 
-	switch problem := o.remainingProblem(); {
+	switch problem := remainingProblem(o); {
 	case noLongerNeeded, canaryDisabled, o.mustYieldToRevert():
 		return store(s.End())
 	case problem != "":
@@ -76,26 +76,26 @@ func (o *Operation) retest() Decision {
 
 		return store(s.WithMessage("%s", problem))
 	case o.Health.Skipped() != "":
-		return store(retested(s, "the check could not be repeated: "+o.Health.Skipped()))
+		return store(endRetest(s, "the check could not be repeated: "+o.Health.Skipped()))
 	case s.Record.Canary.Wanted():
-		return o.repeatCanary((*Operation).evaluateRetest)
+		return repeatCanary(o, evaluateRetest)
 	default:
-		return store(retested(s, ""))
+		return store(endRetest(s, ""))
 	}
 }
 
 // remainingProblem also counts an outage that the operation does not explain, because that may be what it has left behind.
-func (o *Operation) remainingProblem() string {
-	if problem := o.problem().Problem; problem != "" || len(o.Outages) == 0 {
+func remainingProblem(o *Operation) string {
+	if problem := o.worstProblem().Problem; problem != "" || len(o.Outages) == 0 {
 		return problem
 	}
 
 	return o.Outages[0].String()
 }
 
-func (o *Operation) evaluateRetest(s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
+func evaluateRetest(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	if slices.Contains(result, nodeops.CanaryCheck{Name: s.Failure.Check}) {
-		return retested(s, "")
+		return endRetest(s, "")
 	}
 
 	canary := &s.Record.Canary
@@ -111,14 +111,14 @@ func (o *Operation) evaluateRetest(s nodeops.State, result []nodeops.CanaryCheck
 	}
 
 	if o.Now.Sub(canary.Started) > o.Timing.RestartTimeout {
-		return retested(s, canary.Cause)
+		return endRetest(s, canary.Cause)
 	}
 
 	return s.At(nodeops.StepRetest, o.Now)
 }
 
-// retested ends the operation with what still fails, if anything.
-func retested(s nodeops.State, problem string) nodeops.State {
+// endRetest ends the operation with what still fails, if anything.
+func endRetest(s nodeops.State, problem string) nodeops.State {
 	s.Failure.Retest = nodeops.Retest{Passed: problem == "", Problem: prose.Shorten(problem)}
 
 	return s.End()

@@ -14,17 +14,17 @@ import (
 
 // Urgent work goes back to a config that the node has run before, or repairs an outage. It needs only the node's Talos API, and is never taken back.
 
-func (o *Operation) revert() Decision {
+func revertStep(o *Operation) Decision {
 	work := &o.State.Record.Work
 
-	switch unsafe := o.unsafe(); {
-	case o.applied():
+	switch unsafe := o.whyUnsafe(); {
+	case o.keepsNewConfig():
 		return store(o.State.At(nodeops.StepRecover, o.Now))
 	case unsafe != "":
 		return o.wait("%s", unsafe)
 	}
 
-	s := o.withBaseline()
+	s := withBaseline(o)
 
 	switch {
 	case work.Reboots():
@@ -32,14 +32,14 @@ func (o *Operation) revert() Decision {
 
 		return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
 	case work.Impact == nodeops.ImpactNetwork && !work.TakesBack():
-		return o.startTry(s) // the network may have changed since the node ran these settings, and no way back leads through a lost node
+		return startTry(o, s) // the network may have changed since the node ran these settings, and no way back leads through a lost node
 	default:
 		return Decision{s.WithMessage("putting the previous config back"), Revert{}}
 	}
 }
 
 // goBack leaves the running work for the work that goes back. A drained node stays drained. For any other, the scheduler decides.
-func (o *Operation) goBack(s nodeops.State) nodeops.State {
+func goBack(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Verified = false
 	s.Record.Passed = false
 	s.Record.Canary = nodeops.CanaryRecord{}
@@ -53,7 +53,7 @@ func (o *Operation) goBack(s nodeops.State) nodeops.State {
 	work.Probes = nil
 
 	s.Record.Work = work
-	s.Record.Trial = o.trialOf(work)
+	s.Record.Trial = trialOf(o, work)
 	s.Record.Cordoned = true
 	s.Record.Harm = nodeops.Harm{}
 	s.Record.LostCalls = 0
@@ -62,7 +62,7 @@ func (o *Operation) goBack(s nodeops.State) nodeops.State {
 }
 
 // mustGoBack reports whether the running step waits for something that the work that goes back has to repair, or has made pointless.
-func (o *Operation) mustGoBack() bool {
+func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
 	due := (next.TakesBack() || next.Reverts() && o.Orders.Urgent) && !record.Cleanup
@@ -90,8 +90,8 @@ func (o *Operation) mustYieldToRevert() bool {
 	return next.TakesBack() || mustRevert
 }
 
-// repaired records whether the revert to a kept config has ended a failure of this node.
-func (o *Operation) repaired(s nodeops.State) nodeops.State {
+// withRepairNoted records whether the revert to a kept config has ended a failure of this node.
+func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 
 	if trial := &s.History.Trial; s.Record.Work.Reverts() {
@@ -106,10 +106,10 @@ func (o *Operation) TakesBack() bool {
 	return o.Verdict.TakesBack(&o.State.History.Trial) && o.Orders.TakeBack
 }
 
-// Keeps reports whether the active config becomes the last good one, which must be stored before the decision's action.
-func (o *Operation) Keeps(d Decision) bool {
+// MustKeepActiveConfig reports whether the active config becomes the last good one, which must be stored before the decision's action.
+func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	trial := d.State.Record.Trial
-	appliesConfig := is[Try](d.Action) || is[Reboot](d.Action)
+	appliesConfig := actionIs[Try](d.Action) || actionIs[Reboot](d.Action)
 
 	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
 }
@@ -119,9 +119,9 @@ func (o *Operation) canTakeBack() bool {
 	return o.State.Record.Trial != nil && !o.State.Record.Final() && !o.Verdict.Insisted
 }
 
-// harmed stops the rollout of the running work, and has it taken back on all nodes.
-func (o *Operation) harmed(s nodeops.State, harm nodeops.Harm) nodeops.State {
-	s = o.failedCheck(s, harm)
+// blameChange stops the rollout of the running work, and has it taken back on all nodes.
+func blameChange(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
+	s = withFailedCheck(o, s, harm)
 	if o.canTakeBack() {
 		s.Failure.Rollout = s.Record.Trial.Rollout
 	}
@@ -129,8 +129,8 @@ func (o *Operation) harmed(s nodeops.State, harm nodeops.Harm) nodeops.State {
 	return s
 }
 
-// failedCheck stops the rollout of the running work, and records what StepRetest is to repeat.
-func (o *Operation) failedCheck(s nodeops.State, harm nodeops.Harm) nodeops.State {
+// withFailedCheck stops the rollout of the running work, and records what StepRetest is to repeat.
+func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	s = s.WithFailure(nodeops.HarmFormat, s.Record.Work.Summary, harm.Problem)
 	if s.Failure.Check != "" {
 		return s
@@ -138,15 +138,15 @@ func (o *Operation) failedCheck(s nodeops.State, harm nodeops.Harm) nodeops.Stat
 
 	s.Failure.Check = cmp.Or(harm.Check, health.CheckTalos)
 
-	if outage, found := o.symptoms().Worst(); found && harm.Check == health.CheckWorkloads {
+	if outage, found := o.relevantOutages().Worst(); found && harm.Check == health.CheckWorkloads {
 		s.Failure.Workload = outage.Workload
 	}
 
 	return s
 }
 
-// takenBack closes the node's trial. The change no longer counts as proven by the node.
-func (o *Operation) takenBack(s nodeops.State) nodeops.State {
+// withTrialTakenBack closes the node's trial. The change no longer counts as proven by the node.
+func withTrialTakenBack(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible
 	s.History.Canary, s.History.Warning = "", ""

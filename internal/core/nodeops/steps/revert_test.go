@@ -118,9 +118,9 @@ func TestActiveConfigIsSavedAsLastGoodOnlyBeforeTheFirstStageOfAChangeIsApplied(
 	for action, keepsConfig := range map[steps.Action]bool{steps.Try{}: true, steps.Reboot{}: true, steps.Drain{}: false} {
 		o := changeAt(nodeops.StepApply)
 		d := steps.Decision{State: o.State, Action: action}
-		check.EqualIn(t, nameOf(action), keepsConfig, o.Keeps(d))
+		check.EqualIn(t, nameOf(action), keepsConfig, o.MustKeepActiveConfig(d))
 
 		changePersisted(o) // the node no longer runs its last good config
-		check.EqualIn(t, nameOf(action)+" in a later stage", false, o.Keeps(d))
+		check.EqualIn(t, nameOf(action)+" in a later stage", false, o.MustKeepActiveConfig(d))
 	}
 }

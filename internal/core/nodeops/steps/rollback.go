@@ -21,7 +21,7 @@ func (o *Operation) VerifiesEtcdUpgrade() bool {
 	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && record.Step == nodeops.StepVerify
 }
 
-func (o *Operation) rollback() Decision {
+func rollbackStep(o *Operation) Decision {
 	if o.rebooted() {
 		// Unless the user had to reboot the node, the call has had its effect, even if its response was lost.
 		if !o.State.Record.Stuck {
@@ -35,15 +35,15 @@ func (o *Operation) rollback() Decision {
 }
 
 // rollbackObstacle explains why Ichor does not call Rollback, and what to do instead.
-func (o *Operation) rollbackObstacle() string {
+func rollbackObstacle(o *Operation) string {
 	record := &o.State.Record
 	upgraded := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == "" && o.Node.Meets(record.Work.Target)
-	knownUnhealthy := o.problem().Severity != health.Unreadable
+	knownUnhealthy := o.worstProblem().Severity != health.Unreadable
 
 	switch {
 	case !upgraded, !record.Before.Ready, !knownUnhealthy:
 		return o.repairHint()
-	case o.Disruption.ControlPlane && !o.etcdReadable():
+	case o.Disruption.ControlPlane && !previousImageReadsEtcd(o):
 		return "It is not rolled back, because etcd's storage version may have risen above what the previous Talos can read. " + o.repairHint()
 	case o.Disruption.CheckEtcd().Blocks():
 		return "It is not rolled back, because " + o.Disruption.CheckEtcd().Message
@@ -52,9 +52,9 @@ func (o *Operation) rollbackObstacle() string {
 	}
 }
 
-// etcdReadable reports whether the previous image is certain to read etcd's data. etcd raises its storage version on all members, within
+// previousImageReadsEtcd reports whether the previous image is certain to read etcd's data. etcd raises its storage version on all members, within
 // seconds after the last of them has run a newer minor version. Source: etcd, server/etcdserver/version.
-func (o *Operation) etcdReadable() bool {
+func previousImageReadsEtcd(o *Operation) bool {
 	record := &o.State.Record
 	previous, _ := version.ParseTalos(record.Before.System.Version)
 
@@ -65,7 +65,7 @@ func (o *Operation) etcdReadable() bool {
 	members := append(slices.Clone(o.EtcdPeers), o.Etcd)
 
 	switch {
-	case o.sameEtcd(), slices.ContainsFunc(members, runsOldServer):
+	case sameEtcdMinor(o), slices.ContainsFunc(members, runsOldServer):
 		return true
 	case o.Etcd.Server != "", slices.ContainsFunc(members, hasNewData):
 		return false
@@ -76,8 +76,8 @@ func (o *Operation) etcdReadable() bool {
 	}
 }
 
-// sameEtcd reports whether the previous Talos and the target have the same minor version of etcd.
-func (o *Operation) sameEtcd() bool {
+// sameEtcdMinor reports whether the previous Talos and the target have the same minor version of etcd.
+func sameEtcdMinor(o *Operation) bool {
 	previous, _ := version.ParseTalos(o.State.Record.Before.System.Version)
 	target, _ := version.ParseTalos(o.State.Record.Work.Target.Version)
 

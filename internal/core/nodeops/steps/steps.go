@@ -86,169 +86,169 @@ var First = []nodeops.Step{nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.S
 
 // All is the state machine of an operation. docs/node-operations.md is generated from it.
 var All = []Rules{{
-	Step: nodeops.StepPull, run: (*Operation).pull,
+	Step: nodeops.StepPull, run: pullStep,
 	Purpose:    "Pull the new images, afresh after a failed attempt, and test the time servers before a Talos upgrade. If that fails or a pull takes more than 25 minutes, the work is postponed.",
 	Cancelable: true,
 	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
 	Next: []nodeops.Step{nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepCanaryBefore, run: (*Operation).canaryBefore,
+	Step: nodeops.StepCanaryBefore, run: canaryBeforeStep,
 	Purpose:    "If the node is to run the [canary pod](how-to/canary.md), run it and record what works.",
 	Reads:      ReadsControlPlane | ReadsCanary,
 	Cancelable: true,
 	Deadline:   canaryDeadline, Overdue: canarySkipped,
 	Next: []nodeops.Step{nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepBeforeHook, run: (*Operation).beforeDrainHook,
+	Step: nodeops.StepBeforeHook, run: beforeHookStep,
 	Purpose:    "With [hooks](how-to/hooks.md), check their CronJobs, and wait until the Job of `hooks.beforeDrain` has succeeded.",
 	Reads:      ReadsHooks,
 	Cancelable: true,
 	Deadline:   hookDeadline, Overdue: hookStuck,
 	Next: []nodeops.Step{nodeops.StepPrepare, nodeops.StepAfterHook, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepPrepare, run: (*Operation).prepare,
+	Step: nodeops.StepPrepare, run: prepareStep,
 	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the state to return to.",
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepEvict, nodeops.StepDrain, nodeops.StepAfterHook, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepEvict, run: (*Operation).evict,
+	Step: nodeops.StepEvict, run: evictStep,
 	Purpose:    "With TalosStorage `reboot.strategy: Evict`, move the node's replicas.",
 	Reads:      ReadsStorage,
 	Cancelable: true,
 	Deadline:   noProgress, Overdue: stuck("Longhorn makes no progress; check its rebuilds, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepDrain, nodeops.StepRestore},
 }, {
-	Step: nodeops.StepDrain, run: (*Operation).drain,
+	Step: nodeops.StepDrain, run: drainStep,
 	Purpose:    "Cordon the Node, evict its workloads, and wait until their volumes detach.",
 	Reads:      ReadsStorage | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainTimeout, Overdue: drainUndone,
 	Next: []nodeops.Step{nodeops.StepStopStorage, nodeops.StepRestore},
 }, {
-	Step: nodeops.StepStopStorage, run: (*Operation).stopStorage,
+	Step: nodeops.StepStopStorage, run: stopStorageStep,
 	Purpose:    "Check again, then evict Longhorn's pods.",
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
 	Next: []nodeops.Step{nodeops.StepInstall, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepDrain, nodeops.StepRestore},
 }, {
-	Step: nodeops.StepInstall, run: (*Operation).install,
+	Step: nodeops.StepInstall, run: installStep,
 	Purpose:  "Install the image for the next boot. If the installer fails, the rollout stops.",
 	Reads:    ReadsInstaller,
 	Deadline: readyTimeout, Overdue: stuck("Check the node's console, and power-cycle it"),
 	Next: []nodeops.Step{nodeops.StepRecheck, nodeops.StepVerify, nodeops.StepRestore},
 }, {
-	Step: nodeops.StepRecheck, run: (*Operation).recheck,
+	Step: nodeops.StepRecheck, run: recheckStep,
 	Purpose:    "Check again before the reboot.",
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
 	Next: []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepDrain, nodeops.StepRestore},
 }, {
-	Step: nodeops.StepReboot, run: (*Operation).reboot,
+	Step: nodeops.StepReboot, run: rebootStep,
 	Purpose:  "Move etcd leadership, reboot, and wait for a new boot ID.",
 	Deadline: readyTimeout, Overdue: notBooted,
 	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepRecheck, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepApply, run: (*Operation).apply,
+	Step: nodeops.StepApply, run: applyStep,
 	Purpose:    "Before a live change, check the other control-plane nodes, and record the node's health and workloads.",
 	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepMoveVIP, nodeops.StepTry, nodeops.StepVerify, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepMoveVIP, run: (*Operation).moveVIP,
+	Step: nodeops.StepMoveVIP, run: moveVIPStep,
 	Purpose:    "Hand the virtual IP to another control-plane node. If it returns twice, the change is taken back.",
 	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
 	Cancelable: true,
 	Deadline:   restartTimeout, Overdue: postponed("the virtual IP could not be moved off the node"),
 	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepRetest, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepTry, run: (*Operation).try,
+	Step: nodeops.StepTry, run: tryStep,
 	Purpose:  "Apply the config in Talos' try mode, and confirm it once the node has stayed healthy and kept its workloads.",
 	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
 	Deadline: confirmation, Overdue: undone,
 	Next: []nodeops.Step{nodeops.StepUndo, nodeops.StepVerify, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepUndo, run: (*Operation).undo,
+	Step: nodeops.StepUndo, run: undoStep,
 	Purpose:  "Revert to the previous config, or wait until Talos has.",
 	Deadline: undoTimeout, Overdue: stuck("Power-cycle the node to boot its previous config"),
 	Next: []nodeops.Step{nodeops.StepRecover, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepRevert, run: (*Operation).revert,
+	Step: nodeops.StepRevert, run: revertStep,
 	Purpose:    "Revert to an earlier config, or begin a [repair](how-to/upgrade.md#repair-a-node), through the Talos API alone, unless the cluster depends on the node.",
 	Reads:      ReadsControlPlane | ReadsStorage,
 	Cancelable: true,
 	Deadline:   tryTimeout, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepVerify, run: (*Operation).verify,
+	Step: nodeops.StepVerify, run: verifyStep,
 	Purpose:  "Wait until the node runs the target and has stayed healthy. If the previous image may not read etcd's data, remove Talos' own fallback to it.",
 	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
-	Deadline: afterBoot(verification), Overdue: rolledBackOrStuck,
+	Deadline: shortenedAfterBoot(verification), Overdue: rolledBackOrStuck,
 	Next: []nodeops.Step{nodeops.StepSync, nodeops.StepRestore, nodeops.StepRollback, nodeops.StepRebootAgain, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepRollback, run: (*Operation).rollback,
+	Step: nodeops.StepRollback, run: rollbackStep,
 	Purpose:  "Make the previous image the default boot entry, and boot it.",
 	Deadline: rollbackTimeout, Overdue: notRolledBack,
 	Next: []nodeops.Step{nodeops.StepRecover},
 }, {
-	Step: nodeops.StepRebootAgain, run: (*Operation).rebootAgain,
+	Step: nodeops.StepRebootAgain, run: rebootAgainStep,
 	Purpose:  "On your request, reboot a drained node that is stuck after its boot.",
 	Deadline: readyTimeout, Overdue: notBooted,
 	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepRecover},
 }, {
-	Step: nodeops.StepRecover, run: (*Operation).recover,
+	Step: nodeops.StepRecover, run: recoverStep,
 	Purpose:  "Apply the previous manifests, and wait until the node has stayed healthy with its previous config or image.",
 	Reads:    ReadsControlPlane | ReadsHealth,
-	Deadline: afterBoot(recovery), Overdue: notRecovered,
+	Deadline: shortenedAfterBoot(recovery), Overdue: notRecovered,
 	Next: []nodeops.Step{nodeops.StepRevert, nodeops.StepRebootAgain, nodeops.StepRollback, nodeops.StepSync, nodeops.StepRestore, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepSync, run: (*Operation).syncManifests,
+	Step: nodeops.StepSync, run: syncStep,
 	Purpose:  "Update the objects of Talos' own manifests, and of the inline and extra manifests that have changed.",
 	Reads:    ReadsWorkloads,
 	Deadline: readyUnlessSuperseded, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepRestore, run: (*Operation).restore,
+	Step: nodeops.StepRestore, run: restoreStep,
 	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas. Deferred cleanup starts here.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepAfterHook, run: (*Operation).afterRebootHook,
+	Step: nodeops.StepAfterHook, run: afterHookStep,
 	Purpose:  "Stop the Job of `hooks.beforeDrain` if it still runs, and wait until the Job of `hooks.afterReboot` has succeeded.",
 	Reads:    ReadsHooks,
 	Deadline: hookDeadline, Overdue: hookStuck,
 	Next: []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepHeal, run: (*Operation).heal,
+	Step: nodeops.StepHeal, run: healStep,
 	Purpose: "Wait until Longhorn has recovered. The Machine can be remediated again. The rollout stops if a disk has changed, " +
 		"or if the node's next change (after the retry delay) or a deletion (after `readyTimeoutSeconds`) may be what Longhorn needs.",
 	Reads:    ReadsStorage,
 	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepCanaryAfter, run: (*Operation).canaryAfter,
+	Step: nodeops.StepCanaryAfter, run: canaryAfterStep,
 	Purpose:  "Run the canary pod again. If what worked before fails three times, the rollout stops, and a config change is taken back.",
 	Reads:    ReadsControlPlane | ReadsCanary,
 	Deadline: canaryDeadline, Overdue: canaryUnserved,
 	Next: []nodeops.Step{nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
-	Step: nodeops.StepWorkloads, run: (*Operation).workloads,
+	Step: nodeops.StepWorkloads, run: workloadsStep,
 	Purpose:  "Wait until the [workloads](how-to/probes.md#workloads) that the operation has affected are as available as before.",
 	Reads:    ReadsOutages,
 	Deadline: workloadsDeadline, Overdue: workloadsLost,
 	Next: []nodeops.Step{nodeops.StepEnd},
 }, {
-	Step: nodeops.StepCompare, run: (*Operation).compare,
+	Step: nodeops.StepCompare, run: compareStep,
 	Purpose:  "Once a config change that is [under investigation](take-back-reference.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
 	Reads:    ReadsOutages,
-	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", (*Operation).compared},
+	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", endComparison},
 	Next: []nodeops.Step{nodeops.StepEnd},
 }, {
-	Step: nodeops.StepRetest, run: (*Operation).retest,
+	Step: nodeops.StepRetest, run: retestStep,
 	Purpose:  "Once a failed config change is off the node, repeat the check that it failed.",
 	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages | ReadsCanary,
 	Deadline: retestDeadline, Overdue: stillBroken,
@@ -285,7 +285,7 @@ var (
 		"`drain.timeoutSeconds`. While the reboot is unsafe, at most the retry delay, or the call grace period if a deletion needs the lease",
 		func(o *Operation) time.Duration {
 			switch {
-			case o.unsafe() == "":
+			case o.whyUnsafe() == "":
 				return o.Settings.DrainTimeout
 			case o.DeletionWaits:
 				return o.Timing.Grace
@@ -308,7 +308,7 @@ var (
 		func(o *Operation) time.Duration {
 			noAPI := o.Disruption.ControlPlane && o.Verdict.EndpointFails
 
-			if o.canTakeBack() && (noAPI || o.problem().Severity == health.Crashing) {
+			if o.canTakeBack() && (noAPI || o.worstProblem().Severity == health.Crashing) {
 				return min(readyUnlessSuperseded.of(o), o.Timing.RestartTimeout)
 			}
 
@@ -347,17 +347,17 @@ var (
 	}}
 
 	drainUndone = Consequence{"The drain is canceled, and the work postponed. A blocked drain waits twice as long each time", func(o *Operation, cause string) nodeops.State {
-		if o.unsafe() != "" {
+		if o.whyUnsafe() != "" {
 			return o.postpone("the drain was canceled: %s", cause)
 		}
 
-		return o.backOff("the drain timed out after %s and was canceled: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
+		return backOff(o, "the drain timed out after %s and was canceled: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
 			o.Settings.DrainTimeout, cause)
 	}}
 
 	notBooted = Consequence{"Stuck", func(o *Operation, _ string) nodeops.State {
 		if o.Unreachable != "" {
-			return o.State.Stuck("the node has not returned after %s. %s", o.Settings.ReadyTimeout, o.consoleHint())
+			return o.State.Stuck("the node has not returned after %s. %s", o.Settings.ReadyTimeout, consoleHint(o))
 		}
 
 		return o.State.Stuck("the reboot still hangs after %s; check %s for a stuck mount, and power-cycle the node",
@@ -377,11 +377,11 @@ var (
 		}
 	}}
 
-	undone = Consequence{"The change is reverted. The rollout stops, unless the failure needs an investigation", (*Operation).unconfirmed}
+	undone = Consequence{"The change is reverted. The rollout stops, unless the failure needs an investigation", undoUnconfirmed}
 
 	rolledBackOrStuck = Consequence{
 		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change",
-		(*Operation).notReady,
+		handleNotReady,
 	}
 
 	// A node may need the other nodes to go back too.
@@ -394,10 +394,10 @@ var (
 	}}
 )
 
-func afterBoot(deadline Deadline) Deadline {
+func shortenedAfterBoot(deadline Deadline) Deadline {
 	return Deadline{
 		deadline.Text + ". After a boot, [less](upgrade-reference.md#rollbacks) if a service has failed",
-		func(o *Operation) time.Duration { return o.bootTimeout(deadline.of(o)) },
+		func(o *Operation) time.Duration { return bootTimeout(o, deadline.of(o)) },
 	}
 }
 
@@ -414,7 +414,7 @@ func stuck(remedy string) Consequence {
 // stuckUnlessCorrected gives the lease to the next operation if that may repair the node.
 func stuckUnlessCorrected(remedy string) Consequence {
 	return Consequence{"Stuck until you correct the change", func(o *Operation, cause string) nodeops.State {
-		if o.mayBeRepaired() {
+		if o.nextWorkMayRepair() {
 			return o.fail("%s", cause)
 		}
 

@@ -10,7 +10,7 @@ import (
 )
 
 // trialOf returns the trial that config work starts or continues. Taking a change back belongs to the trial of that change.
-func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
+func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
 		return nil
 	}
@@ -18,7 +18,7 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 	trial := nodeops.Trial{
 		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
 		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
-		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible, Earlier: o.stillWatched(&work),
+		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible, Earlier: trialsStillWatched(o, &work),
 		RepairsDrift: o.Assessment.Drifted,
 	}
 
@@ -41,7 +41,7 @@ func (o *Operation) trialOf(work nodeops.Work) *nodeops.Trial {
 		trial.Investigation.Phase = nodeops.InvestigationRepeated
 	}
 
-	trial.Manifests = o.manifestTrial(work, trial.Rollout, trial.Manifests)
+	trial.Manifests = manifestTrialOf(o, work, trial.Rollout, trial.Manifests)
 
 	return &trial
 }
@@ -55,8 +55,8 @@ func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage 
 	return last.Investigation.Phase == nodeops.InvestigationRepeated && laterStage
 }
 
-// stillWatched returns the node's trials whose watch continues despite the work for a later edit. An edit that may be the user's repair ends it.
-func (o *Operation) stillWatched(work *nodeops.Work) []nodeops.Trial {
+// trialsStillWatched returns the node's trials whose watch continues despite the work for a later edit. An edit that may be the user's repair ends it.
+func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
 	mayRepair := work.Urgent() || work.Reverts() && !work.Contained || o.Orders.Failing || o.Verdict.Suspect != ""
 
@@ -73,11 +73,11 @@ func (o *Operation) stillWatched(work *nodeops.Work) []nodeops.Trial {
 }
 
 // withCarriedTrial keeps an idle Machine's trial watched while a later edit has yet to reach the node.
-func (o *Operation) withCarriedTrial(s nodeops.State) nodeops.State {
+func withCarriedTrial(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	undisputed := trial.TakenBack || !trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout]
 
-	if undisputed && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(o.stillWatched(&o.Assessment.Work)) > 0 {
+	if undisputed && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(trialsStillWatched(o, &o.Assessment.Work)) > 0 {
 		trial.Goal, trial.Carried = o.Assessment.Goals[nodeops.KindConfig], true
 		trial.Manifests.RevertedObjects = nodeops.RevertedObjects{}
 	}

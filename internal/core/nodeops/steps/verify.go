@@ -11,21 +11,21 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// health returns all checks of the node.
-func (o *Operation) health() health.Checks {
+// allChecks returns all checks of the node.
+func (o *Operation) allChecks() health.Checks {
 	checks := slices.Clone(o.Health)
 
 	if d := &o.Disruption; d.ControlPlane {
 		checks = append(checks, d.APIServers.Check(d.Machine, o.State.Record.Before.DirectAPI))
 	}
 
-	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, o.volumesCheck(), o.workloadsCheck())
+	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, volumesCheck(o), workloadsCheck(o))
 }
 
 // volumesCheck requires the volumes that the work adds or edits, on every node, because each has its own disks.
-func (o *Operation) volumesCheck() health.Check {
+func volumesCheck(o *Operation) health.Check {
 	work := &o.State.Record.Work
-	if len(work.Volumes) == 0 || work.Urgent() || !o.runsWork() {
+	if len(work.Volumes) == 0 || work.Urgent() || !o.runsNewConfig() {
 		return health.Check{Name: health.CheckVolumes}
 	}
 
@@ -48,9 +48,9 @@ func (o *Operation) volumesCheck() health.Check {
 }
 
 // withBaseline returns the state with the node's health and config before the change.
-func (o *Operation) withBaseline() nodeops.State {
+func withBaseline(o *Operation) nodeops.State {
 	s := o.State
-	s.Record.Before.Failing = o.health().Failing()
+	s.Record.Before.Failing = o.allChecks().Failing()
 	s.Record.Before.DirectAPI = o.Disruption.APIServers.Direct()
 	s.Record.Before.ConfigHash = nodeops.Hash(o.Node.Active)
 	s.Record.Before.Manifests = o.Manifests
@@ -58,36 +58,36 @@ func (o *Operation) withBaseline() nodeops.State {
 	return s
 }
 
-// required returns the checks that the node must pass. A config change does not have to repair what was already failing.
-func (o *Operation) required() health.Checks {
+// requiredChecks returns the checks that the node must pass. A config change does not have to repair what was already failing.
+func (o *Operation) requiredChecks() health.Checks {
 	switch record := &o.State.Record; {
 	case record.Work.Urgent() && record.Step == nodeops.StepTry:
 		return nil // only the loss of the Talos API undoes it
 	case record.Work.Urgent():
-		return o.health()
+		return o.allChecks()
 	case record.Work.Kind == nodeops.KindConfig:
-		return o.health().Except(record.Before.Failing)
+		return o.allChecks().Except(record.Before.Failing)
 	default:
-		return o.health()
+		return o.allChecks()
 	}
 }
 
-// problem returns the worst of the required checks.
-func (o *Operation) problem() health.Check {
+// worstProblem returns the worst of the required checks.
+func (o *Operation) worstProblem() health.Check {
 	if o.Unreachable != "" {
 		return health.Check{Problem: o.Unreachable}
 	}
 
-	return o.required().Worst()
+	return o.requiredChecks().Worst()
 }
 
 // healthyPeriod is how long the node must pass its checks without a restart.
-func (o *Operation) healthyPeriod() time.Duration {
+func healthyPeriod(o *Operation) time.Duration {
 	// The first node of a pool has other workloads than the node that has proved the change.
 	proven := o.Proven && !o.State.Record.Canary.Wanted()
 
 	switch work := &o.State.Record.Work; {
-	case o.secondAttempt():
+	case o.isSecondAttempt():
 		return o.Timing.Stability // the symptom may take longer to show than it did the first time
 	case work.Light() && (work.Contained || proven):
 		return 0
@@ -97,23 +97,23 @@ func (o *Operation) healthyPeriod() time.Duration {
 		return o.Timing.Stability
 	case work.Reboots():
 		return 0
-	case o.checksStaticPods() && !work.Light():
+	case checksStaticPods(o) && !work.Light():
 		return o.Timing.Stability // the kubelet has yet to fetch them
 	default:
 		return o.Timing.Settle
 	}
 }
 
-// stayedHealthy records that the node passes its checks, and reports whether it has for long enough.
-func (o *Operation) stayedHealthy() (nodeops.State, bool) {
+// trackHealthyPeriod records that the node passes its checks, and reports whether it has for long enough.
+func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	s := o.State
 
-	period := o.healthyPeriod()
+	period := healthyPeriod(o)
 	if period == 0 {
 		return s, true
 	}
 
-	checks := o.required()
+	checks := o.requiredChecks()
 	if runs := nodeops.Digest(checks.Runs()...); s.Record.Healthy.Runs != runs {
 		s.Record.Healthy = nodeops.Healthy{Since: nodeops.Stamp(o.Now), Runs: runs, Heartbeat: checks.Heartbeat()}
 	}
@@ -131,12 +131,12 @@ func (o *Operation) stayedHealthy() (nodeops.State, bool) {
 	return s, true
 }
 
-// passed continues after a change that did no harm. It proves the change for other nodes only if this one is fully healthy.
-func (o *Operation) passed(s nodeops.State) nodeops.State {
+// afterPassing continues after a change that did no harm. It proves the change for other nodes only if this one is fully healthy.
+func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
 	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
-	unexplained := o.secondAttempt() && len(s.Record.Trial.Investigation.Unexplained) > 0
-	s.Record.Verified = len(o.health().Failing()) == 0 && !unchecked && !unexplained
+	unexplained := o.isSecondAttempt() && len(s.Record.Trial.Investigation.Unexplained) > 0
+	s.Record.Verified = len(o.allChecks().Failing()) == 0 && !unchecked && !unexplained
 
 	if !s.Record.Cordons() {
 		s.Record.Workloads = o.Outages.Workloads()
@@ -149,62 +149,62 @@ func (o *Operation) passed(s nodeops.State) nodeops.State {
 		return s.At(nodeops.StepSync, o.Now)
 	}
 
-	return o.returnToService(s)
+	return returnToService(o, s)
 }
 
-func (o *Operation) verify() Decision {
+func verifyStep(o *Operation) Decision {
 	record := &o.State.Record
 	record.EtcdWritten = record.EtcdWritten || o.EtcdWrites == etcd.Written
-	problem := o.problem().Problem
+	problem := o.worstProblem().Problem
 
 	// A wrong version is conclusive before the node is ready. A wrong schematic is not, because extensions load later.
 	upgrade := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == ""
 	wrongVersion := upgrade && o.Node.Version != record.Work.Target.Version
 
 	switch {
-	case problem != "" && !wrongVersion && o.mustDropFallback():
-		return dropFallback(o.unhealthy("waiting for the node to become ready: %s", problem))
+	case problem != "" && !wrongVersion && mustDropFallback(o):
+		return dropFallback(whileUnhealthy(o, "waiting for the node to become ready: %s", problem))
 	case problem != "" && !wrongVersion:
-		return o.readmit(o.unhealthy("waiting for the node to become ready: %s", problem))
+		return restartKubeletIfPodEnded(o, whileUnhealthy(o, "waiting for the node to become ready: %s", problem))
 	case upgrade && !o.Node.Meets(record.Work.Target):
-		return o.notUpgraded()
-	case record.Work.Kind == nodeops.KindConfig && !o.applied() && !o.Assessment.InSync:
-		return store(o.returnToService(o.State.WithFailure("failed to %s: the node runs another config; check whether another tool manages it", record.Work.Summary)))
+		return handleWrongImage(o)
+	case record.Work.Kind == nodeops.KindConfig && !o.keepsNewConfig() && !o.Assessment.InSync:
+		return store(returnToService(o, o.State.WithFailure("failed to %s: the node runs another config; check whether another tool manages it", record.Work.Summary)))
 	}
 
-	s, longEnough := o.stayedHealthy()
+	s, longEnough := trackHealthyPeriod(o)
 	if longEnough {
-		return store(o.passed(s))
+		return store(afterPassing(o, s))
 	}
 
 	return store(s)
 }
 
-func (o *Operation) recover() Decision {
-	if problem := o.problem().Problem; problem != "" {
+func recoverStep(o *Operation) Decision {
+	if problem := o.worstProblem().Problem; problem != "" {
 		if o.elapsed() > o.Timing.RecoveryTime(o.State.Record.Work) {
-			o.State = blameSpared(o.State, problem)
+			o.State = blameSparedObjects(o.State, problem)
 		}
 
-		return o.readmit(o.unhealthy("waiting for the node to recover: %s", problem))
+		return restartKubeletIfPodEnded(o, whileUnhealthy(o, "waiting for the node to recover: %s", problem))
 	}
 
-	switch s, longEnough := o.stayedHealthy(); {
+	switch s, longEnough := trackHealthyPeriod(o); {
 	case !longEnough:
 		return store(s)
-	case s.Record.Work.Urgent() && (o.applied() || s.Record.Work.Kind == nodeops.KindReboot):
-		return store(o.passed(o.repaired(s)))
+	case s.Record.Work.Urgent() && (o.keepsNewConfig() || s.Record.Work.Kind == nodeops.KindReboot):
+		return store(afterPassing(o, withRepairNoted(o, s)))
 	default:
-		return store(o.returnToService(s))
+		return store(returnToService(o, s))
 	}
 }
 
 // maxReadmissions is how often one operation restarts the kubelet for a static pod.
 const maxReadmissions = 3
 
-// readmit restarts a kubelet that has ended a static pod. As it starts, a kubelet admits pods by its Node's status, which may still have the
+// restartKubeletIfPodEnded restarts a kubelet that has ended a static pod. As it starts, a kubelet admits pods by its Node's status, which may still have the
 // allocatable resources of the harmful config. It updates that status afterwards, but does not look at the pod again.
-func (o *Operation) readmit(s nodeops.State) Decision {
+func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 	attempt := s.Record.Readmissions + 1
 	due := attempt <= maxReadmissions && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
 
@@ -217,31 +217,31 @@ func (o *Operation) readmit(s nodeops.State) Decision {
 	return Decision{s, RestartKubelet{}}
 }
 
-// notReady handles a node that did not pass StepVerify in time.
-func (o *Operation) notReady(cause string) nodeops.State {
-	problem := o.problem().Problem
+// handleNotReady handles a node that did not pass StepVerify in time.
+func handleNotReady(o *Operation, cause string) nodeops.State {
+	problem := o.worstProblem().Problem
 	if problem == "" {
 		return o.State.Stuck("%s", cause)
 	}
 
-	switch obstacle := o.rollbackObstacle(); {
+	switch obstacle := rollbackObstacle(o); {
 	case obstacle == "":
 		s := o.State.WithFailure("the node was not ready on Talos %s and was rolled back: %s", o.State.Record.Work.Target, problem)
 
-		return o.startRollback(s).State
-	case o.Assessment.Work.GoesBack() && o.mayBeRepaired():
-		return o.goBack(o.State)
+		return startRollback(o, s).State
+	case o.Assessment.Work.GoesBack() && o.nextWorkMayRepair():
+		return goBack(o, o.State)
 	case o.canTakeBack() && !o.superseded():
-		return o.suspect(o.State, nodeops.HarmOf(o.problem())).Stuck("the node is not ready: %s. %s", problem, obstacle)
-	case o.mayBeRepaired():
+		return investigateOrBlame(o, o.State, nodeops.HarmOf(o.worstProblem())).Stuck("the node is not ready: %s. %s", problem, obstacle)
+	case o.nextWorkMayRepair():
 		return o.fail("the node did not become ready: %s", problem)
 	default:
 		return o.State.Stuck("the node is not ready: %s. %s", problem, obstacle)
 	}
 }
 
-// unhealthy records what the step waits for, and restarts the period for which the node must stay healthy.
-func (o *Operation) unhealthy(format string, args ...any) nodeops.State {
+// whileUnhealthy records what the step waits for, and restarts the period for which the node must stay healthy.
+func whileUnhealthy(o *Operation, format string, args ...any) nodeops.State {
 	s := o.State
 	s.Record.Healthy = nodeops.Healthy{}
 

@@ -29,7 +29,7 @@ func (o *Operation) AwaitedWorkloads() []nodeops.Workload {
 }
 
 // withCurrentWarnings ends the warnings of an idle Machine whose causes have ended.
-func (o *Operation) withCurrentWarnings(s nodeops.State) nodeops.State {
+func withCurrentWarnings(o *Operation, s nodeops.State) nodeops.State {
 	if s.History.WarningExpired(o.Now) {
 		s.History.Warning, s.History.Warned = "", time.Time{}
 	}

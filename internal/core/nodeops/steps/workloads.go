@@ -19,17 +19,17 @@ var (
 	workloadsLost = Consequence{
 		"If the operation explains an outage, the rollout stops, or a config change is first [tested](take-back-reference.md#when-only-an-application-fails). " +
 			"Otherwise the plan names the workloads",
-		(*Operation).giveUpOnWorkloads,
+		giveUpOnWorkloads,
 	}
 )
 
 // checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
-func (o *Operation) checksWorkloads() bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
+func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
 
 // workloadsCheck is the part of the node's health that concerns its workloads. An application counts only in try mode, and only if no pod
 // can start. Otherwise it is awaited once the node has passed, so that busy applications cannot keep a node from ever being healthy.
-func (o *Operation) workloadsCheck() health.Check {
-	return checkOf(slices.DeleteFunc(o.symptoms(), func(outage nodeops.Outage) bool {
+func workloadsCheck(o *Operation) health.Check {
+	return checkOfOutages(slices.DeleteFunc(o.relevantOutages(), func(outage nodeops.Outage) bool {
 		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
 
 		return !stalledInTry && !outage.Conclusive()
@@ -37,8 +37,8 @@ func (o *Operation) workloadsCheck() health.Check {
 }
 
 // confirmWithWorkloads confirms the change on a node that has stayed healthy, once each workload has been available with it.
-func (o *Operation) confirmWithWorkloads(s nodeops.State) Decision {
-	symptoms := o.symptoms()
+func confirmWithWorkloads(o *Operation, s nodeops.State) Decision {
+	symptoms := o.relevantOutages()
 
 	switch {
 	case len(symptoms) == 0:
@@ -48,13 +48,13 @@ func (o *Operation) confirmWithWorkloads(s nodeops.State) Decision {
 	}
 
 	s.Record.Workloads = o.Outages.Workloads()
-	s.Record.Harm = nodeops.HarmOf(checkOf(symptoms))
+	s.Record.Harm = nodeops.HarmOf(checkOfOutages(symptoms))
 
 	return store(s.WithMessage("%s", s.Record.Harm.Problem))
 }
 
-// checkOf fails for the worst outage. A pod that is starting gets as much time as the node's own services.
-func checkOf(outages nodeops.Outages) health.Check {
+// checkOfOutages fails for the worst outage. A pod that is starting gets as much time as the node's own services.
+func checkOfOutages(outages nodeops.Outages) health.Check {
 	check := health.Check{Name: health.CheckWorkloads}
 	if outage, found := outages.Worst(); found {
 		check.Problem, check.Probe = outage.String(), outage.Stalled
@@ -64,7 +64,7 @@ func checkOf(outages nodeops.Outages) health.Check {
 }
 
 // checksStaticPods reports whether the node has static pods of the user.
-func (o *Operation) checksStaticPods() bool {
+func checksStaticPods(o *Operation) bool {
 	return slices.ContainsFunc(o.State.Record.Workloads, func(w nodeops.Workload) bool { return w.Kind == nodeops.KindStaticPod })
 }
 
@@ -74,10 +74,10 @@ func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
 }
 
 // withWorkloads records what must be available after the change.
-func (o *Operation) withWorkloads(s nodeops.State, workloads []nodeops.Workload) nodeops.State {
+func withWorkloads(o *Operation, s nodeops.State, workloads []nodeops.Workload) nodeops.State {
 	s.Record.Workloads = workloads
 	s.Record.Before.WorkloadsUnknown = o.WorkloadsUnknown
-	s = o.withSuspects(s)
+	s = withSuspects(o, s)
 
 	if o.WorkloadsUnknown {
 		return s.WithWarning("the node's workloads are not checked", "failed to read them before the change")
@@ -89,7 +89,7 @@ func (o *Operation) withWorkloads(s nodeops.State, workloads []nodeops.Workload)
 func namesOf(outages nodeops.Outages) string { return prose.Names(outages.Names()) }
 
 // awaitWorkloads ends the operation, by way of StepWorkloads if any workload may be unavailable.
-func (o *Operation) awaitWorkloads(s nodeops.State) nodeops.State {
+func awaitWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
 
 	if len(s.Record.Workloads) == 0 || o.Settings.WorkloadsTimeout == 0 {
@@ -99,13 +99,13 @@ func (o *Operation) awaitWorkloads(s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepWorkloads, o.Now)
 }
 
-func (o *Operation) workloads() Decision {
+func workloadsStep(o *Operation) Decision {
 	s := o.State
 
 	switch {
 	case len(o.Outages) == 0, o.Settings.WorkloadsTimeout == 0:
 		return store(s.End())
-	case o.mustYieldToRevert(), o.mayRepairWorkloads():
+	case o.mustYieldToRevert(), mayRepairWorkloads(o):
 		s.Record.Verified = false
 
 		return store(s.End())
@@ -117,17 +117,17 @@ func (o *Operation) workloads() Decision {
 }
 
 // mayRepairWorkloads reports whether the user has edited or deleted a change that explains an outage.
-func (o *Operation) mayRepairWorkloads() bool {
-	return len(o.symptoms()) > 0 && o.superseded()
+func mayRepairWorkloads(o *Operation) bool {
+	return len(o.relevantOutages()) > 0 && o.superseded()
 }
 
 // giveUpOnWorkloads lets the rollout continue if a workload fails for its own reasons. Its PodDisruptionBudget protects it from the next drain.
-func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
+func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 	s := o.State
 	neverStopped := s.Record.Final() || s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted
 
-	if check := checkOf(o.symptoms()); check.Problem != "" && !neverStopped {
-		return o.failInService(s, nodeops.HarmOf(check))
+	if check := checkOfOutages(o.relevantOutages()); check.Problem != "" && !neverStopped {
+		return failInService(o, s, nodeops.HarmOf(check))
 	}
 
 	if slices.ContainsFunc(o.Outages, func(outage nodeops.Outage) bool { return outage.Unread }) {
@@ -135,7 +135,7 @@ func (o *Operation) giveUpOnWorkloads(string) nodeops.State {
 	}
 
 	// No attempt is left to test these, so the next node does.
-	if investigation := &s.History.Trial.Investigation; o.secondAttempt() {
+	if investigation := &s.History.Trial.Investigation; o.isSecondAttempt() {
 		investigation.Unexplained = sets.List(sets.New(investigation.Unexplained...).Insert(o.Outages.Known().Names()...))
 		s.Record.Verified = false
 	}
