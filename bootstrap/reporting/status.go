@@ -10,8 +10,6 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -37,13 +35,8 @@ type Object interface {
 }
 
 // SetPaused sets the Paused condition from the object's annotation, without writing it, and reports whether it is paused.
-// Paused Clusters are ignored, because the object may target several.
-func SetPaused(object Object, kind string) bool {
-	paused := annotations.HasPaused(object)
-	pause.SetCondition(object, paused, fmt.Sprintf("%s has the %s annotation", kind, clusterv1.PausedAnnotation))
-
-	return paused
-}
+// Paused Clusters are ignored, because the object may target several. The kind in the message is that of the object.
+func SetPaused(object Object, _ string) bool { return pause.Set(object, nil) }
 
 // Writer writes the status of objects of a kind.
 type Writer struct {

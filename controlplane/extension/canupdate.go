@@ -6,14 +6,20 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	hooksv1 "sigs.k8s.io/cluster-api/api/runtime/hooks/v1alpha1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 // CanUpdateMachine returns patches for the changes that can be made in place. Cluster API replaces the Machine if others remain.
@@ -74,4 +80,44 @@ func patches(spec, version string, current, desired *bootstrapv1.TalosConfigSpec
 	}
 
 	return machine, config, err
+}
+
+// accepts reports whether node operations would bring the affected Machines to a desired state. Cluster API waits for an accepted update
+// without limit, and replaces the Machines otherwise.
+func (e *Extension) accepts(ctx context.Context, desired *clusterv1.Machine, affected func(*clusterv1.Machine) bool) (bool, error) {
+	if desired.Spec.Bootstrap.ConfigRef.APIGroup != bootstrapv1.GroupVersion.Group {
+		return false, nil
+	}
+
+	cluster, tcp := &clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}
+
+	err := e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Namespace, Name: desired.Spec.ClusterName}, cluster)
+	if err != nil || cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
+		return false, err
+	}
+
+	err = e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp)
+	if err != nil || !nodeops.AppliesConfigs(tcp, desired) {
+		return false, err
+	}
+
+	machines, err := objects.Machines(ctx, e.Client, client.ObjectKeyFromObject(cluster))
+	if err != nil {
+		return false, err
+	}
+
+	plan, err := disruption.ReadPlan(ctx, e.Client, cluster)
+	if err != nil {
+		return false, err
+	}
+
+	// A Talos version that is too old is no reason to decline: it may be about to be raised, and a replacement would have it too.
+	unchangeable := map[string]bool{}
+	for _, row := range plan.Nodes {
+		unchangeable[row.Machine] = row.Reason == controlplanev1.ConfigNotApplicableReason
+	}
+
+	return !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool {
+		return affected(&m) && (!nodeops.AppliesConfigs(tcp, &m) || unchangeable[m.Name])
+	}), nil
 }

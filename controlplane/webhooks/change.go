@@ -28,7 +28,8 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 		return nil, nil
 	}
 
-	versions := controlplane.RunningVersions{Oldest: oldest, Newest: newest, Served: served(before), Stepwise: stepwise}
+	served := controlplane.BootstrapMarkOf(before.Annotations).MayBeDone() || ptr.Deref(before.Status.Initialization.ControlPlaneInitialized, false)
+	versions := controlplane.RunningVersions{Oldest: oldest, Newest: newest, Served: served, Stepwise: stepwise}
 
 	switch warning, err := versions.CheckChange(wanted); {
 	case err != nil:
@@ -68,14 +69,6 @@ func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.K
 	}
 
 	return wanted, wanted
-}
-
-// served reports whether the object shows that an API server has ever responded. An invalid bootstrap record counts as true.
-func served(object *controlplanev1.TalosControlPlane) bool {
-	value, set := object.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := controlplane.ParseBootstrapMark(value, set)
-
-	return mark.Record.Done || mark.Problem != "" || ptr.Deref(object.Status.Initialization.ControlPlaneInitialized, false)
 }
 
 // exists reports whether the control plane has Machines or was ever bootstrapped.

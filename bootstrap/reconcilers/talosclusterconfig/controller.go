@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
@@ -89,7 +90,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	config := before.DeepCopy()
 	config.Status.ObservedGeneration = config.Generation
 
-	if reporting.SetPaused(config, machineconfig.KindTalosClusterConfig) {
+	// A paused Cluster does not count, because the object may target several.
+	if pause.Set(config, nil) {
 		return r.writer.Write(ctx, before, config)
 	}
 

@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/pausing"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
@@ -28,7 +27,7 @@ func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluste
 		return false, nil
 	}
 
-	stop, version, err := pausing.Ensure(ctx, r.Client, cluster, config, &config.Status.ObservedGeneration)
+	stop, version, err := pause.Ensure(ctx, r.Client, cluster, config, func() { config.Status.ObservedGeneration = config.Generation })
 	if version != "" {
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(config, configKind, version)
 	}

@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -92,7 +92,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	patch := before.DeepCopy()
 	patch.Status.ObservedGeneration = patch.Generation
 
-	if reporting.SetPaused(patch, machineconfig.KindTalosConfigPatch) {
+	// A paused Cluster does not count, because the object may target several.
+	if pause.Set(patch, nil) {
 		return r.writer.Write(ctx, before, patch)
 	}
 

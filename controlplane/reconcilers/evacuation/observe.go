@@ -14,12 +14,15 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/cluster-api/util/conditions"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
@@ -54,9 +57,8 @@ type observation struct {
 }
 
 func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*observation, error) {
-	machines := &clusterv1.MachineList{}
-	if err := r.Client.List(ctx, machines, client.InNamespace(cluster.Namespace),
-		client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}, client.UnsafeDisableDeepCopy); err != nil {
+	machines, err := objects.Machines(ctx, r.Client, client.ObjectKeyFromObject(cluster))
+	if err != nil {
 		return nil, fmt.Errorf("list Machines: %w", err)
 	}
 
@@ -76,12 +78,12 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	protectAll := false
 
 	if cluster.DeletionTimestamp.IsZero() && (detectsLonghorn(tcp) || len(seen.enforced) > 0) {
-		protectAll, err = r.hasData(ctx, seen, tcp, machines.Items)
+		protectAll, err = r.hasData(ctx, seen, tcp, machines)
 		seen.awaitsData, seen.searchFailed = !protectAll, err != nil
 	}
 
-	for i := range machines.Items {
-		seen.classify(&machines.Items[i], tcp, protectAll)
+	for i := range machines {
+		seen.classify(&machines[i], tcp, protectAll)
 	}
 
 	seen.awaitsRebuilds = len(seen.deleted) > 0 || waitsForStorage(tcp) || slices.ContainsFunc(seen.protected, heals)
@@ -141,12 +143,9 @@ func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (b
 	return false, nil
 }
 
-// everInitialized also reads the bootstrap record, which survives a move or restore. An invalid record counts as initialized.
+// everInitialized also reads the bootstrap record, which survives a move or restore.
 func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) bool {
-	value, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := controlplane.ParseBootstrapMark(value, set)
-
-	return mark.Record.Done || mark.Problem != "" || ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
+	return controlplane.BootstrapMarkOf(tcp.Annotations).MayBeDone() || ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
 func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.TalosControlPlane, protectAll bool) {
@@ -244,4 +243,57 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	}
 
 	return "", false
+}
+
+func detectsLonghorn(tcp *controlplanev1.TalosControlPlane) bool {
+	return tcp.NodeOperationsEnabled() && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
+}
+
+// hasData decides whether Machines without a TalosStorage need both hooks. A cluster that never had data to protect gets at most standby
+// hooks, so its Machines stay replaceable without its API server. Other hooks record that data was found, which keeps them during an outage.
+func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) (bool, error) {
+	if slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return hasAnyHook(&m) && !onStandby(&m) }) {
+		return true, nil
+	}
+
+	deletionWaits := slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return onStandby(&m) && !m.DeletionTimestamp.IsZero() })
+	if !deletionWaits && r.Clock.Now().Before(seen.memo.nextProbe) && seen.memo.probed == tcp.Generation {
+		return false, nil
+	}
+
+	c, err := r.ClusterCache.GetUncachedClient(ctx, seen.key)
+
+	// The ClusterCache applies the watch filter to the Cluster alone. It may also connect only after a manager's first deletion.
+	uncached := r.WatchFilter != "" && seen.cluster.Labels[clusterv1.WatchLabel] == ""
+	if seen.initialized && (uncached || len(seen.enforced) > 0) {
+		c, err = workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
+	}
+
+	if err != nil {
+		return false, err
+	}
+
+	found, err := r.probe(ctx, seen, tcp, c)
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(3).Info("Failed to check for data to protect", "err", err)
+	}
+
+	if !found {
+		seen.memo.nextProbe, seen.memo.probed = r.Clock.Now().Add(r.HealthInterval), tcp.Generation
+	}
+
+	return found, err
+}
+
+func (r *Reconciler) probe(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, remote client.Reader) (bool, error) {
+	if detectsLonghorn(tcp) {
+		if found, err := longhornapi.HasCRDs(ctx, remote); found || err != nil {
+			return found, err
+		}
+	}
+
+	reader := workload.Storage{Management: r.Client, Clients: r.ClusterCache, Cluster: seen.key}
+	atStake, err := seen.enforced.AtStake(reader.Source(ctx), r.Clock.Now())
+
+	return len(atStake) > 0, err
 }

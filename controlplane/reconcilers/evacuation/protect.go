@@ -4,7 +4,6 @@ package evacuation
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,13 +11,13 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 )
 
 const (
@@ -79,12 +78,7 @@ func (r *Reconciler) setHooks(ctx context.Context, machine *clusterv1.Machine, p
 }
 
 func (r *Reconciler) patchHooks(ctx context.Context, machine *clusterv1.Machine, values map[string]*string) error {
-	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": machine.UID, "annotations": values}})
-	if err != nil {
-		return err
-	}
-
-	if err := r.Client.Patch(ctx, machine.DeepCopy(), client.RawPatch(types.MergePatchType, patch)); client.IgnoreNotFound(err) != nil {
+	if err := objects.Annotate(ctx, r.Client, machine.DeepCopy(), values); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("update storage hooks of Machine %s: %w", machine.Name, err)
 	}
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
@@ -14,6 +15,7 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
@@ -91,4 +93,24 @@ func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, ste
 	}
 
 	return nil
+}
+
+var evacuationsGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+	Name: "ichor_storage_evacuations",
+	Help: "Deleted Machines of a Cluster that wait at a storage hook, by the reason of their StorageEvacuated condition.",
+}, []string{"namespace", "cluster", "reason"})
+
+func init() {
+	ctrlmetrics.Registry.MustRegister(evacuationsGauge)
+}
+
+// recordEvacuations replaces a Cluster's series.
+func recordEvacuations(cluster client.ObjectKey, deleted []*clusterv1.Machine) {
+	evacuationsGauge.DeletePartialMatch(prometheus.Labels{"namespace": cluster.Namespace, "cluster": cluster.Name})
+
+	for _, machine := range deleted {
+		if reason := conditions.GetReason(machine, controlplanev1.MachineStorageEvacuatedCondition); reason != "" {
+			evacuationsGauge.WithLabelValues(cluster.Namespace, cluster.Name, reason).Inc()
+		}
+	}
 }

@@ -39,15 +39,14 @@ const (
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
 	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](conflictDelay, r.PollInterval)
 
-	edited := predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{})
 	byLabel := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
 
 	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
-		For(&clusterv1.Cluster{}, builder.WithPredicates(edited)).
+		For(&clusterv1.Cluster{}, builder.WithPredicates(objects.Edited)).
 		Watches(&clusterv1.Machine{}, machineEvents, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
-		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(predicate.Or(edited, storageWaitBegins))).
+		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(predicate.Or(objects.Edited, storageWaitBegins))).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.evacuatingCluster)).
-		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(edited)).
+		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(objects.Edited)).
 		WatchesRawSource(source.Func(r.watchLonghorn)).
 		Complete(r)
 	if err != nil {

@@ -106,8 +106,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		}
 	}
 	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})
-	specChanged := builder.WithPredicates(predicate.Or[client.Object](
-		predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{}))
+	specChanged := builder.WithPredicates(objects.Edited)
 	ownCluster := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
 	namespace := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, object client.Object) []reconcile.Request {
 		return shared.Memories.NoteInputs(object.GetNamespace(), func(*scope.Connection) bool { return true })

@@ -5,9 +5,11 @@ package taloscontrolplane
 import (
 	"errors"
 
+	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -84,4 +86,39 @@ func eventSubject(action controlplane.Action) (machine string, news bool) {
 
 func (r maintainer) recordKubeconfig(seen *observation, secret *corev1.Secret, reason, note string, args ...any) {
 	r.Recorder.Eventf(seen.controlPlane, secret, corev1.EventTypeNormal, reason, actionKubeconfig, note, args...)
+}
+
+// Values of the label result.
+const (
+	resultSuccess = "Success"
+	resultFailure = "Failure"
+)
+
+// Values of the action label for the other phases of a reconcile. Only failures are counted.
+const (
+	// actionObserve is reading the current state.
+	actionObserve = "Observe"
+
+	// actionSettle is routine maintenance.
+	actionSettle = "Settle"
+
+	// actionReport is writing conditions and status.
+	actionReport = "Report"
+)
+
+var actionsCounter = prometheus.NewCounterVec(prometheus.CounterOpts{
+	Name: "ichor_controlplane_actions_total",
+	Help: "Control-plane actions by type and result.",
+}, []string{"action", "result"})
+
+func init() { ctrlmetrics.Registry.MustRegister(actionsCounter) }
+
+// countAction records the result of an action in the metrics.
+func countAction(action string, fault error) {
+	result := resultSuccess
+	if fault != nil {
+		result = resultFailure
+	}
+
+	actionsCounter.WithLabelValues(action, result).Inc()
 }

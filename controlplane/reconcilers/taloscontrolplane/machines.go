@@ -4,7 +4,6 @@ package taloscontrolplane
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -12,7 +11,6 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/rand"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
@@ -302,15 +300,9 @@ func (r actor) annotateMachine(ctx context.Context, seen *observation, name, ann
 		return err
 	}
 
-	// The UID guards against a recreated Machine.
-	change, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": m.stored.UID, "annotations": map[string]*string{annotation: value}}})
-	if err != nil {
-		return err
-	}
-
 	after := m.stored.DeepCopy()
 
-	return r.applyPatchResult(seen, m, after, r.Client.Patch(ctx, after, client.RawPatch(types.MergePatchType, change)))
+	return r.applyPatchResult(seen, m, after, objects.Annotate(ctx, r.Client, after, map[string]*string{annotation: value}))
 }
 
 // applyPatchResult updates the observation with the result of a metadata patch.

@@ -26,9 +26,11 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/inframachine"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -141,16 +143,10 @@ func (r observer) observe(ctx context.Context, cluster *clusterv1.Cluster, tcp *
 	}
 	seen.plane.cluster = types.NamespacedName{Namespace: tcp.Namespace, Name: seen.clusterName}
 
-	if err := r.observeMachines(ctx, seen); err != nil {
-		return nil, err
-	}
-
-	if err := r.observeSecrets(ctx, seen); err != nil {
-		return nil, err
-	}
-
-	if err := r.observeTemplate(ctx, seen); err != nil {
-		return nil, err
+	for _, read := range []func(context.Context, *observation) error{r.observeMachines, r.observeSecrets, r.observeTemplate} {
+		if err := read(ctx, seen); err != nil {
+			return nil, err
+		}
 	}
 
 	workers, err := r.workers(ctx, seen)
@@ -184,24 +180,20 @@ func (r observer) observeMachines(ctx context.Context, seen *observation) error 
 		return nil
 	}
 
-	list := &clusterv1.MachineList{}
-
-	// Skip the deep copy: only the names and addresses of workers are read.
-	err := r.Client.List(ctx, list, client.InNamespace(seen.controlPlane.Namespace),
-		client.MatchingLabels{clusterv1.ClusterNameLabel: seen.clusterName}, client.UnsafeDisableDeepCopy)
+	all, err := objects.Machines(ctx, r.Client, client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: seen.clusterName})
 	if err != nil {
 		return fmt.Errorf("list Machines: %w", err)
 	}
 
-	seen.all = list.Items
+	seen.all = all
 	there := map[types.UID]bool{}
 
-	for i := range list.Items {
-		if !util.IsControlPlaneMachine(&list.Items[i]) {
+	for i := range all {
+		if !util.IsControlPlaneMachine(&all[i]) {
 			continue
 		}
 
-		m := &machine{object: list.Items[i].DeepCopy(), stored: list.Items[i].DeepCopy()}
+		m := &machine{object: all[i].DeepCopy(), stored: all[i].DeepCopy()}
 		there[m.object.UID] = true
 
 		seen.machines = append(seen.machines, m)
@@ -242,17 +234,11 @@ func (r observer) observeMachines(ctx context.Context, seen *observation) error 
 
 // config is a Machine's TalosConfig, or nil.
 func (r observer) config(ctx context.Context, machine *clusterv1.Machine) (*bootstrapv1.TalosConfig, error) {
-	if !hasTalosConfig(machine) {
+	if !nodeops.Covers(machine) {
 		return nil, nil
 	}
 
 	return objects.Find[bootstrapv1.TalosConfig](ctx, r.Client, machine.Namespace, machine.Spec.Bootstrap.ConfigRef.Name)
-}
-
-func hasTalosConfig(machine *clusterv1.Machine) bool {
-	ref := machine.Spec.Bootstrap.ConfigRef
-
-	return ref.APIGroup == bootstrapv1.GroupVersion.Group && ref.Kind == talosConfigKind
 }
 
 // workers names the other Machines and MachinePools, which matter only for deletion.
@@ -316,13 +302,12 @@ func clusterOf(cluster *clusterv1.Cluster) *controlplane.Cluster {
 // controlPlaneOf converts the TalosControlPlane and the state of its secrets for the planner.
 func (o *observation) controlPlaneOf() controlplane.ControlPlane {
 	tcp := o.controlPlane
-	record, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
 
 	out := controlplane.ControlPlane{
 		Name: tcp.Name, Paused: annotations.HasPaused(tcp), Deleting: !tcp.DeletionTimestamp.IsZero(), Spec: tcp.Spec,
 		Orphaning:   controllerutil.ContainsFinalizer(tcp, metav1.FinalizerOrphanDependents),
 		Initialized: ptr.Deref(tcp.Status.Initialization.ControlPlaneInitialized, false),
-		Bootstrap:   controlplane.ParseBootstrapMark(record, set),
+		Bootstrap:   controlplane.BootstrapMarkOf(tcp.Annotations),
 
 		TemplateProblem: o.missing,
 		Adopted:         metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.AdoptedAnnotation),
@@ -340,8 +325,7 @@ func (o *observation) controlPlaneOf() controlplane.ControlPlane {
 
 	// Ignore leftovers of an earlier Cluster with this name, which would mark this one initialized without etcd.
 	if o.bundle != nil && (o.secretsErr == nil || !o.secretsErr.Leftover) {
-		record, set := o.bundle.Annotations[controlplanev1.BootstrapAnnotation]
-		out.BundleBootstrap = controlplane.ParseBootstrapMark(record, set)
+		out.BundleBootstrap = controlplane.BootstrapMarkOf(o.bundle.Annotations)
 	}
 
 	if o.secretsErr != nil {
@@ -377,7 +361,7 @@ func (o *observation) readMachines() {
 		}
 
 		// Ichor does not manage nodes of other bootstrap providers.
-		out.Orphan = out.Orphan && hasTalosConfig(m.object)
+		out.Orphan = out.Orphan && nodeops.Covers(m.object)
 		out.LeaveFailed = o.plane.leaveFailed[m.object.UID]
 		out.BootstrapCalled = o.plane.bootstraps[m.object.UID]
 		out.ShutdownCalled = o.plane.shutdowns[m.object.UID]
@@ -395,4 +379,29 @@ func (o *observation) machine(name string) (*machine, error) {
 	}
 
 	return nil, fmt.Errorf("machine %s: it does not exist", name)
+}
+
+// observePath derives the upgrade path, which limits the Kubernetes version that Machines are compared with and created with.
+func (r observer) observePath(ctx context.Context, seen *observation) {
+	if seen.cluster == nil || !seen.controlPlane.Spec.NodeOperations.UpgradePath.Enabled() {
+		return
+	}
+
+	// The same error keeps the controller from connecting to the nodes, which is reported and stops the rollout.
+	config, _ := talos.ClusterConfig(ctx, r.Client, seen.cluster)
+
+	seen.path = upgradepath.Of(seen.controlPlane, config, seen.all)
+}
+
+// withPath keeps a Machine that waits for a later hop from being reported as up to date. It has no differences, so it is not replaced.
+func (o *observation) withPath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
+	spec := &o.controlPlane.Spec
+
+	waits := o.path.ControlPlaneSpec(spec, machine.Spec.Version).Version != spec.Version
+	if !waits || upToDate.Status != metav1.ConditionTrue {
+		return upToDate
+	}
+
+	return falseCondition(upToDate.Type, controlplanev1.MachineWaitingForUpgradePathReason,
+		fmt.Sprintf("* Version %s, %s required after the earlier hops of the upgrade path", machine.Spec.Version, spec.Version))
 }

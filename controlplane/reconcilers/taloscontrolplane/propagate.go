@@ -4,8 +4,6 @@ package taloscontrolplane
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
@@ -23,6 +22,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 // One field manager owns the fields set at creation. The other owns the labels and annotations that follow the template.
@@ -214,12 +214,9 @@ func ownedBy(object metav1.Object, tcp *controlplanev1.TalosControlPlane) bool {
 }
 
 func without(all, some map[string]string) map[string]string {
-	out := map[string]string{}
-
-	for key, value := range all {
-		if _, ok := some[key]; !ok {
-			out[key] = value
-		}
+	out := labels.Merge(all, nil)
+	for key := range some {
+		delete(out, key)
 	}
 
 	return out
@@ -251,7 +248,5 @@ func digest(v any) string {
 		return "" // API objects always encode as JSON
 	}
 
-	sum := sha256.Sum256(content)
-
-	return hex.EncodeToString(sum[:])
+	return nodeops.Hash(content)
 }

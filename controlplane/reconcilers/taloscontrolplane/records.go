@@ -90,9 +90,7 @@ func (r actor) bootstrap(ctx context.Context, seen *observation, machine string)
 		return fmt.Errorf("bootstrap etcd: %w", err)
 	}
 
-	value, set := tcp.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := controlplane.ParseBootstrapMark(value, set)
-
+	mark := controlplane.BootstrapMarkOf(tcp.Annotations)
 	if tcp.UID != seen.controlPlane.UID || !tcp.DeletionTimestamp.IsZero() || annotations.HasPaused(tcp) ||
 		mark.Problem != "" || mark.Record.Machine != machine || mark.Record.Done {
 		return errors.New("bootstrap etcd: the TalosControlPlane was modified concurrently")

@@ -16,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/cluster-api/util/collections"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	capiversion "sigs.k8s.io/cluster-api/util/version"
@@ -24,6 +25,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -268,4 +270,16 @@ func versionsOf(machines []*clusterv1.Machine) []clusterv1.StatusVersion {
 	})
 
 	return out
+}
+
+// ensurePaused maintains the Paused condition and reports whether to stop, because of a pause or to wait for the cache. It
+// also updates the plan and observedGeneration, so that tools do not wait for the pause to end.
+func (r reporter) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (bool, error) {
+	stop, _, err := pause.Ensure(ctx, r.Client, cluster, tcp, func() {
+		snapshot := controlplane.Snapshot{Cluster: clusterOf(cluster), ControlPlane: controlplane.ControlPlane{Name: tcp.Name, Paused: annotations.HasPaused(tcp)}}
+		tcp.Status.ObservedGeneration = tcp.Generation
+		setPlan(tcp, controlplane.Plan(snapshot), "", r.Clock.Now())
+	})
+
+	return stop, err
 }

@@ -5,6 +5,7 @@ package objects
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"reflect"
 
@@ -12,9 +13,11 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -109,3 +112,24 @@ func LabeledCluster(_ context.Context, object client.Object) []reconcile.Request
 func IfUnchanged(before client.Object) client.Patch {
 	return client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})
 }
+
+// Machines lists the Machines of a Cluster. They are the cache's own objects, and must not be modified.
+func Machines(ctx context.Context, cache client.Reader, cluster client.ObjectKey) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	err := cache.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}, client.UnsafeDisableDeepCopy)
+
+	return list.Items, err
+}
+
+// Annotate sets annotations without a lock, and removes those that are nil. It fails if the object has been recreated.
+func Annotate(ctx context.Context, c client.Writer, object client.Object, values map[string]*string) error {
+	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"uid": object.GetUID(), "annotations": values}})
+	if err != nil {
+		return err
+	}
+
+	return c.Patch(ctx, object, client.RawPatch(types.MergePatchType, patch))
+}
+
+// Edited passes the changes of an object's spec, labels and annotations.
+var Edited = predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.LabelChangedPredicate{}, predicate.AnnotationChangedPredicate{})

@@ -62,12 +62,12 @@ func Gates() map[string][]string {
 		return out
 	}
 
-	order := make([]string, 0, len(steps))
+	var order, repair []string
+
 	for _, each := range steps {
 		order = append(order, each.why)
 	}
 
-	repair := make([]string, 0, len(remediation))
 	for _, each := range remediation {
 		repair = append(repair, each.why)
 	}

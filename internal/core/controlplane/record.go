@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 // BootstrapRecord is the value of BootstrapAnnotation. It names the Machine that bootstraps etcd.
@@ -30,6 +32,16 @@ type BootstrapMark struct {
 
 // Marshal returns the annotation value.
 func (r BootstrapRecord) Marshal() string { return marshal(r) }
+
+// BootstrapMarkOf parses the bootstrap annotation of a TalosControlPlane or of a secrets bundle.
+func BootstrapMarkOf(annotations map[string]string) BootstrapMark {
+	value, set := annotations[controlplanev1.BootstrapAnnotation]
+
+	return ParseBootstrapMark(value, set)
+}
+
+// MayBeDone reports whether an API server has responded. An invalid record counts as true.
+func (m BootstrapMark) MayBeDone() bool { return m.Record.Done || m.Problem != "" }
 
 // ParseBootstrapMark parses an annotation value. An invalid record counts as set, so that it cannot allow a second
 // bootstrap.

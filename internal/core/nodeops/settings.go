@@ -13,7 +13,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -150,4 +152,11 @@ func holdOf(tcp *controlplanev1.TalosControlPlane, pool controlplanev1.NodeOpera
 // ActivationHint tells the user how to activate node operations.
 func ActivationHint(tcp *controlplanev1.TalosControlPlane) string {
 	return "node operations are not activated; run " + prose.Command("enable-operations", "-n", tcp.Namespace)
+}
+
+// Covers reports whether node operations cover a Machine: it needs a TalosConfig of its own, which a MachinePool's Machines lack.
+func Covers(machine *clusterv1.Machine) bool {
+	ref := machine.Spec.Bootstrap.ConfigRef
+
+	return ref.APIGroup == bootstrapv1.GroupVersion.Group && ref.Kind == machineconfig.KindTalosConfig
 }

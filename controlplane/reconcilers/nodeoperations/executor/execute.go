@@ -271,9 +271,14 @@ func beforeDrain(machine *clusterv1.Machine) bool {
 	return machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
 }
 
-// releaseNode uncordons a Node whose record was removed by hand, or that a second manager cordoned late.
+// releaseNode uncordons a Node that Ichor has cordoned although no operation runs: its record was removed by hand, or a second manager was late.
 func (o actor) releaseNode(ctx context.Context) error {
-	if o.facts.Deleting || o.facts.State.History.DeferredCleanup != nil || !o.hasNodeChanges(ctx) {
+	if o.facts.Deleting || o.facts.State.History.DeferredCleanup != nil {
+		return nil
+	}
+
+	node, _ := o.scope.CachedNode(ctx, o.nodeName()) // After an error, the next poll checks again.
+	if node.Annotations[controlplanev1.NodeChangesAnnotation] == "" {
 		return nil
 	}
 
@@ -291,14 +296,6 @@ func (o actor) uncordon(ctx context.Context) error {
 	}
 
 	return workload.Uncordon(ctx, live, o.nodeName())
-}
-
-// hasNodeChanges reports whether the cached Node has changes that an operation made. It is false if the read fails, because the next
-// poll checks again.
-func (o actor) hasNodeChanges(ctx context.Context) bool {
-	node, err := o.cachedNode(ctx)
-
-	return err == nil && node.Annotations[controlplanev1.NodeChangesAnnotation] != ""
 }
 
 func (o actor) reboot(ctx context.Context, next nodeops.State) error {

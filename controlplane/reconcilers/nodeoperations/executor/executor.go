@@ -6,7 +6,6 @@ import (
 	"context"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -150,7 +149,7 @@ func (o *operation) hasLightWork() bool {
 // operationOf returns nil if node operations do not apply to the Machine.
 func (e *Executor) operationOf(ctx context.Context, key client.ObjectKey) (*operation, error) {
 	machine := &clusterv1.Machine{}
-	if err := e.manager.Client.Get(ctx, key, machine); err != nil || !scope.Covers(machine) {
+	if err := e.manager.Client.Get(ctx, key, machine); err != nil || !nodeops.Covers(machine) {
 		return nil, err
 	}
 
@@ -213,17 +212,6 @@ func (o *operation) interval() time.Duration {
 	default:
 		return o.scope.HealthInterval
 	}
-}
-
-func (o *operation) cachedNode(ctx context.Context) (*corev1.Node, error) {
-	cached, err := o.scope.ClusterCache.GetReader(ctx, o.scope.Key)
-	if err != nil {
-		return nil, err
-	}
-
-	node := &corev1.Node{}
-
-	return node, cached.Get(ctx, client.ObjectKey{Name: o.nodeName()}, node)
 }
 
 // updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.

@@ -227,7 +227,7 @@ func TestEarlierConfigsOfANodeAreKeptUpToASizeLimit(t *testing.T) {
 		scopetest.Must(operationOf(f).keeper.keep(t.Context()))
 	}
 
-	g.Expect(configsIn(nodeopstest.Must(operationOf(f).keeper.readKept(t.Context())))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
+	g.Expect(nodeopstest.Must(operationOf(f).keeper.keptConfigs(t.Context()))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
 }
 
 const noRemoteReads = 0

@@ -33,13 +33,7 @@ var keptKeys = []string{"value", "earlier-1", "earlier-2", "earlier-3"}
 // maxKeptBytes leaves headroom below the size limit of a Secret. Inline manifests can make a config large.
 const maxKeptBytes = 900 << 10
 
-// readKept returns the Secret with the configs that the node ran before its last changes. It is new if there is none. The Machine owns
-// it, so it moves and is deleted with the Machine.
-func (o keeper) readKept(ctx context.Context) (*corev1.Secret, error) {
-	return o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
-}
-
-// readSecret returns a new Secret if there is none.
+// readSecret reads a Secret of the Cluster live. If there is none, it returns an empty one, which writeSecret creates.
 func (o keeper) readSecret(ctx context.Context, name string) (*corev1.Secret, error) {
 	secret := &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{
 		Namespace: o.machine.Namespace, Name: name,
@@ -54,7 +48,7 @@ func (o keeper) readSecret(ctx context.Context, name string) (*corev1.Secret, er
 }
 
 func (o keeper) keptConfigs(ctx context.Context) ([][]byte, error) {
-	secret, err := o.readKept(ctx)
+	secret, err := o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +70,7 @@ func configsIn(secret *corev1.Secret) [][]byte {
 
 // keep stores the active config as the last good one.
 func (o keeper) keep(ctx context.Context) error {
-	stored, err := o.readKept(ctx)
+	stored, err := o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
 	if err != nil {
 		return err
 	}

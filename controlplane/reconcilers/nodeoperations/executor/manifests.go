@@ -265,6 +265,6 @@ func (o manifestSyncer) pruneObjects(ctx context.Context, live client.Client, sy
 
 func (o manifestSyncer) reportObjects(reason, what string, objects []string) {
 	if len(objects) > 0 {
-		o.scope.Recorder.Eventf(o.scope.TCP, nil, corev1.EventTypeNormal, reason, "SyncManifests", "%s: %s", what, prose.Names(objects))
+		o.scope.Event(o.scope.TCP, corev1.EventTypeNormal, reason, "SyncManifests", what+": "+prose.Names(objects))
 	}
 }

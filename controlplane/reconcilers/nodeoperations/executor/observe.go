@@ -11,7 +11,6 @@ import (
 	"slices"
 	"syscall"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -87,19 +86,16 @@ func (o observer) observe(ctx context.Context) error {
 	return nil
 }
 
-// observeAddresses reads the linked Node only if the provider reports no IP address. If that fails, the recorded addresses stay.
+// observeAddresses returns the next value of the Machine's LastKnownNodeAnnotation. It reads the Node only if the provider reports no IP address.
 func (o observer) observeAddresses(ctx context.Context) string {
-	machine, node := talos.MachineOf(o.machine), &corev1.Node{}
+	machine := talos.MachineOf(o.machine)
+	if machine.NodeName == "" || machine.ReportsIP() {
+		return machine.NextLastKnown(nil)
+	}
 
-	if machine.NodeName != "" && !machine.ReportsIP() {
-		reader, err := o.scope.ClusterCache.GetReader(ctx, o.scope.Key)
-		if err == nil {
-			err = reader.Get(ctx, client.ObjectKey{Name: machine.NodeName}, node)
-		}
-
-		if err != nil {
-			ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the Node", "err", err)
-		}
+	node, err := o.scope.CachedNode(ctx, machine.NodeName)
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the Node", "err", err)
 	}
 
 	return machine.NextLastKnown(node.Status.Addresses)

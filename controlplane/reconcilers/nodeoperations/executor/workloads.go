@@ -129,7 +129,7 @@ func (o observer) observeStart(ctx context.Context) {
 
 // isInterruptible reads the label that Cluster API puts on the Node of a spot instance. A Node that cannot be read counts as an ordinary one.
 func (o observer) isInterruptible(ctx context.Context) bool {
-	node, err := o.cachedNode(ctx)
+	node, err := o.scope.CachedNode(ctx, o.nodeName())
 
 	return err == nil && metav1.HasLabel(node.ObjectMeta, clusterv1.InterruptibleLabel)
 }

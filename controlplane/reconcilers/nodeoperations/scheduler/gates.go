@@ -4,12 +4,23 @@ package scheduler
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
 func checkGates(ctx context.Context, s *scope.Scope, gates []controlplanev1.Gate) nodeops.Blocker {
@@ -42,4 +53,114 @@ func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	}
 
 	return s.AnnotateTCP(ctx, controlplanev1.GatesOpenAnnotation, v.Now.UTC().Format(time.RFC3339Nano))
+}
+
+// deletions makes deleted Machines wait for the user's gates.
+type deletions struct{ *scope.Scope }
+
+// holdDeletions keeps a pre-drain deletion hook on all Machines while any gate holds deletions. It releases deleted Machines one at a time, so
+// that the gates reflect one removal before the next.
+func (s deletions) holdDeletions(ctx context.Context, v *clusterView) error {
+	gates := slices.DeleteFunc(slices.Clone(v.Spec.Gates), func(g controlplanev1.Gate) bool { return g.Deletions != controlplanev1.HoldDeletions })
+	wanted := len(gates) > 0 && !s.Deleting()
+
+	var waiting []schedule.Deletion
+
+	for i := range v.all {
+		m := &v.all[i]
+		deleted := !m.DeletionTimestamp.IsZero()
+		provisioned := m.Spec.ProviderID != ""
+
+		if wanted && deleted && provisioned {
+			waiting = append(waiting, deletionOf(m, v.lease))
+		} else if err := s.setDeletionHook(ctx, m, controlplanev1.GatesHookAnnotation, wanted && !deleted); err != nil {
+			return err
+		}
+	}
+
+	return s.releaseDeletion(ctx, v, gates, waiting)
+}
+
+// DeletionBlocker returns what a deleted Machine waits for. Cluster API only names the hook, so the storage's own cause comes first.
+func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
+	if m.DeletionTimestamp.IsZero() {
+		return nodeops.Blocker{}
+	}
+
+	if hold := storage.Hold(m); hold != nil {
+		return nodeops.Blocker{Reason: hold.Reason, Message: hold.Message}
+	}
+
+	return nodeops.Blocker{Reason: controlplanev1.PlanMachineDeletingReason, Message: conditions.GetMessage(m, clusterv1.MachineDeletingCondition)}
+}
+
+func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion {
+	return schedule.Deletion{
+		Machine: m.Name, Held: metav1.HasAnnotation(m.ObjectMeta, controlplanev1.GatesHookAnnotation),
+		Leased:     lease.Entries[m.Name].Operation == disruption.Deletion,
+		NeedsLease: util.IsControlPlaneMachine(m) || metav1.HasAnnotation(m.ObjectMeta, controlplanev1.StoragePreDrainHookAnnotation),
+		Dead:       !conditions.IsTrue(m, clusterv1.MachineNodeReadyCondition),
+	}
+}
+
+func (s deletions) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, waiting []schedule.Deletion) error {
+	var rebooting string
+
+	for i := range v.Machines {
+		if m := &v.Machines[i]; m.Leased && !m.Deleting && m.Work().Reboots() {
+			rebooting = max(rebooting, m.Name)
+		}
+	}
+
+	next, awaited := schedule.NextDeletion(waiting, rebooting)
+	if next == "" {
+		return nil
+	}
+
+	blocker := nodeops.Blocked(controlplanev1.OperationQueuedReason, "Machine %s must finish first", awaited)
+	if awaited == "" {
+		blocker = checkGates(ctx, s.Scope, gates)
+	}
+
+	if !blocker.Blocks() {
+		return s.setDeletionHook(ctx, v.objects[next], controlplanev1.GatesHookAnnotation, false)
+	}
+
+	for i := range v.Machines {
+		if m := &v.Machines[i]; m.Name == next && m.Deletion.Reason == controlplanev1.PlanMachineDeletingReason {
+			m.Deletion = blocker
+		}
+	}
+
+	v.heldDeletion = nodeops.Blocked(blocker.Reason, "Waiting to delete Machine %s: %s. To delete it anyway, remove its annotation %s",
+		next, blocker.Message, controlplanev1.GatesHookAnnotation)
+
+	return nil
+}
+
+// setDeletionHook adds or removes the annotation of a deletion hook.
+func (s deletions) setDeletionHook(ctx context.Context, machine *clusterv1.Machine, hook string, wanted bool) error {
+	if metav1.HasAnnotation(machine.ObjectMeta, hook) == wanted {
+		return nil
+	}
+
+	changed := machine.DeepCopy()
+	delete(changed.Annotations, hook)
+
+	if wanted {
+		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, hook, "")
+	}
+
+	return client.IgnoreNotFound(s.Client.Patch(ctx, changed, objects.IfUnchanged(machine)))
+}
+
+// dropAfterRebootHooks releases the Machines of a Cluster that is being deleted, because no executor finishes their operations.
+func (s deletions) dropAfterRebootHooks(ctx context.Context, machines []clusterv1.Machine) error {
+	for i := range machines {
+		if err := s.setDeletionHook(ctx, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {
+			return err
+		}
+	}
+
+	return nil
 }

@@ -119,7 +119,7 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 
 	for i := range v.all {
 		object := &v.all[i]
-		if _, leased := v.lease.Entries[object.Name]; !scope.Covers(object) && !leased {
+		if _, leased := v.lease.Entries[object.Name]; !nodeops.Covers(object) && !leased {
 			continue
 		}
 

@@ -10,7 +10,6 @@ import (
 	"reflect"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -152,17 +151,13 @@ func (s *pass) refill(ctx context.Context, kept *keptPass) error {
 
 // update tells the queue about a Machine that has changed, and reports whether its lease entry can be released.
 func (s *pass) update(ctx context.Context, kept *keptPass, name string) (finished bool, _ error) {
-	object, node := &clusterv1.Machine{}, &corev1.Node{}
+	object := &clusterv1.Machine{}
 	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Key.Namespace, Name: name}, object, client.UnsafeDisableDeepCopy); err != nil {
 		return false, err
 	}
 
-	nodes, err := s.ClusterCache.GetReader(ctx, s.Key)
+	node, err := s.CachedNode(ctx, object.Status.NodeRef.Name, client.UnsafeDisableDeepCopy)
 	if err != nil {
-		return false, err
-	}
-
-	if err := nodes.Get(ctx, client.ObjectKey{Name: object.Status.NodeRef.Name}, node, client.UnsafeDisableDeepCopy); err != nil {
 		return false, err
 	}
 

@@ -20,10 +20,10 @@ import (
 	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -148,11 +148,7 @@ func (s *Scope) Deleting() bool {
 
 // Machines lists the Cluster's Machines. They are the cache's own objects, and must not be modified.
 func (s *Scope) Machines(ctx context.Context) ([]clusterv1.Machine, error) {
-	list := &clusterv1.MachineList{}
-	err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace),
-		client.MatchingLabels{clusterv1.ClusterNameLabel: s.Key.Name}, client.UnsafeDisableDeepCopy)
-
-	return list.Items, err
+	return objects.Machines(ctx, s.Client, s.Key)
 }
 
 // WorkloadNodes lists the Cluster's Nodes. They are the cache's own objects, and must not be modified.
@@ -166,6 +162,18 @@ func (s *Scope) WorkloadNodes(ctx context.Context, options ...client.ListOption)
 	err = reader.List(ctx, list, append(options, client.UnsafeDisableDeepCopy)...)
 
 	return list.Items, err
+}
+
+// CachedNode reads a Node from the cache. After an error, the Node is empty.
+func (s *Scope) CachedNode(ctx context.Context, name string, options ...client.GetOption) (*corev1.Node, error) {
+	node := &corev1.Node{}
+
+	reader, err := s.ClusterCache.GetReader(ctx, s.Key)
+	if err != nil {
+		return node, err
+	}
+
+	return node, reader.Get(ctx, client.ObjectKey{Name: name}, node, options...)
 }
 
 // WorkloadClient returns a client that reads the workload cluster live.
@@ -204,13 +212,6 @@ func (s *Scope) WakeExecutor(machine string, after time.Duration) {
 	s.ExecutorTrigger.add(client.ObjectKey{Namespace: s.Key.Namespace, Name: machine}, after)
 }
 
-// Covers reports whether node operations cover a Machine: it needs a TalosConfig of its own, which a MachinePool's Machines lack.
-func Covers(machine *clusterv1.Machine) bool {
-	ref := machine.Spec.Bootstrap.ConfigRef
-
-	return ref.APIGroup == bootstrapv1.GroupVersion.Group && ref.Kind == machineconfig.KindTalosConfig
-}
-
 // NodeName returns the name of a Machine's Node, or else the name under which its kubelet registers. That Node may exist and run pods:
 // Cluster API links it only by its provider ID, and a move drops the link for a while.
 func (s *Scope) NodeName(machine *clusterv1.Machine) string {
@@ -223,10 +224,7 @@ func (s *Scope) NodeName(machine *clusterv1.Machine) string {
 
 // NeverServed reports whether no API server of the cluster has ever responded. The annotations survive a move.
 func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
-	record, recorded := s.TCP.Annotations[controlplanev1.BootstrapAnnotation]
-	mark := controlplane.ParseBootstrapMark(record, recorded)
-
-	mayBeBootstrapped := mark.Record.Done || mark.Problem != ""
+	mayBeBootstrapped := controlplane.BootstrapMarkOf(s.TCP.Annotations).MayBeDone()
 	initialized := ptr.Deref(s.TCP.Status.Initialization.ControlPlaneInitialized, false)
 	servedElsewhere := metav1.HasAnnotation(s.TCP.ObjectMeta, controlplanev1.ServedElsewhereAnnotation)
 
@@ -262,7 +260,7 @@ func (s *Scope) Uncovered(ctx context.Context, machines []clusterv1.Machine) ([]
 	}
 
 	for i := range machines {
-		if m := &machines[i]; !Covers(m) && m.Labels[clusterv1.MachinePoolNameLabel] == "" {
+		if m := &machines[i]; !nodeops.Covers(m) && m.Labels[clusterv1.MachinePoolNameLabel] == "" {
 			uncovered = append(uncovered, "Machine "+m.Name)
 		}
 	}

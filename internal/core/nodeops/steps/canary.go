@@ -206,6 +206,6 @@ func runCanary(o *Operation, ended canaryEvaluation) Decision {
 		// A peer that does not start is no fault of this node.
 		return Decision{s, StartCanary{WithoutPeer: o.elapsed() > o.Settings.Canary.Timeout/3}}
 	default:
-		return o.wait("%s", joined("waiting for the canary pod", ", which failed before: ", s.Record.Canary.Cause))
+		return o.wait("%s", prose.JoinNonEmpty(", which failed before: ", "waiting for the canary pod", s.Record.Canary.Cause))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 var (
@@ -103,11 +104,11 @@ func awaitHook(o *Operation, hook nodeops.Hook) Decision {
 	case nodeops.JobTerminating:
 		return o.wait("waiting until Job %s is deleted", job.Name)
 	case nodeops.JobFailed:
-		return o.wait("%s", joined("Job "+job.Name+" failed", ": ", job.Detail))
+		return o.wait("%s", prose.WithCause("Job "+job.Name+" failed", job.Detail))
 	case nodeops.JobUnknown:
 		return o.wait("failed to read Job %s: %s", job.Name, job.Detail)
 	case nodeops.JobRunning, nodeops.JobSucceeded:
 	}
 
-	return o.wait("%s", joined("waiting for Job "+job.Name, ": ", job.Detail))
+	return o.wait("%s", prose.WithCause("waiting for Job "+job.Name, job.Detail))
 }

@@ -2,7 +2,10 @@
 
 package steps
 
-import "github.com/maesh-dev/ichor/internal/core/nodeops"
+import (
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
 
 // maxLostCalls is how often a reboot is requested again after a call that had no effect.
 const maxLostCalls = 3
@@ -57,7 +60,7 @@ func rebootStep(o *Operation) Decision {
 	case !callLost:
 		return store(s)
 	case s.Record.LostCalls == maxLostCalls:
-		return store(o.fail("%s", joined("the node does not act on requests to reboot", ": ", s.Record.Message)))
+		return store(o.fail("%s", prose.WithCause("the node does not act on requests to reboot", s.Record.Message)))
 	}
 
 	s.Record.LostCalls++

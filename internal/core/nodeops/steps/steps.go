@@ -402,12 +402,14 @@ func shortenedAfterBoot(deadline Deadline) Deadline {
 }
 
 func postponed(what string) Consequence {
-	return Consequence{"Postponed for the retry delay", func(o *Operation, cause string) nodeops.State { return o.postpone("%s", joined(what, ": ", cause)) }}
+	return Consequence{"Postponed for the retry delay", func(o *Operation, cause string) nodeops.State {
+		return o.postpone("%s", prose.WithCause(what, cause))
+	}}
 }
 
 func stuck(remedy string) Consequence {
 	return Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
-		return o.State.Stuck("%s", joined(cause, ". ", remedy))
+		return o.State.Stuck("%s", prose.JoinNonEmpty(". ", cause, remedy))
 	}}
 }
 
@@ -420,12 +422,4 @@ func stuckUnlessCorrected(remedy string) Consequence {
 
 		return stuck(remedy).apply(o, cause)
 	}}
-}
-
-func joined(first, separator, second string) string {
-	if first == "" || second == "" {
-		return first + second
-	}
-
-	return first + separator + second
 }

@@ -64,7 +64,7 @@ func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.Talos
 	// A move drops the status, but keeps the provider ID.
 	n := Node{Name: machine.Name, Runs: ReportedVersions(machine), Unreported: machine.Spec.ProviderID != "" && machine.Status.NodeInfo == nil}
 
-	if ref := machine.Spec.Bootstrap.ConfigRef; ref.APIGroup != bootstrapv1.GroupVersion.Group || ref.Kind != machineconfig.KindTalosConfig {
+	if !nodeops.Covers(machine) {
 		return n // node operations do not cover it, so only its kubelet's skew counts
 	}
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pausing
+package pause
 
 import (
 	"context"
@@ -54,7 +54,7 @@ func TestEnsureWritesTheConditionAsClusterAPIDoes(t *testing.T) {
 		isPaused, written, err := paused.EnsurePausedCondition(t.Context(), referenceAPI, cluster, reference)
 		g.Expect(err).NotTo(HaveOccurred())
 
-		stop, version, err := Ensure(t.Context(), api, cluster, config, &config.Status.ObservedGeneration)
+		stop, version, err := Ensure(t.Context(), api, cluster, config, func() {})
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect([]bool{stop, version != ""}).To(Equal([]bool{isPaused || written, written}), "%v", step)
 
@@ -72,7 +72,7 @@ func TestEnsureDoesNotOverwriteANewerStatus(t *testing.T) {
 	conditions.Set(config, metav1.Condition{Type: "Ready", Status: metav1.ConditionTrue, Reason: "Ready"})
 	g.Expect(api.Status().Update(t.Context(), config)).To(Succeed())
 
-	stop, version, err := Ensure(t.Context(), api, nil, stale, &stale.Status.ObservedGeneration)
+	stop, version, err := Ensure(t.Context(), api, nil, stale, func() {})
 	g.Expect(err).NotTo(HaveOccurred())
 	g.Expect(stop).To(BeTrue())
 	g.Expect(version).To(BeEmpty())
@@ -90,6 +90,6 @@ func TestEnsureReturnsForbiddenIfRBACDeniesTheStatusPatch(t *testing.T) {
 		},
 	})
 
-	_, _, err := Ensure(t.Context(), refusing, nil, config, &config.Status.ObservedGeneration)
+	_, _, err := Ensure(t.Context(), refusing, nil, config, func() {})
 	g.Expect(apierrors.IsForbidden(err)).To(BeTrue(), "%v", err)
 }

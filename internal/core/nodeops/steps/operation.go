@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
+)
+
+// Operation is everything that Next decides from.
+type Operation struct {
+	Now      time.Time
+	Timing   nodeops.Timing
+	Settings nodeops.Settings
+
+	// ExternalManager is true if the manager does not depend on the cluster, so that no change can have stopped it.
+	ExternalManager bool
+	State           nodeops.State
+
+	// Granted is the operation ID of the Machine's lease entry, or empty.
+	Granted string
+
+	// Deleting is true if this Machine is being deleted, and DeletionWaits if another one needs the lease.
+	Deleting, DeletionWaits bool
+
+	// Proven is true if another node is healthy with the same change.
+	Proven bool
+
+	// ProvenInPool is true if such a node is in the same pool.
+	ProvenInPool bool
+
+	// LastToUpgrade is true if no other control-plane node has a Kubernetes upgrade left. It is set only if StartsChange holds.
+	LastToUpgrade bool
+
+	// Verdict is the last result of Watch, and Orders its part for this Machine.
+	Verdict rolloutwatch.Verdict
+	Orders  rolloutwatch.Orders
+
+	// RunningInputs is the Machine's running-inputs annotation.
+	RunningInputs string
+
+	// Unreachable is why the node could not be polled. Node and Assessment are then empty.
+	Unreachable string
+	Node        nodeops.Node
+
+	// NoRoute is true if the manager runs outside the cluster, and its computer has no route to the node.
+	NoRoute bool
+
+	// Unassessed is why the desired state could not be read. Assessment is then empty.
+	Unassessed string
+	Assessment nodeops.Assessment
+
+	// Interruptible is true for a worker that its provider may reclaim. Stranded names the node's workloads that the pending labels and
+	// taints leave without any Node, and PlacementUnknown is why that could not be read. All are set only if StartsChange holds.
+	Interruptible    bool
+	Stranded         []string
+	PlacementUnknown string
+
+	// The remaining fields are filled according to the step's Reads.
+
+	Disruption safety.Disruption
+
+	// Etcd describes the member on a control-plane node, and EtcdPeers those on the others.
+	Etcd      EtcdVersions
+	EtcdPeers []EtcdVersions
+
+	// EtcdWrites is whether the node's etcd has written its data in this boot. All three are read only if VerifiesEtcdUpgrade holds.
+	EtcdWrites etcd.Writes
+
+	// DefaultEntry is read only if ReadsDefaultEntry holds.
+	DefaultEntry nodeops.DefaultEntry
+
+	// Undrained describes the pods and volumes that the drain waits for.
+	Undrained  string
+	Uncordoned bool
+
+	// Installing is true until the installer is known to have ended.
+	Installing bool
+
+	// Health holds the checks beyond Talos' own readiness and /readyz, which come from Node and Disruption.
+	Health health.Checks
+
+	// HoldsVIP is true if the node may hold a virtual IP that another node can take.
+	HoldsVIP bool
+
+	// Jobs holds the Job of each hook of the record. TemplateProblem is why the hooks of the settings cannot run.
+	Jobs            map[nodeops.Hook]nodeops.Job
+	TemplateProblem string
+
+	// Canary is the canary's current run.
+	Canary nodeops.Canary
+
+	// Workloads are those that the step is about to affect. Outages are those of the record that are unavailable, in any later step.
+	Workloads []nodeops.Workload
+	Outages   nodeops.Outages
+
+	// WorkloadsUnknown is true if Workloads could not be read.
+	WorkloadsUnknown bool
+
+	// Manifests describes the ExtraManifests of the work and of a pending sync, as the node has them now.
+	Manifests nodeops.ManifestState
+}
+
+// Reads returns what the running step has to read now. Undoing a change waits for no health check, which may be slow to fail.
+func (o *Operation) Reads() Reads {
+	record := &o.State.Record
+	reads := RulesOf(record.Step).Reads
+
+	switch {
+	case record.Step == nodeops.StepTry && o.TakesBack():
+		return 0
+	case record.Step == nodeops.StepRevert && !record.Work.Reboots():
+		return reads &^ ReadsStorage
+	case record.Step == nodeops.StepVerify && record.Work.Reboots():
+		return reads &^ ReadsOutages // they may need the node back in service
+	case record.Step == nodeops.StepApply && !checksWorkloads(o):
+		return reads &^ ReadsWorkloads
+	case record.Step == nodeops.StepRetest && !record.Canary.Wanted():
+		return reads &^ ReadsCanary
+	default:
+		return reads
+	}
+}
+
+// Interrupts reports whether a call that still runs in the background must be canceled: the decision ends the operation, or the step
+// that made the call has passed its deadline.
+func (o *Operation) Interrupts(d Decision) bool {
+	step := o.State.Record.Step
+	overdue := (step == nodeops.StepInstall || step == nodeops.StepReboot) && o.elapsed() > RulesOf(step).Deadline.of(o)
+
+	return overdue || !d.State.Running() || d.State.Record.Step == nodeops.StepRestore
+}
+
+// TimeoutOf returns how long the step of a state may wait.
+func (o Operation) TimeoutOf(s nodeops.State) time.Duration {
+	rules := RulesOf(s.Record.Step)
+	if o.State = s; rules.run == nil {
+		return 0
+	}
+
+	return max(rules.Deadline.of(&o), 0)
+}
+
+// NeedsOnlyPoll reports whether Talos' own readiness is all that the health check of some work needs.
+func (o *Operation) NeedsOnlyPoll(work nodeops.Work) bool {
+	return work.Light() && !o.Disruption.ControlPlane && len(work.Probes) == 0
+}
+
+// NeedsFreshStorage reports whether a decision relies on a cached storage state for more than waiting. evictsPods is true if the drain
+// has pods left to evict. Draining the workloads needs no verdict, because the step before and the step after it have one.
+func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
+	step := o.State.Record.Step
+	if o.Disruption.Longhorn == nil || !o.Disruption.Longhorn.Cached() || step == nodeops.StepDrain {
+		return false
+	}
+
+	return decision.State.Record.Step != step || actionIs[Drain](decision.Action) && evictsPods
+}
+
+// whyUnknown is why the node or its desired state could not be read.
+func (o *Operation) whyUnknown() string { return cmp.Or(o.Unreachable, o.Unassessed) }
+
+// whyUnsafe is what speaks against disrupting the node now.
+func (o *Operation) whyUnsafe() string {
+	if o.Node.GoingDown {
+		return "the node is installing, rebooting or shutting down"
+	}
+
+	if o.ReadsDefaultEntry() && o.State.Record.Work.Reboots() {
+		return "its default boot entry could not be read"
+	}
+
+	// No Disruption is read for a light change on a worker, which endangers nothing.
+	if o.Disruption.Work == nil {
+		return o.whyUnknown()
+	}
+
+	return cmp.Or(o.whyUnknown(), o.Disruption.Check().Message)
+}
+
+func (o *Operation) elapsed() time.Duration { return o.Now.Sub(o.State.Record.Since) }
+
+func (o *Operation) superseded() bool {
+	return o.Assessment.Supersedes(o.State.Record.Work.Kind, o.State.Record.Work.Goal)
+}
+
+func (o *Operation) wait(format string, args ...any) Decision {
+	return store(o.State.WithMessage(format, args...))
+}

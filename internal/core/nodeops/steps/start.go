@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"slices"
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// refreshedState returns the state of an idle Machine, with its failure and its trial brought up to date.
+func refreshedState(o *Operation) nodeops.State {
+	s := o.State
+	s.Abort = false
+
+	overruled := s.Failure.Rollout != "" && o.Verdict.Insisted
+	if overruled || o.Assessment.Supersedes(s.Failure.Kind, s.Failure.Goal) {
+		s.Failure = nodeops.Failure{}
+	}
+
+	if rolledBackLater(o) {
+		message := "the node was upgraded to " + o.Assessment.Target.String() + " but now runs " + o.Node.String()
+		s.Failure = nodeops.Failure{Kind: nodeops.KindUpgrade, Goal: s.History.Upgraded, Message: message}
+		s.History.Upgraded = ""
+	}
+
+	if o.Node.BootID != "" && !o.upgradeInstalled() {
+		s.History.InstalledUpgrade = nil
+	}
+
+	s = withCurrentWarnings(o, withCurrentInvestigation(o, withCarriedTrial(o, s)))
+
+	if o.Assessment.TakenBack {
+		s = withTrialTakenBack(o, s)
+	}
+
+	return s
+}
+
+func rolledBackLater(o *Operation) bool {
+	goal := o.State.History.Upgraded
+
+	return goal != "" && goal == o.Assessment.Goals[nodeops.KindUpgrade] && o.Assessment.Outdated()
+}
+
+// decideWhileIdle decides for a Machine on which no operation runs.
+func decideWhileIdle(o *Operation) Decision {
+	// The assessment is for the later trial, so nothing else is decided from it.
+	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
+		o.State.History.Trial = trial
+
+		return store(o.State)
+	}
+
+	s := refreshedState(o)
+
+	if o.Granted == "" || o.Granted == s.History.Last {
+		return store(resumeCleanup(o, s))
+	}
+
+	return takeGrant(o, s)
+}
+
+// takeGrant starts or declines a granted operation.
+func takeGrant(o *Operation, s nodeops.State) Decision {
+	work := o.Assessment.Work
+
+	// The scheduler decides whether work is urgent, and the ID of its grant tells.
+	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
+
+	finalRevert := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)
+	if finalRevert && s.Failure.Kind == nodeops.KindConfig {
+		s.Failure = nodeops.Failure{}
+	}
+
+	grantedForOtherWork := o.Granted != nodeops.OperationID(work, s.History)
+	stopped := s.Failure.Kind == work.Kind && !work.TakesBack()
+
+	if o.Deleting || grantedForOtherWork || stopped {
+		s = refreshedState(o)
+		s.History.Last = o.Granted
+
+		return store(s)
+	}
+
+	o.State = startOperation(o, s, work)
+	o.State = checkPlacement(o)
+
+	// StepApply would read nothing for such a change, and skipping it saves a write on every node of a large fleet.
+	checksWorkloads := checksWorkloads(o) && (!o.Proven || o.isSecondAttempt())
+	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !checksWorkloads {
+		o.Disruption.Work = &o.State.Record.Work
+
+		return enforceDeadline(o, applyStep(o))
+	}
+
+	return store(o.State)
+}
+
+func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.State {
+	provenHarmless := work.Light() && o.Proven
+	if work.Urgent() || provenHarmless || o.Verdict.Insisted {
+		work.Probes = nil
+	}
+
+	// A pull from every node could exhaust a registry's rate limit.
+	if o.Proven {
+		work.Probes = slices.DeleteFunc(slices.Clone(work.Probes), func(name string) bool { return name == health.ProbeImagePull })
+	}
+
+	s.Record = nodeops.Record{
+		ID: o.Granted, Work: work, Trial: trialOf(o, work),
+		Before: nodeops.Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
+	}
+	s.History.Postponed = nil
+	s.History.Warning, s.History.Warned = "", time.Time{}
+
+	if needsCanary(o, &work) {
+		s.Record.Canary.Started = nodeops.Stamp(o.Now)
+	}
+
+	if work.Kind == nodeops.KindUpgrade {
+		s.History.Upgraded = ""
+	}
+
+	if work.Urgent() {
+		return s.At(nodeops.StepRevert, o.Now)
+	}
+
+	if work.Installer != "" || len(work.Images) > 0 {
+		return s.At(nodeops.StepPull, o.Now)
+	}
+
+	return s.At(stepAfterPull(o, &s.Record), o.Now)
+}
+
+func stepAfterPull(o *Operation, record *nodeops.Record) nodeops.Step {
+	if record.Canary.Wanted() {
+		return nodeops.StepCanaryBefore
+	}
+
+	return stepAfterCanary(o, record.Work)
+}
+
+func stepAfterCanary(o *Operation, work nodeops.Work) nodeops.Step {
+	switch {
+	case !work.Reboots():
+		return nodeops.StepApply
+	case o.Settings.HasHooks():
+		return nodeops.StepBeforeHook
+	default:
+		return nodeops.StepPrepare
+	}
+}
+
+func pullStep(o *Operation) Decision { return Decision{o.State, Pull{Afresh: o.State.History.Repull}} }
+
+// StartsChange reports whether the next decision may start a config change that is checked. It needs Interruptible and Stranded.
+func (o *Operation) StartsChange() bool {
+	granted := o.Granted == nodeops.OperationID(o.Assessment.Work, o.State.History)
+
+	return granted && !o.State.Running() && trialOf(o, o.Assessment.Work) != nil
+}
+
+// checkPlacement ends an operation at its start if a workload would lose its last node. If the user insists, it only warns.
+func checkPlacement(o *Operation) nodeops.State {
+	const problem = "with the new labels and taints, no Node can run these workloads"
+
+	s := o.State.WithWarning("the new labels and taints are not checked", o.PlacementUnknown)
+
+	if len(o.Stranded) == 0 || !o.canTakeBack() {
+		return s.WithWarning(problem, prose.Names(o.Stranded))
+	}
+
+	s.History.Trial = *s.Record.Trial
+
+	return blameChange(o, s, nodeops.Harm{Problem: problem + ": " + prose.Names(o.Stranded), Check: health.CheckWorkloads}).End()
+}
