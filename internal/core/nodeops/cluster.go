@@ -108,7 +108,7 @@ func (m *Machine) NeedsSnapshot() bool {
 	return m.ControlPlane && (m.Work().Kind == KindUpgrade || m.Work().Component != "")
 }
 
-// Busy reports whether the Machine's own operation evaluates its health.
+// Busy reports whether a running operation is changing or checking the node. The rollout watch then leaves the node's health to that operation.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
 	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()

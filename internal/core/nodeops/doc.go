@@ -3,7 +3,7 @@
 // Package nodeops holds what all decisions about in-place operations share: the Work that a node needs, the Record and History on its
 // Machine, and the Settings. The operations are Talos upgrades, config changes, Kubernetes upgrades and requested reboots.
 //
-// The packages below it decide, in this order:
+// docs/config-change.md defines the terms. The packages below this one decide, in this order:
 //
 //   - upgradepath limits the versions that nodes may get now.
 //   - assess finds the next work for one node.

@@ -65,8 +65,8 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	return m
 }
 
-// downloadsBefore keeps the older digest of a manifest that only the earlier sync has to apply. The newer one is that of the pending
-// content, which would then be skipped like a failed download.
+// downloadsBefore merges the digests that two syncs recorded before their changes. A manifest that only the earlier sync has to apply keeps the older
+// digest. With the newer one, it would look unchanged, and be skipped like a failed download.
 func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 	downloads := maps.Clone(m.Before.Downloads)
 

@@ -136,7 +136,7 @@ func (r *Record) WaitsUntil() time.Time {
 	return cmp.Or(r.Progress.Time, r.Since).Add(r.Timeout).Truncate(time.Second)
 }
 
-// Cordons reports whether the operation cordons the Node, or has taken a cordon over.
+// Cordons reports whether the operation cordons the Node, or has replaced one that did.
 func (r *Record) Cordons() bool { return r.Cordoned || r.Work.Reboots() && !r.Work.Urgent() }
 
 // AwaitsReadiness reports whether the step waits for a node that the operation has drained and rebooted.
@@ -364,7 +364,7 @@ func (f Failure) ImageAdvice() string {
 		return ""
 	}
 
-	return "Talos 1.12 never pulls a tag again that it has, so if an image was faulty, choose another version, or publish the image under another tag"
+	return "Talos 1.12 never pulls the same image tag twice, so if an image was faulty, choose another version, or publish the image under another tag"
 }
 
 // Retest is the result of repeating a failed check with the previous config.

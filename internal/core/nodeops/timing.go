@@ -46,7 +46,7 @@ func DefaultTiming() Timing {
 	}
 }
 
-// RecoveryTime is how long a node may need to show the effect of a config that was put back.
+// RecoveryTime is how long a node may need to become healthy after a config was put back.
 func (t Timing) RecoveryTime(work Work) time.Duration {
 	if work.Light() || work.Impact == ImpactNetwork {
 		return t.TryTimeout
@@ -64,7 +64,7 @@ func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 	return t.Watch
 }
 
-// WatchEnds returns until when a trial or one of its earlier ones is watched, or the zero time.
+// WatchEnds returns when the watch of a trial ends. If it is not watched, that is the end for its newest earlier trial, or the zero time.
 func (t Timing) WatchEnds(trial *Trial) (ends time.Time) {
 	if period := t.WatchPeriod(trial); period > 0 && trial.Reversible() {
 		return trial.Time.Add(period)

@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Stamp rounds a time so that it survives being stored.
+// Stamp truncates a time to milliseconds in UTC, so that it is the same after it has been stored as JSON.
 func Stamp(now time.Time) time.Time { return now.UTC().Truncate(time.Millisecond) }
 
 // Earliest returns the earlier of two times, of which either may be unset.

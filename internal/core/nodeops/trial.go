@@ -18,7 +18,7 @@ type Change struct {
 	Paths    string `json:"paths"`
 }
 
-// Trial is a config change on one node, as part of a rollout. All stages toward one goal share it.
+// Trial is the record of a node's last config change, with all that is needed to take it back. All stages toward one goal share it.
 type Trial struct {
 	// Rollout is equal on all nodes that are taken back together.
 	Rollout string `json:"rollout"`
@@ -79,7 +79,7 @@ func (t Trial) Includes(work *Work) bool {
 	return work.Kind == KindConfig && work.Goal == t.Goal && (!t.Carried || work.TakesBack())
 }
 
-// LastManifests returns the last change of manifests in the trial or its earlier ones, or the zero value.
+// LastManifests returns the newest ManifestTrial of the trial and its earlier ones, or the zero value if none changed manifests.
 func (t Trial) LastManifests() ManifestTrial {
 	for _, earlier := range slices.Backward(t.Earlier) {
 		if t.Manifests.Since.IsZero() {

@@ -154,7 +154,7 @@ func (r *run) managerDown() {
 	})
 	r.T.Logf("Talos reverted the change %v after the patch was created", since(started))
 	r.Eventually(summary).Should(ContainSubstring("reverted the change"))
-	r.Expect(summary(r)).To(ContainSubstring("the manager did not confirm it in time"))
+	r.Expect(summary(r)).To(ContainSubstring("manager did not confirm the change in time"))
 	r.returnsTo(previous, patch)
 }
 

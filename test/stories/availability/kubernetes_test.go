@@ -49,7 +49,7 @@ func TestKubernetesUpgradeKeepsTheAPIAvailableAndDoesEachThingOnce(t *testing.T)
 
 				c.Expect(strings.Count(c.Audit.Transcript(), "calls MoveVIP")).To(Equal(passes))
 				c.Expect(strings.Count(c.Audit.Transcript(), "CanaryAfter")).To(Equal(passes+1), "the first node of each pass, and the last of all")
-				c.Expect(c.Plan().Warnings).NotTo(ContainElement(ContainSubstring("another node leads")))
+				c.Expect(c.Plan().Warnings).NotTo(ContainElement(ContainSubstring("leader is on an unchanged node")))
 			})
 		})
 	}

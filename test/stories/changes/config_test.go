@@ -29,7 +29,7 @@ apiVersion: pod-security.admission.config.k8s.io/v1alpha1, kind: PodSecurityConf
 	otherInstallDisk = `{kind: UnattendedInstallConfig, unattendedInstallConfig: {
 installer: {image: "registry.example.com/installer:v1.14.0"}, provisioning: {diskSelector: {match: 'disk.dev_path == "/dev/sdb"'}}}}`
 
-	unconfirmed = "the manager did not confirm it in time; check whether the change stops the manager"
+	unconfirmed = "Ichor's manager did not confirm the change in time; check whether the change stops the manager"
 )
 
 var configStories = map[string]bubble.Story{
@@ -80,7 +80,7 @@ var configStories = map[string]bubble.Story{
 		}
 
 		c.Patch("flag", holder.Name(), bubble.APIServerFlag)
-		c.Stops(bubble.Reverted, "no other node takes the virtual IP")
+		c.Stops(bubble.Reverted, "no other control-plane node took over the virtual IP")
 		c.Retry()
 	}),
 	"change-keeps-stopping-the-manager": bubble.OneWorker.Story(func(c *bubble.Cluster) {

@@ -81,7 +81,7 @@ var manifestStories = map[string]bubble.Story{
 
 		editManifests(c, inlineManifest("app", "a=2", "c=1", "moved=1", "helm=2"))
 		convergesTo(c, "a=2", "b=1", "c=1", "moved=1", "helm=1")
-		c.Expect(c.Events()).To(ContainElement(HaveSuffix("another tool has taken them over: ConfigMap helm (Helm)")))
+		c.Expect(c.Events()).To(ContainElement(HaveSuffix("another tool manages them: ConfigMap helm (Helm)")))
 
 		c.Configure(prune)
 		editManifests(c, inlineManifest("app", "a=2"), inlineManifest("other", "moved=2"))

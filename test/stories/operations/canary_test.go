@@ -88,7 +88,7 @@ func TestCanaryStopsARolloutForHarmThatOnlyANewPodShows(t *testing.T) {
 
 			c.Patch("harm", "cp2", otherSchedulerName)
 			c.Converge()
-			c.Expect(c.Plan().Warnings).To(ConsistOf(MatchRegexp("^Machine cp2: .*could not test what another node leads: kube-scheduler$")))
+			c.Expect(c.Plan().Warnings).To(ConsistOf(MatchRegexp("^Machine cp2: .*could not test these components, whose leader is on an unchanged node: kube-scheduler$")))
 			noCanaryIsLeft(c)
 		}),
 		"changed-api-server-serves-no-jobs": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {

@@ -46,7 +46,7 @@ var rebootStories = map[string]bubble.Story{
 		}
 
 		c.RequestReboot("w1")
-		c.Stops("the node does not act on requests to reboot")
+		c.Stops("the node ignored repeated requests to reboot")
 		c.Retry()
 	}),
 	"reboot-hangs": bubble.OneWorker.Story(func(c *bubble.Cluster) {

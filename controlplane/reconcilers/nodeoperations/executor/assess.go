@@ -53,7 +53,7 @@ func (o assessor) poll(ctx context.Context) {
 	o.evaluate(ctx, err)
 }
 
-// evaluate is the part of poll that follows the read.
+// evaluate assesses the node from the last read, or from its error, and stores the result for the scheduler.
 func (o assessor) evaluate(ctx context.Context, readErr error) {
 	if readErr != nil {
 		o.facts.Unreachable = "the node is unreachable: " + talos.Message(readErr)
@@ -82,7 +82,7 @@ func (o assessor) evaluate(ctx context.Context, readErr error) {
 	}
 }
 
-// readNode reuses the poll that has just ended an operation, unless another operation may start.
+// readNode polls the node. An idle Machine reuses the poll that has just ended its operation.
 func (o assessor) readNode(ctx context.Context) (nodeops.Node, error) {
 	last := o.scope.Memory.Result(o.machine.Name)
 	idle := !o.facts.State.Running() && (o.facts.Granted == "" || o.facts.Granted == o.facts.State.History.Last)
@@ -106,7 +106,7 @@ func (o assessor) keepFinalPoll(ctx context.Context) {
 	}
 }
 
-// assess reuses the last assessment while nothing that it depends on has changed, so that nothing is read live or rendered at rest.
+// assess compares the node with its desired state. It reuses the last result while its key is the same, so that nothing is read live or rendered at rest.
 func (o assessor) assess(ctx context.Context) error {
 	o.config = &bootstrapv1.TalosConfig{}
 
@@ -115,13 +115,14 @@ func (o assessor) assess(ctx context.Context) error {
 		return err
 	}
 
+	history := &o.facts.State.History
 	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
 	node := o.assessedNode()
 	key := nodeops.Digest(o.scope.Basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, scope.NodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
-		o.scope.TCP.Generation, o.config.Generation, o.config.Status.ConfigContract, o.facts.Node.System, o.facts.Node.BootID, o.facts.State.History.Rebooted, o.facts.State.History.InstalledUpgrade != nil,
-		o.facts.State.History.Booted, o.facts.State.Interrupted(), node.Facts(), o.takeBackTarget(), o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config),
-		o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation]))
+		o.scope.TCP.Generation, o.config.Generation, o.config.Status.ConfigContract, o.facts.Node.System, o.facts.Node.BootID,
+		history.Rebooted, history.InstalledUpgrade != nil, history.Booted, o.facts.State.Interrupted(), node.Facts(), o.takeBackTarget(),
+		o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config), o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation]))
 
 	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return o.scope.Talos.Disks(ctx, o.machine.Name) })
 	disksKey := func() string { return nodeops.Digest(fmt.Sprint(readDisks())) }
@@ -133,8 +134,9 @@ func (o assessor) assess(ctx context.Context) error {
 
 	o.result = scope.Result{Key: key}
 	subject := assess.Subject{
-		Node: node, History: o.facts.State.History, Revision: o.scope.Revision, Annotations: o.machine.Annotations, ProviderID: o.machine.Spec.ProviderID, Path: o.scope.Path,
-		KubeletVersion: scope.NodeInfo(o.machine).KubeletVersion, ReportConfig: o.facts.Settings.ReportConfig, TakeBack: o.facts.TakesBack(), Interrupted: o.facts.State.Interrupted(),
+		Node: node, History: *history, Revision: o.scope.Revision, Annotations: o.machine.Annotations, ProviderID: o.machine.Spec.ProviderID,
+		Path: o.scope.Path, KubeletVersion: scope.NodeInfo(o.machine).KubeletVersion, ReportConfig: o.facts.Settings.ReportConfig,
+		TakeBack: o.facts.TakesBack(), Interrupted: o.facts.State.Interrupted(),
 	}
 
 	// After a move, the contract is unknown until the bootstrap provider has restored the status.
@@ -180,7 +182,7 @@ func (o assessor) takeBackTarget() string {
 	return o.facts.State.History.Trial.Previous
 }
 
-// assessedNode leaves out a light change until it is confirmed, so that the assessment from before the change stays valid in try mode.
+// assessedNode returns the node to assess. It hides a light change that is still in try mode, so that the assessment from before it stays valid.
 func (o assessor) assessedNode() nodeops.Node {
 	node := o.facts.Node
 	record := &o.facts.State.Record
@@ -199,7 +201,7 @@ func unknownResult(why string) scope.Result {
 	return scope.Result{Key: why, Assessment: nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "%s", why)}}
 }
 
-// resolve reads the inputs of the desired config. It returns failed reads, and puts the user's errors into the subject.
+// resolve reads the inputs of the desired config into the subject. It returns an error if a read fails. The user's errors go into subject.InputErr.
 func (o assessor) resolve(ctx context.Context, subject *assess.Subject) error {
 	config := o.config
 	machine := machineconfig.NewMachine(o.machine)
@@ -244,8 +246,8 @@ func (o assessor) resolve(ctx context.Context, subject *assess.Subject) error {
 	return nil
 }
 
-// ownKubernetesVersion returns the Machine's version, or the one that a worker is to get on its way there. It reads the node instead of the
-// Machine's status, which a move drops.
+// ownKubernetesVersion returns the Kubernetes version to render for: the Machine's, or for a worker on an upgrade path, that of the current hop. It
+// reads the running versions from the node, because a move drops the Machine's status.
 func (o assessor) ownKubernetesVersion() string {
 	specified := upgradepath.KubernetesOf(o.scope.TCP, o.machine)
 	if o.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(o.machine) {

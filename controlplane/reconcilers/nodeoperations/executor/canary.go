@@ -20,7 +20,7 @@ import (
 // canaryRunner starts and reads the canary pod.
 type canaryRunner struct{ *operation }
 
-// observeCanary reads the current run. Before the change, it first finds out whether there can be one, and with which volume.
+// observeCanary reads the canary's current run. Before the change, it first checks that the node can run one, and chooses its storage class.
 func (o canaryRunner) observeCanary(ctx context.Context) (err error) {
 	if !o.machine.Status.NodeRef.IsDefined() {
 		return errors.New("the Machine has no Node")
@@ -57,7 +57,7 @@ func (o canaryRunner) observeCanary(ctx context.Context) (err error) {
 	return err
 }
 
-// canaryClient goes through the node's own API server if the manager reaches it, so that no unchanged one covers for it.
+// canaryClient returns a client for the node's own API server if that is reachable, so that an unchanged one cannot hide a failure.
 func (o canaryRunner) canaryClient(ctx context.Context) (kubernetes.Interface, error) {
 	if own, _ := o.facts.Disruption.APIServers.Split(o.machine.Name); !own.Responded {
 		return o.scope.Clientset(ctx)
@@ -71,7 +71,8 @@ func (o canaryRunner) canaryClient(ctx context.Context) (kubernetes.Interface, e
 	return server.Clientset(), nil
 }
 
-// observeLeaders finds out whether the components that served the canary have the change.
+// observeLeaders finds the leader-elected components that the canary could not test, because their leader runs on a node without the change. It
+// reports none while another control-plane node is still to get the change.
 func (o canaryRunner) observeLeaders(ctx context.Context) error {
 	machines, err := o.scope.Machines(ctx)
 	if err != nil {

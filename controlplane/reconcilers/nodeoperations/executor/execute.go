@@ -25,7 +25,7 @@ import (
 // actor performs the action of a decision.
 type actor struct{ *operation }
 
-// execute carries out a decision.
+// execute stores a decision's state if it has no action. Otherwise it performs the action, in the background if that can take minutes.
 func (o actor) execute(ctx context.Context, decision steps.Decision) error {
 	switch decision.Action.(type) {
 	case nil:
@@ -71,7 +71,7 @@ func (o actor) execute(ctx context.Context, decision steps.Decision) error {
 	return o.act(ctx, decision)
 }
 
-// inBackground hands the operation over to a task. The caller must not use it afterwards.
+// inBackground runs the action as a task, which then owns the operation. The caller must not use it afterwards.
 func (o actor) inBackground(ctx context.Context, decision steps.Decision) {
 	key := client.ObjectKeyFromObject(o.machine)
 
@@ -181,7 +181,7 @@ func (o actor) dispatch(ctx context.Context, decision steps.Decision) error {
 	return nil
 }
 
-// inWorkload changes the workload cluster. One that has never served has nothing to change.
+// inWorkload calls change with a client for the workload cluster. It does nothing if that cluster has never served.
 func (o actor) inWorkload(ctx context.Context, change func(context.Context, client.Client) error) error {
 	if o.facts.Disruption.Unused {
 		return nil
@@ -212,8 +212,7 @@ func (o actor) try(ctx context.Context, next nodeops.State, timeout time.Duratio
 	return o.scope.Talos.Try(ctx, o.machine.Name, o.facts.Assessment.Config, previous, timeout, o.store.once(next))
 }
 
-// confirm persists the tried config. That changes nothing that a watch reports, so it arranges the next step: light work takes it at once
-// from the same poll, and other work is requeued.
+// confirm persists the tried config. No watch reports that, so light work continues from the same poll, and other work is requeued.
 func (o actor) confirm(ctx context.Context) error {
 	if err := o.scope.Talos.Confirm(ctx, o.machine.Name, o.facts.Node.Active); err != nil {
 		return err
@@ -318,7 +317,7 @@ func (o actor) reboot(ctx context.Context, next nodeops.State) error {
 	return o.scope.Talos.Reboot(ctx, o.machine.Name, options, o.store.once(next))
 }
 
-// forwardLeadership spares etcd an election. A failure does not hold up the reboot, because the other members are a healthy quorum.
+// forwardLeadership moves etcd leadership off the node, to spare etcd an election. A failure is only logged, because the others have a quorum.
 func (o actor) forwardLeadership(ctx context.Context) {
 	members := o.safety.Etcd
 

@@ -68,7 +68,7 @@ type operation struct {
 	canaryRun       workload.CanaryRun
 	revertedObjects nodeops.RevertedObjects
 
-	// Each job of a reconcile has its own type, in the file of that job.
+	// Each job of a reconcile has its own type.
 	observer  observer
 	assessor  assessor
 	actor     actor
@@ -199,7 +199,7 @@ func (o *operation) interval() time.Duration {
 	record := &o.facts.State.Record
 	longest := o.scope.PollInterval
 
-	// A node that is on trial is sampled several times in each period that it must stay healthy for.
+	// A node that is being checked is sampled several times in each period that it must stay healthy for.
 	if record.Step == nodeops.StepTry || !record.Healthy.Since.IsZero() {
 		longest = min(longest, o.facts.Timing.Settle/4)
 	}

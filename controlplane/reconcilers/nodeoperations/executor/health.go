@@ -67,7 +67,7 @@ func (o observer) observeHealth(ctx context.Context) {
 	o.facts.Health = slices.Concat(o.facts.Health, kubernetes.Checks(o.facts.Node.BootID, node.WantedPods, work.Upgraded()), probed)
 }
 
-// withAPIServerCrash asks the container runtime about an API server that does not serve, because its pod's status may be stale then.
+// withAPIServerCrash asks the container runtime whether an API server that does not serve keeps crashing. Its pod's status may be stale then.
 func (o observer) withAPIServerCrash(ctx context.Context, checks health.Checks) health.Checks {
 	i := slices.IndexFunc(checks, func(check health.Check) bool { return check.Name == health.CheckAPIServer })
 	serves := o.facts.Disruption.APIServers.Given(o.facts.Verdict.EndpointFails).ServedBy(o.machine.Name)
@@ -92,7 +92,7 @@ func (o observer) etcdCheck() health.Check {
 	return check
 }
 
-// readKubernetes goes through the control-plane endpoint, so a change that breaks the endpoint does not pass.
+// readKubernetes reads the Node and its mirror pods through the control-plane endpoint, so that a change that breaks the endpoint does not pass.
 func (o observer) readKubernetes(ctx context.Context, node talos.Node) health.Kubernetes {
 	ctx, cancel := context.WithTimeout(ctx, scope.KubernetesTimeout)
 	defer cancel()
@@ -117,7 +117,7 @@ func (o observer) readKubernetes(ctx context.Context, node talos.Node) health.Ku
 	return found
 }
 
-// holdsVIP errs on the side of true, because the next attempt only costs a kubelet restart.
+// holdsVIP reports whether the node holds a virtual IP that another node can take. It is true after an error, because a needless move is harmless.
 func (o observer) holdsVIP(ctx context.Context) bool {
 	if !o.facts.Disruption.ControlPlane || !o.facts.State.Record.Work.InterruptsAPIServer() || o.facts.Unreachable != "" {
 		return false
@@ -164,8 +164,8 @@ func (o observer) observeEtcdVersions(ctx context.Context) {
 	}
 }
 
-// connectToEndpoint avoids the ClusterCache while the Kubernetes CA is rotated. That keeps the kubeconfig with which it has connected
-// until its probes have failed for 50 seconds, which would count against a node that is being checked.
+// connectToEndpoint returns a client for the workload cluster. While the Kubernetes CA is rotated, it avoids the ClusterCache, which keeps an
+// outdated kubeconfig for 50 seconds. Those failures would count against the node that is being checked.
 func (o observer) connectToEndpoint(ctx context.Context) (client.Client, error) {
 	if o.scope.CARotation.Rotates(secrets.KubernetesCA) {
 		return workload.ConnectDirectly(ctx, o.scope.Client, o.scope.Key)

@@ -33,7 +33,7 @@ func (o hookRunner) observeHooks(ctx context.Context) {
 
 	for _, hook := range []nodeops.Hook{nodeops.HookBeforeDrain, nodeops.HookAfterReboot} {
 		switch job := o.hookJob(clientset, hook); {
-		case !job.Template.IsDefined():
+		case !job.Template.IsDefined(): // this hook is not set
 		case err != nil:
 			o.facts.Jobs[hook] = nodeops.Job{Name: job.Template.Namespace + "/" + job.Name, Detail: err.Error()}
 		default:

@@ -68,7 +68,7 @@ func configsIn(secret *corev1.Secret) [][]byte {
 	return configs
 }
 
-// keep stores the active config as the last good one.
+// keep stores the active config as the last good one. Up to three earlier ones stay in the Secret, as far as they fit.
 func (o keeper) keep(ctx context.Context) error {
 	stored, err := o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
 	if err != nil {
@@ -151,7 +151,7 @@ func (o keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored [
 	return secret, stored, nil
 }
 
-// keepOverwritten stores what a take-back needs to restore the objects that no previous manifest has. The first record of a rollout stays,
+// keepOverwritten backs up the existing objects that new manifests are about to overwrite, for a take-back. The first backup of a rollout stays,
 // because later attempts and nodes find the objects already changed.
 func (o keeper) keepOverwritten(ctx context.Context, live client.Client, objects []map[string]any, previous []nodeops.ObjectRef) error {
 	trial := &o.facts.State.History.Trial
@@ -189,7 +189,7 @@ func (o keeper) keepOverwritten(ctx context.Context, live client.Client, objects
 	}
 
 	if content.Len() > maxKeptBytes {
-		return fmt.Errorf("the values that the manifests overwrite do not fit into Secret %s; apply the manifests with kubectl first", secret.Name)
+		return fmt.Errorf("the backup of the objects that the manifests would overwrite is too large for Secret %s; apply the manifests with kubectl first", secret.Name)
 	}
 
 	return o.writeSecret(ctx, secret, map[string][]byte{overwrittenKey: content.Bytes()}, o.scope.Cluster)

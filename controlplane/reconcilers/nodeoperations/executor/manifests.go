@@ -82,7 +82,7 @@ func (o manifestSyncer) readManifests(ctx context.Context, selects func(configch
 		switch {
 		case err != nil:
 			return content, err
-		case manifest.URL == "":
+		case manifest.URL == "": // an inline manifest needs no download
 		case len(objects) == 0:
 			content.missing = append(content.missing, manifest)
 		default:
@@ -136,7 +136,7 @@ func (o manifestSyncer) observeManifests(ctx context.Context) {
 	o.facts.Manifests = nodeops.ManifestState{Downloads: content.downloads, Objects: workload.ObjectRefs(content.objects)}
 }
 
-// manifestClient falls back to the node's own API server, because a manifest may be what provides the control-plane endpoint.
+// manifestClient returns a client for the workload cluster. If the endpoint fails, it uses the node's own API server: a manifest may provide the endpoint.
 func (o manifestSyncer) manifestClient(ctx context.Context) (client.Client, error) {
 	if live, err := o.scope.WorkloadClient(ctx); err == nil && !o.facts.Verdict.EndpointFails {
 		return live, nil
@@ -150,8 +150,8 @@ func (o manifestSyncer) manifestClient(ctx context.Context) (client.Client, erro
 	return workload.ConnectToNode(ctx, o.scope.Client, o.scope.Key, node.APIServerAddress())
 }
 
-// syncManifests first reverts the objects of an undone change, which may reject other writes. It prunes last, so that a replacement
-// exists before what it replaces is deleted.
+// syncManifests makes the cluster match the node's manifests. It first reverts the objects of an undone change, which may reject other writes, then
+// applies the manifests, and prunes last, so that a replacement exists before what it replaces is deleted.
 func (o manifestSyncer) syncManifests(ctx context.Context, sync *nodeops.ManifestSync) error {
 	if o.facts.Disruption.Unused {
 		return nil
@@ -191,7 +191,7 @@ func (m manifestContent) mayBeStale(manifest configchange.Manifest, sync *nodeop
 	return manifest.URL != "" && m.downloads[manifest.Name] == sync.Before.Downloads[manifest.Name]
 }
 
-// applyExtraManifests follows Talos in that an object belongs to the first manifest that has it.
+// applyExtraManifests applies the inline and extra manifests that the sync names. As in Talos, an object belongs to the first manifest that has it.
 func (o manifestSyncer) applyExtraManifests(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, own []map[string]any, extra manifestContent) error {
 	var (
 		changed  []map[string]any
@@ -203,7 +203,7 @@ func (o manifestSyncer) applyExtraManifests(ctx context.Context, live client.Cli
 
 	for i, ref := range workload.ObjectRefs(extra.objects) {
 		switch source := extra.sources[i]; {
-		case !due(source), extra.mayBeStale(source, sync):
+		case !due(source), extra.mayBeStale(source, sync): // it is not applied now
 		case slices.ContainsFunc(earlier, func(other nodeops.ObjectRef) bool { return workload.SameObject(ref, other) }):
 			shadowed = append(shadowed, ref.Kind+" "+ref.Name)
 		default:
@@ -222,13 +222,13 @@ func (o manifestSyncer) applyExtraManifests(ctx context.Context, live client.Cli
 		return err
 	}
 
-	o.reportObjects(eventObjectsSkipped, "Left alone, because another tool has taken them over", skipped)
-	o.reportObjects(eventObjectsSkipped, "Left alone, because an earlier manifest has them too", shadowed)
+	o.reportObjects(eventObjectsSkipped, "Did not apply these manifest objects, because another tool manages them", skipped)
+	o.reportObjects(eventObjectsSkipped, "Did not apply these objects again, because an earlier manifest defines them too", shadowed)
 
 	return nil
 }
 
-// revertObjects does nothing for the changes of earlier releases, which did not record when they began.
+// revertObjects reverts the objects that an undone change has created or overwritten. It skips a change whose start an earlier release did not record.
 func (o manifestSyncer) revertObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) (err error) {
 	if sync.Introduced.IsZero() || len(sync.ToRevert) == 0 {
 		return nil
@@ -240,13 +240,13 @@ func (o manifestSyncer) revertObjects(ctx context.Context, live client.Client, s
 	}
 
 	o.revertedObjects, err = workload.RevertObjects(ctx, live, change)
-	o.reportObjects(eventObjectsPruned, "Deleted, because the change that created them was reverted", xslices.Map(o.revertedObjects.Removed, nodeops.ObjectRef.String))
-	o.reportObjects(eventObjectsSkipped, "Left alone, although the change that created them was reverted", xslices.Map(o.revertedObjects.Left, nodeops.ObjectRef.String))
+	o.reportObjects(eventObjectsPruned, "Deleted these objects, because the config change that created them was reverted", xslices.Map(o.revertedObjects.Removed, nodeops.ObjectRef.String))
+	o.reportObjects(eventObjectsSkipped, "Kept these objects, although the config change that created them was reverted", xslices.Map(o.revertedObjects.Left, nodeops.ObjectRef.String))
 
 	return err
 }
 
-// pruneObjects deletes nothing unless the content of every manifest is known.
+// pruneObjects deletes the objects that have left the manifests, if the user has enabled that and the content of every manifest is known.
 func (o manifestSyncer) pruneObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef, extra manifestContent) error {
 	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, sync) })
 	if !o.prunes() || len(sync.Before.Objects) == 0 || stale {
@@ -258,7 +258,7 @@ func (o manifestSyncer) pruneObjects(ctx context.Context, live client.Client, sy
 	}
 
 	deleted, err := workload.PruneManifests(ctx, live, sync.Before.Objects, current)
-	o.reportObjects(eventObjectsPruned, "Deleted, because they have left their manifest", deleted)
+	o.reportObjects(eventObjectsPruned, "Deleted these objects, because no manifest defines them any more", deleted)
 
 	return err
 }

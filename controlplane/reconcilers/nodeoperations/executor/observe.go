@@ -128,7 +128,7 @@ func (o observer) observeStep(ctx context.Context, reads steps.Reads) {
 	}
 }
 
-// observeInstaller waits for the grace period, because the query takes the lock that the recorded call needs.
+// observeInstaller finds out whether the installer still runs. It assumes so during the grace period, because the query takes a lock that the install needs.
 func (o observer) observeInstaller(ctx context.Context) {
 	o.facts.Installing = true
 
@@ -138,6 +138,7 @@ func (o observer) observeInstaller(ctx context.Context) {
 	}
 }
 
+// observeDisruption reads what the safety check of the step needs: the other disrupted nodes, the storage, and etcd.
 func (o observer) observeDisruption(ctx context.Context, reads steps.Reads) error {
 	record := &o.facts.State.Record
 
@@ -182,8 +183,8 @@ func (o observer) observeDisruption(ctx context.Context, reads steps.Reads) erro
 	return nil
 }
 
-// relevantMachines returns the Machines that the step depends on. A worker that has joined needs only the leases and deletions, for a
-// storage verdict. Any other Machine needs the etcd members, or all Nodes to know whether the cluster has served.
+// relevantMachines returns the Machines that the safety check needs. For a worker that has joined, those are only the leased and the leaving ones.
+// Any other Machine needs all of them, for etcd or to know whether the cluster has served.
 func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
 	joinedWorker := o.machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(o.machine)
 	if !joinedWorker {
@@ -220,6 +221,7 @@ func (o observer) interruptsNothing(holder *clusterv1.Machine, id string) bool {
 	return err == nil && (ended || runsWithoutReboot)
 }
 
+// observeDrain prepares the drain, and finds out what it still waits for.
 func (o observer) observeDrain(ctx context.Context) error {
 	clientset, err := o.scope.Clientset(ctx)
 	if err != nil {
@@ -270,7 +272,9 @@ func hasNoRoute(machine *clusterv1.Machine) bool {
 	for _, address := range machine.Status.Addresses {
 		if ip, err := netip.ParseAddr(address.Address); err == nil {
 			socket, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(ip, 1)))
-			if routed = append(routed, !errors.Is(err, syscall.ENETUNREACH)); err == nil {
+			routed = append(routed, !errors.Is(err, syscall.ENETUNREACH))
+
+			if err == nil {
 				_ = socket.Close()
 			}
 		}
@@ -279,7 +283,7 @@ func hasNoRoute(machine *clusterv1.Machine) bool {
 	return len(routed) > 0 && !slices.Contains(routed, true)
 }
 
-// decide returns the next decision. If the cached storage state would let the operation advance, it observes again with a fresh one.
+// decide returns the next decision. If that would advance the operation on a cached storage state, it reads the storage live and decides again.
 func (o observer) decide(ctx context.Context) (steps.Decision, error) {
 	decision := steps.Next(*o.facts)
 	if !o.facts.NeedsFreshStorage(decision, o.pending.Evicts()) {

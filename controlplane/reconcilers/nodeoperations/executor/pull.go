@@ -29,7 +29,7 @@ import (
 // imagePuller gets the images of the work onto the nodes.
 type imagePuller struct{ *operation }
 
-// pull gets the node all that it needs for the work, while a failure still costs nothing.
+// pull pulls the images of the work and tests the time servers, before the node is disrupted. afresh first removes the images of a failed attempt.
 func (o imagePuller) pull(ctx context.Context, afresh bool) error {
 	needs, err := o.needs()
 	if err != nil {
@@ -53,8 +53,8 @@ func (o imagePuller) pull(ctx context.Context, afresh bool) error {
 	return nil
 }
 
-// pullSideBySide lets the whole control plane pull with the first node of a Kubernetes upgrade, so that a missing image stops none midway.
-// They all have the images of a failed attempt, so they all pull afresh.
+// pullSideBySide pulls the node's own images. At the start of a Kubernetes upgrade, and after a failed attempt, the other control-plane nodes pull
+// theirs at the same time, so that a missing image cannot stop the upgrade midway.
 func (o imagePuller) pullSideBySide(ctx context.Context, own machineconfig.BootNeeds, afresh bool) (err error) {
 	all := map[string]machineconfig.BootNeeds{}
 	isFirst := o.facts.State.Record.Work.Component == configchange.APIServer.String() && !o.facts.Proven
@@ -107,7 +107,7 @@ func briefly(message string) string {
 	return strings.Join(chain[max(len(chain)-parts, 0):], ": ")
 }
 
-// removeUnused removes those of some images that a node does not run.
+// removeUnused removes the given images from a node, except those that its active config uses.
 func (o imagePuller) removeUnused(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
 	node, err := o.scope.Talos.Probe(ctx, machine)
 	if err != nil {
@@ -147,7 +147,7 @@ func (o imagePuller) otherUpgrades(ctx context.Context) (map[string]machineconfi
 	return others, err
 }
 
-// assumption explains an image that the target may not need.
+// assumption returns a remark for a failed pull if Ichor does not know the target release, and so has guessed the image. Otherwise it returns "".
 func (o imagePuller) assumption(image string) string {
 	work := &o.facts.State.Record.Work
 
@@ -156,10 +156,10 @@ func (o imagePuller) assumption(image string) string {
 		return ""
 	}
 
-	return ". Ichor assumes the images of Talos " + tags.Release() + " for this release, so a mirror needs those too"
+	return ". Ichor does not know this release, and assumes the images of Talos " + tags.Release() + ", so a mirror needs those too"
 }
 
-// install pulls the images again, because a drain can outlast the hour after which Talos deletes unused ones.
+// install installs the new Talos image. It pulls the images again first, because Talos deletes unused ones after an hour, and a drain can take longer.
 func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
 	needs, err := o.needs()
 	if err != nil {

@@ -77,15 +77,15 @@ func (o stateStore) write(ctx context.Context, next nodeops.State) error {
 	return nil
 }
 
-// once makes storing the next state the precondition of a call.
+// once returns the guard for a call that must not be repeated: the call is made only after the next state has been stored.
 func (o stateStore) once(next nodeops.State) talos.Once {
 	return talos.Once{BootID: o.facts.Node.BootID, Claim: func(ctx context.Context) error {
 		return o.claim(ctx, next.At(next.Record.Step, o.scope.Clock.Now()))
 	}}
 }
 
-// claim stores the record of a call unless the Cluster is paused, because a move copies the Machines right after it has paused the
-// Cluster. For light work on a worker, the live read before its grant suffices, unless the cache or the Machine shows a change.
+// claim stores the state that precedes a call, unless the Cluster is paused: a move copies the Machines right after the pause. It checks that live,
+// except for light work on an unchanged worker, for which the scheduler has just done so.
 func (o stateStore) claim(ctx context.Context, next nodeops.State) error {
 	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(o.machine)
 
@@ -106,7 +106,7 @@ func (o stateStore) claim(ctx context.Context, next nodeops.State) error {
 	return o.save(ctx, next)
 }
 
-// refresh rereads the Machine, and reports whether the decision still holds for it.
+// refresh rereads the Machine after a write conflict. It reports whether its spec and state are unchanged, so that the write can be retried.
 func (o stateStore) refresh(ctx context.Context) bool {
 	live := &clusterv1.Machine{}
 	if err := o.scope.APIReader.Get(ctx, client.ObjectKeyFromObject(o.machine), live); err != nil {
@@ -201,8 +201,8 @@ func (o stateStore) completeUpdate(ctx context.Context) error {
 	return o.scope.Client.Patch(ctx, machine, client.MergeFrom(o.machine))
 }
 
-// recordHop marks a Kubernetes hop as begun, in the same write as the record of its operation. Nothing else on the Machine shows that
-// until the last component is upgraded.
+// recordHop annotates a control-plane Machine with the Kubernetes version that it is being upgraded to on an upgrade path, and removes that
+// afterwards. Nothing else on the Machine shows the hop until its last component is upgraded.
 func (o stateStore) recordHop(annotations map[string]string, next nodeops.State) {
 	onPath := o.scope.TCP.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(o.machine)
 	_, recorded := annotations[controlplanev1.KubernetesHopAnnotation]
@@ -277,7 +277,7 @@ func (o stateStore) announceWarnings(next nodeops.State) {
 
 	checksEnded := (step == nodeops.StepTry || step == nodeops.StepVerify) && next.Record.Step != step
 	if skipped := o.facts.Health.Skipped(); checksEnded && skipped != "" {
-		o.event(corev1.EventTypeWarning, "ChecksSkipped", "Could not test all that the change may break: "+skipped)
+		o.event(corev1.EventTypeWarning, "ChecksSkipped", "Skipped some checks of the change: "+skipped)
 	}
 
 	if warning := next.History.Warnings(); !strings.Contains(o.facts.State.History.Warnings(), warning) {

@@ -28,7 +28,7 @@ func (o observer) observeWorkloads(ctx context.Context, reads steps.Reads) {
 	var err error
 
 	switch {
-	case o.facts.Deleting || !o.machine.Status.NodeRef.IsDefined():
+	case o.facts.Deleting || !o.machine.Status.NodeRef.IsDefined(): // it has no workloads to check
 	case o.facts.State.Record.Work.RotatesKubernetesCA(): // pods are expected to fail, and only finishing the phase repairs them
 	case reads.Has(steps.ReadsWorkloads):
 		if o.facts.Workloads, err = o.affectedWorkloads(ctx); err != nil {
@@ -59,6 +59,7 @@ func (o observer) availability(ctx context.Context) (workload.Availability, erro
 	return workload.Availability{Client: clientset, Node: o.nodeName(), Now: o.facts.Now, StaticPods: active.StaticPods()}, err
 }
 
+// affectedWorkloads returns the workloads on the node, or in StepSync those that its manifests define.
 func (o observer) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, error) {
 	ctx, cancel := context.WithTimeout(ctx, workloadsTimeout)
 	defer cancel()
@@ -89,7 +90,7 @@ func (o observer) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, er
 	return append(slices.DeleteFunc(ofTalos, func(w nodeops.Workload) bool { return w.New }), ofUser...), cmp.Or(ownErr, extraErr)
 }
 
-// outages does not let an unreachable endpoint delay an undo.
+// outages returns those of some workloads that are unavailable. In try mode, its timeout is short, so that a dead endpoint cannot delay an undo.
 func (o observer) outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
 	timeout := workloadsTimeout
 	if o.facts.State.Record.Step == nodeops.StepTry || !o.facts.State.Running() {

@@ -50,7 +50,7 @@ func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 	}
 }
 
-// virtualIP requires that the node could take over a virtual IP that is the endpoint. Its peers would hide the loss until the last one.
+// virtualIP checks that the node can still take over the endpoint's virtual IP. Its peers would hide that loss until the last of them is changed.
 func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	isEndpoint := p.isEndpoint(ctx)
 
@@ -89,7 +89,7 @@ func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 
 	// A load balancer may forward to another port than its own.
 	usualPort := port == int(endpoint.Port) || len(others) == 0 || slices.ContainsFunc(others, func(n talos.Node) bool { return n.APIServerPort == port })
-	wrongPort := health.Fails("its API server listens on port %d, to which the control-plane endpoint %s does not lead", port, endpoint.String())
+	wrongPort := health.Fails("its API server listens on port %d, but the control-plane endpoint %s does not forward to that port", port, endpoint.String())
 
 	own, valid, err := server.Certificate(ctx, p.node.APIServerAddress(), endpoint.Host)
 
@@ -149,7 +149,7 @@ func (p *Prober) kubeletAccess(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// token presents a token from before the change, as every running pod does until its token is renewed.
+// token checks that the node's API server accepts a service account token from before the change. Running pods use those until they are renewed.
 func (p *Prober) token(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {

@@ -61,7 +61,7 @@ func (p *Prober) flannelPort(ctx context.Context) (health.Check, error) {
 	return p.admits(ctx, "Flannel", anyMachine, talos.Port{Number: port, UDP: true})
 }
 
-// admits requires that each peer can connect from one of its addresses.
+// admits checks that the node's firewall lets each peer connect to the ports from at least one of its addresses.
 func (p *Prober) admits(ctx context.Context, service string, isPeer func(*clusterv1.Machine) bool, ports ...talos.Port) (health.Check, error) {
 	firewall, err := p.firewall()
 	if err != nil {
@@ -148,7 +148,7 @@ type podRoute struct {
 	to   workload.PodTarget
 }
 
-// podTraffic requires that one of the routes that worked before the change still does. NetworkPolicies may block the others.
+// podTraffic checks that pod traffic between this node and another still works on one of the routes on which it worked before the change.
 func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 	inbound, outbound, err := p.podRoutes(ctx)
 	if err != nil {
@@ -164,7 +164,7 @@ func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 
 	switch {
 	case len(known) == 0:
-		return health.Skips("no pod with an HTTP health check is known to have responded across nodes before the change"), nil
+		return health.Skips("there is no pod to test with: none with an HTTP health check was reached from another node before the change"), nil
 	case p.before || len(p.working(ctx, known)) > 0:
 		return health.Check{}, nil
 	default:

@@ -44,10 +44,10 @@ var probeFuncs = map[string]func(*Prober, context.Context) (health.Check, error)
 	health.ProbeKubePrism:     (*Prober).kubePrism,
 	health.ProbePressure:      (*Prober).pressure,
 	health.ProbeImagePull:     (*Prober).imagePull,
-	health.ProbeTimeServer:    (*Prober).timeServer,
-	health.ProbeResolver:      (*Prober).resolver,
+	health.ProbeTimeServer:    byTalos((*talos.Nodes).CheckTimeServers),
+	health.ProbeResolver:      byTalos((*talos.Nodes).CheckResolver),
 	health.ProbeKubeletSpec:   (*Prober).kubeletSpec,
-	health.ProbeSysctls:       (*Prober).sysctls,
+	health.ProbeSysctls:       byTalos((*talos.Nodes).CheckSysctls),
 }
 
 // Baseline is what the probes found before a change. It is lost when the manager restarts, and the probes that need it are then
@@ -157,7 +157,7 @@ func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 	return checks
 }
 
-// run fails a probe that cannot run only if it could before the change.
+// run runs one probe. If the probe cannot run, that is a failure only if it could run before the change. Otherwise it is skipped.
 func (p *Prober) run(ctx context.Context, name string) health.Check {
 	probe, known := probeFuncs[name]
 
@@ -195,19 +195,14 @@ func (p *Prober) kubeletSpec(ctx context.Context) (health.Check, error) {
 	return p.scope.Talos.CheckKubeletSpec(ctx, p.machine, p.facts.Node.Active)
 }
 
-func (p *Prober) sysctls(ctx context.Context) (health.Check, error) {
-	return p.scope.Talos.CheckSysctls(ctx, p.machine)
+// byTalos returns a probe that is a single call to the node's Talos API.
+func byTalos(check func(*talos.Nodes, context.Context, string) (health.Check, error)) func(*Prober, context.Context) (health.Check, error) {
+	return func(p *Prober, ctx context.Context) (health.Check, error) {
+		return check(p.scope.Talos, ctx, p.machine)
+	}
 }
 
-func (p *Prober) timeServer(ctx context.Context) (health.Check, error) {
-	return p.scope.Talos.CheckTimeServers(ctx, p.machine)
-}
-
-func (p *Prober) resolver(ctx context.Context) (health.Check, error) {
-	return p.scope.Talos.CheckResolver(ctx, p.machine)
-}
-
-// imagePull requires the images that the node could pull before the change. Others may need a pod's pull secret.
+// imagePull checks that the node can still pull the images that it could pull before the change. Others may need a pod's pull secret.
 func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	if p.before {
 		samples, err := p.scope.Talos.SampleImages(ctx, p.machine)
@@ -227,7 +222,7 @@ func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	}
 
 	if len(p.baseline.images) == 0 {
-		return health.Skips("no image is known that the node could pull before the change"), nil
+		return health.Skips("there is no image to test with: none was pulled successfully before the change"), nil
 	}
 
 	failures, err := p.scope.Talos.PullFailures(ctx, p.machine, p.baseline.images)

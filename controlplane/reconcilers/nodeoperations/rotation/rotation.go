@@ -87,7 +87,7 @@ func (s *Rotator) Advance(ctx context.Context, cluster *schedule.Input) (carotat
 	return decision, nil
 }
 
-// retrying reports a failed request without blocking the rotation, because an API server may only be restarting.
+// retrying adds a failed request to the decision's message. It does not block the rotation, because an API server may only be restarting.
 func retrying(decision carotation.Decision, err error) carotation.Decision {
 	if err != nil {
 		decision.Message += "; retrying: " + err.Error()
@@ -159,7 +159,7 @@ func (s *Rotator) nextCAStep(ctx context.Context, rotation *carotation.Rotation)
 	step = secrets.CAStep{CA: rotation.CA, Request: rotation.Request}
 
 	switch state := rotation.State; {
-	case rotation.CA != secrets.KubernetesCA:
+	case rotation.CA != secrets.KubernetesCA: // the Talos CA needs nothing more
 	case !state.Running():
 		step.StateKey, err = s.keeper.StateKey(ctx, s.Cluster)
 	case state.Phase == secrets.CAIssue && !state.AwaitsSwitch():

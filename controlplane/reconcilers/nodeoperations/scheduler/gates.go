@@ -36,7 +36,7 @@ func checkGates(ctx context.Context, s *scope.Scope, gates []controlplanev1.Gate
 	return workload.CheckGates(ctx, live, gates)
 }
 
-// gatesOpenAt returns the zero time if the annotation is missing or invalid, with which no work passes a closed gate.
+// gatesOpenAt returns when the gates were last recorded as open, or the zero time if that is unknown.
 func (s *pass) gatesOpenAt() time.Time {
 	recorded, _ := time.Parse(time.RFC3339Nano, s.TCP.Annotations[controlplanev1.GatesOpenAnnotation])
 
@@ -48,7 +48,7 @@ func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	v.Checks.Gates = checkGates(ctx, s.Scope, v.Spec.Gates)
 
 	firstUse := len(v.Spec.Gates) > 0 && v.GatesOpenAt.IsZero()
-	if v.Checks.Gates.Blocks() || !firstUse && !v.AwaitsOpenGates() {
+	if worthRecording := firstUse || v.AwaitsOpenGates(); v.Checks.Gates.Blocks() || !worthRecording {
 		return nil
 	}
 
@@ -103,6 +103,7 @@ func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion
 	}
 }
 
+// releaseDeletion removes the gates' hook from the next deleted Machine if nothing blocks that, and otherwise reports what does.
 func (s deletions) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, waiting []schedule.Deletion) error {
 	var rebooting string
 

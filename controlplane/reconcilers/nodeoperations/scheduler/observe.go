@@ -5,8 +5,11 @@ package scheduler
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -20,11 +23,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -175,7 +181,7 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled scope.Result, node *c
 	}
 }
 
-// locateManager looks for the manager's Pod until the cluster has responded. A Pod never changes its node.
+// locateManager finds out on which node the manager's own Pod runs, if any. It does that only once, because a Pod never changes its node.
 func (s *pass) locateManager(ctx context.Context, v *clusterView) {
 	if s.Pod.UID != "" && s.own.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
 		if node, err := s.ReadManagerNode(ctx); err == nil {
@@ -193,6 +199,7 @@ func (v *clusterView) markManager(node string) {
 	}
 }
 
+// machineOf converts a Machine and its last assessment. It also notes in the view whether its lease entry can be released, or its assessment is stale.
 func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.Result) nodeops.Machine {
 	state, err := s.Memory.StateOf(object)
 	v.problem = cmp.Or(v.problem, err)
@@ -221,7 +228,7 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 
 	// A Machine that is still being provisioned can take long to poll, so nothing waits for its result.
 	switch {
-	case m.Deleting:
+	case m.Deleting: // it is no longer assessed
 	case newInputs:
 		v.stale = v.stale || hasNode
 		v.wake = append(v.wake, m.Name)
@@ -277,7 +284,7 @@ func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) n
 	return nodeops.Blocker{}
 }
 
-// assessmentWithoutNode keeps only config work. A Machine joins before it is upgraded or rebooted on request.
+// assessmentWithoutNode limits the assessment of a Machine without a Node to config changes. It must join before it is upgraded or rebooted on request.
 func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	waiting := nodeops.Blocked(controlplanev1.NodesUnknownReason, "the Machine has no Node yet")
 	if last.ServiceError != "" {
@@ -287,7 +294,7 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	assessment := nodeops.Assessment{Problem: waiting}
 
 	switch {
-	case !current:
+	case !current: // its last assessment is out of date
 	case last.Work.Kind == nodeops.KindConfig:
 		assessment = last.Assessment
 		assessment.Target = assessment.Current
@@ -296,4 +303,103 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	}
 
 	return assessment
+}
+
+func (s *pass) readPath(ctx context.Context, machines []clusterv1.Machine) (upgradepath.Path, error) {
+	if !s.TCP.Spec.NodeOperations.UpgradePath.Enabled() {
+		return upgradepath.Path{}, nil
+	}
+
+	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
+	if err != nil {
+		return upgradepath.Path{}, err
+	}
+
+	return upgradepath.Of(s.TCP, config, machines), nil
+}
+
+// withValues adds the Machines' values to a revision. An edit of a value is then a new change, which no node has proven and the user has not insisted on.
+func withValues(revision string, machines []clusterv1.Machine) string {
+	var edited []string
+
+	for i := range machines {
+		for name, value := range values.OfMachine(machines[i].Annotations) {
+			if strings.Contains(name, ".values.") {
+				edited = append(edited, machines[i].Name+" "+name+" "+value)
+			}
+		}
+	}
+
+	if len(edited) == 0 {
+		return revision
+	}
+
+	slices.Sort(edited)
+
+	return nodeops.Digest(append(edited, revision)...)
+}
+
+// connect builds the connection for the current Machines and inputs.
+func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scope.Connection, error) {
+	state, err := s.deps.Secrets.State(ctx, s.Cluster)
+
+	switch {
+	case err != nil:
+		return nil, err
+	case state.Fault != nil:
+		return nil, state.Fault
+	case state.Bundle == nil:
+		return nil, errors.New("the secrets bundle does not exist yet")
+	}
+
+	c := &scope.Connection{Verified: map[string]bool{}, Proofs: map[nodeops.Proof]bool{}, BundleSecret: state.Bundle}
+
+	c.CARotation, err = secrets.CARotationOf(state.Bundle)
+	if err != nil {
+		return nil, err
+	}
+
+	c.SettingsRevision, c.Referenced, err = s.deps.Inputs.Revision(ctx, s.Key.Namespace)
+	if err != nil {
+		return nil, err
+	}
+
+	c.Revision = nodeops.Digest(c.SettingsRevision, fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(state.Bundle)))
+
+	c.Path, err = s.readPath(ctx, machines)
+	if err != nil {
+		return nil, err
+	}
+
+	c.Revision = withValues(c.Path.Revise(c.Revision), machines)
+
+	if s.Connection != nil && s.Revision == c.Revision {
+		c.Bundle = s.Bundle
+	} else {
+		c.Bundle, err = s.deps.Secrets.Read(state.Bundle)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	known := make([]talos.Machine, len(machines))
+	for i := range machines {
+		known[i] = talos.MachineOf(&machines[i])
+		if len(known[i].Addresses) == 0 {
+			known[i].Addresses = s.Memory.UnjoinedNode(known[i].Name).Addresses
+		}
+
+		if scope.IsLeaving(&machines[i]) {
+			c.Leaving = append(c.Leaving, machines[i].Name)
+		}
+	}
+
+	readers := talos.Readers{Objects: s.Client, Metadata: s.deps.Metadata, Live: s.APIReader}
+
+	c.Talos, err = s.deps.Pool.Connect(ctx, readers, s.Cluster, c.Bundle, c.CARotation, known)
+	if err != nil {
+		return nil, err
+	}
+
+	return c, nil
 }

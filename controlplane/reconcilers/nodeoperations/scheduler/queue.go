@@ -24,7 +24,7 @@ import (
 const refillDelay = 200 * time.Millisecond
 
 // errOutdated means that something has changed that only a full pass can handle.
-var errOutdated = errors.New("more than the progress of light work has changed")
+var errOutdated = errors.New("the cluster has changed since the scheduler last read all Machines")
 
 // keptPass is what remains of a full pass after which light work waits for slots. Until anything else changes, the scheduler reads only
 // the Machines that have changed, and hands their slots on.
@@ -35,7 +35,7 @@ type keptPass struct {
 	began, nextRefill time.Time
 }
 
-// settings identifies what users set on the Cluster and its TalosControlPlane.
+// settings returns a fingerprint of what users set on the Cluster and its TalosControlPlane.
 func (s *pass) settings() string {
 	annotations := maps.Clone(s.TCP.Annotations)
 	delete(annotations, controlplanev1.GatesOpenAnnotation) // a full pass writes it
@@ -49,7 +49,7 @@ func (s *pass) keepPass(v *clusterView) {
 	}
 }
 
-// continuePass returns when to continue the kept pass at the latest, or zero if a full pass is due.
+// continuePass hands free slots to waiting light work without reading all Machines. It returns when to call it again, or zero if a full pass is due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
 	kept := s.own.pass
 	if kept == nil {

@@ -118,7 +118,7 @@ func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 	return nil
 }
 
-// reportProblem publishes a plan without rows. The metric still counts the nodes, because no deadline runs and an alert has to.
+// reportProblem publishes a plan that only says why no node can be assessed. The metric still counts the nodes, so that an alert can fire.
 func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 	err := s.publish(ctx, schedule.Plan{Nodes: []schedule.Row{}, Summary: schedule.Summary{
 		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
@@ -129,7 +129,7 @@ func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 	return err
 }
 
-// isPublished is false if the stored plan cannot be decoded, so that it is overwritten.
+// isPublished reports whether the stored plan equals this one. It is false if that cannot be decoded, so that it is overwritten.
 func (s reporter) isPublished(ctx context.Context, plan schedule.Plan) bool {
 	stored, err := disruption.ReadPlan(ctx, s.Client, s.Cluster)
 

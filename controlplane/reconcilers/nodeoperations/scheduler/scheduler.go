@@ -201,7 +201,7 @@ func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) b
 	return startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.Cluster)
 }
 
-// admit reads gates, etcd and Longhorn only if an operation would otherwise start, and takes a snapshot only if it still would.
+// admit decides which Machines start now. It reads gates, etcd and Longhorn only if one would start, and takes a snapshot only if it still would.
 func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission, error) {
 	// Otherwise, a worker that was assessed first would overtake the control plane.
 	if v.stale || v.problem != nil {

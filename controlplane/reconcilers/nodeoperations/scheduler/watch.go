@@ -69,7 +69,7 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 	return s.storeFailure(ctx, v)
 }
 
-// watchInterval is when the next pass is due at the latest.
+// watchInterval is when the next pass is due at the latest. It is shorter while a rollout is watched, or a symptom may yet turn out to last.
 func (s watcher) watchInterval() time.Duration {
 	verdict := s.Memory.Verdict()
 	tolerance := s.OperationTiming.Tolerance
@@ -87,7 +87,7 @@ func (s watcher) vitalsLifetime() time.Duration {
 	return s.OperationTiming.Tolerance / samplesPerTolerance / 2
 }
 
-// readVitals reuses a recent reading, because a large rollout causes many passes a second.
+// readVitals reads the health of the endpoint and, if needed, of the control plane. It reuses a recent reading, because a rollout causes many passes a second.
 func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 	if v.Unused {
 		return nodeops.Vitals{}
@@ -123,7 +123,7 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 	return vitals
 }
 
-// storeFailure writes to the blamed Machine directly, so that the verdict does not wait for a poll of a node that may be unreachable.
+// storeFailure stores the verdict's failure on the blamed Machine. Leaving that to its executor would wait for a poll of a node that may be unreachable.
 func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
 	machine := v.objects[v.Verdict.BlamedMachine]
 	failure := v.Verdict.Failure

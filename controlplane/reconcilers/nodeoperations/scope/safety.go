@@ -69,7 +69,7 @@ func (r *Safety) ReadWorkload(ctx context.Context, s *Scope, machine *clusterv1.
 	switch {
 	case err != nil:
 		r.longhorn = longhorn.Unreadable(err)
-	case s.TCP.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff:
+	case s.TCP.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff: // Longhorn is not read
 	case r.FreshStorage:
 		r.longhorn = reader.Fresh(ctx, policy.Namespace)
 	default:
@@ -79,6 +79,7 @@ func (r *Safety) ReadWorkload(ctx context.Context, s *Scope, machine *clusterv1.
 	return nil
 }
 
+// findManager finds out whether the cluster has only one Node, where the manager's Pod runs, and whether it could run anywhere else.
 func (r *Safety) findManager(ctx context.Context, s *Scope, live client.Reader) error {
 	// A list of all Nodes is large, and each running operation would hold one.
 	nodes, err := s.WorkloadNodes(ctx, client.Limit(2))

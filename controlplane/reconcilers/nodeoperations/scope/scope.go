@@ -235,8 +235,7 @@ func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
 	return !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
 }
 
-// Basis identifies all that an assessment takes from the connection, and the Machine's values. The revision lacks the Talos hop, which
-// no config depends on.
+// Basis identifies the shared inputs, the current Talos hop and the Machine's values. An assessment with another basis is out of date.
 func (c *Connection) Basis(machine *clusterv1.Machine) string {
 	return c.Revision + c.Path.TalosHop() + values.OfMachine(machine.Annotations).Encode()
 }

@@ -100,8 +100,8 @@ func (s *Taker) TakeIfDue(ctx context.Context) {
 	}
 }
 
-// start leaves a gap between attempts, which limits retries and lets the cache catch up with the last record. upgrade is empty
-// for a scheduled snapshot.
+// start takes a snapshot in the background, unless one has just ended: the gap limits retries, and lets the cache catch up. upgrade identifies the
+// upgrade that the snapshot is for, and is empty for a scheduled one.
 func (s *Taker) start(ctx context.Context, upgrade string) {
 	if ended := s.Memory.SnapshotEnded.Load(); ended != nil && s.Clock.Since(*ended) < 3*s.PollInterval {
 		return

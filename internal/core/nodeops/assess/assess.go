@@ -127,7 +127,7 @@ func Assess(subject Subject) nodeops.Assessment {
 	return a.Assessment
 }
 
-// nextWork chooses what the node does first. An image that is installed, or may be, gets the next boot.
+// nextWork chooses among a config change, an upgrade and a requested reboot. An upgrade that is already installed precedes any other reboot.
 func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 	onlyInstallerChanges := a.changes.OnlyInstallerImage()
 	configWaitsForUpgrade := a.Outdated() && onlyInstallerChanges

@@ -28,8 +28,8 @@ func (a *assessor) rotatesCA(stage configchange.Changes) bool {
 	return a.Input.CARotation.Running() && len(stage.WithoutCAs(caFields[a.Input.CARotation.CA])) == 0
 }
 
-// rotationWork is never a revert, although the last phase empties the accepted CAs again. apid and trustd load new certificates without a
-// restart, but Talos restarts the kubelet and the static pods for new Kubernetes CAs.
+// rotationWork returns the work for a phase of a CA rotation. It is light for the Talos CA, and restarts the kubelet and the static pods for the
+// Kubernetes CA. It never counts as a revert, although the last phase empties the accepted CAs again.
 func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeops.Work {
 	ca := a.Input.CARotation.CA
 
@@ -44,7 +44,7 @@ func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeo
 	return work
 }
 
-// withCurrentCAs keeps a config from before a phase of a CA rotation from bringing its CAs back.
+// withCurrentCAs gives a kept config the node's current CAs, so that a take-back does not undo a CA rotation.
 func (a *assessor) withCurrentCAs(kept configchange.Config) configchange.Config {
 	for _, ca := range secrets.RotatableCAs() {
 		if a.Input.CARotation.RequestFor(ca) != "" {

@@ -71,8 +71,8 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	return work, nodeops.Blocker{}
 }
 
-// keepsAdoptedConfig reports whether a config that Ichor has never written differs only in its installer image. That is usually outdated,
-// because talosctl upgrade does not change it, and no running node reads it.
+// keepsAdoptedConfig reports whether an adopted node's config counts as in sync although its installer image differs. talosctl upgrade leaves that
+// image outdated, and no running node reads it.
 func (a *assessor) keepsAdoptedConfig() bool {
 	status := &a.Input.TalosConfig.Status
 	foreignBootstrapData := status.DataSecretName != "" && status.RenderedHash == ""
@@ -80,8 +80,8 @@ func (a *assessor) keepsAdoptedConfig() bool {
 	return foreignBootstrapData && a.History.Applied == "" && a.changes.OnlyInstallerImage()
 }
 
-// compare sets the changes. If only the persistent config differs, for example after a staged change was canceled, overwriting it
-// interrupts nothing.
+// compare parses the desired config, and sets the changes that lead to it. If only the config for the next boot differs, as after a canceled staged
+// change, those changes count as immediate, because overwriting that config interrupts nothing.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	desired, err := configchange.Parse(rendered)
 	if err != nil {
@@ -194,7 +194,7 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops
 	return work
 }
 
-// changedManifests compares with the running config, so that nothing is applied to the cluster unless a manifest changes.
+// changedManifests returns the IDs of the inline and extra manifests that differ between the running config and another.
 func (a *assessor) changedManifests(config []byte) []string {
 	// Both configs have been compared, so they parse.
 	running, _ := configchange.Parse(a.Node.Active)

@@ -120,7 +120,7 @@ func (a *assessor) checkStops() nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// timeRemarks announces the first use of NTS, which the running Talos cannot test.
+// timeRemarks warns if the upgrade makes the default time server use NTS, which needs another port and which the running Talos cannot test.
 func (a *assessor) timeRemarks(target nodeops.System) []string {
 	from, _ := version.ParseTalos(a.Current.Version)
 	to, _ := version.ParseTalos(target.Version)

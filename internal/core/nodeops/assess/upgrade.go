@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/schematic"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -100,7 +102,7 @@ func describeUpgrade(from, to nodeops.System, earlier bool) string {
 	return fmt.Sprintf("upgrade Talos from %s to %s", from, to)
 }
 
-// checkPath verifies what installers before Talos 1.14 do not.
+// checkPath returns the target version, or an error if the node may not go there. Installers before Talos 1.14 do not check that themselves.
 func (a *assessor) checkPath(allowDowngradeTo string) (version.Talos, error) {
 	target, err := version.ParseTalos(a.Target.Version)
 	if err != nil {
@@ -202,4 +204,67 @@ func listsExtension(schematic *bootstrapv1.Schematic, name string) bool {
 // not show its extensions.
 func UsesISCSI(settings machineconfig.Talos, config []byte) bool {
 	return listsExtension(settings.Schematic, nodeops.ISCSIExtension) || bytes.Contains(config, []byte("/longhorn"))
+}
+
+// installerReference extracts the schematic, if there is one, and the Talos version from an installer image.
+var installerReference = regexp.MustCompile(`(?:/([0-9a-f]{64}))?:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)[^/]*$`)
+
+// PinnedInstaller is an installer image that the user put into a config. It overrides the image that spec.talos implies.
+type PinnedInstaller struct {
+	Image string
+
+	// Installs is empty if the image is not tagged with a Talos version.
+	Installs nodeops.System
+}
+
+// PinnedInstallerOf returns the zero value if the config has no installer image, or the one that the settings imply.
+func PinnedInstallerOf(config configchange.Config, settings machineconfig.Talos) PinnedInstaller {
+	derived, _ := settings.InstallerImage() // empty if the settings are incomplete
+
+	pinned := PinnedInstaller{Image: config.InstallerImage()}
+	if pinned.Image == derived {
+		return PinnedInstaller{}
+	}
+
+	if parts := installerReference.FindStringSubmatch(pinned.Image); parts != nil {
+		pinned.Installs = nodeops.System{Version: parts[2], Schematic: parts[1]}
+	}
+
+	return pinned
+}
+
+// CheckVersion returns an error if the image cannot upgrade a node to a Talos version.
+func (p PinnedInstaller) CheckVersion(target string) error {
+	if p.Installs.Version != target {
+		return fmt.Errorf("the config sets installer image %s, which is not tagged %s; update or remove that image", p.Image, target)
+	}
+
+	return nil
+}
+
+const argumentsIgnoredByGRUB = "a node that boots with GRUB ignores extraKernelArgs of the schematic with this config; " +
+	"set machine.install.grubUseUKICmdline to true in a patch, or move the arguments to machine.install.extraKernelArgs"
+
+// ignoredArguments reports whether the target's schematic changes kernel arguments that the node's boot loader will not use, and whether
+// the upgrade changes nothing else. Both are false unless the content of both schematics is known.
+func (a *assessor) ignoredArguments(settings machineconfig.Talos, config []byte) (ignored, only bool) {
+	desired, err := configchange.Parse(config)
+	if err != nil || a.Node.UKI || desired.GRUBUsesImageArgs() {
+		return false, false
+	}
+
+	if settings.Schematic == nil || settings.SchematicID != a.Target.Schematic {
+		return false, false
+	}
+
+	booted, known := schematic.Parse(cmp.Or(a.Node.Schematic, machineconfig.VanillaSchematic), a.Node.SchematicYAML)
+	if !known || slices.Equal(booted.ExtraKernelArgs, settings.Schematic.ExtraKernelArgs) {
+		return false, false
+	}
+
+	booted.ExtraKernelArgs = settings.Schematic.ExtraKernelArgs
+	hasUnlistedExtensions := a.Node.Schematic == "" && len(a.Node.Extensions) > 0
+	sameContent := schematic.ID(&booted) == a.Target.Schematic && !hasUnlistedExtensions
+
+	return true, sameContent && a.Target.Version == a.Node.Version
 }

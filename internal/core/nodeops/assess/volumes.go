@@ -50,7 +50,7 @@ func (a *assessor) placeVolumes() {
 	if slices.ContainsFunc(disks, func(disk string) bool { return !containsDisk(accepted, disk) }) {
 		a.Work = nodeops.Work{}
 		a.Problem = nodeops.Blocked(controlplanev1.DiskHoldsDataReason,
-			"no config change is applied, because %s. Select another disk, or to give the data up, annotate the Machine with %s=%q",
+			"no config change is applied, because %s. Select another disk, or to accept the loss of the data, annotate the Machine with %s=%q",
 			prose.InOrder(losses), controlplanev1.OverwriteDisksAnnotation, strings.Join(disks, ","))
 	} else if len(outcomes) > 0 {
 		a.Work.Summary += " (" + prose.InOrder(outcomes) + ")"

@@ -135,7 +135,7 @@ func awaited(c *schedule.Input, r *Rotation) string {
 	case starting && len(r.Unmanaged) > 0:
 		return "you to adopt or delete the Nodes that have no Machine, which the rotation would make unreachable: " + prose.Names(r.Unmanaged)
 	case c.Verdict.Watching: // the next phase changes every desired config, which would end that watch
-		return "the watch of the last config change to end"
+		return "the watch period of the last config change to end"
 	case r.TalosconfigDue: // the talosconfig Secret never stops working
 		return "the bootstrap provider to renew the talosconfig Secret"
 	case r.KubeconfigDue: // nor does the kubeconfig Secret
@@ -233,7 +233,7 @@ func rotationObstacle(c *schedule.Input, r *Rotation) string {
 	return r.BundleObstacle
 }
 
-// inPlaceObstacle leaves out locks and pauses, which only delay a change.
+// inPlaceObstacle returns why the settings keep Ichor from changing a node's config, or "". Locks and pauses do not count, because they only delay that.
 func inPlaceObstacle(settings *nodeops.Settings) string {
 	switch hold := settings.Hold; {
 	case settings.Replace:
@@ -323,7 +323,7 @@ func AddToPlan(p schedule.Plan, c *schedule.Input, decision Decision) schedule.P
 		p.Reason = controlplanev1.TalosCAMismatchReason
 		p.Message = "All control-plane nodes have certificates from a different Talos CA than the one in the cluster's secrets bundle, as after " +
 			"talosctl rotate-ca. Do not delete any Machine: put the CA of the nodes into the bundle, as docs/secrets.md describes"
-	case !decision.Blocks():
+	case !decision.Blocks(): // no rotation is pending
 	case p.Reason == controlplanev1.PlanUpToDateReason:
 		p.Reason, p.Message = decision.Reason, decision.Message
 	default:
@@ -333,6 +333,7 @@ func AddToPlan(p schedule.Plan, c *schedule.Input, decision Decision) schedule.P
 	return p
 }
 
+// hasOtherCA reports whether all joined control-plane nodes have a certificate from another CA than the cluster's.
 func hasOtherCA(c *schedule.Input) bool {
 	found := false
 

@@ -58,6 +58,7 @@ func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 	return p.restart(state.Switched, now)
 }
 
+// restart returns the system workloads to restart or to wait for, after the switch to the new CA. It returns the zero value once none is left.
 func (p Pods) restart(switched, now time.Time) Decision {
 	var (
 		due   []nodeops.Workload
@@ -72,7 +73,7 @@ func (p Pods) restart(switched, now time.Time) Decision {
 			rejected := now.Sub(cmp.Or(p.FailingSince[w.Workload], now)) >= restartTimeout
 
 			switch {
-			case w.HostNetwork != hostNetwork, rejected:
+			case w.HostNetwork != hostNetwork, rejected: // it belongs to the other round, or is given up
 			case w.Restarted.Before(switched):
 				due, names = append(due, w.Workload), append(names, w.String())
 				holdsOthers = holdsOthers || now.Sub(switched) < restartTimeout
@@ -110,7 +111,8 @@ func controlPlaneUpdated(c *schedule.Input) bool {
 
 	for i := range c.Machines {
 		if m := &c.Machines[i]; m.ControlPlane {
-			if updated = m.Assessment.InSync && !m.Leased; !updated {
+			updated = m.Assessment.InSync && !m.Leased
+			if !updated {
 				return false
 			}
 		}
@@ -137,8 +139,8 @@ func (r *Rotation) BeforeSwitch() bool {
 	return r.CA == secrets.KubernetesCA && (!r.State.Running() || r.State.Phase == secrets.CAAccept)
 }
 
-// signedKubeletObstacle exists because Talos verifies its own kubelet with the issuing CA alone, but discards the kubelet's certificates
-// only in CADrop. In CAIssue, it would report no static pod and never be ready. Source: Talos, controllers/k8s/kubelet_static_pod.go.
+// signedKubeletObstacle blocks the rotation while a control-plane kubelet has a serving certificate from the old CA. Talos verifies its kubelet with
+// the issuing CA alone, so in CAIssue the node would never be ready. Source: Talos, controllers/k8s/kubelet_static_pod.go.
 func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trust) string {
 	var names []string
 
@@ -156,7 +158,7 @@ func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trus
 		"turn off rotate-server-certificates and serverTLSBootstrap on the control plane until the rotation has finished"
 }
 
-// kubernetesLag needs no case for the other phases, because each operation has waited for its components to restart with the config.
+// kubernetesLag is lag for the Kubernetes CA. Only the last phase needs a check, because each operation has waited for its components to restart.
 func (t Trust) kubernetesLag(state secrets.CARotation) string {
 	if state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted) {
 		return "it still accepts the old CA, which must not be in spec.acceptedCAsSecretRef of the TalosClusterConfig"

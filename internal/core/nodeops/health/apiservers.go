@@ -36,7 +36,7 @@ func (a APIServers) Serves(server APIServer) bool {
 	return server.PodReady
 }
 
-// Given returns the servers in the light of the endpoint. While that fails too, a ready pod is no sign that its server serves.
+// Given returns the servers to decide from. While the endpoint fails, it marks all as reached, so that only /readyz counts, and not a ready pod.
 func (a APIServers) Given(endpointFails bool) APIServers {
 	if !endpointFails {
 		return a

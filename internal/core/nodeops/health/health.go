@@ -121,7 +121,7 @@ func (h Checks) IsOutdated(component string) bool {
 	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == mirrorCheckName(component) && check.Severity == Outdated })
 }
 
-// Except leaves out the named checks. An outdated component stays while the kubelet runs, because the change has yet to reach it.
+// Except leaves out the named checks. It keeps that of an outdated component while the kubelet runs, because the change is about to restart it.
 func (h Checks) Except(names []string) Checks {
 	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {
 		aboutToRestart := check.Severity == Outdated && h.Passes(CheckKubelet)

@@ -130,6 +130,7 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	return sum
 }
 
+// risksOf returns the rows of the table that apply to one change, or unknownRisk if there are none.
 func risksOf(change configchange.Change) []Risk {
 	// A document that is added or removed as a whole has the effect of its strongest field.
 	mayHaveOtherFields := len(change.Path) == 0 && change.Effect > configchange.Immediate
@@ -138,7 +139,7 @@ func risksOf(change configchange.Change) []Risk {
 
 	for _, row := range risks {
 		switch {
-		case !configchange.Changes{change}.Touch(row.at...):
+		case !configchange.Changes{change}.Touch(row.at...): // the row does not apply
 		case !row.risk.Contained:
 			found = append(found, row.risk)
 		case !mayHaveOtherFields:

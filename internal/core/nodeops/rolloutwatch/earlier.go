@@ -25,8 +25,8 @@ func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	}
 }
 
-// StillWatched returns those of a trial and its earlier ones whose watch continues under a later change, oldest first. A repair is not among
-// them, because no later change may lead back to the config before it.
+// StillWatched returns those of a trial and its earlier ones that stay watched under a later change, oldest first. A repair ends the list of those
+// before it, because no take-back may lead to the config that it repaired.
 func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	var watched []nodeops.Trial
 
@@ -69,7 +69,7 @@ func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 	}
 }
 
-// FailedEarlier returns the trial that replaces a node's own if one of its earlier ones has failed. Taking that back undoes both.
+// FailedEarlier finds an earlier trial of a node whose rollout has failed. It returns that as the node's trial, so that one take-back undoes both changes.
 func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found bool) {
 	i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.FailedRollouts[earlier.Rollout] })
 	if i < 0 {

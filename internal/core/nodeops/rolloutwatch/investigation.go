@@ -44,8 +44,8 @@ func (w *watcher) evaluateInvestigations() {
 	}
 }
 
-// blame takes the rollout back for a lasting symptom, unless the provider may have reclaimed the node. If such a node still responds, it
-// investigates the symptom. Otherwise, only the fate of the other changed workers is evidence.
+// blame acts on a lasting symptom of a watched change. It takes the rollout back, unless the provider may have reclaimed the node. Such a node
+// investigates the symptom if it still responds. If it does not, the rollout fails only once most changed workers have.
 func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.Machine) {
 	problem := w.Symptoms[key].Problem
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
@@ -59,7 +59,7 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 	})
 
 	switch {
-	case otherExcused:
+	case otherExcused: // the change is not to blame
 	case !mayBeReclaimed, w.mostWorkersFail(members):
 		w.failWithEarlier(m, problem)
 	case reachable(m):

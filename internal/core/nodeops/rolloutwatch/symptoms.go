@@ -118,8 +118,8 @@ func (w *watcher) etcdFails(m *nodeops.Machine) bool {
 	return read && !slices.ContainsFunc(w.Vitals.Etcd.MembersOf(m.Name), etcd.MemberState.Healthy)
 }
 
-// endpointMayPause reports whether Ichor is restarting an API server, which the endpoint may still lead to. A network change gets that
-// benefit only if the endpoint has nowhere else to go.
+// endpointMayPause reports whether an outage of the endpoint is expected, because Ichor is restarting an API server that it may lead to. A network
+// change excuses the outage only if the endpoint has no other API server.
 func (w *watcher) endpointMayPause() bool {
 	servers := w.Vitals.APIServers
 
@@ -141,16 +141,15 @@ func (w *watcher) endpointMayPause() bool {
 	})
 }
 
-// add records a symptom. It is new unless the trial of the given Machine lists it as an earlier one, or adding or removing a control-plane
-// Machine explains it.
-func (w *watcher) add(before Symptoms, key SymptomKey, trial *nodeops.Machine, problem string) {
+// add records a symptom. It counts as new unless it predates the change of the given Machine, or control-plane Machines are being replaced.
+func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine, problem string) {
 	symptom, known := before[key]
 	if !known {
-		earlier := trial == nil || onTrial(trial) && slices.Contains(trial.State.History.Trial.Failing, key.Name)
+		predatesChange := changed == nil || onTrial(changed) && slices.Contains(changed.State.History.Trial.Failing, key.Name)
 		ofReplacement := key.Machine == "" && w.ControlPlaneChanging
 
 		symptom.Since = w.Now
-		symptom.New = !earlier && !ofReplacement
+		symptom.New = !predatesChange && !ofReplacement
 	}
 
 	if w.Vitals.NoResponse {

@@ -65,7 +65,7 @@ func (v Verdict) RolloutOf(change nodeops.Change) string {
 	return cmp.Or(v.rollouts[change.Revision], v.rollouts[change.Paths])
 }
 
-// Baseline returns the names of the symptoms that a change on a Machine is not blamed for.
+// Baseline returns the names of the symptoms that exist before a Machine's change, and that the change is therefore not blamed for.
 func (v Verdict) Baseline(orders Orders) []string {
 	var names []string
 
@@ -150,6 +150,7 @@ func onTrial(m *nodeops.Machine) bool {
 // changing reports whether an operation is working on the Machine's trial.
 func changing(m *nodeops.Machine) bool { return m.State.History.Trial.Includes(&m.State.Record.Work) }
 
+// index notes a Machine's failure, and the rollout and the watch period of its trial.
 func (w *watcher) index(m *nodeops.Machine) {
 	trial := &m.State.History.Trial
 
@@ -175,13 +176,14 @@ func (w *watcher) index(m *nodeops.Machine) {
 	w.indexWatch(m, age)
 }
 
+// indexWatch notes the rollout of a Machine's trial as watched unless its watch has ended, and tracks the Machine that was changed last.
 func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	trial := &m.State.History.Trial
 	inProgress := changing(m) && !m.State.Record.Stuck
 	period := w.Timing.WatchPeriod(trial)
 	watchEnded := period == 0 || age >= period && !inProgress
 
-	if watchEnded && w.watchedEarlier(trial) == nil || trial.Final {
+	if nothingWatched := watchEnded && w.watchedEarlier(trial) == nil; nothingWatched || trial.Final {
 		return
 	}
 
@@ -192,6 +194,7 @@ func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	}
 }
 
+// indexFailure notes the rollouts that a Machine's stored failure has taken back, unless the user has insisted or edited the change.
 func (w *watcher) indexFailure(m *nodeops.Machine) {
 	failure := &m.State.Failure
 	trial := &m.State.History.Trial
@@ -251,7 +254,8 @@ func (w *watcher) evaluate() {
 		m := &w.Machines[i]
 		trial := &m.State.History.Trial
 
-		if onlyEarlier := onTrial(m) && trial.TakenBack && w.watchedEarlier(trial) != nil; !w.suspected(m) && !onlyEarlier {
+		onlyEarlierIsWatched := onTrial(m) && trial.TakenBack && w.watchedEarlier(trial) != nil
+		if !w.suspected(m) && !onlyEarlierIsWatched {
 			continue
 		}
 
@@ -277,7 +281,7 @@ func (w *watcher) evaluate() {
 		}
 
 		switch blamed := machineToBlame(key, members); {
-		case blamed == nil:
+		case blamed == nil: // no watched change explains it
 		case symptom.Lasting:
 			w.blame(blamed, key, members)
 		case w.Suspect == "":
@@ -343,8 +347,8 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	}
 }
 
-// repairs reports whether a reboot skips the ordinary steps, because they need the API that an operation on the node has taken down. A
-// config may have been waiting for its drain since before the outage, so it counts only on a node that is still cordoned.
+// repairs reports whether a reboot must skip the drain, because an operation on this control-plane node has taken the Kubernetes API down. That holds
+// for a requested reboot, and for a config change while the node is still cordoned.
 func (w *watcher) repairs(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	requested := work.Kind == nodeops.KindReboot && m.State.Interrupted()
@@ -353,9 +357,8 @@ func (w *watcher) repairs(m *nodeops.Machine) bool {
 	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (requested || cordoned)
 }
 
-// urgent reports whether work that goes back skips the ordinary steps. A reboot does only on a node that is itself unhealthy. While
-// the user's own revert is watched, a new symptom does not hurry it: the revert may be its cause. Once that revert has failed, a later
-// symptom does not either: the cluster was healthy without the revert, and not with it.
+// urgent reports whether a revert or a take-back skips the ordinary steps, because the cluster is unhealthy. One with a reboot does only if the node
+// itself is. A symptom that the user's own revert may have caused does not make that revert urgent.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	certain := work.TakesBack() || w.Repairing
@@ -384,7 +387,7 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	return false
 }
 
-// established reports whether a symptom lasts, and cannot be the effect of a revert.
+// established reports whether a symptom justifies urgent work: it lasts, and the work is certain to be right, or no revert can have caused it.
 func (w *watcher) established(symptom Symptom, certain bool) bool {
 	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
 	mayStemFromRevert := symptom.New || afterFailedRevert
@@ -392,8 +395,8 @@ func (w *watcher) established(symptom Symptom, certain bool) bool {
 	return symptom.Lasting && (certain || !mayStemFromRevert)
 }
 
-// apiServerFlaps reports whether the node's API server is down, after an ordinary attempt had to wait for one. API servers that keep
-// crashing never fail for long, and never all serve for long enough either.
+// apiServerFlaps reports whether the node's API server is down again after the work was postponed. That finds API servers that keep crashing: they
+// never fail for long enough to be a lasting symptom, nor all serve for long enough to let ordinary work start.
 func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	postponed := !m.PostponedUntil().IsZero()
 	apiServerDown := m.ControlPlane && !w.Vitals.APIServers.ServedBy(m.Name)

@@ -53,7 +53,7 @@ func (d Disruption) Check() nodeops.Blocker {
 	return cmp.Or(d.CheckEtcd(), d.checkAPIServers(), d.checkManager(), d.checkStorage())
 }
 
-// CheckUrgent ignores what is already broken, and protects only what the cluster still depends on.
+// CheckUrgent is Check for urgent work. It ignores what is already broken, and protects only what the cluster still depends on.
 func (d Disruption) CheckUrgent() nodeops.Blocker {
 	d.APIServers = d.APIServers.Given(d.EndpointDown)
 
@@ -84,7 +84,8 @@ func (d Disruption) spareMember() bool {
 	return !healthy && d.Etcd.HasQuorum().OK
 }
 
-// checkLastReplicas cannot wait for an unreadable system on a control-plane node that has to bring the Kubernetes API back.
+// checkLastReplicas blocks an urgent reboot that would take a volume's last replica down. Unreadable storage does not block a control-plane node
+// whose API server is down, because the reboot may be what makes it readable.
 func (d Disruption) checkLastReplicas() nodeops.Blocker {
 	restoresAPI := d.ControlPlane && !d.APIServers.ServedBy(d.Machine)
 
@@ -136,6 +137,7 @@ func (d Disruption) checkManager() nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// downtime blocks a reboot that causes an outage, unless the user allows downtime.
 func (d Disruption) downtime(why string) nodeops.Blocker {
 	if d.Request.AllowDowntime || !d.Work.Reboots() {
 		return nodeops.Blocker{}
@@ -220,7 +222,7 @@ func mayRevert(a health.APIServers, machine string) nodeops.Blocker {
 	own, others := a.Split(machine)
 
 	if a.Serves(own) && len(others) > 0 && !slices.ContainsFunc(others, a.Serves) {
-		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "it runs the last API server that serves; repair another control-plane Machine first")
+		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "it runs the last working API server; repair another control-plane Machine first")
 	}
 
 	return nodeops.Blocker{}

@@ -253,9 +253,9 @@ func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	}
 }
 
-// inOrder puts repairs first. Last in a group go postponed work, so that it starves no other, the holder of the virtual IP, so that the
-// address moves only once, and the manager's own node. The newest Machine goes first, so that one that booted an older image is upgraded
-// before it fills with workloads.
+// inOrder sorts the queue. Running work goes first, then unavailable nodes, then the tiers and pools. Last in a group go the manager's own node,
+// postponed work, so that it starves no other, and the holder of the virtual IP, so that the address moves only once. Among equals, the newest
+// Machine goes first, so that one that booted an older image is upgraded before it fills with workloads.
 func inOrder(a, b queued) int {
 	return cmp.Or(
 		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
@@ -296,6 +296,7 @@ func (s *scheduler) usages(m queued) [2]*usage {
 	return [2]*usage{&s.all, s.pools[m.Settings.Pool]}
 }
 
+// count adds a Machine to the counts of lease entries and of workers.
 func (s *scheduler) count(m queued) {
 	if m.Leased {
 		s.hold(m)
@@ -314,7 +315,7 @@ func (s *scheduler) count(m queued) {
 	}
 }
 
-// hold accounts for a lease entry.
+// hold counts a Machine's lease entry against the limits that other Machines must respect.
 func (s *scheduler) hold(m queued) {
 	work := m.Work()
 
@@ -353,7 +354,7 @@ func (s *scheduler) hold(m queued) {
 	}
 }
 
-// holdControlPlane lets urgent work pass a holder that waits for the cluster, which that work may have to repair.
+// holdControlPlane counts the lease entry of a control-plane Machine. If that Machine only waits for the cluster, it does not block urgent work.
 func (s *scheduler) holdControlPlane(m queued) {
 	s.controlPlaneHolder = m.Name
 
@@ -368,6 +369,7 @@ func (s *scheduler) holdControlPlane(m queued) {
 	}
 }
 
+// indexOrder notes whom later Machines must wait for: the first Machine of each class of work, and one that is about to retry an unproven change.
 func (s *scheduler) indexOrder(m queued) {
 	enter := func(c class) {
 		if first, ok := s.first[c]; !ok || m.tier < first.tier {
@@ -382,7 +384,8 @@ func (s *scheduler) indexOrder(m queued) {
 		enter(class{work.Kind, work.Reboots()})
 	}
 
-	if proof := m.Proof(work.Signature); active && work.Kind == nodeops.KindConfig && s.Now.Before(m.postponedUntil) && !s.proofs[proof] {
+	awaitsRetry := active && work.Kind == nodeops.KindConfig && s.Now.Before(m.postponedUntil)
+	if proof := m.Proof(work.Signature); awaitsRetry && !s.proofs[proof] {
 		s.ahead[proof] = m.Name
 	}
 
@@ -392,6 +395,7 @@ func (s *scheduler) indexOrder(m queued) {
 	}
 }
 
+// indexBlockers notes how a Machine blocks others: by a failure, a postponement, or the state of its control-plane node.
 func (s *scheduler) indexBlockers(m queued) {
 	if m.State.Record.Stuck {
 		s.stop(m, m.State.Record.Work.Kind)

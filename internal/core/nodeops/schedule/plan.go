@@ -218,7 +218,7 @@ func rowOf(admission Admission) Row {
 	case m.Leased || admission.Granted:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.PlanOperationRunningReason, Message: record.Message}
 	case m.State.Failed() && m.Work().TakesBack():
-		row.fail(m, "Waiting to take it back: "+admission.Blocker.Message)
+		row.fail(m, "Waiting to take the change back: "+admission.Blocker.Message)
 	case m.State.Failed():
 		row.fail(m, "")
 	default:
@@ -235,7 +235,7 @@ func (r *Row) fail(m *nodeops.Machine, recovery string) {
 	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
 }
 
-// deferredCleanup keeps a node from counting as up to date while it is cordoned. A repair reports what it waits for itself.
+// deferredCleanup reports a node that stays cordoned, so that it does not count as up to date. If a repair is pending, its own blocker is reported instead.
 func deferredCleanup(m *nodeops.Machine) nodeops.Blocker {
 	repairPending := m.Work().Pending() && m.Work().Kind != nodeops.KindUpgrade
 	if m.State.History.DeferredCleanup == nil || repairPending {
@@ -282,7 +282,7 @@ func (r Row) Sentence() string {
 	sentence := "Machine " + r.Machine
 
 	switch {
-	case r.Reason == controlplanev1.OperationFailedReason:
+	case r.Reason == controlplanev1.OperationFailedReason: // the message names the work
 	case r.Operation == operationDelete:
 		sentence += " is being deleted"
 	case r.Step != "":
@@ -427,7 +427,7 @@ func takeBackProgress(c *Input) []string {
 		}
 
 		if trial := &m.State.History.Trial; len(sentences) == 0 && trial.Stays != "" && c.Verdict.FailedRollouts[trial.Rollout] {
-			sentences = append(sentences, fmt.Sprintf("Machine %s keeps what is not reversible: %s", m.Name, trial.Stays))
+			sentences = append(sentences, fmt.Sprintf("Machine %s keeps these parts of the change, which cannot be reverted: %s", m.Name, trial.Stays))
 		}
 	}
 

@@ -4,6 +4,7 @@ package schedule
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -120,7 +121,7 @@ func (s *scheduler) repairNotStopped(m queued) nodeops.Blocker {
 
 func (s *scheduler) cleanedUp(m queued) nodeops.Blocker {
 	if s.cleaningUp != "" && m.Work().Reboots() {
-		return nodeops.Queued("the cleanup on Machine %s goes first", s.cleaningUp)
+		return nodeops.Queued("Machine %s must first be returned to service after its last operation", s.cleaningUp)
 	}
 
 	return nodeops.Blocker{}
@@ -143,7 +144,8 @@ func (s *scheduler) connected(m queued) nodeops.Blocker {
 	return blockIf(s.Disconnected && (!mayRepair || needsAPI), apiUnreachable)
 }
 
-// notPostponed makes postponed reboots wait for each other, so that blocked drains do not evict pods in turns without a pause.
+// notPostponed blocks postponed work until its retry is due. Postponed reboots all wait for the last of them, so that blocked drains do not take
+// turns at evicting pods without a pause.
 func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	postponed := m.State.History.Postponed
 	until := m.PostponedUntil()
@@ -236,13 +238,13 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	case first.tier < m.tier:
 		return goesFirst(first.Name)
 	case m.tier == tierCanary && s.pools[m.Settings.Pool].holders > 0:
-		return nodeops.Queued("the pool's canary goes first")
+		return nodeops.Queued("another node of its pool must finish first, as the pool's canary")
 	default:
 		return nodeops.Blocker{}
 	}
 }
 
-// managerLast leaves the rest to the order of the queue. A Machine that is blocked for another reason may need this one's repair.
+// managerLast makes the manager's own node wait while another node of its pool runs the same change, unless it needs a repair or a take-back.
 func (s *scheduler) managerLast(m queued) nodeops.Blocker {
 	if ahead := s.ahead[m.Proof(m.Work().Signature)]; m.RunsManager && ahead != "" && !m.Unavailable && !m.Work().TakesBack() {
 		return nodeops.Queued("it runs Ichor's manager, so Machine %s goes first", ahead)
@@ -328,6 +330,7 @@ func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	return s.pools[m.Settings.Pool].admits(m, m.Settings.PoolMaxUnavailable)
 }
 
+// admits blocks a worker's operation if too many workers are disrupted or unavailable. A repair ignores the unavailable and the stuck ones.
 func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
 	const named = 5
 
@@ -359,8 +362,7 @@ func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 	return blockIf(!exempt, s.Checks.Gates)
 }
 
-// mayReopenGates reports whether work goes back on a node since whose change the gates have stayed closed. Other nodes still wait, because
-// the gates were open with their change, and may now be closed by this node's reboot.
+// mayReopenGates reports whether work reverts the change that may have closed the gates: they have not been open since this node got it.
 func (s *scheduler) mayReopenGates(m queued) bool {
 	return s.Checks.Gates.Blocks() && m.Work().GoesBack() && !s.GatesOpenAt.IsZero() && m.State.History.Changed.After(s.GatesOpenAt)
 }
@@ -385,3 +387,40 @@ func (s *scheduler) snapshotTaken(m queued) nodeops.Blocker {
 func (m queued) revertsLive() bool { return m.Work().Reverts() && !m.Work().Reboots() }
 
 func (m queued) urgentWithoutReboot() bool { return m.Work().Urgent() && !m.Work().Reboots() }
+
+// tierAfterWorkers is the control plane's tier while the Kubernetes CA is rotated.
+const tierAfterWorkers = math.MaxInt
+
+// trustdUpdated makes workers wait for the control plane in a rotation of the Talos CA. A worker requests its new certificate and CAs from any
+// control-plane node, and keeps the response for hours.
+func (s *scheduler) trustdUpdated(m queued) nodeops.Blocker {
+	rotatesTalosCA := m.Work().Purpose == nodeops.PurposeRotateCA && !m.Work().RotatesKubernetesCA()
+
+	if rotatesTalosCA && !m.ControlPlane && s.controlPlaneOutdated != "" {
+		return nodeops.Queued("control-plane Machine %s goes first", s.controlPlaneOutdated)
+	}
+
+	return nodeops.Blocker{}
+}
+
+// kubeletsUpdated makes the control plane wait for the workers in a rotation of the Kubernetes CA. A kubelet keeps its client certificate until its
+// own node drops the old CA, so an API server must not drop it first. Source: Talos, refreshKubeletCerts in controllers/k8s/kubelet_service.go.
+func (s *scheduler) kubeletsUpdated(m queued) nodeops.Blocker {
+	if m.tier != tierAfterWorkers || s.completesCASwitch(m) {
+		return nodeops.Blocker{}
+	}
+
+	for _, other := range s.queue {
+		if !other.ControlPlane && !other.Deleting && (other.Leased || !other.Assessment.InSync) {
+			return goesFirst(other.Name)
+		}
+	}
+
+	return nodeops.Blocker{}
+}
+
+// completesCASwitch reports whether another control-plane node already has the Kubernetes CAs that the work brings. No pod can reach
+// all API servers while they differ, which may itself close a gate.
+func (s *scheduler) completesCASwitch(m queued) bool {
+	return m.tier == tierAfterWorkers && slices.ContainsFunc(s.queue, func(other queued) bool { return other.ControlPlane && other.Assessment.InSync })
+}

@@ -32,7 +32,7 @@ func (r SnapshotRecord) With(name string, taken time.Time, upgrade string) Snaps
 	r.EtcdSnapshotStatus = controlplanev1.EtcdSnapshotStatus{Name: name, LastSuccessTime: metav1.NewTime(taken)}
 
 	switch {
-	case upgrade == "":
+	case upgrade == "": // a scheduled snapshot is not pinned
 	case upgrade == r.Upgrade && len(r.Pinned) > 0:
 		r.Pinned = []string{r.Pinned[0], name}
 	default:

@@ -8,6 +8,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
+// awaitsDrain reports whether a Machine is still to be drained in a rollout that is not stopped.
 func (s *scheduler) awaitsDrain(m queued) bool {
 	switch work := m.Work(); {
 	case m.Deleting, !work.Reboots(), work.Urgent(), s.notStopped(m).Blocks():

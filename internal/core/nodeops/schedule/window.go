@@ -29,7 +29,7 @@ func CheckWindows(windows []controlplanev1.MaintenanceWindow, now time.Time) nod
 		}
 
 		switch opens := schedule.Next(now.In(zone).Add(-time.Duration(window.DurationMinutes) * time.Minute)); {
-		case opens.IsZero():
+		case opens.IsZero(): // it never opens
 		case !opens.After(now):
 			return nodeops.Blocker{}
 		case next.IsZero() || opens.Before(next):

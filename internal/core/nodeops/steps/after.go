@@ -33,6 +33,7 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 	return completeIfEnded(&o, &previous, afterFailure(&o, d, result))
 }
 
+// afterFailure returns the state that follows an action that has failed.
 func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	// An attempt that timed out has restarted the kubelet all the same.
 	o.State.Record.Handovers, o.State.Record.Readmissions = d.State.Record.Handovers, d.State.Record.Readmissions
@@ -74,6 +75,7 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	return o.State.Stuck("failed to roll the node back: %s. %s", result.Error, o.repairHint())
 }
 
+// afterSuccess returns the state that follows an action that has succeeded.
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
@@ -110,14 +112,14 @@ func afterRejection(o *Operation, d Decision, result Result) (state nodeops.Stat
 	changesNode := actionIs[Reboot](d.Action) || actionIs[Try](d.Action) || actionIs[Revert](d.Action)
 
 	switch {
-	case !result.Rejected:
+	case !result.Rejected: // the call may have had its effect
 	case actionIs[Install](d.Action) && !recorded:
 		return o.postpone("failed to prepare the install of %s: %s", work.Installer, result.Error), true
 	case actionIs[Install](d.Action):
 		o.State.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: o.State.Record.Before.BootID, Work: *work, Unconfirmed: true, Failed: true}
 
 		return o.fail("failed to install %s: %s", work.Installer, result.Error), true
-	case !recorded, !changesNode:
+	case !recorded, !changesNode: // the call can be repeated
 	case work.Impact == nodeops.ImpactLegacyUpgrade && !result.Permanent:
 		// Talos' legacy Upgrade call also rejects a request if etcd or the registry has a passing problem.
 		return o.postpone("Talos rejected the request: %s", result.Error), true

@@ -35,7 +35,8 @@ var (
 	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Otherwise stuck", handleCanaryUnavailable}
 )
 
-// handleCanaryUnavailable handles requests for the canary that keep failing. It counts the time anew, because the manager may have been down.
+// handleCanaryUnavailable handles a canary pod that cannot be created or read. That counts against a change of the scheduler or the controller
+// manager once it has lasted for the try timeout. Any other operation is stuck.
 func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	s := o.State
 	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
@@ -50,7 +51,7 @@ func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	return failInService(o, s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
 }
 
-// needsCanary leaves out a revert that is probably a repair, because the first run would only wait for its timeout on the broken node.
+// needsCanary reports whether some work gets the canary pod. A revert that is probably a repair does not: the pod would only time out on the broken node.
 func needsCanary(o *Operation, work *nodeops.Work) bool {
 	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.Previous
 	repairs := work.Reverts() && (justChanged || o.Orders.Failing)
@@ -81,7 +82,7 @@ func skipCanary(o *Operation, why string) nodeops.State {
 	return s.WithWarning("the canary pod could not run", why).At(stepAfterCanary(o, s.Record.Work), o.Now)
 }
 
-// recordCanary keeps what worked before the change. Nothing else counts after it.
+// recordCanary stores which checks of the canary passed before the change. Only those must pass after it.
 func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	var worked []string
 
@@ -122,7 +123,7 @@ func canaryAfterStep(o *Operation) Decision {
 	case cannotAttach:
 		s.Record.Verified = false
 
-		return store(awaitWorkloads(o, s.WithWarning("the canary pod is left to the pool's next node", "Longhorn attaches no volume on a cordoned Node")))
+		return store(awaitWorkloads(o, s.WithWarning("the canary pod was skipped, and runs on the pool's next node instead", "Longhorn attaches no volume on a cordoned Node")))
 	default:
 		return repeatCanary(o, evaluateCanary)
 	}
@@ -159,10 +160,10 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 			problems = prose.JoinNonEmpty("; ", problems, check.Problem)
 		}
 
-		s = s.WithWarning("the canary pod ignores what failed before the change", problems)
+		s = s.WithWarning("some checks of the canary pod do not count, because they already failed before the change", problems)
 		s.History.Canary = s.Record.Work.Signature
 
-		return awaitWorkloads(o, s.WithWarning("the canary pod could not test what another node leads", prose.Names(o.Canary.Untested)))
+		return awaitWorkloads(o, s.WithWarning("the canary pod could not test these components, whose leader is on an unchanged node", prose.Names(o.Canary.Untested)))
 	}
 
 	if canary.Cause == "" {
@@ -176,7 +177,7 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 	return failInService(o, s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
 }
 
-// runCanary advances one run, and passes its result to ended once the run has left nothing behind.
+// runCanary takes one run of the canary a step further: it starts the Jobs, stores their result, deletes them, and then passes the result to ended.
 func runCanary(o *Operation, ended canaryEvaluation) Decision {
 	s := o.State
 	step := s.Record.Step

@@ -152,7 +152,7 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 		"DNS breaks":             {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("log")}, runs: 4, failure: "failed to apply the change: dns fails"},
 		"no pod starts":          {work: kubeletChange, before: passes, after: []canaryRun{fails("start")}, runs: 4, failure: "apply the change: start fails"},
 		"a transient failure":    {work: kubeletChange, before: passes, after: []canaryRun{fails("dns"), fails("start"), passes}, runs: 4},
-		"DNS never worked":       {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns")}, runs: 2, warning: "ignores what failed before the change: dns fails"},
+		"DNS never worked":       {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns")}, runs: 2, warning: "already failed before the change: dns fails"},
 		"more breaks":            {work: kubeletChange, before: fails("dns"), after: []canaryRun{fails("dns", "log")}, runs: 4, failure: "apply the change: log fails"},
 		"the change repairs DNS": {work: kubeletChange, before: fails("dns"), after: []canaryRun{passes}, runs: 2},
 		"no pod ever started":    {work: kubeletChange, before: fails("start"), after: []canaryRun{fails("start")}, runs: 1, warning: "the canary pod could not run: start fails"},
@@ -279,7 +279,7 @@ func TestChangeToALeaderElectedComponentRunsTheCanaryEvenIfItsPoolHasPassed(t *t
 		"a changed node already leads":     {runs: []canaryRun{unscheduled}, passedElsewhere: true, failure: "failed to apply the change: placement fails"},
 		"it failed before any node had it": {runs: []canaryRun{unscheduled}, warning: "the canary pod could not run: start fails"},
 		"no changed node ever leads": {
-			runs: []canaryRun{passes}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test what another node leads: kube-scheduler",
+			runs: []canaryRun{passes}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test these components, whose leader is on an unchanged node: kube-scheduler",
 		},
 	} {
 		work := kubeletChange

@@ -29,8 +29,8 @@ func (o *Operation) keepsNewConfig() bool {
 	return o.runsNewConfig() && (bootedWithIt || bytes.Equal(o.Node.Active, o.Node.Persistent))
 }
 
-// tryTimeout leaves time for a restart if the change may cause one. On a control-plane node, a network change can too. A second attempt
-// leaves a slow application the time to show that it starts with the change. Formatting a volume takes time too.
+// tryTimeout is how long Talos keeps the work's config in try mode. It is longer if something may restart, if a volume is formatted, and in a second
+// attempt, in which a slow application gets the time to start.
 func (o *Operation) tryTimeout() time.Duration {
 	work := &o.State.Record.Work
 	restartsNothing := work.Light() || work.Impact == nodeops.ImpactNetwork && !o.Disruption.ControlPlane
@@ -42,6 +42,7 @@ func (o *Operation) tryTimeout() time.Duration {
 	return o.Timing.RestartTimeout
 }
 
+// applyStep records the node's health and workloads, and then starts try mode. A node that holds a virtual IP hands that over first.
 func applyStep(o *Operation) Decision {
 	if o.keepsNewConfig() {
 		return store(o.State.At(nodeops.StepVerify, o.Now))
@@ -67,8 +68,8 @@ func applyStep(o *Operation) Decision {
 // maxHandovers is how often one operation tries to move a virtual IP.
 const maxHandovers = 2
 
-// moveVIPStep waits for the node after each attempt, because moving the address restarts the kubelet. If the address keeps returning, only a
-// change that may repair that goes on.
+// moveVIPStep hands the virtual IP to another node before the change. Each attempt restarts the kubelet, so it waits for the node in between. If the
+// address keeps returning, the change fails, unless it is a revert or the user insists.
 func moveVIPStep(o *Operation) Decision {
 	s := o.State
 
@@ -82,7 +83,7 @@ func moveVIPStep(o *Operation) Decision {
 
 		return Decision{s.WithMessage("the node still holds the virtual IP"), MoveVIP{WithLeadership: s.Record.Handovers > 1}}
 	case o.HoldsVIP && !s.Record.Work.Reverts() && !o.Verdict.Insisted:
-		return store(o.abandon(blameChange(o, s, nodeops.Harm{Problem: "no other node takes the virtual IP"})))
+		return store(o.abandon(blameChange(o, s, nodeops.Harm{Problem: "no other control-plane node took over the virtual IP"})))
 	default:
 		return startTry(o, s)
 	}
@@ -92,6 +93,7 @@ func startTry(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepTry, o.Now), Try{Timeout: o.tryTimeout()}}
 }
 
+// tryStep watches a node in try mode. It confirms the config once the node has stayed healthy, and undoes it if it does harm.
 func tryStep(o *Operation) Decision {
 	problem := o.worstProblem()
 
@@ -126,7 +128,8 @@ func tryStep(o *Operation) Decision {
 	return store(s)
 }
 
-// handleProblemInTry handles a problem that the node did not have before the change. Most pass once the components have restarted.
+// handleProblemInTry records a problem that the node did not have before the change. It undoes the change at once for a crash or a failed probe, and
+// otherwise waits, because most problems pass once the components have restarted.
 func handleProblemInTry(o *Operation, problem health.Check) Decision {
 	problem.Severity = severityOf(o, problem)
 	s, probeFails := trackProbes(o, whileUnhealthy(o, "%s", problem.Problem))
@@ -157,8 +160,8 @@ func handleProblemInTry(o *Operation, problem health.Check) Decision {
 	}
 }
 
-// severityOf excuses crashes if the kubelet restarts together with the static pods. It stops the previous pods only once it has reached the
-// API, for which it may need a new certificate. Until then, the new pods exit because their ports are in use.
+// severityOf returns the severity of a problem, but does not count an expected crash as one. When the kubelet restarts together with the static pods,
+// the new pods exit until it has stopped the previous ones, which hold their ports.
 func severityOf(o *Operation, problem health.Check) health.Severity {
 	work := &o.State.Record.Work
 	portInUse := slices.Contains(work.Along, health.CheckKubelet) && strings.Contains(problem.Problem, "address already in use")
@@ -184,8 +187,8 @@ func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 		return check.Name == health.ProbeWrites && check.Problem != "" && check.Severity == health.Failing
 	})
 
-	switch {
-	case !probeProblem || otherProblem && !rejectsWrites || o.Unreachable != "":
+	switch onlyProbesFail := probeProblem && (!otherProblem || rejectsWrites); {
+	case !onlyProbesFail, o.Unreachable != "":
 		s.Record.ProbeFailed = time.Time{}
 
 		return s, false
@@ -196,12 +199,12 @@ func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 	return s, o.Now.Sub(s.Record.ProbeFailed) >= o.Timing.Tolerance
 }
 
-// handleOtherConfig handles a node that runs another config: the call has not arrived, or Talos has undone the change.
+// handleOtherConfig handles a node that should be trying the config, but runs another: the call has not arrived, or Talos has undone the change.
 func handleOtherConfig(o *Operation) Decision {
-	switch {
+	switch neverArrived := o.State.Record.Harm == (nodeops.Harm{}) && o.elapsed() < o.tryTimeout() && !o.rebooted(); {
 	case o.elapsed() <= o.Timing.Grace:
 		return store(o.State)
-	case o.State.Record.Harm == nodeops.Harm{} && o.elapsed() < o.tryTimeout() && !o.rebooted():
+	case neverArrived:
 		return store(o.postponeFor(o.State, o.Timing.Grace, "%s", cmp.Or(o.State.Record.Message, "the config did not reach the node")))
 	default:
 		return store(undoUnconfirmed(o, ""))
@@ -211,8 +214,8 @@ func handleOtherConfig(o *Operation) Decision {
 // maxUnconfirmed is how often a node gets a change that the manager then fails to confirm.
 const maxUnconfirmed = 3
 
-// undoUnconfirmed undoes a change that did not pass in time. A worker that showed no problem gets it again, a few times. A control-plane node
-// gets only a kept config again, because a new one may have taken a self-hosted manager down with it.
+// undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is suspected. Otherwise it is attempted
+// again a few times, except on a control-plane node, where it may have stopped a self-hosted manager.
 func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	if cause := likeliestHarm(o); cause.Problem != "" {
 		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
@@ -230,14 +233,14 @@ func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 
 	if mayHaveStoppedManager || s.History.Retries.Count >= maxUnconfirmed {
 		s.History.Retries = nodeops.Retries{}
-		s = withFailedCheck(o, s, nodeops.Harm{Problem: "the manager did not confirm it in time; check whether the change stops the manager"})
+		s = withFailedCheck(o, s, nodeops.Harm{Problem: "Ichor's manager did not confirm the change in time; check whether the change stops the manager"})
 	}
 
 	return s.At(nodeops.StepUndo, o.Now)
 }
 
-// likeliestHarm returns the best explanation of why a tried config did not pass, or the zero value. A problem that may pass by itself explains
-// nothing once a later one is known, or if no manager was there to see it pass.
+// likeliestHarm returns the best explanation of why a tried config did not pass, or the zero value. A recorded crash always counts. A lesser problem
+// gives way to a current one, and does not count if the manager was away and could not see it pass.
 func likeliestHarm(o *Operation) nodeops.Harm {
 	recorded := o.State.Record.Harm
 	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsNewConfig()
@@ -254,7 +257,7 @@ func likeliestHarm(o *Operation) nodeops.Harm {
 	}
 }
 
-// undoStep applies the persistent config only if that is what the node ran before.
+// undoStep ends try mode. It applies the node's persistent config if that is what the node ran before, and otherwise waits for Talos' own timer.
 func undoStep(o *Operation) Decision {
 	previous := o.State.Record.Before.ConfigHash
 	trial := &o.State.History.Trial
@@ -270,7 +273,7 @@ func undoStep(o *Operation) Decision {
 	case !o.runsNewConfig() || nodeops.Hash(o.Node.Active) == previous || o.keepsNewConfig():
 		return store(o.State.At(nodeops.StepRecover, o.Now))
 	case nodeops.Hash(o.Node.Persistent) == previous:
-		return Decision{o.State.WithMessage("putting the previous config back"), Undo{}}
+		return Decision{o.State.WithMessage("restoring the previous config"), Undo{}}
 	default:
 		return o.wait("waiting for Talos to revert the change")
 	}

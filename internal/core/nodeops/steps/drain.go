@@ -8,7 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// prepareStep repeats the checks, because the pull may have taken long.
+// prepareStep repeats the safety checks, because the pull may have taken long, and records the state that the node must return to after its reboot.
 func prepareStep(o *Operation) Decision {
 	if o.Node.Platform == "container" {
 		return store(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
@@ -36,6 +36,7 @@ func prepareStep(o *Operation) Decision {
 	return store(s.At(nodeops.StepDrain, o.Now))
 }
 
+// evictStep has Longhorn move the node's replicas, and goes on to the drain once they are gone.
 func evictStep(o *Operation) Decision {
 	if !o.Disruption.Evicts() {
 		return store(o.postpone("Longhorn can no longer evict the node's replicas"))
@@ -69,7 +70,7 @@ func drainStep(o *Operation) Decision {
 
 func podsRemain(o *Operation) bool { return o.Undrained != "" }
 
-// evictPods keeps the last message once the drain is overdue, because only a rejected eviction names the PodDisruptionBudget.
+// evictPods evicts the remaining pods. Once the drain is overdue, it keeps the last message instead, which may name a blocking PodDisruptionBudget.
 func evictPods(o *Operation) Decision {
 	overdue := o.elapsed() > o.Settings.DrainTimeout
 	causeRecorded := o.State.Record.Message != ""
@@ -81,7 +82,7 @@ func evictPods(o *Operation) Decision {
 	return Decision{o.State.WithMessage("%s", o.Undrained), Drain{}}
 }
 
-// stopStorageStep evicts Longhorn's pods only while the node's replicas can be spared.
+// stopStorageStep evicts Longhorn's pods while the node's replicas can be spared, and then starts the install or the reboot.
 func stopStorageStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned:

@@ -53,6 +53,7 @@ func (o *Operation) abandon(s nodeops.State) nodeops.State {
 	return returnToService(o, s)
 }
 
+// returnToService uncordons the Node if the operation may have cordoned it, and otherwise finishes the operation.
 func returnToService(o *Operation, s nodeops.State) nodeops.State {
 	if s.Record.Step.BeforeDrain() || !s.Record.Cordons() {
 		return finishWithHook(o, s)
@@ -61,7 +62,7 @@ func returnToService(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRestore, o.Now)
 }
 
-// finishWithHook ends the operation, by way of the second hook if the first may have started.
+// finishWithHook finishes the operation, after running the after-reboot hook if the before-drain hook may have started.
 func finishWithHook(o *Operation, s nodeops.State) nodeops.State {
 	if s.Record.Hooks.Open() {
 		return s.At(nodeops.StepAfterHook, o.Now)
@@ -70,8 +71,8 @@ func finishWithHook(o *Operation, s nodeops.State) nodeops.State {
 	return finishWithTests(o, s)
 }
 
-// finishWithTests ends the operation, after testing whether a node that has passed its own checks still runs workloads. That needs the node back
-// in service, because Longhorn starts no instance manager on a cordoned Node.
+// finishWithTests starts the test that is still due, or else ends the operation. These tests need the node back in service, because Longhorn starts
+// no instance manager on a cordoned Node.
 func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 	switch {
 	case mustRetest(o, s):
@@ -144,6 +145,7 @@ func abort(o *Operation) nodeops.State {
 
 func restoreStep(o *Operation) Decision { return Decision{o.State, Restore{}} }
 
+// afterRestore continues once the Node is uncordoned. It waits for Longhorn to heal if that is needed, but first for the after-reboot hook.
 func afterRestore(o *Operation) nodeops.State {
 	if o.State.Record.Hooks.Open() || o.State.Record.Storage == nil || o.Deleting {
 		return finishWithHook(o, o.State)
@@ -152,6 +154,7 @@ func afterRestore(o *Operation) nodeops.State {
 	return o.State.At(nodeops.StepHeal, o.Now)
 }
 
+// healStep waits until Longhorn's volumes are as healthy as before the reboot.
 func healStep(o *Operation) Decision {
 	s := o.State
 	if o.Disruption.Longhorn == nil || s.Record.Storage == nil {
@@ -180,8 +183,7 @@ func healStep(o *Operation) Decision {
 	}
 }
 
-// withProgress restarts the step's deadline if Longhorn has less left to do than ever before, or has found more volumes to work on. A
-// rebuild that starts over is no progress.
+// withProgress restarts the step's deadline if Longhorn has made progress: it has less left to copy than ever before, or has found more volumes.
 func withProgress(o *Operation, verdict storage.Verdict) nodeops.State {
 	s := o.State
 	best := s.Record.Progress

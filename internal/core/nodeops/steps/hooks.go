@@ -38,7 +38,7 @@ func awaitedJob(o *Operation) nodeops.Job {
 	return o.Jobs[nodeops.HookAfterReboot]
 }
 
-// beforeHookStep precedes StepPrepare, so that the checks before the drain are as fresh after a slow Job as without one.
+// beforeHookStep runs the Job of hooks.beforeDrain. It precedes StepPrepare, so that a slow Job does not outdate the safety checks.
 func beforeHookStep(o *Operation) Decision {
 	switch {
 	case !o.State.Record.Hooks.Open():
@@ -50,7 +50,7 @@ func beforeHookStep(o *Operation) Decision {
 	}
 }
 
-// openHooks needs both templates, so that the first Job starts only if the second can be created too.
+// openHooks records the hooks of the operation, once both CronJobs are usable. The first Job must not start unless the second can be created too.
 func openHooks(o *Operation) Decision {
 	s := o.State
 
@@ -69,7 +69,7 @@ func openHooks(o *Operation) Decision {
 	return store(s.At(nodeops.StepBeforeHook, o.Now))
 }
 
-// afterHookStep waits until the first Job has no Pods left, which could otherwise redo what the second undoes.
+// afterHookStep runs the Job of hooks.afterReboot. It first stops the before-drain Job, whose Pods could otherwise redo what this one undoes.
 func afterHookStep(o *Operation) Decision {
 	if o.State.Record.Hooks.BeforeDrain.IsDefined() {
 		switch first := o.Jobs[nodeops.HookBeforeDrain]; first.Phase {

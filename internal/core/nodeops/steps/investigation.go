@@ -13,15 +13,15 @@ import (
 // An application or an interruptible node can fail at any time, so a change is blamed only if the symptom follows it: the symptom ends
 // when the change is undone on that node, and returns with a second attempt.
 
-// isSecondAttempt reports whether the running work was undone once because applications failed.
+// isSecondAttempt reports whether the running work is the second attempt of an investigation into failed applications.
 func (o *Operation) isSecondAttempt() bool {
 	record := &o.State.Record
 
 	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
-// relevantOutages returns the outages that count against the operation. Try mode is cheap to undo, so any outage is worth that test. In the second
-// attempt, an application counts only if it has followed the change so far.
+// relevantOutages returns the outages of workloads that count against the operation. In try mode, all known ones do, because an undo is cheap. In a
+// second attempt, an application counts only if it failed in the first and recovered without the change.
 func (o *Operation) relevantOutages() nodeops.Outages {
 	record := &o.State.Record
 
@@ -39,7 +39,7 @@ func (o *Operation) relevantOutages() nodeops.Outages {
 	})
 }
 
-// investigationOf returns the zero value if the harm needs no further evidence.
+// investigationOf returns the investigation that some harm needs before the change is blamed, or the zero value if it needs none.
 func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	record := &o.State.Record
 	investigation := nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: harm.Problem}
@@ -64,7 +64,7 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	}
 }
 
-// investigateOrBlame has the change undone on this node if the harm needs evidence, and otherwise on all nodes.
+// investigateOrBlame has the change undone on this node if the harm needs an investigation, and otherwise taken back on all nodes.
 func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	if investigation := investigationOf(o, harm); investigation.Started() {
 		s.History.Trial.Investigation = investigation
@@ -84,7 +84,7 @@ func mustCompare(o *Operation, s nodeops.State) bool {
 	return (undone || takenBack) && trial.Goal == s.Record.Work.Goal && !o.State.Abort
 }
 
-// startCompare keeps only the suspects among the workloads. Each leaves that list once it has recovered.
+// startCompare starts to wait for the suspects, which are the workloads that failed with the change. Each leaves the record once it has recovered.
 func startCompare(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
 	s.Record.Workloads = s.History.Trial.Investigation.Suspects
@@ -92,6 +92,7 @@ func startCompare(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepCompare, o.Now)
 }
 
+// compareStep waits for the failed workloads to recover without the change.
 func compareStep(o *Operation) Decision {
 	s := o.State
 	s.Record.Workloads = o.Outages.Workloads()
@@ -106,7 +107,8 @@ func compareStep(o *Operation) Decision {
 	}
 }
 
-// endComparison ends the operation, after which the scheduler grants the second attempt. A workload that cannot be read stays a suspect.
+// endComparison records which suspects have recovered without the change, and ends the operation. The scheduler then grants the second attempt. A
+// workload that cannot be read stays a suspect.
 func endComparison(o *Operation, _ string) nodeops.State {
 	s := o.State
 	investigation := &s.History.Trial.Investigation
@@ -125,7 +127,7 @@ func endComparison(o *Operation, _ string) nodeops.State {
 	return s.Awaiting(o.Outages.Known()).End()
 }
 
-// withSuspects adds the suspects to the workloads of a second attempt. Their recent failure may have kept them out.
+// withSuspects adds the suspects to the workloads that a second attempt checks. They may be missing, because only available workloads are listed.
 func withSuspects(o *Operation, s nodeops.State) nodeops.State {
 	if !o.isSecondAttempt() {
 		return s
@@ -144,7 +146,7 @@ func withCurrentInvestigation(o *Operation, s nodeops.State) nodeops.State {
 	untestable := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack
 
 	switch {
-	case o.Verdict.FailedRollouts[trial.Rollout]:
+	case o.Verdict.FailedRollouts[trial.Rollout]: // the change is taken back anyway
 	case untestable:
 		s.Failure = cmp.Or(s.Failure, trial.Failure(trial.Investigation.Problem))
 	case o.Orders.ToInvestigate != "" && trial.Reversible() && !trial.Investigation.AwaitsComparison():

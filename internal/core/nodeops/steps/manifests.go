@@ -17,14 +17,15 @@ import (
 // PendingSync returns what a sync has to do now.
 func (o *Operation) PendingSync() nodeops.ManifestSync { return withPendingSync(o).History.Sync }
 
-// withPendingSync records what the running work has done to the node's manifests.
+// withPendingSync updates the record of what the cluster needs to match the node's manifests: those to apply once the node keeps the new config, and
+// the objects to revert once the change has been undone.
 func withPendingSync(o *Operation) nodeops.State {
 	s := o.State
 	record, work := &s.Record, &s.Record.Work
 	sync := nodeops.ManifestSync{Since: nodeops.Stamp(o.Now), Introduced: s.History.Trial.Manifests.Since}
 
 	switch {
-	case !work.SyncsManifests(), record.Manifests.Noted == work.Key:
+	case !work.SyncsManifests(), record.Manifests.Noted == work.Key: // nothing is left to record
 	case o.keepsNewConfig(), record.Step == nodeops.StepSync:
 		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
 		if work.TakesBack() {
@@ -63,7 +64,7 @@ func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef
 	return objects
 }
 
-// blameSparedObjects has the rollout taken back for a problem that outlasts the undo of an investigation, if the change's new objects may be its cause.
+// blameSparedObjects fails the rollout if a problem outlasts the undo of an investigation while objects that the change added are still in the cluster.
 func blameSparedObjects(s nodeops.State, problem string) nodeops.State {
 	if trial := &s.History.Trial; len(trial.Manifests.Spared) > 0 {
 		s.Failure = cmp.Or(s.Failure, trial.Failure(problem))
@@ -86,7 +87,7 @@ func syncDue(o *Operation) bool {
 	return configIsSettled(o) && !prevented && !rendering && !downloading
 }
 
-// configIsSettled reports whether the node's config is one to stay, as opposed to one that is outdated, on trial or has failed.
+// configIsSettled reports whether the node's config is here to stay: it is not outdated, still being checked, or known to have failed.
 func configIsSettled(o *Operation) bool {
 	switch s := &o.State; s.Record.Step {
 	case nodeops.StepRecover, nodeops.StepRetest:
@@ -114,7 +115,7 @@ func syncStep(o *Operation) Decision {
 
 func attemptSync(o *Operation, s nodeops.State) Decision {
 	if unchanged := prose.Names(unchangedDownloads(o)); unchanged != "" {
-		s = s.WithWarning("manifest "+unchanged+" has a new URL, but its old content", "if they differ, Talos has failed to download it")
+		s = s.WithWarning("manifest "+unchanged+" has a new URL, but the node still has its old content", "unless both URLs serve the same content, Talos has failed to download it")
 	}
 
 	return Decision{s, SyncManifests{}}
@@ -134,7 +135,7 @@ func afterSync(o *Operation, s nodeops.State) nodeops.State {
 	}
 }
 
-// afterFailedSync keeps what the next attempt needs. This one may have updated some workloads.
+// afterFailedSync keeps what the next attempt needs from the failed one, which may have updated some workloads, and schedules that attempt.
 func afterFailedSync(o *Operation, attempted nodeops.State, problem string) nodeops.State {
 	s := o.State
 	s.Record.Workloads, s.Record.Manifests = attempted.Record.Workloads, attempted.Record.Manifests
@@ -184,8 +185,8 @@ func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// manifestTrialOf adds a stage to the earlier ones of a change. A Kubernetes upgrade is left out, because it is not worth taking back for a
-// node that it has not reached.
+// manifestTrialOf returns the manifest part of a trial: that of an earlier stage, or a new one if the work changes manifests. A Kubernetes upgrade
+// gets none, because it is not worth taking back for a node that it has not reached.
 func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
 	earlier.Spared, earlier.RevertedObjects = nil, nodeops.RevertedObjects{}
 

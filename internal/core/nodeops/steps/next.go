@@ -48,8 +48,8 @@ func Next(o Operation) Decision {
 	return d
 }
 
-// completeIfEnded completes the state if it ends an operation. Work that must not be reversed passes a stopped rollout, so only a growing delay
-// keeps it from looping if it has no effect.
+// completeIfEnded updates the history if the new state ends the previous operation. If work that must not be reversed had no effect, it is postponed
+// with a growing delay, because nothing else would keep it from looping.
 func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) nodeops.State {
 	s.History.Repull = s.History.Repull || s.Failure.PulledImages()
 
@@ -78,12 +78,13 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 	ineffective := nodeops.Hash(o.Node.Active) != work.ConfigHash && s.History.Postponed == nil
 	if previous.Final() && ineffective {
 		s = s.WithRetry(work)
-		s.History.Postponed = postponement(work, o.Now.Add(s.History.Retries.Delay(o.Timing.Grace)), "the node does not run the previous config")
+		s.History.Postponed = postponement(work, o.Now.Add(s.History.Retries.Delay(o.Timing.Grace)), "the node did not return to its previous config")
 	}
 
 	return s
 }
 
+// decide handles what can interrupt any step, and otherwise runs the current one.
 func decide(o *Operation) Decision {
 	rules := RulesOf(o.State.Record.Step)
 
@@ -122,7 +123,7 @@ func waitForNetwork(o *Operation) Decision {
 
 	o.State.Record.Healthy, o.State.Record.ProbeFailed = nodeops.Healthy{}, time.Time{}
 
-	return o.wait("the manager reaches no node; check the network of its computer")
+	return o.wait("Ichor cannot reach any node; check the network of the computer that it runs on")
 }
 
 // enforceDeadline replaces a decision to keep waiting with the consequence of the step's deadline, once that has passed.
@@ -155,7 +156,7 @@ func enforceDeadline(o *Operation, d Decision) Decision {
 	}
 }
 
-// onlyNeedsToStayHealthy reports whether a node is healthy and only has to stay so. It gets one more period for that, except in try mode.
+// onlyNeedsToStayHealthy reports whether a node became healthy before the deadline. It may then finish its healthy period, except in try mode.
 func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	record := &d.State.Record
 	if record.Step == nodeops.StepTry || record.Healthy.Since.IsZero() {
@@ -165,7 +166,7 @@ func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
 }
 
-// isCanceled reports whether the work is no longer wanted or allowed, and has not happened by other means.
+// isCanceled reports whether the work is no longer wanted or allowed. Work that has already happened by other means is not canceled.
 func isCanceled(o *Operation) bool {
 	record := &o.State.Record
 
@@ -174,7 +175,7 @@ func isCanceled(o *Operation) bool {
 		return false
 	case o.Granted != record.ID, o.Settings.Hold.Blocks():
 		return true
-	case record.Work.Urgent():
+	case record.Work.Urgent(): // neither orders nor a failed rollout cancel it
 	case o.Orders.Urgent, record.Trial != nil && o.Verdict.FailedRollouts[record.Trial.Rollout]:
 		return true
 	}

@@ -140,9 +140,11 @@ func (o *Operation) Interrupts(d Decision) bool {
 // TimeoutOf returns how long the step of a state may wait.
 func (o Operation) TimeoutOf(s nodeops.State) time.Duration {
 	rules := RulesOf(s.Record.Step)
-	if o.State = s; rules.run == nil {
+	if rules.run == nil {
 		return 0
 	}
+
+	o.State = s
 
 	return max(rules.Deadline.of(&o), 0)
 }
@@ -152,15 +154,17 @@ func (o *Operation) NeedsOnlyPoll(work nodeops.Work) bool {
 	return work.Light() && !o.Disruption.ControlPlane && len(work.Probes) == 0
 }
 
-// NeedsFreshStorage reports whether a decision relies on a cached storage state for more than waiting. evictsPods is true if the drain
-// has pods left to evict. Draining the workloads needs no verdict, because the step before and the step after it have one.
+// NeedsFreshStorage reports whether a decision must be made again from a live storage state: it came from the cache, and does more than wait.
+// evictsPods is true if the drain has pods left to evict. StepDrain is exempt, because the steps around it check the storage.
 func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	step := o.State.Record.Step
 	if o.Disruption.Longhorn == nil || !o.Disruption.Longhorn.Cached() || step == nodeops.StepDrain {
 		return false
 	}
 
-	return decision.State.Record.Step != step || actionIs[Drain](decision.Action) && evictsPods
+	advances := decision.State.Record.Step != step
+
+	return advances || actionIs[Drain](decision.Action) && evictsPods
 }
 
 // whyUnknown is why the node or its desired state could not be read.

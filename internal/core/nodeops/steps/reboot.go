@@ -21,7 +21,7 @@ func (o *Operation) upgradeInstalled() bool {
 // stillUp reports whether the node shows no sign of a reboot.
 func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.GoingDown }
 
-// installStep runs only if the installer's stream was lost. The call is never repeated; the reboot shows its result.
+// installStep waits for an installer whose progress stream was lost. The call is never repeated: the reboot shows whether it succeeded.
 func installStep(o *Operation) Decision {
 	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.Grace
 
@@ -50,6 +50,7 @@ func recheckStep(o *Operation) Decision {
 	}
 }
 
+// rebootStep waits for a new boot ID. If the node shows no sign of a reboot, it has the reboot requested again, a few times.
 func rebootStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
@@ -60,7 +61,7 @@ func rebootStep(o *Operation) Decision {
 	case !callLost:
 		return store(s)
 	case s.Record.LostCalls == maxLostCalls:
-		return store(o.fail("%s", prose.WithCause("the node does not act on requests to reboot", s.Record.Message)))
+		return store(o.fail("%s", prose.WithCause("the node ignored repeated requests to reboot", s.Record.Message)))
 	}
 
 	s.Record.LostCalls++
@@ -72,6 +73,7 @@ func rebootStep(o *Operation) Decision {
 	return store(s.At(nodeops.StepRecheck, o.Now))
 }
 
+// afterBooting records that the node has rebooted, and goes on to check it.
 func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 	if installed := s.History.InstalledUpgrade; installed != nil {
 		s.Record.Unconfirmed = installed.Unconfirmed

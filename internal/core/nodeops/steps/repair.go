@@ -27,7 +27,7 @@ func (o *Operation) repairHint() string {
 	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), etcdConvertedHint(o))
 }
 
-// bootTimeout shortens the wait for a node that has booted, if waiting is unlikely to help, or holds up the repair of an outage.
+// bootTimeout shortens the wait for a node that has booted if a service has failed for good, if etcd crashes, or if waiting delays an outage's repair.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
 		return check.GivenUp || check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
@@ -51,7 +51,7 @@ func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	}
 }
 
-// nextWorkMayRepair reports whether the user has changed something that only the next operation can bring to the node.
+// nextWorkMayRepair reports whether the user has made a change that may repair the node, and that needs this operation to end first.
 func (o *Operation) nextWorkMayRepair() bool {
 	next, record := &o.Assessment.Work, &o.State.Record
 	ownReboot := next.Kind == nodeops.KindReboot && record.AwaitsReadiness()
@@ -74,7 +74,7 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 	}
 
 	if blocker := cmp.Or(o.Settings.Hold, o.Disruption.CheckUrgent()); blocker.Blocks() {
-		return store(s.WithMessage("the requested reboot waits: %s", blocker.Message))
+		return store(s.WithMessage("the requested reboot is blocked: %s", blocker.Message))
 	}
 
 	s.Record.Before.BootID = o.Node.BootID
@@ -82,7 +82,7 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 	return Decision{s.At(nodeops.StepRebootAgain, o.Now), RebootAgain{}}
 }
 
-// rebootAgainStep leaves the request pending if the call has had no effect.
+// rebootAgainStep waits for a requested reboot of a stuck node. If the call had no effect, the request stays pending.
 func rebootAgainStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
@@ -103,7 +103,8 @@ func rebootAgainStep(o *Operation) Decision {
 	return store(s.At(nodeops.StepVerify, o.Now))
 }
 
-// mustDeferCleanup reports whether the cleanup waits for the Kubernetes API, and thereby holds up an abort or the API's repair.
+// mustDeferCleanup reports whether the uncordon or the after-reboot hook must be left for later: it waits for a Kubernetes API that is down, and
+// thereby holds up an abort or the repair of that API.
 func mustDeferCleanup(o *Operation) bool {
 	record := &o.State.Record
 	cleansUp := record.Step == nodeops.StepRestore || record.Step == nodeops.StepAfterHook
@@ -126,7 +127,7 @@ func deferCleanup(o *Operation) nodeops.State {
 	return s.End()
 }
 
-// resumeCleanup needs no lease entry, because it disrupts nothing.
+// resumeCleanup restarts a deferred cleanup once the Kubernetes API is back. It needs no lease entry, because it disrupts nothing.
 func resumeCleanup(o *Operation, s nodeops.State) nodeops.State {
 	possible := !o.Verdict.EndpointFails || o.Deleting
 	if s.History.DeferredCleanup == nil || !possible {

@@ -44,7 +44,7 @@ func wentBack(o *Operation, s *nodeops.State) bool {
 	return o.Assessment.TakenBack || nodeops.Hash(o.Node.Active) == cmp.Or(s.Record.Trial, &s.History.Trial).Previous
 }
 
-// startRetest adds the failed check to those that every node passes.
+// startRetest starts to repeat the check that the change failed, together with the checks that every node gets.
 func startRetest(o *Operation, s nodeops.State) nodeops.State {
 	s.Failure.Retest = nodeops.Retest{}
 	s.Record.Work.Probes = nil
@@ -63,6 +63,7 @@ func startRetest(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRetest, o.Now)
 }
 
+// retestStep finds out whether the check that the change failed passes without it.
 func retestStep(o *Operation) Decision {
 	s := o.State
 	noLongerNeeded := !s.Failed() || o.superseded() || o.Verdict.Insisted
@@ -84,7 +85,7 @@ func retestStep(o *Operation) Decision {
 	}
 }
 
-// remainingProblem also counts an outage that the operation does not explain, because that may be what it has left behind.
+// remainingProblem returns what still fails after an undo, or "". Any outage counts, because the change may have left it behind.
 func remainingProblem(o *Operation) string {
 	if problem := o.worstProblem().Problem; problem != "" || len(o.Outages) == 0 {
 		return problem
@@ -93,6 +94,7 @@ func remainingProblem(o *Operation) string {
 	return o.Outages[0].String()
 }
 
+// evaluateRetest ends the retest if the canary passes the check that had failed, and otherwise runs it again until the restart timeout.
 func evaluateRetest(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	if slices.Contains(result, nodeops.CanaryCheck{Name: s.Failure.Check}) {
 		return endRetest(s, "")

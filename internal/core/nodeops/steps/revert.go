@@ -14,6 +14,7 @@ import (
 
 // Urgent work goes back to a config that the node has run before, or repairs an outage. It needs only the node's Talos API, and is never taken back.
 
+// revertStep applies urgent work: with a reboot if it needs one, in try mode if it changes the network, and otherwise directly.
 func revertStep(o *Operation) Decision {
 	work := &o.State.Record.Work
 
@@ -34,11 +35,12 @@ func revertStep(o *Operation) Decision {
 	case work.Impact == nodeops.ImpactNetwork && !work.TakesBack():
 		return startTry(o, s) // the network may have changed since the node ran these settings, and no way back leads through a lost node
 	default:
-		return Decision{s.WithMessage("putting the previous config back"), Revert{}}
+		return Decision{s.WithMessage("restoring the previous config"), Revert{}}
 	}
 }
 
-// goBack leaves the running work for the work that goes back. A drained node stays drained. For any other, the scheduler decides.
+// goBack replaces the running work with the revert or take-back that the node needs. A drained node does that within this operation, and stays
+// drained. On any other node, the operation ends, and the scheduler grants the new work.
 func goBack(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Verified = false
 	s.Record.Passed = false
@@ -61,7 +63,7 @@ func goBack(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRevert, o.Now)
 }
 
-// mustGoBack reports whether the running step waits for something that the work that goes back has to repair, or has made pointless.
+// mustGoBack reports whether the running step must give way to a revert or a take-back, because what it waits for will not come without that.
 func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
@@ -90,7 +92,7 @@ func (o *Operation) mustYieldToRevert() bool {
 	return next.TakesBack() || mustRevert
 }
 
-// withRepairNoted records whether the revert to a kept config has ended a failure of this node.
+// withRepairNoted records in the trial whether a revert has ended a symptom that this node had before it.
 func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 

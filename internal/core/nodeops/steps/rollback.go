@@ -8,6 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -34,7 +35,7 @@ func rollbackStep(o *Operation) Decision {
 	return store(o.State)
 }
 
-// rollbackObstacle explains why Ichor does not call Rollback, and what to do instead.
+// rollbackObstacle returns why an upgrade is not rolled back, with what to do instead, or "" if it can be.
 func rollbackObstacle(o *Operation) string {
 	record := &o.State.Record
 	upgraded := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == "" && o.Node.Meets(record.Work.Target)
@@ -82,4 +83,130 @@ func sameEtcdMinor(o *Operation) bool {
 	target, _ := version.ParseTalos(o.State.Record.Work.Target.Version)
 
 	return version.EtcdOf(previous) == version.EtcdOf(target)
+}
+
+// A node has two boot entries. An install keeps the default one, whichever runs, and Talos' Rollback call swaps the default. Choosing an
+// entry in the boot menu leaves the default as it is. Source: Talos, internal/app/machined/pkg/runtime/v1alpha1/bootloader.
+
+// ReadsDefaultEntry reports whether the node has booted the image that an upgrade was to replace, and its default entry is yet to be read.
+func (o *Operation) ReadsDefaultEntry() bool {
+	replaced := &o.State.History.Replaced
+
+	return o.Node.BootID != "" && o.Node.System == replaced.System && o.Node.BootID != replaced.BootID
+}
+
+// currentReplaced updates the record of the image that the last upgrade was to replace. It clears the record once the default boot entry is known to
+// be right, and otherwise notes whether the default is the other image.
+func currentReplaced(o *Operation) nodeops.Replaced {
+	replaced, record := o.State.History.Replaced, &o.State.Record
+
+	// Earlier releases did not store the replaced image.
+	if replaced == (nodeops.Replaced{}) && record.Step == nodeops.StepReboot && record.Work.Kind == nodeops.KindUpgrade {
+		replaced = nodeops.Replaced{System: record.Before.System, BootID: record.Before.BootID}
+	}
+
+	switch {
+	case o.Node.BootID == "": // the node is unreachable
+	case o.Node.System != replaced.System && !o.Node.UKI:
+		return nodeops.Replaced{} // The new image boots, and with GRUB, talosctl rollback would look like a start from the menu.
+	case o.Node.System != replaced.System:
+		replaced.NotDefault = false
+	case !o.ReadsDefaultEntry(), o.DefaultEntry == nodeops.DefaultUnread: // nothing new is known
+	case o.DefaultEntry == nodeops.DefaultIsRunning:
+		return nodeops.Replaced{}
+	default:
+		replaced.BootID = o.Node.BootID
+		replaced.NotDefault = replaced.NotDefault || o.DefaultEntry == nodeops.DefaultIsOther
+	}
+
+	return replaced
+}
+
+// restoreDefaultFirst replaces an install or a reboot with a rollback if the running image is not the default boot entry. The scheduler grants the
+// original work again afterwards.
+func restoreDefaultFirst(o *Operation, d Decision) Decision {
+	usesDefault := actionIs[Install](d.Action) || actionIs[Reboot](d.Action) || actionIs[RebootAgain](d.Action)
+	if !usesDefault || !o.State.History.Replaced.NotDefault {
+		return d
+	}
+
+	return startRollback(o, o.State)
+}
+
+func startRollback(o *Operation, s nodeops.State) Decision {
+	s.Record.Before.BootID = o.Node.BootID
+
+	return Decision{s.At(nodeops.StepRollback, o.Now), Rollback{}}
+}
+
+// handleWrongImage handles a node that did not boot the target of its upgrade. It stops the rollout, unless the installer may never have run. If the
+// user chose the old image in the boot menu, it makes that the default while the node is still drained.
+func handleWrongImage(o *Operation) Decision {
+	s, target := o.State, o.State.Record.Work.Target
+
+	switch {
+	case o.ReadsDefaultEntry():
+		return o.wait("waiting to read the node's default boot entry")
+	case s.History.Replaced.NotDefault:
+		s = s.WithFailure("the node did not start with Talos %s, and was booted from its previous entry; its console shows why", target)
+
+		if !o.Settings.Hold.Blocks() && !o.Disruption.CheckEtcd().Blocks() {
+			return startRollback(o, s)
+		}
+	case !s.Record.Unconfirmed:
+		s = s.WithFailure("the node rolled back to Talos %s instead of running %s; check its console log%s", o.Node.System, target, adviceIfDefaultUnknown(o))
+	}
+
+	return store(s.At(nodeops.StepRecover, o.Now))
+}
+
+func adviceIfDefaultUnknown(o *Operation) string {
+	if o.State.History.Replaced == (nodeops.Replaced{}) {
+		return ""
+	}
+
+	return ". Only if you chose that entry in the boot menu, make it the default with " + prose.Talosctl(o.Node.Address, "rollback")
+}
+
+// consoleHint tells the user how to start a node that does not respond.
+func consoleHint(o *Operation) string {
+	const powerCycle = "Check its console, and power-cycle it"
+
+	record := &o.State.Record
+	mayBootTarget := record.Work.Kind == nodeops.KindUpgrade && record.Step != nodeops.StepRollback && record.Step != nodeops.StepRecover
+
+	if !mayBootTarget || record.FallbackDropped {
+		return powerCycle
+	}
+
+	return powerCycle + ". If the new image does not boot, choose the previous entry in the boot menu, Talos " + record.Before.System.Version +
+		", which Ichor then makes the default again"
+}
+
+// mustDropFallback reports whether Talos could go back to an image that cannot read etcd's data. It does that by itself if the boot fails,
+// at the latest after 70 minutes. A node that becomes ready drops its fallback itself.
+func mustDropFallback(o *Operation) bool {
+	record := &o.State.Record
+	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
+
+	return o.VerifiesEtcdUpgrade() && lingers && !record.FallbackDropped && !previousImageReadsEtcd(o)
+}
+
+// dropFallback keeps Talos from booting the previous image by itself. It also forgets that image, so that Ichor never makes it the default.
+func dropFallback(s nodeops.State) Decision {
+	s.Record.FallbackDropped, s.History.Replaced = true, nodeops.Replaced{}
+
+	return Decision{s, DropFallback{}}
+}
+
+// etcdConvertedHint returns how to boot the new image again, if the node is back on one that may not read etcd's data.
+func etcdConvertedHint(o *Operation) string {
+	record := &o.State.Record
+	wentBack := record.Work.Kind == nodeops.KindUpgrade && o.Node.System == record.Before.System && record.Step == nodeops.StepRecover
+
+	if !wentBack || !o.Disruption.ControlPlane || !record.EtcdWritten || sameEtcdMinor(o) {
+		return ""
+	}
+
+	return "If etcd cannot read its data, the newer etcd has already converted it: boot the new image again with " + prose.Talosctl(o.Node.Address, "rollback")
 }

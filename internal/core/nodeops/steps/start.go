@@ -64,7 +64,7 @@ func decideWhileIdle(o *Operation) Decision {
 	return takeGrant(o, s)
 }
 
-// takeGrant starts or declines a granted operation.
+// takeGrant starts the operation that the scheduler has granted, or declines it if the work has changed or failed since.
 func takeGrant(o *Operation, s nodeops.State) Decision {
 	work := o.Assessment.Work
 
@@ -100,6 +100,7 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 	return store(o.State)
 }
 
+// startOperation returns the state at the first step of some work.
 func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.State {
 	provenHarmless := work.Light() && o.Proven
 	if work.Urgent() || provenHarmless || o.Verdict.Insisted {
@@ -158,14 +159,14 @@ func stepAfterCanary(o *Operation, work nodeops.Work) nodeops.Step {
 
 func pullStep(o *Operation) Decision { return Decision{o.State, Pull{Afresh: o.State.History.Repull}} }
 
-// StartsChange reports whether the next decision may start a config change that is checked. It needs Interruptible and Stranded.
+// StartsChange reports whether the next decision may start a config change with a trial. The executor then reads Interruptible and Stranded.
 func (o *Operation) StartsChange() bool {
 	granted := o.Granted == nodeops.OperationID(o.Assessment.Work, o.State.History)
 
 	return granted && !o.State.Running() && trialOf(o, o.Assessment.Work) != nil
 }
 
-// checkPlacement ends an operation at its start if a workload would lose its last node. If the user insists, it only warns.
+// checkPlacement fails a change before it is applied if its labels or taints would leave a workload without a Node. If the user insists, it only warns.
 func checkPlacement(o *Operation) nodeops.State {
 	const problem = "with the new labels and taints, no Node can run these workloads"
 

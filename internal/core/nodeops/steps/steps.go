@@ -394,6 +394,7 @@ var (
 	}}
 )
 
+// shortenedAfterBoot applies bootTimeout to a deadline.
 func shortenedAfterBoot(deadline Deadline) Deadline {
 	return Deadline{
 		deadline.Text + ". After a boot, [less](upgrade-reference.md#rollbacks) if a service has failed",

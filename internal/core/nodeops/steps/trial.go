@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 )
 
-// trialOf returns the trial that config work starts or continues. Taking a change back belongs to the trial of that change.
+// trialOf returns the trial that some work starts or continues, or nil if the work has none. A later stage inherits from the stage before it.
 func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
 		return nil
@@ -55,7 +55,7 @@ func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage 
 	return last.Investigation.Phase == nodeops.InvestigationRepeated && laterStage
 }
 
-// trialsStillWatched returns the node's trials whose watch continues despite the work for a later edit. An edit that may be the user's repair ends it.
+// trialsStillWatched returns the node's trials that stay watched when it gets some later work. Work that may be the user's repair ends their watch.
 func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
 	mayRepair := work.Urgent() || work.Reverts() && !work.Contained || o.Orders.Failing || o.Verdict.Suspect != ""
@@ -72,7 +72,7 @@ func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	return o.Verdict.StillWatched(last)
 }
 
-// withCarriedTrial keeps an idle Machine's trial watched while a later edit has yet to reach the node.
+// withCarriedTrial moves an idle Machine's trial to the goal of a later edit, so that it stays watched until that edit reaches the node.
 func withCarriedTrial(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	undisputed := trial.TakenBack || !trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout]

@@ -76,7 +76,7 @@ func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
 		o.State = d.State
 	}
 
-	check.Contains(t, o.State.Failure.Message, "no other node takes the virtual IP")
+	check.Contains(t, o.State.Failure.Message, "no other control-plane node took over the virtual IP")
 }
 
 func TestUpgradeOfSeveralKubernetesComponentsExcusesAPortInUseAndBlamesTheOneThatFails(t *testing.T) {

@@ -131,7 +131,7 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	return s, true
 }
 
-// afterPassing continues after a change that did no harm. It proves the change for other nodes only if this one is fully healthy.
+// afterPassing continues after the node has passed its checks. The change counts as proven for other nodes only if this one is fully healthy.
 func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
 	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
@@ -152,6 +152,7 @@ func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 	return returnToService(o, s)
 }
 
+// verifyStep waits until the node runs the work's image or config, and has stayed healthy with it.
 func verifyStep(o *Operation) Decision {
 	record := &o.State.Record
 	record.EtcdWritten = record.EtcdWritten || o.EtcdWrites == etcd.Written
@@ -180,6 +181,7 @@ func verifyStep(o *Operation) Decision {
 	return store(s)
 }
 
+// recoverStep waits until the node has stayed healthy with its previous config or image.
 func recoverStep(o *Operation) Decision {
 	if problem := o.worstProblem().Problem; problem != "" {
 		if o.elapsed() > o.Timing.RecoveryTime(o.State.Record.Work) {
@@ -202,8 +204,8 @@ func recoverStep(o *Operation) Decision {
 // maxReadmissions is how often one operation restarts the kubelet for a static pod.
 const maxReadmissions = 3
 
-// restartKubeletIfPodEnded restarts a kubelet that has ended a static pod. As it starts, a kubelet admits pods by its Node's status, which may still have the
-// allocatable resources of the harmful config. It updates that status afterwards, but does not look at the pod again.
+// restartKubeletIfPodEnded restarts the kubelet, a few times, if it has rejected a static pod. A starting kubelet admits pods by its Node's status,
+// which may still have the allocatable resources of the harmful config, and it never looks at a rejected pod again.
 func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 	attempt := s.Record.Readmissions + 1
 	due := attempt <= maxReadmissions && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
@@ -217,7 +219,7 @@ func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 	return Decision{s, RestartKubelet{}}
 }
 
-// handleNotReady handles a node that did not pass StepVerify in time.
+// handleNotReady handles a node that did not pass StepVerify in time: it rolls an upgrade back, has a config change taken back, or leaves it stuck.
 func handleNotReady(o *Operation, cause string) nodeops.State {
 	problem := o.worstProblem().Problem
 	if problem == "" {

@@ -27,8 +27,8 @@ var (
 // checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
 func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
 
-// workloadsCheck is the part of the node's health that concerns its workloads. An application counts only in try mode, and only if no pod
-// can start. Otherwise it is awaited once the node has passed, so that busy applications cannot keep a node from ever being healthy.
+// workloadsCheck is the part of the node's health that concerns its workloads. An application counts only in try mode, and only if no pod can start.
+// Other outages are awaited later, so that busy applications cannot keep a node from ever being healthy.
 func workloadsCheck(o *Operation) health.Check {
 	return checkOfOutages(slices.DeleteFunc(o.relevantOutages(), func(outage nodeops.Outage) bool {
 		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
@@ -122,7 +122,8 @@ func mayRepairWorkloads(o *Operation) bool {
 	return len(o.relevantOutages()) > 0 && o.superseded()
 }
 
-// giveUpOnWorkloads lets the rollout continue if a workload fails for its own reasons. Its PodDisruptionBudget protects it from the next drain.
+// giveUpOnWorkloads ends the wait for workloads. It stops the rollout if the operation explains an outage. Otherwise the plan only names them, and
+// their PodDisruptionBudgets protect them from the next drain.
 func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 	s := o.State
 	neverStopped := s.Record.Final() || s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted
@@ -144,7 +145,7 @@ func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 	return s.Awaiting(o.Outages).End()
 }
 
-// AwaitedWorkloads returns the workloads whose Outages an idle Machine needs.
+// AwaitedWorkloads returns the workloads that earlier operations left unavailable, and that an idle Machine should check now.
 func (o *Operation) AwaitedWorkloads() []nodeops.Workload {
 	granted := o.Granted != "" && o.Granted != o.State.History.Last
 	if granted || o.Verdict.EndpointFails || o.Unreachable != "" {
@@ -162,7 +163,7 @@ func (o *Operation) AwaitedWorkloads() []nodeops.Workload {
 	return due
 }
 
-// withCurrentWarnings ends the warnings of an idle Machine whose causes have ended.
+// withCurrentWarnings drops an idle Machine's warning once it has expired, and its awaited workloads once they are available.
 func withCurrentWarnings(o *Operation, s nodeops.State) nodeops.State {
 	if s.History.WarningExpired(o.Now) {
 		s.History.Warning, s.History.Warned = "", time.Time{}

@@ -151,7 +151,7 @@ func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, node
 	}
 }
 
-// permit raises the limits for the current hop, unless a node may not have finished the previous one.
+// permit lets nodes get the version of the current hop, unless one of them may not have finished the previous hop. It then sets the hold.
 func (p *Path) permit(current leg, nodes []Node) {
 	if current.begun {
 		return

@@ -28,8 +28,8 @@ type leg struct {
 
 func (l leg) exists() bool { return !l.Talos.IsZero() || !l.Kubernetes.IsZero() }
 
-// toward returns the version that a hop gives a node: the desired one if it is not of a later minor version, or else the hop's if the
-// node has yet to reach its minor version.
+// toward returns the version that a hop gives a node. That is the desired one if the hop reaches its minor version. Otherwise it is the hop's, or the
+// node's own if the node has already reached the hop's minor version.
 func toward[T interface{ Minor() uint64 }](runs, wants, hop T) T {
 	switch {
 	case wants.Minor() <= hop.Minor():
@@ -70,7 +70,7 @@ func (n *Node) after(l leg) (Versions, bool) {
 	switch {
 	case !l.Talos.IsZero() && n.needsTalos():
 		next.Talos = n.talosAfter(l.Talos)
-	case l.Kubernetes.IsZero() || !n.needsKubernetes():
+	case l.Kubernetes.IsZero() || !n.needsKubernetes(): // the node stays as it is
 	case !n.ControlPlane:
 		next.Kubernetes = toward(n.Runs.Kubernetes, n.Wants.Kubernetes, l.Kubernetes)
 	case n.Runs.Kubernetes.Compare(l.Kubernetes) < 0:
