@@ -37,8 +37,8 @@ func checkGates(ctx context.Context, s *scope.Scope, gates []controlplanev1.Gate
 }
 
 // gatesOpenAt returns when the gates were last recorded as open, or the zero time if that is unknown.
-func (s *pass) gatesOpenAt() time.Time {
-	recorded, _ := time.Parse(time.RFC3339Nano, s.TCP.Annotations[controlplanev1.GatesOpenAnnotation])
+func gatesOpenAt(tcp *controlplanev1.TalosControlPlane) time.Time {
+	recorded, _ := time.Parse(time.RFC3339Nano, tcp.Annotations[controlplanev1.GatesOpenAnnotation])
 
 	return recorded
 }

@@ -109,7 +109,7 @@ func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[string]scope.Result) {
 	nodes, err := s.nodesByName(ctx)
 	v.Disconnected = err != nil
-	v.ControlPlaneChanging = s.controlPlaneChanging(v.all)
+	v.ControlPlaneChanging = controlPlaneChanging(s.TCP, v.all)
 	v.Unused = s.NeverServed(v.all)
 	v.Machines = make([]nodeops.Machine, 0, len(v.all))
 
@@ -239,8 +239,8 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 	return m
 }
 
-func (s *pass) controlPlaneChanging(machines []clusterv1.Machine) bool {
-	replaces := controlplane.StrategyOf(&s.TCP.Spec) == controlplanev1.RollingUpdateRollout
+func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) bool {
+	replaces := controlplane.StrategyOf(&tcp.Spec) == controlplanev1.RollingUpdateRollout
 	count := int32(0)
 
 	for i := range machines {
@@ -256,7 +256,7 @@ func (s *pass) controlPlaneChanging(machines []clusterv1.Machine) bool {
 		}
 	}
 
-	return count != ptr.Deref(s.TCP.Spec.Replicas, 1) || s.TCP.Status.ObservedGeneration != s.TCP.Generation
+	return count != ptr.Deref(tcp.Spec.Replicas, 1) || tcp.Status.ObservedGeneration != tcp.Generation
 }
 
 // checkSkew compares a control plane's new API server with all kubelets, and a worker's new kubelet with the oldest API server.

@@ -215,7 +215,7 @@ func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission,
 
 	v.Checks.Schematics = schedule.CheckSchematics(config)
 
-	v.GatesOpenAt = s.gatesOpenAt()
+	v.GatesOpenAt = gatesOpenAt(s.TCP)
 	s.locateManager(ctx, v)
 
 	admissions := v.admit()

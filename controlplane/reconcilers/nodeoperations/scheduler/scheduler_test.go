@@ -116,7 +116,7 @@ func TestControlPlaneIsChangingWhileMachinesAreToBeAddedOrRemoved(t *testing.T) 
 		"scaling from one to three":    {Given: func(f *scopetest.Fixture) { f.TCP.Spec.Replicas = new(int32(3)) }, Want: true},
 		"its spec is not observed yet": {Given: func(f *scopetest.Fixture) { f.TCP.Generation++ }, Want: true},
 	}.Check(t, scopetest.OnControlPlane, func(f *scopetest.Fixture) bool {
-		return passOf(f).controlPlaneChanging([]clusterv1.Machine{*f.Machine})
+		return controlPlaneChanging(f.TCP, []clusterv1.Machine{*f.Machine})
 	})
 }
 
@@ -328,10 +328,10 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 		scopetest.Must(f.Client.Create(t.Context(), f.TCP))
 
 		v := view(f)
-		v.GatesOpenAt = passOf(f).gatesOpenAt()
+		v.GatesOpenAt = gatesOpenAt(f.TCP)
 		scopetest.Must(errors.Join(passOf(f).readGates(t.Context(), v), f.Client.Get(t.Context(), f.Key, f.TCP)))
 
-		return passOf(f).gatesOpenAt()
+		return gatesOpenAt(f.TCP)
 	})
 }
 
