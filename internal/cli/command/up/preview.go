@@ -46,6 +46,9 @@ type preview struct {
 	// restartsAPIServer is true if a control-plane node stops serving for a while.
 	restartsAPIServer bool
 
+	// outage announces that restart, if it takes the Kubernetes API down.
+	outage string
+
 	// inPlace reports for each host that gets a new template whether its Machine stays.
 	inPlace map[string]bool
 }
@@ -349,7 +352,17 @@ func (p *preview) addOutage(now snapshot) {
 
 	if host := consent.HostOf(controlPlane[0]); p.disruptions.Has(consent.Reboots, host) {
 		p.disruptions.Add(consent.Interrupts, host)
-	} else if p.restartsAPIServer && len(p.lines) > 0 {
-		p.lines = append(p.lines, "", "The Kubernetes API is down while "+host+", the only control-plane node, restarts its API server")
+	} else if p.restartsAPIServer {
+		p.outage = "The Kubernetes API is down while " + host + ", the only control-plane node, restarts its API server"
 	}
+}
+
+// text describes the edits, or else what is still pending, and then the outage. It is empty if the run has nothing to do.
+func (p *preview) text(folder string, now snapshot, pending []analysis.MachineDiff) string {
+	lines := p.lines
+	if len(lines) == 0 {
+		lines = unfinishedLines(folder, now, pending)
+	}
+
+	return prose.JoinNonEmpty("\n\n", strings.Join(lines, "\n"), p.outage)
 }

@@ -133,7 +133,7 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 		p, err := newPreview(c, false, now, pending)
 		g.Expect(err).NotTo(HaveOccurred())
 
-		return p, strings.Join(p.lines, "\n")
+		return p, p.text("lab", now, pending)
 	}
 	g, now := NewWithT(t), healthy()
 
@@ -331,6 +331,19 @@ func TestResumedRunShowsWhatIsPending(t *testing.T) {
 	s.machines[cp].Annotations = map[string]string{}
 	g.Expect(nodeops.State{Record: nodeops.Record{ID: "1", Work: nodeops.Work{Summary: "change it"}}}.Store(s.machines[cp].Annotations)).To(Succeed())
 	g.Expect(unfinishedLines("lab", s, pending)).To(HaveExactElements("lab has no new edits, but this is still pending:", "  cp: change it", "", "worker: Restart"))
+}
+
+func TestResumedRunAnnouncesItsOutage(t *testing.T) {
+	g, now := NewWithT(t), healthy()
+	pending := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-cp"}, Effect: "Restart", InterruptsAPIServer: true}}
+
+	p, err := newPreview(&changes{stored: objectsOf(g, withControlPlane(activeControlPlane))}, false, now, pending)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(p.text("lab", now, pending)).To(Equal(`lab has no new edits, but this is still pending:
+
+cp: Restart
+
+The Kubernetes API is down while cp, the only control-plane node, restarts its API server`))
 }
 
 func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {

@@ -269,14 +269,10 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, conflicting 
 		return &RefusalError{err}
 	}
 
-	if len(p.lines) == 0 {
-		p.lines = unfinishedLines(r.Folder.Path, now, pending)
-	}
-
-	if len(p.lines) == 0 {
+	if text := p.text(r.Folder.Path, now, pending); text == "" {
 		r.printf("%s has no changes to apply\n", r.Folder.Path)
 	} else {
-		r.printf("\n%s\n\n", prose.Printable(strings.Join(p.lines, "\n")))
+		r.printf("\n%s\n\n", prose.Printable(text))
 	}
 
 	r.noteLeft(c)
