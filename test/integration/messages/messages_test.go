@@ -113,6 +113,10 @@ func TestEveryCommandInAMessageWorksAsPrinted(t *testing.T) {
 			if err := parseCommand(match[1]); err != nil {
 				t.Errorf("%s: %q: %v", m.place, match[0], err)
 			}
+
+			if placeholder.MatchString(match[1]) && !offline.MatchString(m.place) {
+				t.Errorf("%s: %q has a placeholder", m.place, match[0])
+			}
 		}
 
 		if offline.MatchString(m.place) {

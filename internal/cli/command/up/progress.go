@@ -353,7 +353,7 @@ func (s snapshot) controlPlaneStatus() line {
 	case s.clusterNeedsUser():
 		return lineFor("", s.plan.Reason, s.plan.Message, nil)
 	case !upToDate && !repeatsNodes:
-		return controlPlaneLine(tcp)
+		return controlPlaneLine(tcp, s.machinesOf(manifest.Ref{Kind: kindControlPlane}))
 	case s.plan.EndpointDown != "":
 		return line{detail: s.plan.EndpointDown, factual: true, activity: waiting}
 	case s.plan.Reason == controlplanev1.CARotationInProgressReason:

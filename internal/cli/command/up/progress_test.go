@@ -131,7 +131,7 @@ func TestNoLineAdvisesReplacingWhatMayBeTheLastEtcdMember(t *testing.T) {
 			m.Status.NodeRef.Name = "cp"
 		}
 
-		for _, l := range []line{controlPlaneLine(tcp), lineFor("", infrastructurev1.HostLostReason, "", m)} {
+		for _, l := range []line{controlPlaneLine(tcp, []*clusterv1.Machine{m}), lineFor("", infrastructurev1.HostLostReason, "", m)} {
 			NewWithT(t).Expect(strings.Contains(l.detail, "last resort")).To(Equal(!joined))
 		}
 	}

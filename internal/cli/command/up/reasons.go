@@ -3,6 +3,9 @@
 package up
 
 import (
+	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -33,12 +36,13 @@ func replaceable(m *clusterv1.Machine) bool {
 }
 
 // controlPlaneLine returns the line for the control plane's own plan. It advises a replacement only while etcd has no data to lose.
-func controlPlaneLine(tcp *controlplanev1.TalosControlPlane) line {
+func controlPlaneLine(tcp *controlplanev1.TalosControlPlane, machines []*clusterv1.Machine) line {
 	plan := tcp.Status.Plan
 	l := lineFor("", plan.Reason, plan.Message, nil)
+	commands := xslices.Map(machines, func(m *clusterv1.Machine) string { return prose.Command("replace", m.Name) })
 
-	if reasons.Of(plan.Reason).AdvisesDeletion && !ptr.Deref(tcp.Status.Initialization.ControlPlaneInitialized, false) {
-		l.detail += ". As a last resort, to delete and replace a Machine, run " + prose.Command("replace", "HOST")
+	if reasons.Of(plan.Reason).AdvisesDeletion && !ptr.Deref(tcp.Status.Initialization.ControlPlaneInitialized, false) && len(commands) > 0 {
+		l.detail += ". As a last resort, to delete and replace a Machine, run " + strings.Join(commands, " or ")
 	}
 
 	return l
