@@ -5,6 +5,7 @@ package controlplane
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -368,10 +370,17 @@ func (m *Machine) notStartedReason() string {
 
 // notProvisioned returns Cluster API's reason why a Machine is not provisioned, or "".
 func (m *Machine) notProvisioned() string {
-	for _, each := range []struct{ condition, what string }{
+	steps := []struct{ condition, what string }{
 		{clusterv1.MachineBootstrapConfigReadyCondition, "its machine config has not been rendered yet"},
 		{clusterv1.MachineInfrastructureReadyCondition, "its infrastructure machine is not ready"},
-	} {
+	}
+
+	// The config may in turn wait for the infrastructure, as it does for a host.
+	if c := meta.FindStatusCondition(m.Conditions, clusterv1.MachineInfrastructureReadyCondition); c != nil && reasons.Of(c.Reason).Class == reasons.NeedsUser {
+		slices.Reverse(steps)
+	}
+
+	for _, each := range steps {
 		if c := meta.FindStatusCondition(m.Conditions, each.condition); c != nil && c.Status == metav1.ConditionFalse {
 			return prose.WithCause(each.what, prose.Shorten(strings.Join(strings.Fields(c.Message), " ")))
 		}

@@ -10,8 +10,10 @@ import (
 	"unicode/utf8"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -116,4 +118,15 @@ func TestPlanSaysThatQuorumIsLostOnlyIfASurvivorShowsIt(t *testing.T) {
 		check.EqualIn(t, name, tc.lost, d.Reason == controlplanev1.PlanEtcdQuorumLostReason)
 		check.EqualIn(t, name, tc.lost, strings.Contains(d.Message, "'clusterctl ichor etcd snapshot "))
 	}
+}
+
+func TestPlanNamesTheMissingHostInsteadOfTheConfigThatWaitsForIt(t *testing.T) {
+	t.Parallel()
+
+	s := edited(healthyReplicas(3), cp03Unprovisioned(clusterv1.MachineBootstrapConfigReadyCondition, "Waiting for a claim"))
+	s.Machines[cp03].Conditions = append(s.Machines[cp03].Conditions, metav1.Condition{
+		Type: clusterv1.MachineInfrastructureReadyCondition, Status: metav1.ConditionFalse, Reason: infrastructurev1.NoHostAvailableReason, Message: "No host",
+	})
+
+	check.Equal(t, "Machine cp03 has no Node yet: its infrastructure machine is not ready: No host", controlplane.Plan(s).Message)
 }

@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/bits"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -92,13 +94,17 @@ func claimable(host *infrastructurev1.TalosHost) bool {
 	return ready != nil && ready.Reason == infrastructurev1.AvailableReason && current && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
-// explain names the hosts that would be free without a problem. It counts nothing, so that it rarely changes.
+// explain names the hosts that would be free without a problem, and gives the remedy for one. It counts nothing, so that it rarely changes.
 func (r Request) explain(matching []*infrastructurev1.TalosHost) string {
-	var problems []string
+	var problems, remedies []string
 
 	for _, host := range matching {
 		if ready := meta.FindStatusCondition(host.Status.Conditions, infrastructurev1.ReadyCondition); ready != nil && ready.Status != metav1.ConditionTrue {
 			problems = append(problems, fmt.Sprintf("%s (%s)", host.Name, ready.Reason))
+
+			if reasons.Of(ready.Reason).Class == reasons.NeedsUser {
+				remedies = append(remedies, ready.Message)
+			}
 		}
 	}
 
@@ -111,11 +117,16 @@ func (r Request) explain(matching []*infrastructurev1.TalosHost) string {
 		wanted += " in failure domain " + r.FailureDomain
 	}
 
-	if len(problems) > 0 {
-		return fmt.Sprintf("No available TalosHost %s; add one, or see the Ready condition of %s", wanted, prose.Names(problems))
+	if len(problems) == 0 {
+		return fmt.Sprintf("No available TalosHost %s; add one, or free one. A rollout without a spare host needs maxSurge: 0", wanted)
 	}
 
-	return fmt.Sprintf("No available TalosHost %s; add one, or free one. A rollout without a spare host needs maxSurge: 0", wanted)
+	message := fmt.Sprintf("No available TalosHost %s; add one, or see the Ready condition of %s", wanted, prose.Names(problems))
+	if len(remedies) > 0 {
+		message += ". " + slices.Min(remedies)
+	}
+
+	return message
 }
 
 // Claim records a claim on an available host, in the given phase. The caller stores the host with an optimistic lock.

@@ -53,9 +53,9 @@ func TestOnlyAnAvailableMatchingHostIsChosen(t *testing.T) {
 		"paused":               {request: withRole("worker"), change: func(h host) { h.Annotations = map[string]string{clusterv1.PausedAnnotation: ""} }, problem: "add one"},
 		"retained": {
 			request: withRole("worker"), change: func(h host) {
-				h.Status.Conditions[0] = hosts.Status{Reason: infrastructurev1.RetainedReason}.Condition()
+				h.Status.Conditions[0] = hosts.Status{Reason: infrastructurev1.RetainedReason, Message: "Reset it"}.Condition()
 			},
-			problem: "see the Ready condition of h (Retained)",
+			problem: "see the Ready condition of h (Retained). Reset it",
 		},
 	} {
 		candidate := readyHost("h") // It has the label role=worker, and is in the failure domain rack1.
