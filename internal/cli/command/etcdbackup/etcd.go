@@ -9,12 +9,15 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
@@ -95,4 +98,19 @@ func save(ctx context.Context, file string, content io.Reader) error {
 // restoreCommand returns the command line that restores a file.
 func (e *Etcd) restoreCommand(file string, flags ...string) string {
 	return prose.JoinNonEmpty(" ", "clusterctl-ichor etcd restore "+prose.ShellWord(file), e.Flags, strings.Join(flags, " "))
+}
+
+func (e *Etcd) controlPlaneMachines(ctx context.Context) ([]clusterv1.Machine, error) {
+	machines, err := analysis.ListMachines(ctx, e.Client, e.Cluster)
+
+	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) }), err
+}
+
+// withHost adds a Machine's host to its name, because up shows only hosts.
+func withHost(m clusterv1.Machine) string {
+	if host := m.Labels[infrastructurev1.HostLabel]; host != "" {
+		return m.Name + " on " + host
+	}
+
+	return m.Name
 }

@@ -10,15 +10,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -274,12 +271,6 @@ func (r *restoration) setProgress(ctx context.Context, value string) error {
 
 func (r *restoration) apiServerResponds(ctx context.Context) bool {
 	return workload.Answers(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster)) == nil
-}
-
-func (r *restoration) controlPlaneMachines(ctx context.Context) ([]clusterv1.Machine, error) {
-	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
-
-	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) }), err
 }
 
 // bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
@@ -114,7 +115,8 @@ func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.M
 		return nil
 	}
 
-	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s", r.Cluster.Name, prose.Names(machineNames(machines)))
+	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s",
+		r.Cluster.Name, prose.Names(xslices.Map(machines, withHost)))
 	r.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
 	r.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
 	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")

@@ -6,10 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
@@ -26,6 +26,11 @@ type database struct {
 
 // copySurvivor saves the most advanced database as a snapshot. It compares the copies, because etcd may not run to report its index.
 func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string) error {
+	machines, err := e.controlPlaneMachines(ctx)
+	if err != nil {
+		return err
+	}
+
 	// The copies hold the cluster's Secrets, so they stay where the user wants those.
 	directory, err := os.MkdirTemp(filepath.Dir(file), ".partial-")
 	if err != nil {
@@ -39,10 +44,10 @@ func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string
 		failures = []error{talos.ErrNoHealthyMember}
 	)
 
-	for _, machine := range slices.Sorted(maps.Keys(nodes.Observe(ctx))) {
-		copied, err := copyDatabase(ctx, nodes, machine, filepath.Join(directory, machine))
+	for _, machine := range machines {
+		copied, err := copyDatabase(ctx, nodes, machine, filepath.Join(directory, machine.Name))
 		if err != nil {
-			unread, failures = append(unread, machine), append(failures, fmt.Errorf("copy the database: %w", err))
+			unread, failures = append(unread, withHost(machine)), append(failures, fmt.Errorf("copy the database: %w", err))
 
 			continue
 		}
@@ -77,8 +82,8 @@ func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string
 	return nil
 }
 
-func copyDatabase(ctx context.Context, nodes *talos.Nodes, machine, file string) (database, error) {
-	content := nodes.Database(ctx, machine)
+func copyDatabase(ctx context.Context, nodes *talos.Nodes, machine clusterv1.Machine, file string) (database, error) {
+	content := nodes.Database(ctx, machine.Name)
 	defer content.Close() //nolint:errcheck // Closing a pipe cannot fail.
 
 	if err := save(ctx, file, content); err != nil {
@@ -95,5 +100,5 @@ func copyDatabase(ctx context.Context, nodes *talos.Nodes, machine, file string)
 		return database{}, errors.Join(err, copied.Close())
 	}
 
-	return database{copied, machine, applied}, nil
+	return database{copied, withHost(machine), applied}, nil
 }
