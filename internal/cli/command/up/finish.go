@@ -13,9 +13,11 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -55,7 +57,9 @@ func changesSince(before, after snapshot) []string {
 	changed := map[string][]string{}
 
 	for i := range before.machines {
-		if host := consent.HostOf(&before.machines[i]); after.machineOn(host) == nil {
+		// A Machine that waits for a host goes by its own name until it has one.
+		host := consent.HostOf(&before.machines[i])
+		if after.machineOn(host) == nil && after.machineOf(manifest.Ref{Kind: machineconfig.KindMachine, Name: before.machines[i].Name}) == nil {
 			changed["Removed"] = append(changed["Removed"], host)
 		}
 	}

@@ -371,3 +371,12 @@ func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 	after.machines[worker].Status.NodeInfo = &corev1.NodeSystemInfo{KubeletVersion: "v1.36.1"}
 	g.Expect(changesSince(before, after)).To(ConsistOf("Upgraded to Kubernetes v1.36.1 in place: worker"), "after a resumed run")
 }
+
+func TestMachineThatGetsItsHostIsNotReportedAsRemoved(t *testing.T) {
+	g, before, after := NewWithT(t), healthy(), healthy()
+	delete(before.machines[worker].Labels, infrastructurev1.HostLabel)
+	g.Expect(changesSince(before, after)).To(ConsistOf(HavePrefix("Joined with Talos")))
+
+	after.machines = after.machines[:worker]
+	g.Expect(changesSince(healthy(), after)).To(ConsistOf("Removed: worker"))
+}
