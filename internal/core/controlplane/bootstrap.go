@@ -62,7 +62,7 @@ func bootstrapOnce(p *planner) *Decision {
 
 	if holder := p.machineWithEtcdData(); holder != nil {
 		if record == nil || !complete {
-			return do(RecordBootstrap{BootstrapRecord{Machine: recordedOr(p, record, holder.Name)}}, controlplanev1.PlanRecordingReason,
+			return do(RecordBootstrap{BootstrapRecord{Machine: recordedOr(record, holder.Name)}}, controlplanev1.PlanRecordingReason,
 				"Machine %s has etcd data: etcd is bootstrapped", holder.Name)
 		}
 
@@ -228,7 +228,7 @@ func recordDone(p *planner) *Decision {
 		"Recording that the control plane is initialized, so etcd is never bootstrapped again")
 }
 
-func recordedOr(p *planner, record *BootstrapRecord, machine string) string {
+func recordedOr(record *BootstrapRecord, machine string) string {
 	if record != nil {
 		return record.Machine
 	}

@@ -122,7 +122,7 @@ func leaveOne(p *planner, m *Machine) *Decision {
 		return wait(controlplanev1.PlanMachineDeletingReason, "Machine %s will leave etcd after its other pre-terminate hooks are removed: %s", m.Name, prose.Names(m.OtherHooks))
 	case p.nothingToLeave(m):
 		if d := servedElsewhere(p); d != nil && p.mayServe(m) {
-			return holdPossibleAPIServer(p, m, d)
+			return holdPossibleAPIServer(m, d)
 		}
 
 		return do(ReleaseHook{m.Name}, controlplanev1.PlanReleasingReason, "Allowing deletion of Machine %s: the control plane is not initialized and no other Machine has joined its etcd", m.Name)
@@ -156,7 +156,7 @@ func (p *planner) mayServe(m *Machine) bool {
 
 // holdPossibleAPIServer blocks deleting such a Machine once an API server has responded. The override is the Machine's hook, because the
 // next probe would restore the control plane's annotation.
-func holdPossibleAPIServer(p *planner, m *Machine, served *Decision) *Decision {
+func holdPossibleAPIServer(m *Machine, served *Decision) *Decision {
 	if acts(served.Action) {
 		return served
 	}

@@ -230,11 +230,15 @@ func At(step nodeops.Step, work nodeops.Work) func(*Fixture) {
 // LeaseIsFor grants an operation.
 func LeaseIsFor(id string) func(*Fixture) { return func(f *Fixture) { f.Facts.Granted = id } }
 
-// Values for the cases.
+// The IDs of three operations.
 const (
-	LastID, RunningID, NextID = "last", "current", "next" // of operations
-	Unchanged                 = "old"                     // the value that Annotated sets
+	LastID    = "last"
+	RunningID = "current"
+	NextID    = "next"
 )
+
+// Unchanged is the value that Annotated sets.
+const Unchanged = "old"
 
 // Annotated gives the Machine an annotation.
 func Annotated(key string) func(*Fixture) {
