@@ -26,7 +26,7 @@ var badPatches = map[string]badInput{
 		at:        bad + "spec.documents[0] | UserVolumeConfig/data | /provisioning/minSize",
 	},
 	"whole disk with a size": {
-		documents: "  - {kind: UserVolumeConfig, userVolumeConfig: {name: data, volumeType: disk, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}}}",
+		documents: "  - {kind: UserVolumeConfig, userVolumeConfig: {name: data, volumeType: disk, provisioning: {diskSelector: {match: 'disk.rotational'}, minSize: 10GiB}}}",
 		at:        bad + "spec.documents[0] | UserVolumeConfig/data | /volumeType",
 	},
 	"directory with a file system": {

@@ -68,9 +68,12 @@ type Input struct {
 	// stored objects keep rendering.
 	Strict bool
 
-	// Proposed is set for manifests under review, which may be meant for a running cluster. What is certain to cause an outage there is
-	// then an error, even without Running.
+	// Proposed is set for manifests under review, which may be meant for a running cluster.
 	Proposed bool
+
+	// Descriptive is set to show or compare a config that no node gets from this render. Nodes may already run it, so without Running
+	// or FirstInstall, what is certain to cause an outage is only a warning.
+	Descriptive bool
 
 	// Running is the config that the node runs, if there is a node. A change from it that is certain to cause an outage is an error.
 	// What the node already runs is only a warning. It also keeps the node's config as it is where releases render differently, so

@@ -53,6 +53,8 @@ func withPatch(t *testing.T, in machineconfig.Input, allow, spec string) machine
 func onNode(t *testing.T, in, earlier machineconfig.Input) machineconfig.Input {
 	t.Helper()
 
+	earlier.Descriptive = true
+
 	running, err := machineconfig.Render(earlier)
 	NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
@@ -110,8 +112,9 @@ func TestSettingsThatCauseAnOutageAreRejectedOnlyWhenNew(t *testing.T) {
 			g.Expect(renderWarnings(t, onNode(t, harmful, harmful))).To(ofRule(tc.rule), "already on the node")
 			g.Expect(machineconfig.Render(onNode(t, good, harmful))).Error().NotTo(HaveOccurred(), "patch deleted")
 
-			proposed := harmful
-			proposed.Proposed = true
+			proposed, described := harmful, harmful
+			proposed.Proposed, described.Descriptive = true, true
+			g.Expect(renderWarnings(t, described)).To(ofRule(tc.rule), "only described")
 			g.Expect(machineconfig.Render(proposed)).Error().To(rejected, "in files")
 
 			harmful.FirstInstall = true

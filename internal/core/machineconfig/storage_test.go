@@ -90,10 +90,14 @@ func TestWholeDiskSelectorWithSystemDiskIsAnErrorUnlessTheNodeRunsIt(t *testing.
 		withStorage(&in)
 		in.Storages[0].Spec.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDisk, DiskSelector: `disk.transport == "nvme" && !system_disk`}
 
-		running, changed, first := in, in, in
-		running.Running, changed.Running, first.FirstInstall = mustRender(t, in).Bytes, without, true
+		changed, first, corrected := in, in, input(t, contract, false)
+		changed.Running, first.FirstInstall = without, true
 
-		g.Expect(renderWarnings(t, running)).To(ContainSubstring(finding))
+		withStorage(&corrected)
+
+		g.Expect(renderWarnings(t, onNode(t, in, in))).To(ContainSubstring(finding))
+		g.Expect(renderWarnings(t, onNode(t, corrected, in))).NotTo(ContainSubstring(finding))
+		g.Expect(machineconfig.Render(in)).Error().To(MatchError(ContainSubstring(finding)))
 		g.Expect(machineconfig.Render(changed)).Error().To(MatchError(ContainSubstring(finding)))
 		g.Expect(machineconfig.Render(first)).Error().To(MatchError(ContainSubstring(finding)))
 	}

@@ -31,7 +31,7 @@ func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 	}{
 		"sysctl":          {document + "SysctlConfig, params: {vm.swappiness: '1'}}", "{machine: {sysctls: {vm.swappiness: '60'}}}", "/machine/sysctls/vm.swappiness", "SysctlConfig /params/vm.swappiness", "SysctlConfig (params)"},
 		"sysctl, slashes": {document + "SysctlConfig, params: {net/ipv4/ip_forward: '1'}}", "{machine: {sysctls: {net.ipv4.ip_forward: '0'}}}", "/machine/sysctls/net.ipv4.ip_forward", "SysctlConfig /params/net~1ipv4~1ip_forward", "SysctlConfig (params)"},
-		"same sysctl":     {document + "SysctlConfig, params: {vm.swappiness: '1'}}", "{machine: {sysctls: {vm.swappiness: '1', vm.overcommit_memory: '2'}}}", "", "", ""},
+		"same sysctl":     {document + "SysctlConfig, params: {vm.swappiness: '1'}}", "{machine: {sysctls: {vm.swappiness: '1', vm.max_map_count: '262144'}}}", "", "", ""},
 		"sysfs":           {document + "SysfsConfig, params: {kernel.mm.ksm.run: '1'}}", "{machine: {sysfs: {kernel.mm.ksm.run: '0'}}}", "/machine/sysfs/kernel.mm.ksm.run", "SysfsConfig /params/kernel.mm.ksm.run", "SysfsConfig (params)"},
 		"environment":     {document + "EnvironmentConfig, variables: {http_proxy: 'http://a'}}", "{machine: {env: {http_proxy: 'http://b'}}}", "/machine/env/http_proxy", "EnvironmentConfig /variables/http_proxy", "EnvironmentConfig (variables)"},
 		"module":          {document + "KernelModuleConfig, name: loop, parameters: [max_loop=8]}", "{machine: {kernel: {modules: [{name: btrfs}, {name: loop}]}}}", "/machine/kernel/modules/1", "KernelModuleConfig/loop", "KernelModuleConfig"},

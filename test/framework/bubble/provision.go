@@ -219,6 +219,7 @@ func (c *Cluster) inputOf(machine *clusterv1.Machine) machineconfig.Input {
 
 	input := nodeopstest.Must(seen.Resolve(reader.Live(c.Ctx, c.Namespace)))
 	input.Bundle, input.Contract = Bundle(), nodeopstest.Must(seen.Contract(""))
+	input.Descriptive = true // A test may start a node with a harmful config.
 
 	return input
 }

@@ -43,7 +43,7 @@ func (t *translation) verify(o *object) error {
 		return err
 	}
 
-	in.Patches, in.Strict = []*machineconfig.Patch{machineconfig.ParsePatch(t.result.Patch)}, true
+	in.Patches, in.Strict, in.Descriptive = []*machineconfig.Patch{machineconfig.ParsePatch(t.result.Patch)}, true, true
 	in.Cluster = t.withRealNetwork(in.Cluster)
 	config, err := machineconfig.Render(in)
 

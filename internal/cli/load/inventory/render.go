@@ -151,6 +151,7 @@ func (r *Renderer) render(subject *Subject, provenance bool) (Result, error) {
 	input.NewerRules = rules.NewerThan(bundle.knownRules)
 	input.Provenance, input.Running, input.Machines = provenance, subject.Running, subject.Machines
 	input.Strict, input.Proposed = !r.set.Live && !r.Stored, r.Proposed && !r.set.Live
+	input.Descriptive = !input.Proposed
 
 	if r.AllowMissing {
 		input = withoutAwaited(input, &result)

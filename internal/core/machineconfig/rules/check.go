@@ -40,6 +40,8 @@ type Machine struct {
 	Running []config.Document
 	// Proposed is set for manifests under review.
 	Proposed bool
+	// Descriptive is set for a config that is only shown or compared.
+	Descriptive bool
 	// FirstInstall is set for the config that a new machine boots from.
 	FirstInstall bool
 	// HadVIP is set if the endpoint was a virtual IP of the config after any layer.

@@ -32,8 +32,8 @@ func (m *Machine) outages(documents []config.Document) []Finding {
 	)
 }
 
-// unlessRunning runs a check whose enforced findings fail on any node. They stay enforced for files, for a new machine, and for a node
-// that does not have them yet. Findings are compared by Err, so a check puts values that may differ in Advice.
+// unlessRunning runs a check whose enforced findings fail on any node. They stay enforced unless the node already has them, or the
+// config is only described. Findings are compared by Err, so a check puts values that may differ in Advice.
 func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documents []config.Document) []Finding {
 	findings := check(documents)
 	if len(findings) == 0 {
@@ -45,7 +45,7 @@ func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documen
 		running = check(m.Running)
 	}
 
-	isNew := m.Running != nil || m.Proposed || m.FirstInstall
+	isNew := !m.Descriptive || m.Running != nil || m.FirstInstall
 
 	for i, found := range findings {
 		alreadyRuns := slices.ContainsFunc(running, func(each Finding) bool { return each.Err.Error() == found.Err.Error() })
