@@ -25,6 +25,7 @@ func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
 	rescuedAgain := all(backOnTheOldImage(nodeops.DefaultUnknown), func(o *steps.Operation) { o.State.History.Replaced.NotDefault = true })
 	correctedByHand := all(rescuedAgain, func(o *steps.Operation) { o.DefaultEntry = nodeops.DefaultIsRunning })
 	onlyReboots := func(o *steps.Operation) { o.State.Record.Work.Installer = "" }
+	sameVersion := func(o *steps.Operation) { o.State.Record.Work.Target.Version = before.Version }
 
 	transitions{
 		"started from the menu":   {from: "Verify", given: rescued, to: "Rollback", calls: steps.Rollback{}, failed: true, message: "previous entry"},
@@ -38,6 +39,7 @@ func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
 		"after talosctl":          {from: "StopStorage", given: correctedByHand, to: "Install", calls: steps.Install{}},
 		"no install while unread": {from: "StopStorage", given: backOnTheOldImage(nodeops.DefaultUnread), to: "StopStorage", message: "default boot entry"},
 		"the node never returns":  {from: "Reboot", given: all(installed, unreachable, pastDeadline), to: "Reboot", stuck: true, message: "previous entry in the boot menu, Talos v1.13.9"},
+		"only another schematic":  {from: "Reboot", given: all(installed, unreachable, pastDeadline, sameVersion), to: "Reboot", stuck: true, message: "Talos v1.13.9 that is not preselected"},
 	}.check(t, upgradeAt)
 }
 

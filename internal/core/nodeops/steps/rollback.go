@@ -179,8 +179,13 @@ func consoleHint(o *Operation) string {
 		return powerCycle
 	}
 
-	return powerCycle + ". If the new image does not boot, choose the previous entry in the boot menu, Talos " + record.Before.System.Version +
-		", which Ichor then makes the default again"
+	// The menu does not show schematics, and preselects the new image.
+	entry := "Talos " + record.Before.System.Version
+	if record.Before.System.Version == record.Work.Target.Version {
+		entry = "the " + entry + " that is not preselected"
+	}
+
+	return powerCycle + ". If the new image does not boot, choose the previous entry in the boot menu, " + entry + ", which Ichor then makes the default again"
 }
 
 // mustDropFallback reports whether Talos could go back to an image that cannot read etcd's data. It does that by itself if the boot fails,
