@@ -289,8 +289,11 @@ func queuedStatus(m *clusterv1.Machine, row schedule.Row) line {
 	status.queued = row.Reason == controlplanev1.OperationQueuedReason
 	status.factual = status.activity == working || status.queued
 
-	if row.Reason == controlplanev1.NodesUnavailableReason {
+	switch row.Reason {
+	case controlplanev1.NodesUnavailableReason:
 		status.step += ", once the other nodes are available"
+	case controlplanev1.VolumeFailedReason, controlplanev1.VolumePendingReason:
+		status.step = "Waiting for a volume" // The node has its config, so no update is to come.
 	}
 
 	return status

@@ -207,15 +207,16 @@ func TestRemovalNamesWhatItWaitsFor(t *testing.T) {
 
 func TestPendingWorkNamesWhatItWaitsFor(t *testing.T) {
 	for reason, want := range map[string]string{
-		controlplanev1.OperationQueuedReason:  ": the cause",
-		controlplanev1.StorageUnsafeReason:    ": the cause",
-		controlplanev1.NodesUnavailableReason: ", once the other nodes are available",
+		controlplanev1.OperationQueuedReason:  "to be updated: the cause",
+		controlplanev1.StorageUnsafeReason:    "to be updated: the cause",
+		controlplanev1.NodesUnavailableReason: "to be updated, once the other nodes are available",
+		controlplanev1.VolumeFailedReason:     "for a volume: the cause",
 	} {
 		s, c := healthy(), newClock()
 		s.plan.Nodes[worker].Blocker = nodeops.Blocked(reason, "the cause")
 		c.pass(s, 30*time.Second)
 
-		NewWithT(t).Expect(c.log.String()).To(HaveSuffix("worker: Waiting to be updated" + want))
+		NewWithT(t).Expect(c.log.String()).To(HaveSuffix("worker: Waiting " + want))
 	}
 }
 
