@@ -100,6 +100,20 @@ func TestContainerNodeCanBeStopped(t *testing.T) {
 	w.Eventually(node.On, waitTimeout, "5ms").Should(BeFalse())
 }
 
+func TestHostIsBusyUntilItHasRebootedAfterItsInstall(t *testing.T) {
+	t.Parallel()
+
+	const install = "apiVersion: v1alpha1\nkind: UnattendedInstallConfig\nprovisioning: {diskSelector: {match: system_disk}}\n"
+
+	w := newWorld(t, talos.Options{})
+	node := w.boot(talossim.NodeOptions{Name: "cp1"}, w.config(machine.TypeControlPlane, install))
+
+	for _, pending := range []bool{true, false} {
+		node.SetFaults(talossim.Faults{FirstRebootPending: pending})
+		w.Expect(w.open(machineOf(node)).InspectHost(w.ctx, "cp1")).To(And(HaveField("Installed", true), HaveField("Busy", pending)))
+	}
+}
+
 func TestLeadershipIsForwardedToAnotherMember(t *testing.T) {
 	t.Parallel()
 

@@ -40,9 +40,7 @@ func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
 			return err
 		}
 
-		if !node.Installed {
-			node.Problem = s.installProblem(ctx)
-		}
+		s.readInstall(ctx, &node)
 
 		return nil
 	})
@@ -57,20 +55,20 @@ func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
 	}
 }
 
-// installProblem returns why Talos 1.14 does not install itself, or "". The installer's own error is left out, because it may quote a
-// registry's response.
-func (s *session) installProblem(ctx context.Context) (problem string) {
+// readInstall adds the state of Talos 1.14's install, which runs beside an ordinary boot: the node has a system disk, and serves its API,
+// before it reboots into the installed image. The installer's own error is left out, because it may quote a registry's response.
+func (s *session) readInstall(ctx context.Context, node *hosts.Node) {
 	// Earlier versions lack the resource, and reboot after a failure.
 	_ = read(ctx, s, runtimeres.NewUnattendedInstallStatus(), func(r *runtimeres.UnattendedInstallStatus) {
 		switch spec := r.TypedSpec(); {
+		case node.Installed:
+			node.Busy = node.Busy || spec.Phase == runtimeres.UnattendedInstallPhaseInstalling || spec.Phase == runtimeres.UnattendedInstallPhaseWaitingForReboot
 		case spec.Phase == runtimeres.UnattendedInstallPhaseFailed:
-			problem = "its installation failed; see " + prose.Talosctl(s.route.host(), "get", "unattendedinstallstatuses") + ", correct the config, and delete the Machine"
+			node.Problem = "its installation failed; see " + prose.Talosctl(s.route.host(), "get", "unattendedinstallstatuses") + ", correct the config, and delete the Machine"
 		case spec.Phase == runtimeres.UnattendedInstallPhasePending && spec.Error != "":
-			problem = "no disk matches its install selector; correct the selector, and delete the Machine"
+			node.Problem = "no disk matches its install selector; correct the selector, and delete the Machine"
 		}
 	})
-
-	return problem
 }
 
 // Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos stays installed. The

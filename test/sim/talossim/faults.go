@@ -73,6 +73,9 @@ type Faults struct {
 	BootHangs string
 	// InstallHeld keeps the installer running until the fault is cleared.
 	InstallHeld bool
+	// FirstRebootPending shows a node with an UnattendedInstallConfig as it is between its first install and the reboot that follows: it
+	// has a system disk, and serves its API.
+	FirstRebootPending bool
 	// InstallTakes is how long the installer runs, during which the power can be cut.
 	InstallTakes time.Duration
 	// InstallExitCode is the installer's exit code.

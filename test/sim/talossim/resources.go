@@ -80,6 +80,9 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	if unattended := c.UnattendedInstallConfig(); unattended != nil && b.image.version.Contract().AtLeast(14) {
 		install := runtime.NewUnattendedInstallStatus()
 		install.TypedSpec().Image, install.TypedSpec().Phase = unattended.InstallerImage(), runtime.UnattendedInstallPhaseInstalled
+		if n.Faults().FirstRebootPending {
+			install.TypedSpec().Phase = runtime.UnattendedInstallPhaseWaitingForReboot
+		}
 		all = append(all, install)
 	}
 	return all
