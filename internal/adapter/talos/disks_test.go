@@ -56,6 +56,11 @@ func TestVolumesGetThePredictedDisks(t *testing.T) {
 			disks: []talossim.Disk{blankDisk}, before: []string{partition("a", others, "maxSize: 20GB")}, volumes: []string{partition("a", others, "maxSize: 20GB"), partition("b", others, "maxSize: 50%")},
 			predicted: "u-b gets 40.0 GB beside the data on /dev/vdd", reported: "u-a ready /dev/vdd 20; u-b ready /dev/vdd 40",
 		},
+		"partitions without an offset follow each other": {
+			disks: []talossim.Disk{blankDisk}, before: []string{partition("a", others, "maxSize: 20GB"), partition("b", others, "maxSize: 30GB")},
+			volumes:   []string{partition("a", others, "maxSize: 20GB"), partition("b", others, "maxSize: 30GB"), partition("c", others, "maxSize: 50%")},
+			predicted: "u-c gets 25.0 GB beside the data on /dev/vdd", reported: "u-a ready /dev/vdd 20; u-b ready /dev/vdd 30; u-c ready /dev/vdd 25",
+		},
 		"the smaller volume goes first": {
 			disks: []talossim.Disk{blankDisk}, volumes: []string{partition("a", others, "minSize: 1GB"), partition("b", others, "maxSize: 30GB")},
 			predicted: "u-b gets 30.0 GB of the blank disk /dev/vdd; u-a gets 70.0 GB beside the data on /dev/vdd", reported: "u-a ready /dev/vdd 70; u-b ready /dev/vdd 30",

@@ -124,14 +124,28 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 	return nil
 }
 
-// tableOf returns the partitions that Talos finds on a disk.
+// tableOf returns the partitions that Talos finds on a disk, in the order of their numbers. Talos reports the offset 0 for a partition that
+// it has probed by itself, as after formatting it. Such a one is taken to follow its predecessor, which is where Talos creates it.
+// Source: Talos, controllers/block/discovery.go.
 func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volumes.Partition {
-	var table []volumes.Partition
+	const alignment = 1 << 20
 
-	for volume := range discovered.All() {
+	var (
+		table []volumes.Partition
+		next  uint64 = alignment
+	)
+
+	byNumber := slices.SortedStableFunc(discovered.All(), func(a, b *block.DiscoveredVolume) int {
+		return cmp.Compare(a.TypedSpec().PartitionIndex, b.TypedSpec().PartitionIndex)
+	})
+
+	for _, volume := range byNumber {
 		if spec := volume.TypedSpec(); spec.Parent == disk {
+			offset := cmp.Or(spec.Offset, next)
+			next = (offset + spec.Size + alignment - 1) / alignment * alignment
+
 			table = append(table, volumes.Partition{
-				Device: reportable(volume.Metadata().ID()), Label: reportable(spec.PartitionLabel), Format: reportable(spec.Name), Offset: spec.Offset, Size: spec.Size,
+				Device: reportable(volume.Metadata().ID()), Label: reportable(spec.PartitionLabel), Format: reportable(spec.Name), Offset: offset, Size: spec.Size,
 			})
 		}
 	}

@@ -130,7 +130,7 @@ func (n *Node) createPartition(r request) error {
 		case free < least:
 			tooSmall++
 		default:
-			n.disk.add(partition{volume: r.id, disk: disk.Name, offset: offset, size: r.sizeIn(free), filesystem: r.filesystem, keys: r.keys})
+			n.disk.add(partition{volume: r.id, disk: disk.Name, offset: offset, size: r.sizeIn(free), filesystem: r.filesystem, keys: r.keys, created: n.boots})
 			return nil
 		}
 	}

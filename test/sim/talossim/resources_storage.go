@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/cosi-project/runtime/pkg/resource"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
@@ -20,6 +21,7 @@ func (b *boot) storageResources() []resource.Resource {
 	}
 	n.mu.Lock()
 	stored := disk{installed: n.disk.installed, partitions: slices.Clone(n.disk.partitions), overwritten: slices.Clone(n.disk.overwritten)}
+	boots := n.boots
 	n.mu.Unlock()
 	var all []resource.Resource
 	for _, disk := range n.disks() {
@@ -42,7 +44,7 @@ func (b *boot) storageResources() []resource.Resource {
 	}
 	for _, p := range stored.partitions {
 		if p.index > 0 {
-			all = append(all, p.discovered(), kernelDevice(p.device(), p.disk))
+			all = append(all, p.discovered(boots), kernelDevice(p.device(), p.disk))
 		}
 	}
 	for _, v := range volumes {
@@ -76,7 +78,8 @@ func discoveredDisk(disk Disk, format string) resource.Resource {
 	return r
 }
 
-func (p partition) discovered() resource.Resource {
+// discovered lacks the offset in the boot that formats the partition, because Talos then probes it without its table.
+func (p partition) discovered(boot int) resource.Resource {
 	r := block.NewDiscoveredVolume(block.NamespaceName, p.device())
 	spec := r.TypedSpec()
 	spec.DevPath, spec.Type = "/dev/"+p.device(), "partition"
@@ -85,6 +88,12 @@ func (p partition) discovered() resource.Resource {
 	spec.PartitionLabel, spec.PartitionIndex, spec.PartitionUUID = p.volume, uint(p.index), p.uuid
 	spec.SectorSize, spec.IOSize = sectorSize, sectorSize
 	spec.Name, spec.Offset = p.format(), p.offset
+	if p.created == boot {
+		spec.Offset = 0
+	}
+	if p.volume == constants.MetaPartitionLabel {
+		spec.Name = "talosmeta"
+	}
 	return r
 }
 

@@ -43,7 +43,7 @@ var defaultDisk = Disk{Name: "vda", Size: 20 * gib, Transport: "virtio"}
 
 // Sizes of Talos' system partitions. Source: Talos, pkg/machinery/constants and internal/pkg/partition.
 const (
-	efiSize   = 2200 << 20
+	efiSize   = 2101 << 20
 	metaSize  = 1 << 20
 	stateSize = 100 << 20
 	// The default minimum sizes of system and data volumes.
@@ -65,6 +65,8 @@ type partition struct {
 	opened opening
 	// located is the boot in which Talos last found it. Until the next one, its settings no longer matter.
 	located int
+	// created is the boot in which Talos made a volume's partition.
+	created int
 }
 
 func (p partition) encrypted() bool { return len(p.keys) > 0 }
