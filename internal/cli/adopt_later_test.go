@@ -93,7 +93,7 @@ func TestDiffNamesTheDefaultsThatAMinorUpgradeChanges(t *testing.T) {
 func TestAdoptNotesThatAFileDoesNotShowLonghorn(t *testing.T) {
 	t.Parallel()
 
-	const note = "if you run it, add a TalosStorage"
+	const note = "no config mentions Longhorn: if you run it"
 
 	a := newAdoption(t, 12)
 	a.add("cp1")

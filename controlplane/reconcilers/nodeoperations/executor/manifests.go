@@ -67,7 +67,7 @@ func (o manifestSyncer) readManifests(ctx context.Context, selects func(configch
 	active, configErr := configchange.Parse(o.facts.Node.Active)
 
 	if o.facts.Unreachable != "" || versionErr != nil || configErr != nil {
-		return content, errors.New(cmp.Or(o.facts.Unreachable, "failed to read the node's version or config"))
+		return content, errors.New(cmp.Or(o.facts.Unreachable, "the node reports a Talos version or an active config that this release of Ichor cannot parse"))
 	}
 
 	byID := func(a, b configchange.Manifest) int { return cmp.Compare(a.ID, b.ID) }
@@ -128,7 +128,7 @@ func (o manifestSyncer) observeManifests(ctx context.Context) {
 
 	content, err := o.readManifests(ctx, o.changedManifest)
 	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's manifests; objects that leave them may not be pruned")
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's manifests; if this change removes objects from them, you may have to delete those yourself")
 
 		return
 	}

@@ -164,7 +164,7 @@ func (p *Prober) token(ctx context.Context) (health.Check, error) {
 	}
 
 	if p.baseline.token.Expires.Before(p.facts.Now.Add(time.Minute)) {
-		return health.Skips("the manager has no valid token from before the change"), nil
+		return health.Skips("the manager has no unexpired service account token from before the change to test with"), nil
 	}
 
 	if accepted, err := server.Accepts(ctx, p.baseline.token); !accepted {
@@ -174,7 +174,7 @@ func (p *Prober) token(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// kubePrism requires KubePrism on the port that DaemonSets such as kube-proxy and the CNI use. Talos does not update them.
+// kubePrism requires KubePrism on the port that DaemonSets such as kube-proxy and the CNI use, because Talos does not update them when it changes.
 func (p *Prober) kubePrism(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {

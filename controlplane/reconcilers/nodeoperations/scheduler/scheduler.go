@@ -203,7 +203,7 @@ func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) b
 
 // admit decides which Machines start now. It reads gates, etcd and Longhorn only if one would start, and takes a snapshot only if it still would.
 func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission, error) {
-	// Otherwise, a worker that was assessed first would overtake the control plane.
+	// Nothing starts until all Machines are assessed, or a worker could overtake the control plane.
 	if v.stale || v.problem != nil {
 		return nil, nil //nolint:nilerr // The plan reports the problem.
 	}

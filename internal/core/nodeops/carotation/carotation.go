@@ -256,7 +256,7 @@ func pendingMachines(c *schedule.Input) string {
 		case m.Deleting:
 			problems = append(problems, "Machine "+m.Name+": it is being deleted")
 		case m.State.Failure.Kind == nodeops.KindConfig:
-			problems = append(problems, "Machine "+m.Name+": a config change has failed")
+			problems = append(problems, "Machine "+m.Name+": its config change has failed; for the cause and the remedy, run "+prose.Command("plan"))
 		case !m.Assessment.InSync && m.Assessment.Problem.Blocks():
 			problems = append(problems, "Machine "+m.Name+": "+m.Assessment.Problem.Message)
 		case !m.Assessment.InSync, m.Leased, m.Work().Pending():

@@ -32,37 +32,37 @@ type precondition struct {
 // preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
 // repair would otherwise wait for.
 var preconditions = []precondition{
-	{"Activation, mode, strategy and the lock label can limit Ichor to reporting.", (*scheduler).notHeld},
-	{"A change that failed on one node reaches no other.", (*scheduler).notStopped},
-	{"A config change waits while it may have caused a failure.", (*scheduler).notSuspected},
-	{"Without the Kubernetes API, only a config change that may repair the control plane starts.", (*scheduler).connected},
-	{"No node is drained while another drain has yet to be canceled.", (*scheduler).cleanedUp},
-	{"An operation that was postponed is not retried at once.", (*scheduler).notPostponed},
-	{"Operations on a node that is in service start only in a maintenance window.", (*scheduler).inWindow},
-	{"The Image Factory serves an installer only for a schematic that it knows.", (*scheduler).schematicRegistered},
-	{"All etcd members are recent enough for the next minor version.", (*scheduler).etcdUpgradable},
-	{"Kubernetes components are upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
-	{"The control plane goes first, then canaries, then pools in order.", (*scheduler).inTurn},
-	{"The manager's node gets a change last in its pool, so that the manager can still take it back.", (*scheduler).managerLast},
-	{"A worker gets new Talos CAs only once every control-plane node has them.", (*scheduler).trustdUpdated},
-	{"The control plane gets new Kubernetes CAs only once every worker has them.", (*scheduler).kubeletsUpdated},
-	{"A config change proves itself on one node before it reaches several.", (*scheduler).provenOrAlone},
-	{"The first node of a pool passes the canary pod before a second one starts.", (*scheduler).canaryPassed},
-	{"One control-plane node at a time, and no disruption while the control plane is degraded.", (*scheduler).controlPlaneStable},
-	{"The only control-plane node does not reboot while a worker's config change is being checked.", (*scheduler).workersReachable},
+	{"Node operations must be activated, and no mode, strategy or lock label may forbid them.", (*scheduler).notHeld},
+	{"A change that has failed on one node must not reach another.", (*scheduler).notStopped},
+	{"A config change must wait until it is known whether it has caused a failure.", (*scheduler).notSuspected},
+	{"The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.", (*scheduler).connected},
+	{"A node that an aborted operation has left cordoned must be back in service before another is drained.", (*scheduler).cleanedUp},
+	{"A postponed operation must wait for its retry delay.", (*scheduler).notPostponed},
+	{"A maintenance window must be open, unless the node has not joined or an operation has left it unavailable.", (*scheduler).inWindow},
+	{"The schematic must be registered, or the Image Factory serves no installer for it.", (*scheduler).schematicRegistered},
+	{"All etcd members must run a patch release from which etcd can go to its next minor version.", (*scheduler).etcdUpgradable},
+	{"Kubernetes components must be upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
+	{"The control plane must go first, then each pool's canary node, and then the pools in order.", (*scheduler).inTurn},
+	{"The manager's node must get a change last in its pool, so that the manager can still take it back.", (*scheduler).managerLast},
+	{"Every control-plane node must have new Talos CAs before a worker gets them.", (*scheduler).trustdUpdated},
+	{"Every worker must have new Kubernetes CAs before the control plane gets them.", (*scheduler).kubeletsUpdated},
+	{"A config change must succeed on one node before several get it at once.", (*scheduler).provenOrAlone},
+	{"The first node of a pool must pass the canary pod's checks before a second one starts.", (*scheduler).canaryPassed},
+	{"Control-plane nodes must go one at a time, and no node may be disrupted while the control plane is degraded.", (*scheduler).controlPlaneStable},
+	{"The only control-plane node must not reboot while a worker's config change is being checked.", (*scheduler).workersReachable},
 	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
-	{"The user's gates are open, unless the work may repair the node that closed them.", (*scheduler).gatesOpen},
-	{"etcd, the other API servers and all volumes survive if the node never returns.", (*scheduler).safe},
-	{"A requested etcd snapshot precedes an upgrade of the control plane.", (*scheduler).snapshotTaken},
+	{"The user's gates must be open. Work that may reopen them is exempt, such as a revert or the repair of a node.", (*scheduler).gatesOpen},
+	{"etcd, the other API servers and all volumes must survive if the node never returns.", (*scheduler).safe},
+	{"If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.", (*scheduler).snapshotTaken},
 }
 
 // urgentPreconditions replace preconditions for urgent work. None of them depends on anything that a harmful config can break for good.
 var urgentPreconditions = []precondition{
-	{"The user can limit Ichor to reporting.", (*scheduler).notHeld},
-	{"A repair that has failed is not repeated.", (*scheduler).repairNotStopped},
-	{"Urgent work that had no effect is not retried at once.", (*scheduler).notPostponed},
-	{"Control-plane nodes that still serve go one at a time, and before any worker reboots.", (*scheduler).urgentInTurn},
-	{"The cluster does not depend on the node's API server, etcd member or replicas.", (*scheduler).safe},
+	{"No mode, strategy or lock label may forbid node operations.", (*scheduler).notHeld},
+	{"A reboot without a drain, to bring the Kubernetes API back, must not start while a failure has stopped the rollout.", (*scheduler).repairNotStopped},
+	{"Urgent work that had no effect must wait for its retry delay.", (*scheduler).notPostponed},
+	{"Control-plane nodes that still serve the API must go one at a time, and before any worker reboots.", (*scheduler).urgentInTurn},
+	{"The cluster must not depend on the node's API server, etcd member or replicas.", (*scheduler).safe},
 }
 
 func (*scheduler) notHeld(m queued) nodeops.Blocker { return m.Settings.Hold }
@@ -193,7 +193,7 @@ func CheckSchematics(config *bootstrapv1.TalosClusterConfig) nodeops.Blocker {
 
 	switch {
 	case registered == nil || registered.ObservedGeneration != config.Generation:
-		return nodeops.Blocked(controlplanev1.WaitingForSchematicReason, "the schematics of TalosClusterConfig %s are being registered", config.Name)
+		return nodeops.Blocked(controlplanev1.WaitingForSchematicReason, "the schematics of TalosClusterConfig %s are being registered with the Image Factory", config.Name)
 	case registered.Status != metav1.ConditionTrue:
 		return nodeops.Blocked(controlplanev1.WaitingForSchematicReason, "TalosClusterConfig %s: %s", config.Name, registered.Message)
 	default:

@@ -22,7 +22,7 @@ import (
 
 func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 	const earlierGeneration, currentGeneration = 1, 2
-	const waiting = "the schematics of TalosClusterConfig c are being registered"
+	const waiting = "the schematics of TalosClusterConfig c are being registered with the Image Factory"
 
 	config := func(status metav1.ConditionStatus, generation int64) *bootstrapv1.TalosClusterConfig {
 		config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c", Generation: currentGeneration}}

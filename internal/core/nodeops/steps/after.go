@@ -56,7 +56,7 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	// The confirmation needs a new connection, which a firewall may block although probes still pass. A kept config has accepted one
 	// before, and gets another attempt.
 	if actionIs[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts() {
-		o.State.Record.Harm.Problem = "the node did not accept the confirmation: " + result.Error
+		o.State.Record.Harm.Problem = "the node did not accept the confirmation of the new config: " + result.Error
 	}
 
 	if state, final := afterRejection(o, d, result); final {

@@ -30,9 +30,9 @@ var (
 		return o.CanaryTimeout() + o.Timing.Grace
 	}}
 
-	canarySkipped = Consequence{"The change goes on without the canary", skipCanary}
+	canarySkipped = Consequence{"The change continues without the canary pod", skipCanary}
 
-	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Otherwise stuck", handleCanaryUnavailable}
+	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Any other operation is stuck", handleCanaryUnavailable}
 )
 
 // handleCanaryUnavailable handles a canary pod that cannot be created or read. That counts against a change of the scheduler or the controller

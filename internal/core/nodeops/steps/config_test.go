@@ -342,7 +342,7 @@ func TestFailureToConfirmATryModeConfigMarksItAsHarmful(t *testing.T) {
 
 	o.State = steps.After(*o, confirm, steps.Result{Error: "first"})
 	o.State = steps.After(*o, confirm, steps.Result{Error: "second"})
-	NewWithT(t).Expect(o.State.Record.Harm.Problem).To(HaveSuffix("confirmation: first"), "the first error is kept")
+	NewWithT(t).Expect(o.State.Record.Harm.Problem).To(HaveSuffix("confirmation of the new config: first"), "the first error is kept")
 }
 
 func hadLonghorn(o *steps.Operation) { o.State.Record.Storage = &longhorn.Baseline{Ready: true} }

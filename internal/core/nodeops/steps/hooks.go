@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	hookDeadline = Deadline{"`hooks.timeoutSeconds`, or at once if the Job fails", func(o *Operation) time.Duration {
+	hookDeadline = Deadline{"`hooks.timeoutSeconds`. A Job that fails ends the wait at once", func(o *Operation) time.Duration {
 		if awaitedJob(o).Phase == nodeops.JobFailed {
 			return -1
 		}

@@ -15,7 +15,7 @@ import (
 // A change counts as undone only once the check that it failed passes again.
 
 var (
-	retestDeadline = Deadline{"The restart timeout, and the end of a canary pod's run", func(o *Operation) time.Duration {
+	retestDeadline = Deadline{"The restart timeout. If the canary pod runs again, the longer of that and the deadline of `CanaryAfter`", func(o *Operation) time.Duration {
 		if o.State.Record.Canary.Wanted() {
 			return max(o.Timing.RestartTimeout, canaryDeadline.of(o))
 		}

@@ -166,7 +166,8 @@ func (o *Operation) StartsChange() bool {
 	return granted && !o.State.Running() && trialOf(o, o.Assessment.Work) != nil
 }
 
-// checkPlacement fails a change before it is applied if its labels or taints would leave a workload without a Node. If the user insists, it only warns.
+// checkPlacement fails a change before it is applied if its labels or taints would leave a workload without a Node. It only warns if
+// the change is exempt from a take-back, as when the user has overruled its failure with the insist command.
 func checkPlacement(o *Operation) nodeops.State {
 	const problem = "with the new labels and taints, no Node can run these workloads"
 
@@ -176,6 +177,7 @@ func checkPlacement(o *Operation) nodeops.State {
 		return s.WithWarning(problem, prose.Names(o.Stranded))
 	}
 
+	// The trial ties the failure to its rollout, so that the nodes that already have the change lose it.
 	s.History.Trial = *s.Record.Trial
 
 	return blameChange(o, s, nodeops.Harm{Problem: problem + ": " + prose.Names(o.Stranded), Check: health.CheckWorkloads}).End()

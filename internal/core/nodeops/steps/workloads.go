@@ -18,8 +18,8 @@ var (
 	workloadsDeadline = Deadline{"`drain.workloadsTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.WorkloadsTimeout }}
 
 	workloadsLost = Consequence{
-		"If the operation explains an outage, the rollout stops, or a config change is first [tested](take-back-reference.md#when-only-an-application-fails). " +
-			"Otherwise the plan names the workloads",
+		"If the operation may have caused the outage, the rollout stops. A config change is [tested](take-back-reference.md#when-only-an-application-fails) first. " +
+			"For any other outage, the plan only names the workloads",
 		giveUpOnWorkloads,
 	}
 )

@@ -110,7 +110,7 @@ func (w *walk) next() (leg, error) {
 	case talos.exists():
 		return talos, nil
 	case kubernetes.exists() && talosErr != nil && replacesMachines:
-		return leg{}, errors.New("the next Talos version needs a newer Kubernetes first, and new control-plane Machines would skip to the final " +
+		return leg{}, errors.New("Kubernetes must be upgraded before the next Talos version, but the Machines that replace the control plane for that would skip to the final " +
 			"Talos version; set spec.rollout.strategy.type to InPlace")
 	case kubernetes.exists():
 		return kubernetes, nil
