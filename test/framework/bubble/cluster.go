@@ -302,7 +302,7 @@ func (c *Cluster) Reports(reason string, parts ...string) {
 // Stops waits until a failure has stopped the rollout, and no operation runs.
 func (c *Cluster) Stops(parts ...string) {
 	c.T.Helper()
-	c.Reports(controlplanev1.OperationFailedReason, append(parts, "The rollout is stopped: change the target, or run 'clusterctl ichor retry")...)
+	c.Reports(controlplanev1.OperationFailedReason, append(parts, "The rollout is stopped: correct the desired version or config, or run 'clusterctl ichor retry")...)
 	c.RunUntil("no operation runs", c.idle)
 }
 

@@ -119,7 +119,7 @@ func Describe(state secrets.CARotation) string {
 	}
 }
 
-// awaited returns what must happen before a rotation starts or a phase ends, or "".
+// awaited returns what must happen before a rotation starts or a phase ends, as the end of the sentence "waiting for ...". It returns "" if nothing must.
 func awaited(c *schedule.Input, r *Rotation) string {
 	// No node is left behind, and no bootstrap data of an earlier phase is still to be used.
 	if unsettled := pendingMachines(c); unsettled != "" {
@@ -167,7 +167,7 @@ func decide(c *schedule.Input, r *Rotation) Decision {
 		return blocked(obstacle)
 	}
 
-	// The pods are cut off already, so no node and no other change delays their restart.
+	// Once the API servers use the new CA, running pods cannot reach them. Their restart therefore comes before any other wait.
 	if r.CA == secrets.KubernetesCA && r.State.Phase == secrets.CAIssue && (!r.State.AwaitsSwitch() || controlPlaneUpdated(c)) {
 		if decision := r.Pods().decide(r.State, c.Now); decision.Blocks() {
 			return decision
@@ -247,7 +247,8 @@ func inPlaceObstacle(settings *nodeops.Settings) string {
 	}
 }
 
-// pendingMachines names the Machines with a problem before those that only have work left. A Machine without a Node is not in sync.
+// pendingMachines describes the Machines that do not have the current phase's config yet, or returns "". It prefers those with a problem to those that are
+// only waiting or working.
 func pendingMachines(c *schedule.Input) string {
 	var problems, working []string
 
@@ -276,6 +277,7 @@ func pendingMachines(c *schedule.Input) string {
 	}
 }
 
+// laggingNodes describes the nodes whose certificates do not match the current phase yet, or returns "".
 func laggingNodes(c *schedule.Input, state secrets.CARotation, all map[string]Trust) string {
 	var problems []string
 

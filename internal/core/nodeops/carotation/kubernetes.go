@@ -44,7 +44,8 @@ type SystemWorkload struct {
 	Complete  bool
 }
 
-// decide returns the zero value once the system's pods trust the new CA.
+// decide returns what the phase that issues from the new Kubernetes CA still needs from the pods, or the zero value once those in kube-system trust that
+// CA.
 func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 	switch {
 	case p.Unreadable != "":
@@ -58,7 +59,8 @@ func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 	return p.restart(state.Switched, now)
 }
 
-// restart returns the system workloads to restart or to wait for, after the switch to the new CA. It returns the zero value once none is left.
+// restart returns the workloads in kube-system to restart or to wait for, now that the API servers have switched to the new CA. Each holds the rotation for
+// at most restartTimeout. It returns the zero value once none is left.
 func (p Pods) restart(switched, now time.Time) Decision {
 	var (
 		due   []nodeops.Workload
@@ -106,6 +108,7 @@ func stalePodsWarning(state secrets.CARotation) string {
 		". To list those that remain, run " + prose.Command("rotate-ca", "--list-pods")
 }
 
+// controlPlaneUpdated reports whether there are control-plane Machines, and all have their desired config and no running operation.
 func controlPlaneUpdated(c *schedule.Input) bool {
 	updated := false
 

@@ -121,7 +121,8 @@ func (h Checks) IsOutdated(component string) bool {
 	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == mirrorCheckName(component) && check.Severity == Outdated })
 }
 
-// Except leaves out the named checks. It keeps that of an outdated component while the kubelet runs, because the change is about to restart it.
+// Except leaves out the named checks, which the caller knows to have failed before a change. It keeps the check of a component that still has its old
+// config while the kubelet works, because the change is about to restart that component.
 func (h Checks) Except(names []string) Checks {
 	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {
 		aboutToRestart := check.Severity == Outdated && h.Passes(CheckKubelet)
@@ -145,5 +146,5 @@ func (h Checks) Heartbeat() string {
 	return cmp.Or(h.collect(func(check Check) string { return check.Heartbeat })...)
 }
 
-// Runs identifies the current processes of all checks.
+// Runs returns an ID for each checked process. A different result in the next poll shows a restart.
 func (h Checks) Runs() []string { return h.collect(func(check Check) string { return check.Run }) }

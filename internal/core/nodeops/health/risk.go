@@ -130,7 +130,8 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	return sum
 }
 
-// risksOf returns the rows of the table that apply to one change, or unknownRisk if there are none.
+// risksOf returns the rows of the table risks that apply to one change, or unknownRisk if there are none. A Contained row overrides all others, unless a
+// whole document changes, which may hold riskier fields too.
 func risksOf(change configchange.Change) []Risk {
 	// A document that is added or removed as a whole has the effect of its strongest field.
 	mayHaveOtherFields := len(change.Path) == 0 && change.Effect > configchange.Immediate
@@ -154,8 +155,8 @@ func risksOf(change configchange.Change) []Risk {
 	return found
 }
 
-// RestartsAPIServerToo reports whether some changes restart the API server although they do not configure it. Its pod carries the version
-// of the scheduler's config file. Source: Talos' k8s.RenderConfigsStaticPodController.
+// RestartsAPIServerToo reports whether some changes restart the API server although they configure only the scheduler. Talos annotates the API server's pod
+// with a version that covers the scheduler's config file. Source: Talos' k8s.RenderConfigsStaticPodController.
 func RestartsAPIServerToo(changes configchange.Changes) bool {
 	return changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
 }
@@ -165,7 +166,7 @@ func RestartsAPIServer(changes configchange.Changes) bool {
 	return changes.Touch(slices.Concat(apiServerSettings, requestSettings)...) || RestartsAPIServerToo(changes)
 }
 
-// SparesAPIServer reports whether some changes restart only what the API server does not depend on.
+// SparesAPIServer reports whether some changes leave the API server running, because they restart nothing but the controller manager or kube-proxy.
 func SparesAPIServer(changes configchange.Changes) bool {
 	return !slices.ContainsFunc(changes, func(change configchange.Change) bool {
 		return change.Effect > configchange.Immediate &&

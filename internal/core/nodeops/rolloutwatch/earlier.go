@@ -14,7 +14,8 @@ import (
 // maxEarlier is how many configs a Machine keeps besides its last good one.
 const maxEarlier = 3
 
-// indexRecent notes the rollouts within their watch period, whether or not they are still desired.
+// indexRecent notes the rollout of a trial, and of the earlier trials that it keeps, if their watch period has not ended. They need not be desired any
+// more.
 func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	if trial.Reversible() && w.Now.Sub(trial.Time) < w.Timing.WatchPeriod(trial) {
 		w.recent[trial.Rollout] = true
@@ -25,8 +26,8 @@ func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	}
 }
 
-// StillWatched returns those of a trial and its earlier ones that stay watched under a later change, oldest first. A repair ends the list of those
-// before it, because no take-back may lead to the config that it repaired.
+// StillWatched returns the changes of a node (a trial and the earlier ones that it keeps) that stay watched when the node gets a further change, oldest
+// first. A change that may have repaired the node drops all before it, because no take-back may return to the broken config.
 func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	var watched []nodeops.Trial
 
@@ -45,7 +46,8 @@ func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	return watched[max(0, len(watched)-maxEarlier):]
 }
 
-// watchedEarlier returns the oldest of a trial's earlier ones that is still watched, or nil.
+// watchedEarlier returns the oldest change before this trial whose watch period has not ended. It returns nil if there is none, or if one has already
+// failed.
 func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
 	if _, failed := v.FailedEarlier(trial); failed {
 		return nil
@@ -58,7 +60,7 @@ func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
 	return nil
 }
 
-// failWithEarlier is failRollout for a symptom that any watched change of the Machine may have caused.
+// failWithEarlier is failRollout, and also fails an earlier change of the Machine that is still watched, because either may have caused the symptom.
 func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 	first := w.BlamedMachine == ""
 	w.failRollout(m, cause)
@@ -69,7 +71,8 @@ func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 	}
 }
 
-// FailedEarlier finds an earlier trial of a node whose rollout has failed. It returns that as the node's trial, so that one take-back undoes both changes.
+// FailedEarlier finds a change before this trial whose rollout has failed. It returns that change's trial, with the goal and the manifest records of this
+// one, so that a single take-back to its previous config undoes both changes.
 func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found bool) {
 	i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.FailedRollouts[earlier.Rollout] })
 	if i < 0 {

@@ -22,8 +22,8 @@ const (
 // nodeTolerances is how many times longer than the endpoint a node or an etcd member may fail, so that a service can restart.
 const nodeTolerances = 3
 
-// NeedsControlPlane reports whether Watch needs etcd and the API servers: while the control plane is changing, or while any node may
-// have to go back.
+// NeedsControlPlane reports whether the caller must read etcd and the API servers for Watch: while a control-plane node is changing or watched, or while
+// any node has a revert pending.
 func NeedsControlPlane(c *nodeops.Cluster) bool {
 	return slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool {
 		due := m.Work().Kind == nodeops.KindConfig && !m.Settings.Hold.Blocks()
@@ -49,6 +49,7 @@ func (k SymptomKey) relatesTo(m *nodeops.Machine) bool {
 	return k.Machine == m.Name || k.concernsCluster(m) || m.State.History.Trial.LastManifests().Explains(k.Machine)
 }
 
+// etcdSymptom leaves Machine empty, because the change of any control-plane node can harm this member.
 func etcdSymptom(machine string) SymptomKey { return SymptomKey{Name: "etcd member of " + machine} }
 
 // Symptom is a failure that no running operation explains.
@@ -69,7 +70,8 @@ func (s Symptoms) oldestFirst() []SymptomKey {
 	})
 }
 
-// observe finds the symptoms.
+// observe collects the failures of the endpoint, the nodes and the etcd members that no running operation explains. before holds those of the previous
+// call.
 func (w *watcher) observe(before Symptoms) {
 	w.Symptoms = Symptoms{}
 
@@ -112,6 +114,7 @@ func rebooting(m *nodeops.Machine) bool {
 	return m.Busy() && m.Work().Reboots() && slices.Contains(down, m.State.Record.Step)
 }
 
+// etcdFails reports whether a Machine has no healthy etcd member. It is false for workers, and if the control plane was not read.
 func (w *watcher) etcdFails(m *nodeops.Machine) bool {
 	read := slices.ContainsFunc(w.Vitals.APIServers, func(server health.APIServer) bool { return server.Machine == m.Name })
 
@@ -141,7 +144,8 @@ func (w *watcher) endpointMayPause() bool {
 	})
 }
 
-// add records a symptom. It counts as new unless it predates the change of the given Machine, or control-plane Machines are being replaced.
+// add records a symptom, and how long it has lasted. The symptom is New, and so counts against the rollout, unless the Machine in changed had it before its
+// change, or it is cluster-wide while control-plane Machines are being replaced. It starts anew while nothing in the cluster responds.
 func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine, problem string) {
 	symptom, known := before[key]
 	if !known {

@@ -36,7 +36,7 @@ type Verdict struct {
 	// Insisted is true if the user insists on the desired configs.
 	Insisted bool
 
-	// Repairing is true if reverting to a kept config has repaired a node. The other nodes then follow it for good.
+	// Repairing is true if reverting to an earlier config has repaired a node. The other nodes then get that revert, and nothing undoes it.
 	Repairing bool
 
 	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted the tolerance,
@@ -140,17 +140,18 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	return w.Verdict
 }
 
-// onTrial reports whether the Machine's last config change is still desired.
+// onTrial reports whether the Machine has a config change that the user has not edited or removed since.
 func onTrial(m *nodeops.Machine) bool {
 	trial := &m.State.History.Trial
 
 	return trial.Rollout != "" && !m.Deleting && !m.Assessment.Supersedes(nodeops.KindConfig, trial.Goal)
 }
 
-// changing reports whether an operation is working on the Machine's trial.
+// changing reports whether the Machine's running operation is still applying, checking or reverting its last config change.
 func changing(m *nodeops.Machine) bool { return m.State.History.Trial.Includes(&m.State.Record.Work) }
 
-// index notes a Machine's failure, and the rollout and the watch period of its trial.
+// index notes what a Machine's last config change contributes: a stored failure, the rollout that other nodes with the same change will join, and its watch
+// period.
 func (w *watcher) index(m *nodeops.Machine) {
 	trial := &m.State.History.Trial
 
@@ -194,7 +195,8 @@ func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	}
 }
 
-// indexFailure notes the rollouts that a Machine's stored failure has taken back, unless the user has insisted or edited the change.
+// indexFailure notes the rollouts that the Machine's stored failure blames, unless the user has overruled that with the insist command or has edited the
+// change. It also notes when a revert failed on a cluster that was healthy before.
 func (w *watcher) indexFailure(m *nodeops.Machine) {
 	failure := &m.State.Failure
 	trial := &m.State.History.Trial
@@ -246,7 +248,8 @@ func (w *watcher) suspected(m *nodeops.Machine) bool {
 	return onTrial(m) && trial.Reversible() && !w.FailedRollouts[trial.Rollout]
 }
 
-// evaluate finds the first symptom that a watched change is to blame for.
+// evaluate blames watched changes for the new symptoms: a lasting one fails the rollout, and a younger one becomes the Suspect. It also sets Watching and
+// WatchEnds.
 func (w *watcher) evaluate() {
 	var members []*nodeops.Machine
 
@@ -290,7 +293,7 @@ func (w *watcher) evaluate() {
 	}
 }
 
-// watches reports whether a symptom counts against a trial, or against one of its earlier ones.
+// watches reports whether the watch period of a trial, or of an earlier change that it keeps, is still running.
 func (w *watcher) watches(trial *nodeops.Trial) bool {
 	inPeriod := w.watched[trial.Rollout] || w.recent[trial.Rollout]
 
@@ -301,7 +304,7 @@ func lostInReboot(m *nodeops.Machine) bool {
 	return changing(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
 }
 
-// machineToBlame returns the Machine whose change may have caused a symptom, or nil.
+// machineToBlame returns the member that was changed last among those whose change can have caused a symptom, or nil.
 func machineToBlame(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine {
 	var blamed *nodeops.Machine
 
@@ -357,8 +360,8 @@ func (w *watcher) repairs(m *nodeops.Machine) bool {
 	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (requested || cordoned)
 }
 
-// urgent reports whether a revert or a take-back skips the ordinary steps, because the cluster is unhealthy. One with a reboot does only if the node
-// itself is. A symptom that the user's own revert may have caused does not make that revert urgent.
+// urgent reports whether a revert or a take-back skips the usual preconditions, because the cluster is unhealthy. If it needs a reboot, the node itself
+// must be unhealthy. A symptom that the user's own revert may have caused does not make that revert urgent.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	certain := work.TakesBack() || w.Repairing
@@ -387,7 +390,8 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	return false
 }
 
-// established reports whether a symptom justifies urgent work: it lasts, and the work is certain to be right, or no revert can have caused it.
+// established reports whether a symptom justifies urgent work. It must have lasted. Unless the work is certain to be right, as a take-back is, the symptom
+// must also not be one that the revert itself may have caused on another node.
 func (w *watcher) established(symptom Symptom, certain bool) bool {
 	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
 	mayStemFromRevert := symptom.New || afterFailedRevert
@@ -404,19 +408,20 @@ func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	return apiServerDown && postponed && w.revertFailed.IsZero()
 }
 
-// TakesBack reports whether a trial's rollout has failed, or its investigation needs a take-back.
+// TakesBack reports whether a node must revert its last change: its rollout has failed, or the node is testing whether the change caused a failure.
 func (v Verdict) TakesBack(trial *nodeops.Trial) bool {
 	investigated := trial.Investigation.Phase == nodeops.InvestigationTakingBack && !v.Insisted
 
 	return trial.Reversible() && (v.FailedRollouts[trial.Rollout] || investigated)
 }
 
-// IsFinal reports whether work leaves a config that is known to be harmful, so that nothing may stop or reverse it.
+// IsFinal reports whether work removes a config that is known to be harmful, so that nothing may stop or reverse the work.
 func (v Verdict) IsFinal(work *nodeops.Work) bool {
 	return work.TakesBack() || work.Reverts() && v.Repairing
 }
 
-// RunsCanary reports whether the first node of a pool runs the canary for some work. Work that is never reversed does not wait for it.
+// RunsCanary reports whether the first node of a pool runs the canary pod for some work. Upgrades do, and so do config changes that can harm pods and that
+// a failure could still take back. An empty settings.Image means that the pod is disabled.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
 	if settings.Image == "" || work.Kind != nodeops.KindConfig {
 		return settings.Image != "" && work.Kind == nodeops.KindUpgrade

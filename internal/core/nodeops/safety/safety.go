@@ -73,7 +73,8 @@ func (d Disruption) CheckUrgent() nodeops.Blocker {
 	return cmp.Or(api, d.checkManager(), d.checkLastReplicas())
 }
 
-// spareMember reports whether etcd gains nothing from the node: its member is unhealthy, or it is the only one and serves no API.
+// spareMember reports whether etcd loses nothing if the node reboots. While no API server serves, that holds for an unhealthy member and for the only one.
+// Otherwise it holds for an unhealthy member of a cluster that has quorum.
 func (d Disruption) spareMember() bool {
 	healthy := slices.ContainsFunc(d.Etcd.MembersOf(d.Machine), etcd.MemberState.Healthy)
 
@@ -146,6 +147,7 @@ func (d Disruption) downtime(why string) nodeops.Blocker {
 	return nodeops.Blocked(controlplanev1.DowntimeNotAllowedReason, "%s; add nodes, or set spec.nodeOperations.allowDowntime to accept the outage", why)
 }
 
+// checkStorage blocks a reboot that would endanger a volume, or disrupt too many storage nodes. Before the drain, it is enough that eviction can help.
 func (d Disruption) checkStorage() nodeops.Blocker {
 	if d.Longhorn == nil || !d.Work.Reboots() {
 		return nodeops.Blocker{}
@@ -193,8 +195,8 @@ func (d Disruption) otherStorageNodes() int {
 	return count
 }
 
-// mayRestart decides whether a Machine's API server can be spared. A healthy node needs all others to be healthy. A node that needs a
-// repair goes as soon as that would not stop the last API server.
+// mayRestart blocks the restart of a serving API server until all other control-plane nodes are healthy. A node that is itself not ready only needs one
+// other API server to serve.
 func mayRestart(a health.APIServers, machine string) nodeops.Blocker {
 	own, others := a.Split(machine)
 	repair := own.NodeProblem != ""
@@ -217,7 +219,7 @@ func mayRestart(a health.APIServers, machine string) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// mayRevert decides whether a Machine's API server can be spared for urgent work. Only the last of several cannot.
+// mayRevert blocks urgent work that would interrupt the last serving of several API servers.
 func mayRevert(a health.APIServers, machine string) nodeops.Blocker {
 	own, others := a.Split(machine)
 

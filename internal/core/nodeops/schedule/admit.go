@@ -56,7 +56,7 @@ func Admit(input Input) []Admission {
 	return admissions
 }
 
-// AdmitAndQueue is Admit that also returns the Queue of those that wait for a slot, or nil if none does.
+// AdmitAndQueue is Admit, and also returns the Queue of the workers that wait only for one of the MaxLightOperations slots, or nil if none does.
 func AdmitAndQueue(input Input) ([]Admission, *Queue) {
 	s := newScheduler(&input)
 	admissions := make([]Admission, len(s.queue))
@@ -100,7 +100,7 @@ func (s *scheduler) firstBlocker(m queued) nodeops.Blocker {
 	}
 
 	for _, rule := range applicable {
-		if blocker := rule.check(s, m); blocker.Blocks() {
+		if blocker := rule(s, m); blocker.Blocks() {
 			return blocker
 		}
 	}
@@ -120,7 +120,7 @@ type queued struct {
 
 	tier int
 
-	// pending and postponedUntil spare the sort their methods, which copy the work.
+	// pending and postponedUntil are cached, because the methods that return them are too slow for a sort.
 	pending        bool
 	postponedUntil time.Time
 }
@@ -156,11 +156,11 @@ type scheduler struct {
 	// retryAt is when the last postponement of a reboot ends.
 	retryAt time.Time
 
-	// verified holds the signatures that any node is healthy with.
+	// verified holds the signatures of the changes that some node is healthy with. proofs holds the same for each pool.
 	verified map[string]bool
 	proofs   map[nodeops.Proof]bool
 
-	// canaryMachines names the Machine whose canary pod is to give a proof.
+	// canaryMachines names, for each change and pool, the Machine that is running the canary pod.
 	canaryMachines map[nodeops.Proof]string
 
 	// ahead names, for each change and pool, a Machine that runs it, or is about to retry an unproven config.
@@ -184,7 +184,7 @@ type scheduler struct {
 	// Names of Machines that block urgent work: a control-plane node that may be restarting, and one that has to go back.
 	controlPlaneRestarting, controlPlaneReverting string
 
-	// light holds the workers that occupy one of the slots for light work.
+	// light holds the workers that occupy one of the MaxLightOperations slots, which are for work that interrupts nothing.
 	light map[string]bool
 
 	all       usage
@@ -240,6 +240,7 @@ func newScheduler(input *Input) *scheduler {
 	return s
 }
 
+// tierOf returns a Machine's rank in the rollout. Lower tiers go first. With one canary per pool, a worker is one until its pool has passed the change.
 func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
 	case m.ControlPlane && m.Work().RotatesKubernetesCA():
@@ -267,7 +268,7 @@ func inOrder(a, b queued) int {
 	)
 }
 
-// awaitsSecondAttempt reports whether the Machine is about to finish an investigation, which should precede the change on any other.
+// awaitsSecondAttempt reports whether the node has reverted a change to test it, and is about to apply it again. No other node should get it before.
 func (m queued) awaitsSecondAttempt() bool {
 	return m.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone
 }
@@ -288,6 +289,7 @@ func trueFirst(a, b bool) int {
 	}
 }
 
+// usages returns the two counters that a worker belongs to: the cluster's and its pool's.
 func (s *scheduler) usages(m queued) [2]*usage {
 	if s.pools[m.Settings.Pool] == nil {
 		s.pools[m.Settings.Pool] = &usage{}
@@ -354,7 +356,8 @@ func (s *scheduler) hold(m queued) {
 	}
 }
 
-// holdControlPlane counts the lease entry of a control-plane Machine. If that Machine only waits for the cluster, it does not block urgent work.
+// holdControlPlane counts the lease entry of a control-plane Machine. The node also counts as restarting, which holds up urgent work, unless it merely
+// waits for the rest of the cluster or its work interrupts nothing.
 func (s *scheduler) holdControlPlane(m queued) {
 	s.controlPlaneHolder = m.Name
 
@@ -369,7 +372,8 @@ func (s *scheduler) holdControlPlane(m queued) {
 	}
 }
 
-// indexOrder notes whom later Machines must wait for: the first Machine of each class of work, and one that is about to retry an unproven change.
+// indexOrder notes whom later Machines must wait for: the first Machine of each class of work, and a Machine that is about to retry a change that no node
+// of its pool has passed yet.
 func (s *scheduler) indexOrder(m queued) {
 	enter := func(c class) {
 		if first, ok := s.first[c]; !ok || m.tier < first.tier {
@@ -389,7 +393,7 @@ func (s *scheduler) indexOrder(m queued) {
 		s.ahead[proof] = m.Name
 	}
 
-	// Workers never run a newer Talos than the control plane is able to get, even if that is locked.
+	// Workers must not overtake the control plane, so an outdated control-plane node counts even if it is locked.
 	if m.Assessment.Outdated() && (active || m.ControlPlane) {
 		enter(class{nodeops.KindUpgrade, true})
 	}

@@ -22,8 +22,8 @@ type Deletion struct {
 	Dead bool
 }
 
-// NextDeletion returns the held Machine to release once the gates are open. awaited is a Machine whose deletion or reboot must finish first, so that
-// the gates see one disruption at a time. A dead Machine waits for none, because the others may be waiting for its removal.
+// NextDeletion returns the Machine whose deletion hook to remove once the gates are open. awaited is a Machine whose deletion or reboot must finish first,
+// so that the gates see one disruption at a time. A dead Machine waits for none, because the others may be waiting for its removal.
 func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string) {
 	deletions = slices.SortedFunc(slices.Values(deletions), func(a, b Deletion) int {
 		return cmp.Or(trueFirst(a.Held, b.Held), trueFirst(a.Dead, b.Dead), trueFirst(a.Leased, b.Leased), strings.Compare(a.Machine, b.Machine))
@@ -38,6 +38,7 @@ func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string)
 		return first.Machine, ""
 	}
 
+	// A deletion that is already released goes first, unless it is itself waiting for the lease that first holds.
 	for _, other := range deletions {
 		if waitsForFirst := first.Leased && other.NeedsLease && !other.Leased; !other.Held && !waitsForFirst {
 			return first.Machine, other.Machine

@@ -194,6 +194,7 @@ func deletionRow(m *nodeops.Machine) Row {
 	return Row{Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Operation: operationDelete, Description: "delete the Machine", Blocker: m.Deletion}
 }
 
+// rowOf describes a Machine's running or next operation. Its Blocker is the first that applies of: stuck, failed, running, waiting, up to date.
 func rowOf(admission Admission) Row {
 	m := admission.Machine
 	record := &m.State.Record
@@ -228,14 +229,16 @@ func rowOf(admission Admission) Row {
 	return row
 }
 
+// fail marks the row as failed. recovery says what Ichor is doing about the failure. If it is empty, the message gives the user's remedy instead.
 func (r *Row) fail(m *nodeops.Machine, recovery string) {
-	remedy := "The rollout is stopped: change the target, or run " + m.State.Failure.RetryAdvice(m.Name)
+	remedy := "The rollout is stopped: correct the desired version or config, or run " + m.State.Failure.RetryAdvice(m.Name)
 
 	r.Failure, r.Recovery = m.State.Failure.Message, recovery
 	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
 }
 
-// deferredCleanup reports a node that stays cordoned, so that it does not count as up to date. If a repair is pending, its own blocker is reported instead.
+// deferredCleanup reports a node that is still cordoned because the Kubernetes API was down when its operation ended, so that it does not count as up to
+// date. It reports nothing if a config change or a reboot is pending, whose own blocker says more.
 func deferredCleanup(m *nodeops.Machine) nodeops.Blocker {
 	repairPending := m.Work().Pending() && m.Work().Kind != nodeops.KindUpgrade
 	if m.State.History.DeferredCleanup == nil || repairPending {
@@ -374,14 +377,14 @@ func (p Plan) WithHealth(c *Input) Plan {
 
 	p.Message += ". However, " + p.EndpointDown
 
-	if reasons.Of(p.Reason).Urgency < 0 {
+	if nothingElseIsWrong := reasons.Of(p.Reason).Urgency < 0; nothingElseIsWrong {
 		p.Reason = controlplanev1.EndpointDownReason
 	}
 
 	return p
 }
 
-// revertedObjects returns what has happened to the objects of an undone change, until the user edits or retries that.
+// revertedObjects returns which manifest objects were restored, deleted or left when a change was taken back, until the user edits or retries that change.
 func revertedObjects(c *Input) (all nodeops.RevertedObjects) {
 	for i := range c.Machines {
 		m := &c.Machines[i]
@@ -393,7 +396,7 @@ func revertedObjects(c *Input) (all nodeops.RevertedObjects) {
 	return all
 }
 
-// undoResult reports what is verified about a failed change that no node has any more.
+// undoResult reports whether a failed change's node has recovered since the revert. It returns "" if the failed check has not been repeated yet.
 func undoResult(c *Input) string {
 	i := slices.IndexFunc(c.Machines, func(m nodeops.Machine) bool { return !m.Deleting && m.State.Failure.Retest != nodeops.Retest{} })
 	if i < 0 {
@@ -416,6 +419,7 @@ func undoResult(c *Input) string {
 	}
 }
 
+// takeBackProgress returns sentences on the parts of a failed change that cannot be reverted, and on the nodes that still have the change.
 func takeBackProgress(c *Input) []string {
 	var pending, sentences []string
 
@@ -438,6 +442,7 @@ func takeBackProgress(c *Input) []string {
 	return sentences
 }
 
+// unhealthyNodes returns the end of the sentence "All nodes are up to date" that names the unhealthy nodes, or "".
 func unhealthyNodes(c *Input) string {
 	var problems []string
 

@@ -23,50 +23,48 @@ import (
 // MaxLightOperations is how many workers apply a change at once that interrupts nothing.
 const MaxLightOperations = 16
 
-// precondition is a built-in safety rule, with its reason.
-type precondition struct {
-	why   string
-	check func(*scheduler, queued) nodeops.Blocker
-}
+// precondition is a built-in safety rule. It returns the zero value if the Machine's work may start.
+type precondition func(*scheduler, queued) nodeops.Blocker
 
 // preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
 // repair would otherwise wait for.
 var preconditions = []precondition{
-	{"Node operations must be activated, and no mode, strategy or lock label may forbid them.", (*scheduler).notHeld},
-	{"A change that has failed on one node must not reach another.", (*scheduler).notStopped},
-	{"A config change must wait until it is known whether it has caused a failure.", (*scheduler).notSuspected},
-	{"The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.", (*scheduler).connected},
-	{"A node that an aborted operation has left cordoned must be back in service before another is drained.", (*scheduler).cleanedUp},
-	{"A postponed operation must wait for its retry delay.", (*scheduler).notPostponed},
-	{"A maintenance window must be open, unless the node has not joined or an operation has left it unavailable.", (*scheduler).inWindow},
-	{"The schematic must be registered, or the Image Factory serves no installer for it.", (*scheduler).schematicRegistered},
-	{"All etcd members must run a patch release from which etcd can go to its next minor version.", (*scheduler).etcdUpgradable},
-	{"Kubernetes components must be upgraded in order, within the version skew policy.", (*scheduler).componentInOrder},
-	{"The control plane must go first, then each pool's canary node, and then the pools in order.", (*scheduler).inTurn},
-	{"The manager's node must get a change last in its pool, so that the manager can still take it back.", (*scheduler).managerLast},
-	{"Every control-plane node must have new Talos CAs before a worker gets them.", (*scheduler).trustdUpdated},
-	{"Every worker must have new Kubernetes CAs before the control plane gets them.", (*scheduler).kubeletsUpdated},
-	{"A config change must succeed on one node before several get it at once.", (*scheduler).provenOrAlone},
-	{"The first node of a pool must pass the canary pod's checks before a second one starts.", (*scheduler).canaryPassed},
-	{"Control-plane nodes must go one at a time, and no node may be disrupted while the control plane is degraded.", (*scheduler).controlPlaneStable},
-	{"The only control-plane node must not reboot while a worker's config change is being checked.", (*scheduler).workersReachable},
-	{"Workers that are unavailable for any reason count against maxUnavailableWorkers.", (*scheduler).withinBudget},
-	{"The user's gates must be open. Work that may reopen them is exempt, such as a revert or the repair of a node.", (*scheduler).gatesOpen},
-	{"etcd, the other API servers and all volumes must survive if the node never returns.", (*scheduler).safe},
-	{"If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.", (*scheduler).snapshotTaken},
+	(*scheduler).notHeld,             // Node operations must be activated, and no mode, strategy or lock label may forbid them.
+	(*scheduler).notStopped,          // A change that has failed on one node must not reach another.
+	(*scheduler).notSuspected,        // A config change must wait until it is known whether it has caused a failure.
+	(*scheduler).connected,           // The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.
+	(*scheduler).cleanedUp,           // A node that an aborted operation has left cordoned must be back in service before another is drained.
+	(*scheduler).notPostponed,        // A postponed operation must wait for its retry delay.
+	(*scheduler).inWindow,            // A maintenance window must be open, unless the node has not joined or an operation has left it unavailable.
+	(*scheduler).schematicRegistered, // The schematic must be registered, or the Image Factory serves no installer for it.
+	(*scheduler).etcdUpgradable,      // All etcd members must run a patch release from which etcd can go to its next minor version.
+	(*scheduler).componentInOrder,    // Kubernetes components must be upgraded in order, within the version skew policy.
+	(*scheduler).inTurn,              // The control plane must go first, then each pool's canary node, and then the pools in order.
+	(*scheduler).managerLast,         // The manager's node must get a change last in its pool, so that the manager can still take it back.
+	(*scheduler).trustdUpdated,       // Every control-plane node must have new Talos CAs before a worker gets them.
+	(*scheduler).kubeletsUpdated,     // Every worker must have new Kubernetes CAs before the control plane gets them.
+	(*scheduler).provenOrAlone,       // A config change must succeed on one node before several get it at once.
+	(*scheduler).canaryPassed,        // The first node of a pool must pass the canary pod's checks before a second one starts.
+	(*scheduler).controlPlaneStable,  // Control-plane nodes must go one at a time, and no node may be disrupted while the control plane is degraded.
+	(*scheduler).workersReachable,    // The only control-plane node must not reboot while a worker's config change is being checked.
+	(*scheduler).withinBudget,        // Workers that are unavailable for any reason count against maxUnavailableWorkers.
+	(*scheduler).gatesOpen,           // The user's gates must be open. Work that may reopen them is exempt, such as a revert or the repair of a node.
+	(*scheduler).safe,                // etcd, the other API servers and all volumes must survive if the node never returns.
+	(*scheduler).snapshotTaken,       // If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.
 }
 
 // urgentPreconditions replace preconditions for urgent work. None of them depends on anything that a harmful config can break for good.
 var urgentPreconditions = []precondition{
-	{"No mode, strategy or lock label may forbid node operations.", (*scheduler).notHeld},
-	{"A reboot without a drain, to bring the Kubernetes API back, must not start while a failure has stopped the rollout.", (*scheduler).repairNotStopped},
-	{"Urgent work that had no effect must wait for its retry delay.", (*scheduler).notPostponed},
-	{"Control-plane nodes that still serve the API must go one at a time, and before any worker reboots.", (*scheduler).urgentInTurn},
-	{"The cluster must not depend on the node's API server, etcd member or replicas.", (*scheduler).safe},
+	(*scheduler).notHeld,          // No mode, strategy or lock label may forbid node operations.
+	(*scheduler).repairNotStopped, // A reboot without a drain, to bring the Kubernetes API back, must not start while a failure has stopped the rollout.
+	(*scheduler).notPostponed,     // Urgent work that had no effect must wait for its retry delay.
+	(*scheduler).urgentInTurn,     // Control-plane nodes that still serve the API must go one at a time, and before any worker reboots.
+	(*scheduler).safe,             // The cluster must not depend on the node's API server, etcd member or replicas.
 }
 
 func (*scheduler) notHeld(m queued) nodeops.Blocker { return m.Settings.Hold }
 
+// urgentInTurn keeps urgent work from interrupting two control-plane nodes at once, and a worker's reboot waiting until the control plane is repaired.
 func (s *scheduler) urgentInTurn(m queued) nodeops.Blocker {
 	work := m.Work()
 	interrupts := work.Reboots() || !work.Light() && s.Vitals.APIServers.Given(s.Verdict.EndpointDown != "").ServedBy(m.Name)
@@ -102,6 +100,7 @@ func holdsLease(machine string) nodeops.Blocker {
 	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
 }
 
+// notStopped blocks work while an operation of the same kind has failed or is stuck. Work that removes a config known to be harmful is exempt.
 func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	stopped := s.stopped[m.Work().Kind]
 	if m.Work().Reverts() {
@@ -127,6 +126,7 @@ func (s *scheduler) cleanedUp(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// notSuspected holds config changes, except take-backs, while the watch has seen a failure that the last change may have caused.
 func (s *scheduler) notSuspected(m queued) nodeops.Blocker {
 	suspect := cmp.Or(s.Verdict.Failure.Message, s.Verdict.Suspect)
 
@@ -137,6 +137,7 @@ func (s *scheduler) notSuspected(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// connected blocks work while the Kubernetes API is unreachable, unless the work may fix this node and needs no drain.
 func (s *scheduler) connected(m queued) nodeops.Blocker {
 	mayRepair := m.Unjoined || m.ControlPlane && m.Unavailable
 	needsAPI := m.Work().Reboots() && !s.Unused
@@ -231,6 +232,7 @@ func (s *scheduler) componentInOrder(m queued) nodeops.Blocker {
 	}
 }
 
+// inTurn makes a Machine wait for those of a lower tier that have the same class of work. Work that may fix something does not wait.
 func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	switch first := s.first[class{m.Work().Kind, m.Work().Reboots()}]; {
 	case m.Unavailable, m.Work().TakesBack(), s.mayReopenGates(m):
@@ -253,6 +255,7 @@ func (s *scheduler) managerLast(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// provenOrAlone lets only one node at a time run a config change, until some node has been healthy with it.
 func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {
 	if m.Work().Kind == nodeops.KindConfig && !s.verified[m.Work().Signature] && s.configHolder != "" {
 		return goesFirst(s.configHolder)
@@ -261,6 +264,7 @@ func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
+// canaryPassed makes a worker wait while another of its pool runs the canary pod for the same change.
 func (s *scheduler) canaryPassed(m queued) nodeops.Blocker {
 	if tester := s.canaryMachines[m.Proof(m.Work().Signature)]; tester != "" && !m.ControlPlane && !m.Unavailable && s.runsCanary(m) {
 		return goesFirst(tester)
@@ -278,6 +282,7 @@ func (s *scheduler) runsCanary(m queued) bool {
 	return !m.Deleting && !s.proofs[m.Proof(m.Work().Signature)] && s.Verdict.RunsCanary(m.Settings.Canary, m.Work())
 }
 
+// controlPlaneStable lets one control-plane node work at a time, and blocks disruptions while one is down. Unavailable nodes may still be repaired.
 func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	rebootsOrUpgrades := m.Work().Reboots() || m.Work().Component != ""
 
@@ -295,6 +300,7 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	}
 }
 
+// workersReachable keeps the reboot of the only control-plane node apart from workers' config changes, whose checks need the Kubernetes API.
 func (s *scheduler) workersReachable(m queued) nodeops.Blocker {
 	if s.sole == nil || !s.sole.Work().Reboots() {
 		return nodeops.Blocker{}
@@ -314,6 +320,8 @@ func (s *scheduler) workersReachable(m queued) nodeops.Blocker {
 
 var noFreeSlot = nodeops.Queued("other workers go first")
 
+// withinBudget limits how many workers work at once: MaxLightOperations if the work interrupts nothing, else maxUnavailableWorkers of the cluster and of
+// the pool.
 func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	if m.ControlPlane {
 		return nodeops.Blocker{}
@@ -330,14 +338,14 @@ func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	return s.pools[m.Settings.Pool].admits(m, m.Settings.PoolMaxUnavailable)
 }
 
-// admits blocks a worker's operation if too many workers are disrupted or unavailable. A repair ignores the unavailable and the stuck ones.
+// admits blocks a worker's operation if too many workers are disrupted or unavailable. A revert does not count the unavailable and the stuck workers,
+// because the config that it removes may be their cause.
 func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
 	const named = 5
 
 	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
 	limit = max(limit, 1)
 
-	// The config that the work leaves may be why other workers are unavailable.
 	repairs := m.Work().TakesBack() || m.Work().Urgent() || m.revertsLive()
 
 	switch {
@@ -362,7 +370,7 @@ func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 	return blockIf(!exempt, s.Checks.Gates)
 }
 
-// mayReopenGates reports whether work reverts the change that may have closed the gates: they have not been open since this node got it.
+// mayReopenGates reports whether work reverts a change that may have closed the gates, because they have not been open since this node got the change.
 func (s *scheduler) mayReopenGates(m queued) bool {
 	return s.Checks.Gates.Blocks() && m.Work().GoesBack() && !s.GatesOpenAt.IsZero() && m.State.History.Changed.After(s.GatesOpenAt)
 }
@@ -419,8 +427,8 @@ func (s *scheduler) kubeletsUpdated(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// completesCASwitch reports whether another control-plane node already has the Kubernetes CAs that the work brings. No pod can reach
-// all API servers while they differ, which may itself close a gate.
+// completesCASwitch reports whether the work gives a control-plane node the Kubernetes CAs that another already has. Such work must not wait: while the API
+// servers differ, no pod can reach all of them, which may itself close a gate.
 func (s *scheduler) completesCASwitch(m queued) bool {
 	return m.tier == tierAfterWorkers && slices.ContainsFunc(s.queue, func(other queued) bool { return other.ControlPlane && other.Assessment.InSync })
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// Queue holds the workers whose light work waits for a slot, in their order. It continues a call of Admit without reading all Machines
+// Queue holds the workers whose work interrupts nothing (light work) and waits for a slot, in their order. It continues a call of Admit without reading all Machines
 // again, and is valid only while nothing changes but the progress of light work.
 type Queue struct {
 	scheduler *scheduler
@@ -18,7 +18,8 @@ type Queue struct {
 	waits map[string]bool
 }
 
-// Update takes the new state of a Machine. It reports whether the Queue is still valid.
+// Update takes the new state of a Machine, and frees its slot if its work is done. It returns false for any other change, after which the caller must drop
+// the Queue and read all Machines again.
 func (q *Queue) Update(m *nodeops.Machine) bool {
 	hasSlot := q.scheduler.light[m.Name]
 	healthy := !m.Unavailable && m.Unhealthy == "" && !m.Assessment.Problem.Blocks()
