@@ -87,7 +87,7 @@ func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.
 				return r.Method == http.MethodPatch && strings.Contains(r.URL.Path, "/daemonsets/")
 			})
 			c.Patch("proxy", "cp", `{kind: KubeProxyConfig, kubeProxyConfig: {extraArgs: {v: ["2"]}}}`)
-			c.Reports(bubble.Stuck, "step SyncManifests", "the request was denied", "Resolve that, correct the change, or abort the operation")
+			c.Reports(bubble.Stuck, "step SyncManifests", "the request was denied", "Fix the cause, correct the change, or abort the operation")
 			c.Repair()
 		}),
 		"unrelated-failure-stops-the-rollout-once": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {

@@ -151,7 +151,7 @@ var hookStories = map[string]bubble.Story{
 		h := useHooks(c)
 		h.deleteCronJob()
 		c.RequestReboot("w1")
-		staysStuck(c, "step BeforeDrainHook", "does not exist", "Resolve that, or abort the operation")
+		staysStuck(c, "step BeforeDrainHook", "does not exist", "Fix the cause, or abort the operation")
 		h.repair()
 	}),
 	"hooks-are-removed-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {

@@ -43,7 +43,7 @@ type Subject struct {
 	// ReportConfig is true under configChanges: Report.
 	ReportConfig bool
 
-	// Kept returns the configs that the node ran before its last changes. They hold secrets. It is nil if there are none, and called only
+	// Kept returns the configs that the node ran before its last changes. They hold secrets. Kept is nil if there are none, and called only
 	// if the node is to get another config.
 	Kept func() [][]byte
 
@@ -160,6 +160,7 @@ func (a *assessor) mustTakeBack() bool {
 	return a.TakeBack && mayChangeConfig && !superseded
 }
 
+// reboot returns the reboot that the Machine's annotation requests, or no work if there is no request or it has been served.
 func (a *assessor) reboot() nodeops.Work {
 	request, requested := a.Annotations[controlplanev1.RebootAnnotation]
 	if !requested {
@@ -188,7 +189,7 @@ func (a *assessor) render(talos version.Talos) (machineconfig.Config, error) {
 	input.Talos = talos
 	input.Running = a.Node.Active
 
-	// The hash stays that of the rendered config, so that the goal does not depend on the provider.
+	// config.Hash leaves out the provider ID that is added here, so that the desired state keeps its ID when the provider sets one.
 	config, err := machineconfig.Render(input)
 	config.Bytes = machineconfig.WithProviderID(config.Bytes, a.Node.Active, a.ProviderID)
 

@@ -17,11 +17,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// config returns the next config change that the node needs, or why it cannot have it.
+// config returns the next config change that the node needs, or what blocks it. It also sets the assessment's config fields, such as InSync.
 func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	rendered, err := a.render(a.running)
 	if err != nil {
-		// Other nodes must not get ahead of this one in a Kubernetes upgrade.
+		// The node's progress in a Kubernetes upgrade is unknown. Report the first component as pending, so that no other node gets ahead.
 		a.Component = configchange.APIServer
 
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
@@ -50,7 +50,7 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	a.InSync = a.changes.Effect() == configchange.None || a.keepsAdoptedConfig()
 	a.Component = a.changes.NextComponent()
 
-	// After a revert, the inputs are the recorded ones again while the node still runs what Ichor sent to it.
+	// When the user reverts a change, the inputs match the annotation again while the node still runs the config that Ichor sent. That is no drift.
 	ownConfig := a.History.Applied == nodeops.Hash(a.Node.Active) && !asApplied
 	a.Drifted = sameInputs && !a.InSync && !ownConfig
 
@@ -137,7 +137,7 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 		a.Placement = configchange.DiffPlacement(a.active, desired)
 	}
 
-	// A revert may skip the preconditions. A Kubernetes upgrade must keep its order, and a reinstall must drain the node.
+	// A revert may skip the preconditions. So neither a Kubernetes upgrade, which has an order, nor a reinstall, which needs a drain, counts as one.
 	revertible := effect < configchange.Reinstall && stage.NextComponent() == configchange.NoComponent
 
 	switch {
@@ -148,7 +148,7 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	}
 
 	if stage.NextComponent() != configchange.NoComponent {
-		a.describeUpgrade(&work, stage, desired)
+		a.setKubernetesUpgrade(&work, stage, desired)
 	}
 
 	if effect == configchange.Reinstall {
@@ -160,8 +160,8 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	return work, err
 }
 
-// describeUpgrade completes the work for a stage of a Kubernetes upgrade.
-func (a *assessor) describeUpgrade(work *nodeops.Work, stage configchange.Changes, desired configchange.Config) {
+// setKubernetesUpgrade sets the components, summary and images of work that is a stage of a Kubernetes upgrade. The stage must change an image.
+func (a *assessor) setKubernetesUpgrade(work *nodeops.Work, stage configchange.Changes, desired configchange.Config) {
 	var names []string
 	for _, component := range slices.Sorted(maps.Keys(stage.Images(desired))) {
 		names = append(names, component.String())
@@ -196,8 +196,7 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops
 
 // changedManifests returns the IDs of the inline and extra manifests that differ between the running config and another.
 func (a *assessor) changedManifests(config []byte) []string {
-	// Both configs have been compared, so they parse.
-	running, _ := configchange.Parse(a.Node.Active)
+	running, _ := configchange.Parse(a.Node.Active) // both configs have been compared, so they parse
 	next, _ := configchange.Parse(config)
 
 	var ids []string

@@ -37,7 +37,7 @@ type Forecast struct {
 	Remarks []string
 }
 
-// ForecastOf makes the decisions of Assess for the config change and the upgrade, in the order in which they would run.
+// ForecastOf predicts the node's config change and upgrade together. It evaluates them as Assess does, in the order in which they would run.
 func ForecastOf(subject Subject) Forecast {
 	a := newAssessor(subject)
 	if a.Problem.Blocks() {
@@ -46,7 +46,7 @@ func ForecastOf(subject Subject) Forecast {
 
 	config, configProblem := a.config()
 	if config.Pending() {
-		a.KubeletVersion = a.Input.Machine.KubernetesVersion
+		a.KubeletVersion = a.Input.Machine.KubernetesVersion // the config change runs first, and upgrades the kubelet
 	}
 
 	upgrade, upgradeProblem := a.upgrade()
@@ -97,7 +97,7 @@ func (a *assessor) iscsiRemarks(target nodeops.System) []string {
 	return remarks
 }
 
-// checkStops returns the first problem that the node would have before the end of its upgrade path.
+// checkStops checks that the node's config and installer are valid at each intermediate version of its upgrade path, and returns the first problem.
 func (a *assessor) checkStops() nodeops.Blocker {
 	if a.InputErr != nil || len(a.Stops) == 0 {
 		return nodeops.Blocker{}
@@ -133,5 +133,5 @@ func (a *assessor) timeRemarks(target nodeops.System) []string {
 		return nil
 	}
 
-	return []string{"the default time server of this Talos also needs outbound TCP port 4460 for NTS: open it, or configure a time server"}
+	return []string{"the default time server of the new Talos version also needs outbound TCP port 4460 for NTS: open it, or configure a time server"}
 }

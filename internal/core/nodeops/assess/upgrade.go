@@ -29,7 +29,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 
 	a.UsesISCSI = slices.Contains(a.Node.Extensions, nodeops.ISCSIExtension) || UsesISCSI(settings, a.Node.Active)
 
-	// A node that waits has no goal, so that waiting neither cancels its operation nor clears its failure.
+	// While the node waits for a later hop, a.Goals gets no upgrade entry. A different entry would cancel its operation and clear its failure.
 	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
 	if waits {
 		return nodeops.Work{}, nodeops.Blocker{}
@@ -81,6 +81,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 	}, nodeops.Blocker{}
 }
 
+// upgradeImpact chooses Talos' legacy Upgrade call before Talos 1.13, and if the config has kernel arguments for a node without a UKI.
 func (a *assessor) upgradeImpact() nodeops.Impact {
 	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
 	if !a.running.Contract().AtLeast(13) || needsKernelArgs {
@@ -102,16 +103,15 @@ func describeUpgrade(from, to nodeops.System, earlier bool) string {
 	return fmt.Sprintf("upgrade Talos from %s to %s", from, to)
 }
 
-// checkPath returns the target version, or an error if the node may not go there. Installers before Talos 1.14 do not check that themselves.
+// checkPath parses the desired Talos version, and checks that the node can go there directly. Installers before Talos 1.14 do not check that.
 func (a *assessor) checkPath(allowDowngradeTo string) (version.Talos, error) {
 	target, err := version.ParseTalos(a.Target.Version)
 	if err != nil {
 		return target, err
 	}
 
-	// The upgrade path has checked each of its hops.
 	if len(a.Stops) > 0 && target.Compare(a.running) > 0 {
-		return target, nil
+		return target, nil // the upgrade path has already checked each of its upgrades
 	}
 
 	if err := version.CheckTalosChange(a.running, target, allowDowngradeTo); err != nil {
@@ -129,8 +129,8 @@ func (a *assessor) checkPath(allowDowngradeTo string) (version.Talos, error) {
 	return target, nil
 }
 
-// installer returns the image that installs a target. The node keeps its platform, Secure Boot state and, unless one is specified,
-// its schematic. An image that the user put into the config overrides all of these, and with them the target's schematic.
+// installer returns the installer image for the target. The node keeps its platform, Secure Boot state and, unless one is specified, its schematic.
+// An image that the user put into the config overrides all of these, and installer then sets target.Schematic to that image's schematic.
 func (a *assessor) installer(config []byte, target *nodeops.System) (string, error) {
 	desired, err := configchange.Parse(config)
 	if err != nil {

@@ -29,7 +29,7 @@ func (a *assessor) placements(config []byte) []volumes.Placement {
 	return volumes.ForChange(a.Node.Active, config, a.Node.Volumes, a.Disks)
 }
 
-// placeVolumes names the disks in the summary of the work, and withholds work that would overwrite data without consent.
+// placeVolumes adds the affected disks to the work's summary. It blocks the work if that would overwrite a disk that the user has not approved.
 func (a *assessor) placeVolumes() {
 	if a.Work.Kind != nodeops.KindConfig {
 		return

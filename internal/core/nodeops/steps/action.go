@@ -29,7 +29,7 @@ type (
 	// runs in etcd and favors a leader that its peers cannot reach.
 	MoveVIP struct{ WithLeadership bool }
 
-	// RestartKubelet has the kubelet admit its static pods again.
+	// RestartKubelet restarts the kubelet, so that it starts the static pods that it has rejected.
 	RestartKubelet struct{}
 
 	// DropFallback keeps Talos from booting the previous image by itself.
@@ -44,10 +44,10 @@ type (
 	// Revert applies and persists the config of the work, without try mode.
 	Revert struct{}
 
-	// SyncManifests carries out the pending sync.
+	// SyncManifests applies changed manifests to the cluster and reverts the objects of an undone change, as History.Sync specifies.
 	SyncManifests struct{}
 
-	// Restore undoes the changes to the Node and to Longhorn.
+	// Restore uncordons the Node and ends the eviction of its Longhorn replicas.
 	Restore struct{}
 
 	// StartHook creates a hook's Job. The stored record determines its name, so a second call creates no second Job.
@@ -59,7 +59,7 @@ type (
 	// StartCanary creates the missing Jobs of the canary's current run.
 	StartCanary struct{ WithoutPeer bool }
 
-	// StopCanary deletes them.
+	// StopCanary deletes the Jobs of the canary's current run.
 	StopCanary struct{}
 )
 
@@ -69,7 +69,7 @@ type (
 	// Install installs the image for the next boot.
 	Install struct{}
 
-	// Reboot stages the config, if any, and reboots the node. For legacy work it calls Upgrade.
+	// Reboot stages the config, if any, and reboots the node. For ImpactLegacyUpgrade it calls Talos' Upgrade, which also installs.
 	Reboot struct{}
 
 	// RebootAgain only reboots the node.
@@ -82,7 +82,7 @@ type (
 	Rollback struct{}
 )
 
-// actionIs reports whether an action has a type.
+// actionIs reports whether the action is of type T. It is false for a nil action.
 func actionIs[T Action](action Action) bool {
 	_, ok := action.(T)
 

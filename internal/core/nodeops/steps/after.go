@@ -19,8 +19,9 @@ type Result struct {
 	RevertedObjects nodeops.RevertedObjects
 }
 
-// After returns the state that follows a decision's action. The Operation has the current time and the stored state, which is the
-// decision's if the action was recorded.
+// After returns the state to store once the executor has performed d.Action. o.State is the state that is stored on the Machine now, and d.State is
+// the state that Next proposed with the action. They differ unless the executor stored d.State before the call, as it does for an action that must
+// not be repeated.
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
 	manifests := &d.State.History.Trial.Manifests
@@ -33,29 +34,24 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 	return completeIfEnded(&o, &previous, afterFailure(&o, d, result))
 }
 
-// afterFailure returns the state that follows an action that has failed.
+// afterFailure handles the failures that a specific action treats in its own way, and leaves all others to retryUntilDeadline.
 func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
-	// An attempt that timed out has restarted the kubelet all the same.
+	// MoveVIP and RestartKubelet may have restarted the kubelet although the call failed, so the attempt counts toward their limits.
 	o.State.Record.Handovers, o.State.Record.Readmissions = d.State.Record.Handovers, d.State.Record.Readmissions
 
-	if actionIs[SyncManifests](d.Action) {
+	switch {
+	case actionIs[SyncManifests](d.Action):
 		o.State = afterFailedSync(o, d.State, result.Error)
 		if o.State.Record.Step != nodeops.StepSync {
-			return o.State
+			return o.State // afterFailedSync has scheduled the next attempt
 		}
-	}
-
-	if actionIs[Pull](d.Action) {
+	case actionIs[Pull](d.Action):
 		return o.postpone("%s", result.Error)
-	}
-
-	if actionIs[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore {
+	case actionIs[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore:
 		return skipCanary(o, result.Error)
-	}
-
-	// The confirmation needs a new connection, which a firewall may block although probes still pass. A kept config has accepted one
-	// before, and gets another attempt.
-	if actionIs[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts() {
+	case actionIs[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts():
+		// The confirmation needs a new connection, which the new config's firewall may block although the probes pass. A revert is not
+		// blamed, because the node accepted new connections when it last ran that config.
 		o.State.Record.Harm.Problem = "the node did not accept the confirmation of the new config: " + result.Error
 	}
 
@@ -63,23 +59,27 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 		return state
 	}
 
+	return retryUntilDeadline(o, result.Error)
+}
+
+// retryUntilDeadline stays at the step with the error as its message. Once the step's deadline has passed, it applies the step's consequence.
+func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 	if !o.State.Running() {
 		return o.State // the call that would have started the operation was not recorded
 	}
 
-	// A rollback is the consequence of a deadline, and only Next may decide on its call.
-	if overdue := enforceDeadline(o, o.wait("%s", result.Error)); overdue.Action == nil {
+	// The only action that a deadline can add is Rollback. After cannot return an action, so the operation is stuck in that case.
+	if overdue := enforceDeadline(o, o.wait("%s", problem)); overdue.Action == nil {
 		return overdue.State
 	}
 
-	return o.State.Stuck("failed to roll the node back: %s. %s", result.Error, o.repairHint())
+	return o.State.Stuck("failed to roll the node back: %s. %s", problem, o.repairHint())
 }
 
-// afterSuccess returns the state that follows an action that has succeeded.
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
-		// The installer is not among the images of a node that has yet to boot what it installed.
+		// While an installed upgrade awaits its reboot, the pull leaves out the installer, so a later pull must still fetch that afresh.
 		if !o.upgradeInstalled() {
 			o.State.History.Repull = false
 		}
@@ -105,23 +105,23 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 	return d.State
 }
 
-// afterRejection ends the operation if the node has rejected the call, and repeating it at once would not help.
+// afterRejection postpones or fails the work if the node has rejected an install, a reboot or a config. If final is false, the call can be repeated.
 func afterRejection(o *Operation, d Decision, result Result) (state nodeops.State, final bool) {
 	work := &d.State.Record.Work
-	recorded := o.State.Record.Step == d.State.Record.Step
+	storedBeforeCall := o.State.Record.Step == d.State.Record.Step
 	changesNode := actionIs[Reboot](d.Action) || actionIs[Try](d.Action) || actionIs[Revert](d.Action)
 
 	switch {
 	case !result.Rejected: // the call may have had its effect
-	case actionIs[Install](d.Action) && !recorded:
+	case actionIs[Install](d.Action) && !storedBeforeCall:
 		return o.postpone("failed to prepare the install of %s: %s", work.Installer, result.Error), true
 	case actionIs[Install](d.Action):
 		o.State.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: o.State.Record.Before.BootID, Work: *work, Unconfirmed: true, Failed: true}
 
 		return o.fail("failed to install %s: %s", work.Installer, result.Error), true
-	case !recorded, !changesNode: // the call can be repeated
+	case !storedBeforeCall, !changesNode: // the call can be repeated
 	case work.Impact == nodeops.ImpactLegacyUpgrade && !result.Permanent:
-		// Talos' legacy Upgrade call also rejects a request if etcd or the registry has a passing problem.
+		// Talos' legacy Upgrade call also rejects a request if etcd or the registry has a temporary problem.
 		return o.postpone("Talos rejected the request: %s", result.Error), true
 	default:
 		return o.fail("failed to %s: %s", work.Summary, result.Error), true

@@ -31,7 +31,7 @@ func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
 		"started from the menu":   {from: "Verify", given: rescued, to: "Rollback", calls: steps.Rollback{}, failed: true, message: "previous entry"},
 		"quorum depends on it":    {from: "Verify", given: all(rescued, ownAndPeerEtcd(up, up, down)), to: "Recover", failed: true},
 		"Talos has gone back":     {from: "Verify", given: backOnTheOldImage(nodeops.DefaultIsRunning), to: "Recover", failed: true, message: "rolled back"},
-		"GRUB shows nothing":      {from: "Verify", given: backOnTheOldImage(nodeops.DefaultUnknown), to: "Recover", failed: true, message: "Only if you chose that entry"},
+		"GRUB shows nothing":      {from: "Verify", given: backOnTheOldImage(nodeops.DefaultUnknown), to: "Recover", failed: true, message: "Only if you chose Talos v1.13.9"},
 		"the entry is not read":   {from: "Verify", given: backOnTheOldImage(nodeops.DefaultUnread), to: "Verify", message: "default boot entry"},
 		"before an install":       {from: "StopStorage", given: rescued, to: "Rollback", calls: steps.Rollback{}},
 		"before a reboot":         {from: "StopStorage", given: all(rescued, onlyReboots), to: "Rollback", calls: steps.Rollback{}},

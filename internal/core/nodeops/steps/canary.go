@@ -32,7 +32,7 @@ var (
 
 	canarySkipped = Consequence{"The change continues without the canary pod", skipCanary}
 
-	canaryUnserved = Consequence{"A change to a control-plane component is taken back after the try timeout. Any other operation is stuck", handleCanaryUnavailable}
+	canaryUnserved = Consequence{"A change to the scheduler or the controller manager is taken back after the try timeout. Any other operation is stuck", handleCanaryUnavailable}
 )
 
 // handleCanaryUnavailable handles a canary pod that cannot be created or read. That counts against a change of the scheduler or the controller
@@ -40,7 +40,7 @@ var (
 func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	s := o.State
 	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
-		return stuck("Resolve that, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
+		return stuck("Fix the cause, set spec.nodeOperations.canaryPod.mode to Disabled, or abort the operation").apply(o, cause)
 	}
 
 	s.Record.ProbeFailed = cmp.Or(s.Record.ProbeFailed, nodeops.Stamp(o.Now))
@@ -51,12 +51,14 @@ func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	return failInService(o, s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
 }
 
-// needsCanary reports whether some work gets the canary pod. A revert that is probably a repair does not: the pod would only time out on the broken node.
+// needsCanary reports whether the work is tested with the canary pod, which normally runs on the first node of each pool. A revert of a recent
+// change, or on a failing node, is not tested: the node is probably broken, so the run before the change would only time out.
 func needsCanary(o *Operation, work *nodeops.Work) bool {
 	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.Previous
 	repairs := work.Reverts() && (justChanged || o.Orders.Failing)
 
-	// Only the last control-plane node is certain to find leaders that have the change. A Kubernetes upgrade leaves them to that node.
+	// Only the leaders of the scheduler and the controller manager do work, and any node may lead. So a change to them is tested on every
+	// control-plane node. A Kubernetes upgrade tests them only on the last node, when every possible leader has the new version.
 	testsLeaders := len(work.Elected) > 0 && (work.Component == "" || o.LastToUpgrade)
 	untested := !o.ProvenInPool || testsLeaders
 
@@ -74,7 +76,7 @@ func canaryBeforeStep(o *Operation) Decision {
 	}
 }
 
-// skipCanary continues the operation without the canary.
+// skipCanary continues the operation without the canary pod. It records the reason as a warning, unless the reason is empty.
 func skipCanary(o *Operation, why string) nodeops.State {
 	s := o.State
 	s.Record.Canary = nodeops.CanaryRecord{}
@@ -91,7 +93,7 @@ func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) n
 		case check.Problem == "":
 			worked = append(worked, check.Name)
 		case check.Name == nodeops.CanaryPlacement && o.Canary.PassedElsewhere:
-			s.Record.Canary.Worked = []string{check.Name} // a node with the change may have become the leader since
+			s.Record.Canary.Worked = []string{check.Name} // The leading scheduler may already have the change, so its failure must count.
 
 			return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 		case check.Name == nodeops.CanaryStart:
@@ -107,6 +109,7 @@ func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) n
 	return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 }
 
+// canaryAfterStep runs the canary pod on the changed node, unless the change is about to be replaced or the canary no longer applies.
 func canaryAfterStep(o *Operation) Decision {
 	s := o.State
 
@@ -177,7 +180,8 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 	return failInService(o, s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
 }
 
-// runCanary takes one run of the canary a step further: it starts the Jobs, stores their result, deletes them, and then passes the result to ended.
+// runCanary advances one run of the canary pod by one stage: it starts the Jobs, waits for them, stores their result, deletes them, waits until their
+// volume is deleted, and then passes the result to ended.
 func runCanary(o *Operation, ended canaryEvaluation) Decision {
 	s := o.State
 	step := s.Record.Step
@@ -204,7 +208,7 @@ func runCanary(o *Operation, ended canaryEvaluation) Decision {
 
 		return store(s.At(step, o.Now))
 	case o.Canary.Incomplete:
-		// A peer that does not start is no fault of this node.
+		// The peer is the canary's pod on another node. If it is slow to start, this node is not to blame, so the run continues without it.
 		return Decision{s, StartCanary{WithoutPeer: o.elapsed() > o.Settings.Canary.Timeout/3}}
 	default:
 		return o.wait("%s", prose.JoinNonEmpty(", which failed before: ", "waiting for the canary pod", s.Record.Canary.Cause))

@@ -21,10 +21,10 @@ func (o *Operation) runsNewConfig() bool {
 	return o.Unreachable == "" && nodeops.Hash(o.Node.Active) == o.State.Record.Work.ConfigHash
 }
 
-// keepsNewConfig reports whether the node runs the work's config and keeps it at the next boot.
+// keepsNewConfig reports whether the work's config is both active and persistent, so that it survives the end of try mode and a reboot.
 func (o *Operation) keepsNewConfig() bool {
 	inTryMode := o.State.Record.Step == nodeops.StepTry || o.State.Record.Step == nodeops.StepUndo
-	bootedWithIt := o.Node.Persistent == nil && (!inTryMode || o.rebooted())
+	bootedWithIt := o.Node.Persistent == nil && (!inTryMode || o.rebooted()) // Persistent is nil until a config is persisted in this boot
 
 	return o.runsNewConfig() && (bootedWithIt || bytes.Equal(o.Node.Active, o.Node.Persistent))
 }
@@ -54,7 +54,7 @@ func applyStep(o *Operation) Decision {
 
 	s := withWorkloads(o, withBaseline(o), o.Workloads)
 
-	// Talos resigns only while it has the API server's pod status. A node that does not serve has nothing to interrupt.
+	// Talos gives up the virtual IP only while it has the API server's pod status. If the API server is down, no client is interrupted anyway.
 	checks := o.allChecks()
 	canResign := checks.Passes(health.CheckKubelet) && checks.Passes(health.CheckAPIServer) && checks.Passes(health.CheckReadyz)
 
@@ -93,11 +93,11 @@ func startTry(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepTry, o.Now), Try{Timeout: o.tryTimeout()}}
 }
 
-// tryStep watches a node in try mode. It confirms the config once the node has stayed healthy, and undoes it if it does harm.
+// tryStep watches a node in try mode. It confirms the config once the node has stayed healthy, and undoes the config if it harms the node.
 func tryStep(o *Operation) Decision {
 	problem := o.worstProblem()
 
-	// The node still gets the time to restart its components, so that the next one does not restart at once.
+	// A change that the user insists on is confirmed despite problems, but only after half the timeout, so that nodes do not restart together.
 	insisted := o.Verdict.Insisted && o.runsNewConfig() && o.elapsed() > o.tryTimeout()/2
 
 	switch {
@@ -145,7 +145,7 @@ func handleProblemInTry(o *Operation, problem health.Check) Decision {
 		s.Record.Harm = cause
 	}
 
-	// A revert may be leaving a config that crashes now and then, and Talos reports such a crash for a while.
+	// During a revert, a crash may stem from the config that is being replaced, because Talos keeps reporting a crash for a while.
 	mayBeOldCrash := s.Record.Work.Reverts() && problem.Severity == health.Crashing && o.elapsed() < o.Timing.TryTimeout
 
 	switch {
@@ -173,8 +173,8 @@ func severityOf(o *Operation, problem health.Check) health.Severity {
 	return problem.Severity
 }
 
-// trackProbes reports whether probes have been the node's only problem for longer than the tolerance. Until the other checks pass, a
-// restart may explain them. A workload explains nothing.
+// trackProbes records since when failing probes have been the node's only problem, and reports whether that has lasted for Timing.Tolerance. While
+// other checks fail too, a restarting component may explain the probes. An unavailable workload cannot explain them, so it is ignored.
 func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 	checks := o.requiredChecks()
 	probeProblem := slices.ContainsFunc(checks, func(check health.Check) bool { return check.Problem != "" && check.Probe })
@@ -182,7 +182,7 @@ func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 		return check.Problem != "" && !check.Probe && check.Name != health.CheckWorkloads
 	})
 
-	// A ready API server that rejects writes keeps its kubelet from reporting, and so explains the other problems.
+	// If a ready API server rejects writes, the kubelet cannot report its status. The failed write probe is then the cause of the other problems.
 	rejectsWrites := checks.Passes(health.CheckReadyz) && slices.ContainsFunc(checks, func(check health.Check) bool {
 		return check.Name == health.ProbeWrites && check.Problem != "" && check.Severity == health.Failing
 	})
@@ -214,14 +214,14 @@ func handleOtherConfig(o *Operation) Decision {
 // maxUnconfirmed is how often a node gets a change that the manager then fails to confirm.
 const maxUnconfirmed = 3
 
-// undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is suspected. Otherwise it is attempted
-// again a few times, except on a control-plane node, where it may have stopped a self-hosted manager.
+// undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is investigated or blamed. If not, it is
+// retried up to maxUnconfirmed, except on a control-plane node, where the change may have stopped a manager that runs in the cluster.
 func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	if cause := likeliestHarm(o); cause.Problem != "" {
 		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
 	}
 
-	// Work that is never reversed has its own delay between attempts, and no limit.
+	// Final work, such as a take-back, is retried without a limit. completeIfEnded sets the delay between its attempts.
 	if o.State.Record.Final() {
 		return o.State.At(nodeops.StepUndo, o.Now)
 	}
@@ -239,8 +239,8 @@ func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	return s.At(nodeops.StepUndo, o.Now)
 }
 
-// likeliestHarm returns the best explanation of why a tried config did not pass, or the zero value. A recorded crash always counts. A lesser problem
-// gives way to a current one, and does not count if the manager was away and could not see it pass.
+// likeliestHarm returns the best explanation of why a config in try mode did not pass, or the zero value. It prefers a recorded crash, then a current
+// problem, then a lesser recorded one. If Talos undid the change while the manager was away, only a crash counts: the rest may have ended.
 func likeliestHarm(o *Operation) nodeops.Harm {
 	recorded := o.State.Record.Harm
 	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsNewConfig()
@@ -262,7 +262,7 @@ func undoStep(o *Operation) Decision {
 	previous := o.State.Record.Before.ConfigHash
 	trial := &o.State.History.Trial
 
-	// Talos has undone the change by now. Ending the operation lets Cluster API replace the Machine.
+	// An interruptible node that is still unreachable after Talos' own undo was probably reclaimed. Ending the operation lets Cluster API replace it.
 	reclaimed := trial.Interruptible && trial.Investigation.AwaitsComparison() && o.elapsed() > o.Timing.TryTimeout
 
 	switch {

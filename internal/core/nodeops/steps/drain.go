@@ -44,7 +44,7 @@ func evictStep(o *Operation) Decision {
 
 	switch verdict := o.Disruption.Longhorn.Evacuation(o.Disruption.Request); {
 	case verdict.OK():
-		// The eviction may have taken hours since the other systems agreed.
+		// The eviction may have taken hours, so check again that the storage systems other than Longhorn allow the reboot.
 		if others := o.Disruption.OtherStorage.Reboot(o.Disruption.Request); !others.OK() {
 			return o.wait("%s", others.Message())
 		}
@@ -57,6 +57,7 @@ func evictStep(o *Operation) Decision {
 	}
 }
 
+// drainStep cordons the Node and evicts its pods until none is left to wait for.
 func drainStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned:
@@ -82,7 +83,7 @@ func evictPods(o *Operation) Decision {
 	return Decision{o.State.WithMessage("%s", o.Undrained), Drain{}}
 }
 
-// stopStorageStep evicts Longhorn's pods while the node's replicas can be spared, and then starts the install or the reboot.
+// stopStorageStep evicts Longhorn's pods as long as it is safe to take the node's replicas offline, and then starts the install or the reboot.
 func stopStorageStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned:

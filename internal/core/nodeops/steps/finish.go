@@ -27,7 +27,8 @@ func (o *Operation) fail(format string, args ...any) nodeops.State {
 	return o.abandon(o.State.WithFailure(format, args...))
 }
 
-// failInService stops the rollout and ends the operation. An upgrade stays, because a rollback would reboot a node that is back in service.
+// failInService handles harm that shows once the node is back in service, and ends the operation. A config change is investigated or taken back. An
+// upgrade or a reboot only stops the rollout, because a rollback would reboot a node that runs workloads again.
 func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	const remedy = "cordon the Node if its workloads are affected"
 
@@ -45,7 +46,7 @@ func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.Sta
 	return s.End()
 }
 
-// abandon returns the node to service without waiting for storage to heal.
+// abandon gives up the work and returns the node to service. It skips the wait for storage, and the tests that follow a successful change.
 func (o *Operation) abandon(s nodeops.State) nodeops.State {
 	s.Record.Storage = nil
 	s.Record.Passed = false
@@ -71,8 +72,8 @@ func finishWithHook(o *Operation, s nodeops.State) nodeops.State {
 	return finishWithTests(o, s)
 }
 
-// finishWithTests starts the test that is still due, or else ends the operation. These tests need the node back in service, because Longhorn starts
-// no instance manager on a cordoned Node.
+// finishWithTests starts the test that is still due (retest, comparison, canary pod or wait for workloads), or else ends the operation. The tests
+// come after the uncordon, because Longhorn starts no instance manager on a cordoned Node.
 func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 	switch {
 	case mustRetest(o, s):
@@ -102,8 +103,8 @@ func backOff(o *Operation, format string, args ...any) nodeops.State {
 // restoreGrace is how long step Restore runs before an abort skips it.
 const restoreGrace = 30 * time.Second
 
-// abort ends the operation at the user's request, and stops the rollout so that it does not start again. It still undoes a
-// tried config and the cordon, and runs the second hook, unless that step hangs although the Kubernetes API serves.
+// abort ends the operation at the user's request, and stops the rollout so that the work does not start again. It still undoes a config in try mode,
+// uncordons the Node and runs the after-reboot hook. It skips the uncordon or the hook only if that hangs while the Kubernetes API is up.
 func abort(o *Operation) nodeops.State {
 	s := o.State
 	if !s.Record.Cleanup {
@@ -145,7 +146,7 @@ func abort(o *Operation) nodeops.State {
 
 func restoreStep(o *Operation) Decision { return Decision{o.State, Restore{}} }
 
-// afterRestore continues once the Node is uncordoned. It waits for Longhorn to heal if that is needed, but first for the after-reboot hook.
+// afterRestore continues once the Node is uncordoned: first with the after-reboot hook, then with the wait for Longhorn, then with the tests.
 func afterRestore(o *Operation) nodeops.State {
 	if o.State.Record.Hooks.Open() || o.State.Record.Storage == nil || o.Deleting {
 		return finishWithHook(o, o.State)
@@ -163,7 +164,7 @@ func healStep(o *Operation) Decision {
 
 	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.Storage)
 
-	// Healing may depend on that work or that deletion. Each has to pass its own storage verdict.
+	// Longhorn may need the node's next work, or another Machine's deletion, which both wait for this operation. Each gets its own storage check.
 	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.Backoff
 	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
 

@@ -12,14 +12,14 @@ import (
 var (
 	hookDeadline = Deadline{"`hooks.timeoutSeconds`. A Job that fails ends the wait at once", func(o *Operation) time.Duration {
 		if awaitedJob(o).Phase == nodeops.JobFailed {
-			return -1
+			return -1 // overdue at once
 		}
 
 		return o.Settings.HookTimeout()
 	}}
 
 	hookStuck = Consequence{"Stuck", func(o *Operation, cause string) nodeops.State {
-		remedy := "Resolve that, or abort the operation"
+		remedy := "Fix the cause, or abort the operation"
 
 		if phase := awaitedJob(o).Phase; phase == nodeops.JobFailed || phase == nodeops.JobRunning {
 			remedy = "Delete the Job to run it again, or abort the operation"
@@ -91,10 +91,12 @@ func afterHookStep(o *Operation) Decision {
 	return store(afterRestore(&closed))
 }
 
+// hookDone reports whether the hook's Job has succeeded, or the operation has no such hook.
 func hookDone(o *Operation, hook nodeops.Hook) bool {
 	return !o.State.Record.Hooks.Template(hook).IsDefined() || o.Jobs[hook].Phase == nodeops.JobSucceeded
 }
 
+// awaitHook starts the hook's Job if it does not exist, and otherwise waits with the Job's status as the message.
 func awaitHook(o *Operation, hook nodeops.Hook) Decision {
 	job := o.Jobs[hook]
 

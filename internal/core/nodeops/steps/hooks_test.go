@@ -46,7 +46,7 @@ func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
 		"it runs":                {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobRunning), to: "BeforeDrainHook", message: "waiting for Job pre"},
 		"it hangs":               {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobRunning), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Job pre. Delete the Job"},
 		"it fails":               {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobFailed), to: "BeforeDrainHook", stuck: true, message: "Job pre failed. Delete the Job"},
-		"it cannot be read":      {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobUnknown), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Resolve that"},
+		"it cannot be read":      {from: "BeforeDrainHook", given: all(beforeDrain(nodeops.JobUnknown), pastDeadline), to: "BeforeDrainHook", stuck: true, message: "Fix the cause"},
 		"it succeeds":            {from: "BeforeDrainHook", given: beforeDrain(nodeops.JobSucceeded), to: "Prepare"},
 		"it runs after an abort": {from: "AfterRebootHook", given: beforeDrain(nodeops.JobRunning), to: "AfterRebootHook", calls: steps.StopHook{}},
 		"the second fails":       {from: "AfterRebootHook", given: afterReboot(nodeops.JobFailed), to: "AfterRebootHook", stuck: true, message: "Job post failed"},

@@ -39,7 +39,8 @@ func (o *Operation) relevantOutages() nodeops.Outages {
 	})
 }
 
-// investigationOf returns the investigation that some harm needs before the change is blamed, or the zero value if it needs none.
+// investigationOf returns the investigation to run before the change is blamed for the harm, or the zero value if it is blamed at once. Two kinds of
+// harm may have another cause: the loss of an interruptible node, and the first failure of applications on an otherwise healthy node.
 func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	record := &o.State.Record
 	investigation := nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: harm.Problem}
@@ -64,7 +65,7 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	}
 }
 
-// investigateOrBlame has the change undone on this node if the harm needs an investigation, and otherwise taken back on all nodes.
+// investigateOrBlame starts an investigation if the harm may have another cause, and otherwise has the change taken back on all nodes.
 func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	if investigation := investigationOf(o, harm); investigation.Started() {
 		s.History.Trial.Investigation = investigation
@@ -75,7 +76,7 @@ func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeop
 	return blameChange(o, s, harm)
 }
 
-// mustCompare reports whether the operation has left the node without a change that is under investigation.
+// mustCompare reports whether the operation has removed a change under investigation from the node, so that StepCompare is due.
 func mustCompare(o *Operation, s nodeops.State) bool {
 	trial := &s.History.Trial
 	undone := trial.Investigation.Phase == nodeops.InvestigationUndoing && s.Record.Step == nodeops.StepRecover
@@ -107,8 +108,8 @@ func compareStep(o *Operation) Decision {
 	}
 }
 
-// endComparison records which suspects have recovered without the change, and ends the operation. The scheduler then grants the second attempt. A
-// workload that cannot be read stays a suspect.
+// endComparison ends the operation, after which the scheduler grants the second attempt. Workloads that still fail without the change move to
+// Unexplained. Those that have recovered, or cannot be read, stay in Suspects, and the second attempt checks them.
 func endComparison(o *Operation, _ string) nodeops.State {
 	s := o.State
 	investigation := &s.History.Trial.Investigation
@@ -117,7 +118,7 @@ func endComparison(o *Operation, _ string) nodeops.State {
 	investigation.Suspects = slices.DeleteFunc(slices.Clone(investigation.Suspects), func(w nodeops.Workload) bool { return slices.Contains(investigation.Unexplained, w.String()) })
 
 	if len(investigation.Unexplained) > 0 {
-		s = blameSparedObjects(s, investigation.Problem)
+		s = failIfAddedObjectsRemain(s, investigation.Problem)
 	}
 
 	if o.Assessment.TakenBack {
@@ -127,7 +128,7 @@ func endComparison(o *Operation, _ string) nodeops.State {
 	return s.Awaiting(o.Outages.Known()).End()
 }
 
-// withSuspects adds the suspects to the workloads that a second attempt checks. They may be missing, because only available workloads are listed.
+// withSuspects makes a second attempt also check the workloads that failed in the first. The record lists only available ones, so it may lack them.
 func withSuspects(o *Operation, s nodeops.State) nodeops.State {
 	if !o.isSecondAttempt() {
 		return s
@@ -139,8 +140,8 @@ func withSuspects(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. It stops the rollout if
-// the change could not be taken back for that.
+// withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. If the investigation needs a take-back
+// but the node has nothing that can be taken back, the change cannot be tested, and the rollout stops.
 func withCurrentInvestigation(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	untestable := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack

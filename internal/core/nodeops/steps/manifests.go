@@ -34,7 +34,7 @@ func withPendingSync(o *Operation) nodeops.State {
 
 		record.Manifests = nodeops.ManifestProgress{Noted: work.Key}
 		s.History.Sync = sync.Including(s.History.Sync)
-	case o.Proven: // The objects belong to the node that had the change first.
+	case o.Proven: // Another node is healthy with the change and needs its objects, so an undo on this node must not revert them.
 	case o.runsNewConfig() && len(o.Manifests.Objects) > 0:
 		record.Manifests.Tried = o.Manifests.Objects
 	case record.Step == nodeops.StepRecover && len(record.Manifests.Tried) > 0:
@@ -53,7 +53,7 @@ func withPendingSync(o *Operation) nodeops.State {
 	return s
 }
 
-// objectsToRevert returns the objects to revert now. During an investigation, the trial only remembers them.
+// objectsToRevert returns the objects to revert now. During an investigation it returns none, and lists them in the trial's Spared for later.
 func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
 	if trial := &s.History.Trial; trial.Investigation.AwaitsComparison() {
 		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)
@@ -64,8 +64,9 @@ func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef
 	return objects
 }
 
-// blameSparedObjects fails the rollout if a problem outlasts the undo of an investigation while objects that the change added are still in the cluster.
-func blameSparedObjects(s nodeops.State, problem string) nodeops.State {
+// failIfAddedObjectsRemain fails the rollout if the undo for an investigation left objects of the change in the cluster. Callers have seen
+// the problem outlast that undo, so those objects may be its cause.
+func failIfAddedObjectsRemain(s nodeops.State, problem string) nodeops.State {
 	if trial := &s.History.Trial; len(trial.Manifests.Spared) > 0 {
 		s.Failure = cmp.Or(s.Failure, trial.Failure(problem))
 	}
@@ -73,7 +74,7 @@ func blameSparedObjects(s nodeops.State, problem string) nodeops.State {
 	return s
 }
 
-// syncDue reports whether to attempt a pending sync outside StepSync.
+// syncDue reports whether to attempt a pending sync now, outside StepSync. It first gives Talos time to render and download the manifests.
 func syncDue(o *Operation) bool {
 	sync := &o.State.History.Sync
 	if !sync.Pending() || o.Now.Before(sync.Retry) {
@@ -101,6 +102,7 @@ func configIsSettled(o *Operation) bool {
 	}
 }
 
+// syncStep applies the changed manifests, once Talos has had time to download those with a new URL.
 func syncStep(o *Operation) Decision {
 	if o.mustYieldToRevert() {
 		return store(o.abandon(o.State))
@@ -121,7 +123,7 @@ func attemptSync(o *Operation, s nodeops.State) Decision {
 	return Decision{s, SyncManifests{}}
 }
 
-// afterSync continues after a successful sync.
+// afterSync clears the pending sync, which has succeeded. In StepSync, the operation goes on to return the node to service.
 func afterSync(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Sync = nodeops.ManifestSync{}
 
@@ -129,7 +131,7 @@ func afterSync(o *Operation, s nodeops.State) nodeops.State {
 	case nodeops.StepSync:
 		return returnToService(o, s)
 	case nodeops.StepRecover:
-		return s.At(nodeops.StepRecover, o.Now) // The recovery may only begin now.
+		return s.At(nodeops.StepRecover, o.Now) // Restart the deadline, because the node may have needed these manifests to recover.
 	default:
 		return s
 	}
@@ -168,8 +170,8 @@ func unchangedDownloads(o *Operation) []string {
 	return names
 }
 
-// withManifestWorkloads records the workloads that the manifests update, before the first attempt changes them.
-// Those that have no available pod hold up nothing, and the first node checks them later.
+// withManifestWorkloads records the workloads that the manifests update, before the first sync changes them. The operation does not wait for a
+// workload that had no available pod. The first node with the change checks such a workload after its operation instead.
 func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	recorded := slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests })
 
@@ -185,8 +187,8 @@ func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// manifestTrialOf returns the manifest part of a trial: that of an earlier stage, or a new one if the work changes manifests. A Kubernetes upgrade
-// gets none, because it is not worth taking back for a node that it has not reached.
+// manifestTrialOf returns the part of a trial that tracks manifests: that of an earlier stage, or a new one if the work changes manifests. A plain
+// Kubernetes upgrade gets none, so that the failure of a node that it has not reached yet does not take the upgrade back.
 func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
 	earlier.Spared, earlier.RevertedObjects = nil, nodeops.RevertedObjects{}
 
@@ -195,7 +197,7 @@ func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier no
 		return earlier
 	}
 
-	// What the first node has created is new on the others too.
+	// All nodes of a rollout share the first node's start time, so that the objects which it created count as new for them too.
 	trial := nodeops.ManifestTrial{Since: cmp.Or(o.Verdict.ManifestsSince[rollout], nodeops.Stamp(o.Now))}
 
 	for machine, orders := range o.Verdict.Orders {

@@ -48,8 +48,8 @@ func Next(o Operation) Decision {
 	return d
 }
 
-// completeIfEnded updates the history if the new state ends the previous operation. If work that must not be reversed had no effect, it is postponed
-// with a growing delay, because nothing else would keep it from looping.
+// completeIfEnded updates the history if s ends the operation whose record is previous, and otherwise returns s. If final work, such as a take-back,
+// did not change the node's config, it is postponed with a growing delay, because nothing else would keep it from looping.
 func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) nodeops.State {
 	s.History.Repull = s.History.Repull || s.Failure.PulledImages()
 
@@ -64,7 +64,7 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 		s.History.Warned = nodeops.Stamp(o.Now)
 	}
 
-	// A live revert passes the gates anyway, and must not open them for a later stage with a reboot.
+	// History.Changed lets a revert pass the gates that a change may have closed. A live revert must not open them for a later stage that reboots.
 	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
 	if reachedNode && (!work.Reverts() || work.Reboots()) {
 		s.History.Changed = nodeops.Stamp(o.Now)
@@ -115,7 +115,7 @@ func managerIsOffline(o *Operation) bool {
 	return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline)
 }
 
-// waitForNetwork enforces no deadline, and forgets any harm that the start of the outage explains.
+// waitForNetwork waits without a deadline while the manager is offline. It forgets any harm short of a crash, which the lost network may explain.
 func waitForNetwork(o *Operation) Decision {
 	if o.State.Record.Harm.Severity < health.Restarting {
 		o.State.Record.Harm = nodeops.Harm{}
@@ -126,7 +126,7 @@ func waitForNetwork(o *Operation) Decision {
 	return o.wait("Ichor cannot reach any node; check the network of the computer that it runs on")
 }
 
-// enforceDeadline replaces a decision to keep waiting with the consequence of the step's deadline, once that has passed.
+// enforceDeadline applies the step's Overdue consequence if d keeps waiting past the deadline. A decision that leaves or restarts the step stands.
 func enforceDeadline(o *Operation, d Decision) Decision {
 	before, after := &o.State.Record, &d.State.Record
 	if after.Step != before.Step || !after.Since.Equal(before.Since) {
@@ -175,7 +175,7 @@ func isCanceled(o *Operation) bool {
 		return false
 	case o.Granted != record.ID, o.Settings.Hold.Blocks():
 		return true
-	case record.Work.Urgent(): // neither orders nor a failed rollout cancel it
+	case record.Work.Urgent(): // urgent work is exempt from the next case
 	case o.Orders.Urgent, record.Trial != nil && o.Verdict.FailedRollouts[record.Trial.Rollout]:
 		return true
 	}

@@ -38,7 +38,7 @@ type Operation struct {
 	// LastToUpgrade is true if no other control-plane node has a Kubernetes upgrade left. It is set only if StartsChange holds.
 	LastToUpgrade bool
 
-	// Verdict is the last result of Watch, and Orders its part for this Machine.
+	// Verdict is the rollout watch's last evaluation of the whole cluster, and Orders is what it requires of this Machine.
 	Verdict rolloutwatch.Verdict
 	Orders  rolloutwatch.Orders
 
@@ -118,7 +118,7 @@ func (o *Operation) Reads() Reads {
 	case record.Step == nodeops.StepRevert && !record.Work.Reboots():
 		return reads &^ ReadsStorage
 	case record.Step == nodeops.StepVerify && record.Work.Reboots():
-		return reads &^ ReadsOutages // they may need the node back in service
+		return reads &^ ReadsOutages // evicted workloads may not recover until the Node is uncordoned
 	case record.Step == nodeops.StepApply && !checksWorkloads(o):
 		return reads &^ ReadsWorkloads
 	case record.Step == nodeops.StepRetest && !record.Canary.Wanted():
@@ -154,8 +154,8 @@ func (o *Operation) NeedsOnlyPoll(work nodeops.Work) bool {
 	return work.Light() && !o.Disruption.ControlPlane && len(work.Probes) == 0
 }
 
-// NeedsFreshStorage reports whether a decision must be made again from a live storage state: it came from the cache, and does more than wait.
-// evictsPods is true if the drain has pods left to evict. StepDrain is exempt, because the steps around it check the storage.
+// NeedsFreshStorage reports whether the decision must be made again from a live read of Longhorn: it used cached data, and it leaves the step or
+// evicts pods. evictsPods is true if the drain has pods left to evict. StepDrain is exempt, because the steps around it check the storage.
 func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	step := o.State.Record.Step
 	if o.Disruption.Longhorn == nil || !o.Disruption.Longhorn.Cached() || step == nodeops.StepDrain {
@@ -167,20 +167,20 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	return advances || actionIs[Drain](decision.Action) && evictsPods
 }
 
-// whyUnknown is why the node or its desired state could not be read.
+// whyUnknown returns why the node or its desired state could not be read, or "" if both are known.
 func (o *Operation) whyUnknown() string { return cmp.Or(o.Unreachable, o.Unassessed) }
 
-// whyUnsafe is what speaks against disrupting the node now.
+// whyUnsafe returns why the node must not be disrupted now, or "" if that is safe.
 func (o *Operation) whyUnsafe() string {
 	if o.Node.GoingDown {
 		return "the node is installing, rebooting or shutting down"
 	}
 
 	if o.ReadsDefaultEntry() && o.State.Record.Work.Reboots() {
-		return "its default boot entry could not be read"
+		return "the node's default boot entry could not be read"
 	}
 
-	// No Disruption is read for a light change on a worker, which endangers nothing.
+	// Disruption.Work is nil for a change that interrupts nothing on a worker. Such a change has no safety preconditions.
 	if o.Disruption.Work == nil {
 		return o.whyUnknown()
 	}
@@ -190,6 +190,7 @@ func (o *Operation) whyUnsafe() string {
 
 func (o *Operation) elapsed() time.Duration { return o.Now.Sub(o.State.Record.Since) }
 
+// superseded reports whether the user has changed the desired state since the running work started.
 func (o *Operation) superseded() bool {
 	return o.Assessment.Supersedes(o.State.Record.Work.Kind, o.State.Record.Work.Goal)
 }

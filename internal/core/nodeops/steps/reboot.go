@@ -37,6 +37,7 @@ func installStep(o *Operation) Decision {
 	}
 }
 
+// recheckStep reboots the node once that is still safe. It follows the install, or a request to reboot that had no effect.
 func recheckStep(o *Operation) Decision {
 	switch {
 	case o.rebooted():
@@ -79,7 +80,7 @@ func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 		s.Record.Unconfirmed = installed.Unconfirmed
 		s.History.InstalledUpgrade = nil
 
-		// The request may be why the node has booted.
+		// After a failed install, a pending reboot request may be what caused this boot, so the request counts as served.
 		if installed.Failed && o.rebootRequested() {
 			s.History.Rebooted = o.Assessment.Goals[nodeops.KindReboot]
 		}
@@ -100,7 +101,7 @@ func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepVerify, o.Now)
 }
 
-// afterInstall returns the state after the installer has ended without a known failure.
+// afterInstall records that the next boot starts the new image, and goes on to StepRecheck. confirmed is false if the installer's result is unknown.
 func afterInstall(o *Operation, s nodeops.State, confirmed bool) nodeops.State {
 	s.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
 

@@ -15,6 +15,7 @@ import (
 // A repair needs nothing that the failure may have broken. A stuck operation reboots its drained node on request, and gives way to a
 // corrected config or an abort. Whatever it cannot clean up without the Kubernetes API is deferred.
 
+// repairHint returns what the user can do about a node that is stuck.
 func (o *Operation) repairHint() string {
 	if o.Unreachable != "" {
 		return consoleHint(o)
@@ -27,7 +28,8 @@ func (o *Operation) repairHint() string {
 	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), etcdConvertedHint(o))
 }
 
-// bootTimeout shortens the wait for a node that has booted if a service has failed for good, if etcd crashes, or if waiting delays an outage's repair.
+// bootTimeout shortens the wait for a rebooted node if waiting cannot help: a service has failed for good (-1, overdue at once), etcd crashes, or the
+// Kubernetes API is down and either the node's clock is not in sync or a repair is waiting.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
 		return check.GivenUp || check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
@@ -103,8 +105,8 @@ func rebootAgainStep(o *Operation) Decision {
 	return store(s.At(nodeops.StepVerify, o.Now))
 }
 
-// mustDeferCleanup reports whether the uncordon or the after-reboot hook must be left for later: it waits for a Kubernetes API that is down, and
-// thereby holds up an abort or the repair of that API.
+// mustDeferCleanup reports whether the uncordon or the after-reboot hook must be left for later. Both need the Kubernetes API. While the API is down,
+// waiting for them would hold up an abort, or the change that repairs the API.
 func mustDeferCleanup(o *Operation) bool {
 	record := &o.State.Record
 	cleansUp := record.Step == nodeops.StepRestore || record.Step == nodeops.StepAfterHook
@@ -114,7 +116,7 @@ func mustDeferCleanup(o *Operation) bool {
 	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.Cleanup || repairWaits)
 }
 
-// deferCleanup ends the operation, and keeps what StepRestore and the second hook need. The ID is part of the names of the hooks' Jobs.
+// deferCleanup ends the operation, and stores what StepRestore and the after-reboot hook need later. That includes the ID, which names the Jobs.
 func deferCleanup(o *Operation) nodeops.State {
 	s := o.State
 	s.Record.Verified = false

@@ -28,14 +28,14 @@ var (
 	}}
 )
 
-// mustRetest reports whether the operation has left the node without the change that failed on it.
+// mustRetest reports whether the work's change failed a check on this node and has been removed again, so that the check is to be repeated.
 func mustRetest(o *Operation, s nodeops.State) bool {
 	failedHere := s.Failure.Check != "" && s.Failure.Goal == s.Record.Work.Goal
 
 	return failedHere && wentBack(o, &s) && !o.State.Abort && !o.superseded()
 }
 
-// wentBack reports whether the node is as close to its last good config as it can get.
+// wentBack reports whether the node is back on its last good config, as far as that is possible. Without a trial, any config but the new one counts.
 func wentBack(o *Operation, s *nodeops.State) bool {
 	if withoutTrial := s.Record.Trial == nil && !s.Record.Work.TakesBack(); withoutTrial {
 		return o.Node.Active != nil && !o.runsNewConfig()
@@ -94,7 +94,7 @@ func remainingProblem(o *Operation) string {
 	return o.Outages[0].String()
 }
 
-// evaluateRetest ends the retest if the canary passes the check that had failed, and otherwise runs it again until the restart timeout.
+// evaluateRetest ends the retest if the canary pod passes the check that had failed, and otherwise runs the pod again until the restart timeout.
 func evaluateRetest(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	if slices.Contains(result, nodeops.CanaryCheck{Name: s.Failure.Check}) {
 		return endRetest(s, "")
@@ -103,7 +103,7 @@ func evaluateRetest(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 	canary := &s.Record.Canary
 	canary.Cause = "the canary pod could not repeat its check"
 
-	// Nothing is checked in a pod that does not start.
+	// A pod that does not start runs no check, so a failed start also explains why the check did not pass.
 	explains := func(check nodeops.CanaryCheck) bool {
 		return check.Problem != "" && (check.Name == s.Failure.Check || check.Name == nodeops.CanaryStart)
 	}
@@ -119,7 +119,7 @@ func evaluateRetest(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 	return s.At(nodeops.StepRetest, o.Now)
 }
 
-// endRetest ends the operation with what still fails, if anything.
+// endRetest records the result of the retest and ends the operation. An empty problem means that the check has passed.
 func endRetest(s nodeops.State, problem string) nodeops.State {
 	s.Failure.Retest = nodeops.Retest{Passed: problem == "", Problem: prose.Shorten(problem)}
 

@@ -33,7 +33,7 @@ func revertStep(o *Operation) Decision {
 
 		return Decision{s.At(nodeops.StepReboot, o.Now), Reboot{}}
 	case work.Impact == nodeops.ImpactNetwork && !work.TakesBack():
-		return startTry(o, s) // the network may have changed since the node ran these settings, and no way back leads through a lost node
+		return startTry(o, s) // the old network settings may no longer work, and only try mode recovers a node that they cut off
 	default:
 		return Decision{s.WithMessage("restoring the previous config"), Revert{}}
 	}
@@ -63,7 +63,7 @@ func goBack(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRevert, o.Now)
 }
 
-// mustGoBack reports whether the running step must give way to a revert or a take-back, because what it waits for will not come without that.
+// mustGoBack reports whether the running step must give way to a revert or a take-back, without which the step could wait forever.
 func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
@@ -92,7 +92,7 @@ func (o *Operation) mustYieldToRevert() bool {
 	return next.TakesBack() || mustRevert
 }
 
-// withRepairNoted records in the trial whether a revert has ended a symptom that this node had before it.
+// withRepairNoted sets Trial.Repaired if a revert has made this node healthy again. Call it only once the node has passed its checks.
 func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 
@@ -103,12 +103,12 @@ func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// TakesBack reports whether the node's change is to be taken back. The orders can be older than the state.
+// TakesBack reports whether the node's last change is to be taken back. It also checks the current trial, because the orders may predate that trial.
 func (o *Operation) TakesBack() bool {
 	return o.Verdict.TakesBack(&o.State.History.Trial) && o.Orders.TakeBack
 }
 
-// MustKeepActiveConfig reports whether the active config becomes the last good one, which must be stored before the decision's action.
+// MustKeepActiveConfig reports whether the executor must save the active config as the last good config before it performs the decision's action.
 func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	trial := d.State.Record.Trial
 	appliesConfig := actionIs[Try](d.Action) || actionIs[Reboot](d.Action)
@@ -116,12 +116,12 @@ func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
 }
 
-// canTakeBack reports whether harm that the running work does can be taken back.
+// canTakeBack reports whether Ichor may take the running work back: it has a trial, is not final, and the user does not insist on it.
 func (o *Operation) canTakeBack() bool {
 	return o.State.Record.Trial != nil && !o.State.Record.Final() && !o.Verdict.Insisted
 }
 
-// blameChange stops the rollout of the running work, and has it taken back on all nodes.
+// blameChange stops the rollout of the running work. If the change can be taken back, it marks the rollout as failed, so that all nodes go back.
 func blameChange(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	s = withFailedCheck(o, s, harm)
 	if o.canTakeBack() {
@@ -147,7 +147,7 @@ func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.S
 	return s
 }
 
-// withTrialTakenBack closes the node's trial. The change no longer counts as proven by the node.
+// withTrialTakenBack marks the node's last change as taken back. The node then no longer counts as evidence that the change is harmless.
 func withTrialTakenBack(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible

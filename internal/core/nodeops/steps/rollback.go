@@ -22,9 +22,10 @@ func (o *Operation) VerifiesEtcdUpgrade() bool {
 	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && record.Step == nodeops.StepVerify
 }
 
+// rollbackStep waits until the node has rebooted after the Rollback call.
 func rollbackStep(o *Operation) Decision {
 	if o.rebooted() {
-		// Unless the user had to reboot the node, the call has had its effect, even if its response was lost.
+		// The reboot shows that the call has switched the default entry, unless the step was stuck, in which case the user may have rebooted.
 		if !o.State.Record.Stuck {
 			o.State.History.Replaced = nodeops.Replaced{}
 		}
@@ -35,7 +36,7 @@ func rollbackStep(o *Operation) Decision {
 	return store(o.State)
 }
 
-// rollbackObstacle returns why an upgrade is not rolled back, with what to do instead, or "" if it can be.
+// rollbackObstacle returns "" if the work is an upgrade that can be rolled back now. If not, it returns advice for the user, the reason, or both.
 func rollbackObstacle(o *Operation) string {
 	record := &o.State.Record
 	upgraded := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == "" && o.Node.Meets(record.Work.Target)
@@ -95,8 +96,8 @@ func (o *Operation) ReadsDefaultEntry() bool {
 	return o.Node.BootID != "" && o.Node.System == replaced.System && o.Node.BootID != replaced.BootID
 }
 
-// currentReplaced updates the record of the image that the last upgrade was to replace. It clears the record once the default boot entry is known to
-// be right, and otherwise notes whether the default is the other image.
+// currentReplaced returns History.Replaced, updated with what the node shows now. That record names the image that the last upgrade was to replace.
+// It is cleared once the default boot entry is known to be right. Its NotDefault is set if the node runs the old image but would boot the new one.
 func currentReplaced(o *Operation) nodeops.Replaced {
 	replaced, record := o.State.History.Replaced, &o.State.Record
 
@@ -108,7 +109,7 @@ func currentReplaced(o *Operation) nodeops.Replaced {
 	switch {
 	case o.Node.BootID == "": // the node is unreachable
 	case o.Node.System != replaced.System && !o.Node.UKI:
-		return nodeops.Replaced{} // The new image boots, and with GRUB, talosctl rollback would look like a start from the menu.
+		return nodeops.Replaced{} // The new image boots. With GRUB, a later talosctl rollback would be mistaken for a choice in the boot menu.
 	case o.Node.System != replaced.System:
 		replaced.NotDefault = false
 	case !o.ReadsDefaultEntry(), o.DefaultEntry == nodeops.DefaultUnread: // nothing new is known
@@ -139,8 +140,8 @@ func startRollback(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepRollback, o.Now), Rollback{}}
 }
 
-// handleWrongImage handles a node that did not boot the target of its upgrade. It stops the rollout, unless the installer may never have run. If the
-// user chose the old image in the boot menu, it makes that the default while the node is still drained.
+// handleWrongImage handles a node that did not boot the image of its upgrade. It stops the rollout, unless the installer may never have run. If the
+// user chose the old image in the boot menu, it makes the old image the default while the node is still drained.
 func handleWrongImage(o *Operation) Decision {
 	s, target := o.State, o.State.Record.Work.Target
 
@@ -148,7 +149,7 @@ func handleWrongImage(o *Operation) Decision {
 	case o.ReadsDefaultEntry():
 		return o.wait("waiting to read the node's default boot entry")
 	case s.History.Replaced.NotDefault:
-		s = s.WithFailure("the node did not start with Talos %s, and was booted from its previous entry; its console shows why", target)
+		s = s.WithFailure("the node did not start with Talos %s, and was booted from its previous entry; check the node's console for the cause", target)
 
 		if !o.Settings.Hold.Blocks() && !o.Disruption.CheckEtcd().Blocks() {
 			return startRollback(o, s)
@@ -160,12 +161,14 @@ func handleWrongImage(o *Operation) Decision {
 	return store(s.At(nodeops.StepRecover, o.Now))
 }
 
+// adviceIfDefaultUnknown returns a sentence to append if Ichor could not tell whether the running, old image is the default boot entry, or else "".
 func adviceIfDefaultUnknown(o *Operation) string {
 	if o.State.History.Replaced == (nodeops.Replaced{}) {
 		return ""
 	}
 
-	return ". Only if you chose that entry in the boot menu, make it the default with " + prose.Talosctl(o.Node.Address, "rollback")
+	return ". Only if you chose Talos " + o.Node.System.String() + " in the boot menu, make it the default with " +
+		prose.Talosctl(o.Node.Address, "rollback") + ". In any other case, that command switches to Talos " + o.State.Record.Work.Target.String() + " again"
 }
 
 // consoleHint tells the user how to start a node that does not respond.
@@ -179,17 +182,16 @@ func consoleHint(o *Operation) string {
 		return powerCycle
 	}
 
-	// The menu does not show schematics, and preselects the new image.
 	entry := "Talos " + record.Before.System.Version
 	if record.Before.System.Version == record.Work.Target.Version {
-		entry = "the " + entry + " that is not preselected"
+		entry = "the " + entry + " that is not preselected" // the menu does not show schematics, and preselects the new image
 	}
 
 	return powerCycle + ". If the new image does not boot, choose the previous entry in the boot menu, " + entry + ", which Ichor then makes the default again"
 }
 
-// mustDropFallback reports whether Talos could go back to an image that cannot read etcd's data. It does that by itself if the boot fails,
-// at the latest after 70 minutes. A node that becomes ready drops its fallback itself.
+// mustDropFallback reports whether Talos must be kept from falling back to an image that may not read etcd's data. Talos falls back by itself if a
+// boot fails, after at most 70 minutes. It removes the fallback once the node is ready, so only a node that stays unready needs this.
 func mustDropFallback(o *Operation) bool {
 	record := &o.State.Record
 	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout

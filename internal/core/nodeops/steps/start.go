@@ -40,6 +40,7 @@ func refreshedState(o *Operation) nodeops.State {
 	return s
 }
 
+// rolledBackLater reports whether the node was upgraded successfully to the image that is still desired, but now runs another image.
 func rolledBackLater(o *Operation) bool {
 	goal := o.State.History.Upgraded
 
@@ -48,7 +49,7 @@ func rolledBackLater(o *Operation) bool {
 
 // decideWhileIdle decides for a Machine on which no operation runs.
 func decideWhileIdle(o *Operation) Decision {
-	// The assessment is for the later trial, so nothing else is decided from it.
+	// An earlier change has failed, so its trial becomes the current one. The assessment was made for the later trial, so decide nothing else now.
 	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
 		o.State.History.Trial = trial
 
@@ -68,7 +69,7 @@ func decideWhileIdle(o *Operation) Decision {
 func takeGrant(o *Operation, s nodeops.State) Decision {
 	work := o.Assessment.Work
 
-	// The scheduler decides whether work is urgent, and the ID of its grant tells.
+	// The scheduler decides whether work is urgent, which changes the operation's ID. If the granted ID differs, test the urgent variant below.
 	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
 
 	finalRevert := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)
@@ -89,9 +90,9 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 	o.State = startOperation(o, s, work)
 	o.State = checkPlacement(o)
 
-	// StepApply would read nothing for such a change, and skipping it saves a write on every node of a large fleet.
-	checksWorkloads := checksWorkloads(o) && (!o.Proven || o.isSecondAttempt())
-	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !checksWorkloads {
+	// If StepApply needs no more than the poll, run it now instead of storing it first. That saves a write on every node of a large fleet.
+	readsWorkloads := checksWorkloads(o) && (!o.Proven || o.isSecondAttempt())
+	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !readsWorkloads {
 		o.Disruption.Work = &o.State.Record.Work
 
 		return enforceDeadline(o, applyStep(o))
@@ -107,8 +108,7 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 		work.Probes = nil
 	}
 
-	// A pull from every node could exhaust a registry's rate limit.
-	if o.Proven {
+	if o.Proven { // An image pull probe from every node could exhaust a registry's rate limit.
 		work.Probes = slices.DeleteFunc(slices.Clone(work.Probes), func(name string) bool { return name == health.ProbeImagePull })
 	}
 
@@ -171,13 +171,13 @@ func (o *Operation) StartsChange() bool {
 func checkPlacement(o *Operation) nodeops.State {
 	const problem = "with the new labels and taints, no Node can run these workloads"
 
-	s := o.State.WithWarning("the new labels and taints are not checked", o.PlacementUnknown)
+	s := o.State.WithWarning("the new labels and taints are not checked", o.PlacementUnknown) // WithWarning does nothing if the detail is empty
 
 	if len(o.Stranded) == 0 || !o.canTakeBack() {
-		return s.WithWarning(problem, prose.Names(o.Stranded))
+		return s.WithWarning(problem, prose.Names(o.Stranded)) // likewise, no warning unless a workload is stranded
 	}
 
-	// The trial ties the failure to its rollout, so that the nodes that already have the change lose it.
+	// The trial ties the failure to its rollout, so that the change is taken back on the nodes that already have it.
 	s.History.Trial = *s.Record.Trial
 
 	return blameChange(o, s, nodeops.Harm{Problem: problem + ": " + prose.Names(o.Stranded), Check: health.CheckWorkloads}).End()

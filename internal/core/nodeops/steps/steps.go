@@ -13,36 +13,18 @@ import (
 // Reads is the set of things that a step decides from, beside the node's poll and assessment.
 type Reads uint
 
+// What a step can read.
 const (
-	// ReadsControlPlane is etcd and the API servers, for a control-plane node.
-	ReadsControlPlane Reads = 1 << iota
-
-	// ReadsStorage is Longhorn.
-	ReadsStorage
-
-	// ReadsDrain is the Node's cordon, pods and volumes.
-	ReadsDrain
-
-	// ReadsInstaller is whether an installer is running.
-	ReadsInstaller
-
-	// ReadsHealth is the node's health checks. They need ReadsControlPlane.
-	ReadsHealth
-
-	// ReadsVIP is whether the node holds a virtual IP.
-	ReadsVIP
-
-	// ReadsHooks is the Jobs of the record's hooks, or the templates if the record has none yet. A deleted Machine reads them too.
-	ReadsHooks
-
-	// ReadsCanary is the canary's current run.
-	ReadsCanary
-
-	// ReadsWorkloads is the available workloads that the step is about to affect.
-	ReadsWorkloads
-
-	// ReadsOutages is which of the record's workloads are unavailable.
-	ReadsOutages
+	ReadsControlPlane Reads = 1 << iota // etcd and the API servers, for a control-plane node
+	ReadsStorage                        // Longhorn
+	ReadsDrain                          // the Node's cordon, pods and volumes
+	ReadsInstaller                      // whether an installer is running
+	ReadsHealth                         // the node's health checks, which also need ReadsControlPlane
+	ReadsVIP                            // whether the node holds a virtual IP
+	ReadsHooks                          // the hooks' Jobs, or their CronJobs until the record has hooks; also read for a deleted Machine
+	ReadsCanary                         // the canary pod's current run
+	ReadsWorkloads                      // the available workloads that the step is about to affect
+	ReadsOutages                        // which of the record's workloads are unavailable
 )
 
 // Has reports whether the set includes another.
@@ -52,7 +34,7 @@ func (r Reads) Has(other Reads) bool { return r&other != 0 }
 type Rules struct {
 	Step nodeops.Step
 
-	// Purpose describes run, which decides what to do now.
+	// Purpose describes the step for the manual. run decides what the step does now.
 	Purpose string
 	run     func(*Operation) Decision
 
@@ -69,13 +51,13 @@ type Rules struct {
 	Next []nodeops.Step
 }
 
-// Deadline is a time limit with its description.
+// Deadline is a step's time limit, with its description for the manual. A negative limit means that the step is overdue at once.
 type Deadline struct {
 	Text string
 	of   func(*Operation) time.Duration
 }
 
-// Consequence is what follows a deadline, with its description. Its cause is what the step was waiting for.
+// Consequence is what follows a missed deadline, with its description for the manual. The cause is what the step was waiting for.
 type Consequence struct {
 	Text  string
 	apply func(o *Operation, cause string) nodeops.State
@@ -87,13 +69,13 @@ var First = []nodeops.Step{nodeops.StepPull, nodeops.StepCanaryBefore, nodeops.S
 // All is the state machine of an operation. docs/node-operations.md is generated from it.
 var All = []Rules{{
 	Step: nodeops.StepPull, run: pullStep,
-	Purpose:    "Pull the new images, afresh after a failed attempt, and test the time servers before a Talos upgrade. If that fails or a pull takes more than 25 minutes, the work is postponed.",
+	Purpose:    "Pull the new images, replacing the copies of a failed attempt. Before a Talos upgrade, also test the time servers. If either fails or a pull takes more than 25 minutes, the work is postponed.",
 	Cancelable: true,
 	Deadline:   pullTimeout, Overdue: postponed("the pull did not finish; check the node's access to the registry"),
 	Next: []nodeops.Step{nodeops.StepCanaryBefore, nodeops.StepBeforeHook, nodeops.StepPrepare, nodeops.StepApply, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCanaryBefore, run: canaryBeforeStep,
-	Purpose:    "If the node is to run the [canary pod](how-to/canary.md), run it and record what works.",
+	Purpose:    "If the node is to run the [canary pod](how-to/canary.md), run it and record which of its checks pass before the change.",
 	Reads:      ReadsControlPlane | ReadsCanary,
 	Cancelable: true,
 	Deadline:   canaryDeadline, Overdue: canarySkipped,
@@ -107,7 +89,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepPrepare, nodeops.StepAfterHook, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepPrepare, run: prepareStep,
-	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the state to return to.",
+	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the health, workloads and storage that the node must regain after its reboot.",
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
@@ -128,7 +110,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepStopStorage, nodeops.StepRestore},
 }, {
 	Step: nodeops.StepStopStorage, run: stopStorageStep,
-	Purpose:    "Check again, then evict Longhorn's pods.",
+	Purpose:    "Check again that the reboot is safe, then evict Longhorn's pods.",
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
@@ -141,7 +123,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepRecheck, nodeops.StepVerify, nodeops.StepRestore},
 }, {
 	Step: nodeops.StepRecheck, run: recheckStep,
-	Purpose:    "Check again before the reboot.",
+	Purpose:    "Check again that the reboot is safe, then request it.",
 	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
@@ -160,7 +142,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepMoveVIP, nodeops.StepTry, nodeops.StepVerify, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepMoveVIP, run: moveVIPStep,
-	Purpose:    "Hand the virtual IP to another control-plane node. If it returns twice, the change is taken back.",
+	Purpose:    "Hand the virtual IP to another control-plane node. If the node still holds it after two attempts, the change is taken back.",
 	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
 	Cancelable: true,
 	Deadline:   restartTimeout, Overdue: postponed("the virtual IP could not be moved off the node"),
@@ -173,19 +155,19 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepUndo, nodeops.StepVerify, nodeops.StepRecover, nodeops.StepSync, nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepUndo, run: undoStep,
-	Purpose:  "Revert to the previous config, or wait until Talos has.",
+	Purpose:  "Revert to the previous config, or wait until Talos reverts it at the end of try mode.",
 	Deadline: undoTimeout, Overdue: stuck("Power-cycle the node to boot its previous config"),
 	Next: []nodeops.Step{nodeops.StepRecover, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRevert, run: revertStep,
-	Purpose:    "Revert to an earlier config, or begin a [repair](how-to/upgrade.md#repair-a-node), through the Talos API alone, unless the cluster depends on the node.",
+	Purpose:    "Revert to an earlier config, or begin a [repair](how-to/upgrade.md#repair-a-node). This needs only the Talos API. It waits while the cluster cannot do without the node.",
 	Reads:      ReadsControlPlane | ReadsStorage,
 	Cancelable: true,
 	Deadline:   tryTimeout, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepVerify, run: verifyStep,
-	Purpose:  "Wait until the node runs the target and has stayed healthy. If the previous image may not read etcd's data, remove Talos' own fallback to it.",
+	Purpose:  "Wait until the node runs the new image or config and has stayed healthy. If the previous image may not read etcd's data, keep Talos from falling back to that image.",
 	Reads:    ReadsControlPlane | ReadsHealth | ReadsOutages,
 	Deadline: shortenedAfterBoot(verification), Overdue: rolledBackOrStuck,
 	Next: []nodeops.Step{nodeops.StepSync, nodeops.StepRestore, nodeops.StepRollback, nodeops.StepRebootAgain, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepEnd},
@@ -209,11 +191,11 @@ var All = []Rules{{
 	Step: nodeops.StepSync, run: syncStep,
 	Purpose:  "Update the objects of Talos' own manifests, and of the inline and extra manifests that have changed.",
 	Reads:    ReadsWorkloads,
-	Deadline: readyUnlessSuperseded, Overdue: stuckUnlessCorrected("Resolve that, correct the change, or abort the operation"),
+	Deadline: readyUnlessSuperseded, Overdue: stuckUnlessCorrected("Fix the cause, correct the change, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepRestore, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepRestore, run: restoreStep,
-	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas. Deferred cleanup starts here.",
+	Purpose:  "Uncordon the Node unless you had cordoned it, and end the eviction of replicas. A cleanup that had to wait for the Kubernetes API starts at this step.",
 	Deadline: readyTimeout, Overdue: stuck("Restore access to the workload cluster, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepAfterHook, nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
@@ -224,14 +206,14 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRevert, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepHeal, run: healStep,
-	Purpose: "Wait until Longhorn has recovered. The Machine can be remediated again. The rollout stops if a disk has changed, " +
-		"or if the node's next change (after the retry delay) or a deletion (after `readyTimeoutSeconds`) may be what Longhorn needs.",
+	Purpose: "Wait until Longhorn has recovered. From this step on, Cluster API may remediate the Machine again. The rollout stops if a disk has changed. " +
+		"It also stops to make way for what Longhorn may need: the node's next change (after the retry delay), or a Machine's deletion (after `readyTimeoutSeconds`).",
 	Reads:    ReadsStorage,
 	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCanaryAfter, run: canaryAfterStep,
-	Purpose:  "Run the canary pod again. If what worked before fails three times, the rollout stops, and a config change is taken back.",
+	Purpose:  "Run the canary pod again. If a check that passed before the change fails in three runs, the rollout stops, and a config change is taken back.",
 	Reads:    ReadsControlPlane | ReadsCanary,
 	Deadline: canaryDeadline, Overdue: canaryUnserved,
 	Next: []nodeops.Step{nodeops.StepWorkloads, nodeops.StepEnd},
@@ -243,7 +225,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCompare, run: compareStep,
-	Purpose:  "Once a config change that is [under investigation](take-back-reference.md#when-only-an-application-fails) is off the node, wait for the workloads that failed.",
+	Purpose:  "Once a config change that is [under investigation](take-back-reference.md#when-only-an-application-fails) is off the node, see whether the workloads that failed recover without it.",
 	Reads:    ReadsOutages,
 	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", endComparison},
 	Next: []nodeops.Step{nodeops.StepEnd},
@@ -272,7 +254,7 @@ var (
 	tryTimeout = Deadline{"The try timeout", func(o *Operation) time.Duration { return o.Timing.TryTimeout }}
 
 	// A confirmation that arrived after Talos' own timer would apply the config again, without a check.
-	confirmation = Deadline{"The try or restart timeout, less the call grace period", func(o *Operation) time.Duration {
+	confirmation = Deadline{"The time in try mode (the try or restart timeout), minus the call grace period", func(o *Operation) time.Duration {
 		return o.tryTimeout() - o.Timing.Grace
 	}}
 
@@ -280,7 +262,7 @@ var (
 		return o.tryTimeout() + o.Settings.ReadyTimeout
 	}}
 
-	// Volumes take a moment to reattach, but recovery may need this node's replicas or another Machine's deletion.
+	// An unsafe reboot gets a short wait, in which volumes can reattach. A long wait could block a recovery that needs this node or the lease.
 	drainedWait = Deadline{
 		"`drain.timeoutSeconds`. While the reboot is unsafe, at most the retry delay, or the call grace period if a deletion needs the lease",
 		func(o *Operation) time.Duration {
@@ -295,7 +277,7 @@ var (
 		},
 	}
 
-	readyUnlessSuperseded = Deadline{"`readyTimeoutSeconds`, or the try timeout once you have changed the target", func(o *Operation) time.Duration {
+	readyUnlessSuperseded = Deadline{"`readyTimeoutSeconds`, or the try timeout once you have changed the desired image or config", func(o *Operation) time.Duration {
 		if o.superseded() {
 			return min(o.Settings.ReadyTimeout, o.Timing.TryTimeout)
 		}
@@ -316,9 +298,9 @@ var (
 		},
 	}
 
-	// The next change must not start while the components still restart, or its checks would excuse them.
+	// The next change must not start while the components still restart, or it would count their failures as older than itself and ignore them.
 	recovery = Deadline{
-		"`readyTimeoutSeconds`, or the restart timeout once you have changed the target. After `Revert`, the try or restart timeout",
+		"`readyTimeoutSeconds`, or the restart timeout once you have changed the desired image or config. After `Revert`, the try or restart timeout",
 		func(o *Operation) time.Duration {
 			switch work := o.State.Record.Work; {
 			case work.Urgent():
@@ -346,12 +328,12 @@ var (
 		return o.postponeFor(o.State, o.Timing.Grace, "%s", cause)
 	}}
 
-	drainUndone = Consequence{"The drain is canceled, and the work postponed. A blocked drain waits twice as long each time", func(o *Operation, cause string) nodeops.State {
+	drainUndone = Consequence{"The drain is canceled, and the work postponed. If the drain itself timed out, the delay doubles with each attempt", func(o *Operation, cause string) nodeops.State {
 		if o.whyUnsafe() != "" {
 			return o.postpone("the drain was canceled: %s", cause)
 		}
 
-		return backOff(o, "the drain timed out after %s and was canceled: %s. Resolve that, or set drain.skipSelectors or drain.timeoutSeconds",
+		return backOff(o, "the drain timed out after %s and was canceled: %s. Fix the cause, or set drain.skipSelectors or drain.timeoutSeconds",
 			o.Settings.DrainTimeout, cause)
 	}}
 
@@ -380,11 +362,11 @@ var (
 	undone = Consequence{"The change is reverted. The rollout stops, unless the failure needs an investigation", undoUnconfirmed}
 
 	rolledBackOrStuck = Consequence{
-		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. Otherwise stuck until you correct the change",
+		"A config change is taken back, an upgrade is rolled back if that is safe, and the rollout stops. If neither is possible, stuck until you correct the change",
 		handleNotReady,
 	}
 
-	// A node may need the other nodes to go back too.
+	// After a revert, the node may recover only once the other nodes have reverted too, so the operation ends and releases the lease.
 	notRecovered = Consequence{"Stuck until you correct the change. After `Revert`, the operation ends", func(o *Operation, cause string) nodeops.State {
 		if o.State.Record.Work.Urgent() {
 			return o.abandon(o.State)
@@ -394,7 +376,6 @@ var (
 	}}
 )
 
-// shortenedAfterBoot applies bootTimeout to a deadline.
 func shortenedAfterBoot(deadline Deadline) Deadline {
 	return Deadline{
 		deadline.Text + ". After a boot, [less](upgrade-reference.md#rollbacks) if a service has failed",
@@ -414,7 +395,7 @@ func stuck(remedy string) Consequence {
 	}}
 }
 
-// stuckUnlessCorrected gives the lease to the next operation if that may repair the node.
+// stuckUnlessCorrected is like stuck, but fails the operation if the user has made a change that may repair the node, so that this change can start.
 func stuckUnlessCorrected(remedy string) Consequence {
 	return Consequence{"Stuck until you correct the change", func(o *Operation, cause string) nodeops.State {
 		if o.nextWorkMayRepair() {

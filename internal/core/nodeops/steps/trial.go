@@ -9,7 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 )
 
-// trialOf returns the trial that some work starts or continues, or nil if the work has none. A later stage inherits from the stage before it.
+// trialOf returns the trial, the record that lets Ichor take a config change back, which the work starts or continues. It is nil for work that is
+// never taken back. A later stage of a change inherits the rollout and the last good config from the stage before it.
 func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
 		return nil
@@ -25,7 +26,7 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	last := o.State.History.Trial
 	laterStage := last.Includes(&work) && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
 
-	// After a final stage, the config before it is the harmful one, and no later stage may go back to it.
+	// A final stage has replaced a harmful config. A stage that can be taken back must not inherit that config as the one to go back to.
 	if laterStage && (!last.Final || trial.Final) {
 		trial.Rollout = last.Rollout
 		trial.Previous = last.Previous
@@ -55,12 +56,12 @@ func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage 
 	return last.Investigation.Phase == nodeops.InvestigationRepeated && laterStage
 }
 
-// trialsStillWatched returns the node's trials that stay watched when it gets some later work. Work that may be the user's repair ends their watch.
+// trialsStillWatched returns the node's earlier changes that can still be taken back after it gets the work: none if the work may be a user's repair.
 func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
 	mayRepair := work.Urgent() || work.Reverts() && !work.Contained || o.Orders.Failing || o.Verdict.Suspect != ""
 
-	// The harm of a later change must not cost the cluster objects that it has come to need, such as a new CNI.
+	// If this work did harm, an earlier change of manifests could be taken back for it, which would delete needed objects, such as a new CNI.
 	risksManifests := work.Kind == nodeops.KindConfig && !work.Contained && !last.LastManifests().Since.IsZero()
 
 	if mayRepair || risksManifests {
@@ -72,7 +73,8 @@ func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	return o.Verdict.StillWatched(last)
 }
 
-// withCarriedTrial moves an idle Machine's trial to the goal of a later edit, so that it stays watched until that edit reaches the node.
+// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. An edit normally ends the watch, because it
+// supersedes the trial's goal. So the trial adopts the new goal until the edit reaches the node.
 func withCarriedTrial(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	undisputed := trial.TakenBack || !trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout]

@@ -11,7 +11,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// allChecks returns all checks of the node.
 func (o *Operation) allChecks() health.Checks {
 	checks := slices.Clone(o.Health)
 
@@ -22,7 +21,7 @@ func (o *Operation) allChecks() health.Checks {
 	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, volumesCheck(o), workloadsCheck(o))
 }
 
-// volumesCheck requires the volumes that the work adds or edits, on every node, because each has its own disks.
+// volumesCheck fails until the volumes that the work adds or edits are ready. It applies to every node, because each node has its own disks.
 func volumesCheck(o *Operation) health.Check {
 	work := &o.State.Record.Work
 	if len(work.Volumes) == 0 || work.Urgent() || !o.runsNewConfig() {
@@ -34,10 +33,9 @@ func volumesCheck(o *Operation) health.Check {
 		return health.Check{Name: health.CheckVolumes}
 	}
 
-	// Another volume's failure keeps Talos from creating these.
 	for _, other := range o.Node.Volumes {
 		if other.Failed() && !slices.Contains(work.Volumes, other.ID) {
-			wanted = append(wanted, other)
+			wanted = append(wanted, other) // any failed volume keeps Talos from creating the wanted ones, so report it too
 		}
 	}
 
@@ -62,7 +60,7 @@ func withBaseline(o *Operation) nodeops.State {
 func (o *Operation) requiredChecks() health.Checks {
 	switch record := &o.State.Record; {
 	case record.Work.Urgent() && record.Step == nodeops.StepTry:
-		return nil // only the loss of the Talos API undoes it
+		return nil // urgent work in try mode is undone only if the node becomes unreachable
 	case record.Work.Urgent():
 		return o.allChecks()
 	case record.Work.Kind == nodeops.KindConfig:
@@ -72,7 +70,7 @@ func (o *Operation) requiredChecks() health.Checks {
 	}
 }
 
-// worstProblem returns the worst of the required checks.
+// worstProblem returns the most severe failure among the required checks. Its Problem is empty if the node is reachable and passes them all.
 func (o *Operation) worstProblem() health.Check {
 	if o.Unreachable != "" {
 		return health.Check{Problem: o.Unreachable}
@@ -83,7 +81,7 @@ func (o *Operation) worstProblem() health.Check {
 
 // healthyPeriod is how long the node must pass its checks without a restart.
 func healthyPeriod(o *Operation) time.Duration {
-	// The first node of a pool has other workloads than the node that has proved the change.
+	// A node that runs the canary pod, such as the first of its pool, may have other workloads than the node that is healthy with the change.
 	proven := o.Proven && !o.State.Record.Canary.Wanted()
 
 	switch work := &o.State.Record.Work; {
@@ -98,13 +96,13 @@ func healthyPeriod(o *Operation) time.Duration {
 	case work.Reboots():
 		return 0
 	case checksStaticPods(o) && !work.Light():
-		return o.Timing.Stability // the kubelet has yet to fetch them
+		return o.Timing.Stability // the kubelet needs time to fetch the user's static pods
 	default:
 		return o.Timing.Settle
 	}
 }
 
-// trackHealthyPeriod records that the node passes its checks, and reports whether it has for long enough.
+// trackHealthyPeriod reports whether the node has passed its checks for long enough. Call it only while they pass. A restart begins a new period.
 func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	s := o.State
 
@@ -123,7 +121,7 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	}
 
 	if heartbeat := checks.Heartbeat(); heartbeat != "" && heartbeat == s.Record.Healthy.Heartbeat {
-		s.Record.Harm = nodeops.Harm{Problem: "its kubelet has not reached the Kubernetes API since the change"}
+		s.Record.Harm = nodeops.Harm{Problem: "the node's kubelet has not reached the Kubernetes API since the change"}
 
 		return s.WithMessage("%s", s.Record.Harm.Problem), false
 	}
@@ -131,7 +129,7 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	return s, true
 }
 
-// afterPassing continues after the node has passed its checks. The change counts as proven for other nodes only if this one is fully healthy.
+// afterPassing continues after the node has passed its required checks. Only a fully healthy node is Verified, which gives later nodes fewer checks.
 func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
 	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
@@ -185,7 +183,7 @@ func verifyStep(o *Operation) Decision {
 func recoverStep(o *Operation) Decision {
 	if problem := o.worstProblem().Problem; problem != "" {
 		if o.elapsed() > o.Timing.RecoveryTime(o.State.Record.Work) {
-			o.State = blameSparedObjects(o.State, problem)
+			o.State = failIfAddedObjectsRemain(o.State, problem)
 		}
 
 		return restartKubeletIfPodEnded(o, whileUnhealthy(o, "waiting for the node to recover: %s", problem))
@@ -201,14 +199,14 @@ func recoverStep(o *Operation) Decision {
 	}
 }
 
-// maxReadmissions is how often one operation restarts the kubelet for a static pod.
-const maxReadmissions = 3
+// maxKubeletRestarts is how often one operation restarts the kubelet for a static pod.
+const maxKubeletRestarts = 3
 
 // restartKubeletIfPodEnded restarts the kubelet, a few times, if it has rejected a static pod. A starting kubelet admits pods by its Node's status,
 // which may still have the allocatable resources of the harmful config, and it never looks at a rejected pod again.
 func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 	attempt := s.Record.Readmissions + 1
-	due := attempt <= maxReadmissions && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
+	due := attempt <= maxKubeletRestarts && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
 
 	if !due || !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Ended }) {
 		return store(s)

@@ -18,7 +18,7 @@ var (
 	workloadsDeadline = Deadline{"`drain.workloadsTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.WorkloadsTimeout }}
 
 	workloadsLost = Consequence{
-		"If the operation may have caused the outage, the rollout stops. A config change is [tested](take-back-reference.md#when-only-an-application-fails) first. " +
+		"If the operation may have caused the outage, the rollout stops. A config change is [investigated](take-back-reference.md#when-only-an-application-fails) first. " +
 			"For any other outage, the plan only names the workloads",
 		giveUpOnWorkloads,
 	}
@@ -27,8 +27,8 @@ var (
 // checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
 func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
 
-// workloadsCheck is the part of the node's health that concerns its workloads. An application counts only in try mode, and only if no pod can start.
-// Other outages are awaited later, so that busy applications cannot keep a node from ever being healthy.
+// workloadsCheck fails for an outage that needs no further evidence, such as of a static pod. An application counts only in try mode, and only if
+// none of its pods is starting. StepWorkloads waits for the rest, so that busy applications cannot keep a node from ever being healthy.
 func workloadsCheck(o *Operation) health.Check {
 	return checkOfOutages(slices.DeleteFunc(o.relevantOutages(), func(outage nodeops.Outage) bool {
 		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
@@ -54,7 +54,7 @@ func confirmWithWorkloads(o *Operation, s nodeops.State) Decision {
 	return store(s.WithMessage("%s", s.Record.Harm.Problem))
 }
 
-// checkOfOutages fails for the worst outage. A pod that is starting gets as much time as the node's own services.
+// checkOfOutages returns a check that fails with the worst outage. If no pod is starting, the check gets only the short tolerance of a probe.
 func checkOfOutages(outages nodeops.Outages) health.Check {
 	check := health.Check{Name: health.CheckWorkloads}
 	if outage, found := outages.Worst(); found {
@@ -69,7 +69,7 @@ func checksStaticPods(o *Operation) bool {
 	return slices.ContainsFunc(o.State.Record.Workloads, func(w nodeops.Workload) bool { return w.Kind == nodeops.KindStaticPod })
 }
 
-// recreatable leaves out the Pods that nothing is known to create again.
+// recreatable returns the workloads that can come back after an eviction: all but the Pods that no known operator creates again.
 func recreatable(workloads []nodeops.Workload) []nodeops.Workload {
 	return slices.DeleteFunc(slices.Clone(workloads), func(w nodeops.Workload) bool { return w.Kind == nodeops.KindPod && w.Operator == "" })
 }
@@ -117,7 +117,7 @@ func workloadsStep(o *Operation) Decision {
 	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
 }
 
-// mayRepairWorkloads reports whether the user has edited or deleted a change that explains an outage.
+// mayRepairWorkloads reports whether the running change may have caused an outage, and the user has since edited or deleted that change.
 func mayRepairWorkloads(o *Operation) bool {
 	return len(o.relevantOutages()) > 0 && o.superseded()
 }
@@ -136,7 +136,7 @@ func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 		s.Record.Verified = false
 	}
 
-	// No attempt is left to test these, so the next node does.
+	// There is no third attempt to find out whether the change caused these outages. It stays unverified, so the next node gets all checks.
 	if investigation := &s.History.Trial.Investigation; o.isSecondAttempt() {
 		investigation.Unexplained = sets.List(sets.New(investigation.Unexplained...).Insert(o.Outages.Known().Names()...))
 		s.Record.Verified = false

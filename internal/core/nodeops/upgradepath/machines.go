@@ -16,7 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Of derives the path of a Cluster from its Machines, so that all controllers and the CLI find the same hop. The config may be nil.
+// Of derives a Cluster's upgrade path from its Machines, so that all controllers and the CLI agree on the next upgrade. The config may be nil.
 func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machines []clusterv1.Machine) Path {
 	if !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
 		return Path{}
@@ -31,8 +31,7 @@ func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterC
 		}
 	}
 
-	// The order of a cache's list must not change the messages.
-	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) }) // messages must not depend on a cache's order
 
 	return New(&tcp.Spec, nodes)
 }
@@ -61,7 +60,7 @@ func ReportedVersions(machine *clusterv1.Machine) Versions {
 }
 
 func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machine *clusterv1.Machine) Node {
-	// A move drops the status, but keeps the provider ID.
+	// clusterctl move drops a Machine's status but keeps its provider ID, which shows that the node exists.
 	n := Node{Name: machine.Name, Runs: ReportedVersions(machine), Unreported: machine.Spec.ProviderID != "" && machine.Status.NodeInfo == nil}
 
 	if !nodeops.Covers(machine) {
@@ -89,7 +88,7 @@ func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.Talos
 	return n
 }
 
-// followControlPlane sets the Kubernetes versions of a control-plane node. An update in place changes its spec.version last.
+// followControlPlane sets a control-plane node's Kubernetes versions. An in-place upgrade sets the hop annotation first, and spec.version last.
 func (n *Node) followControlPlane(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) {
 	specified, _ := version.ParseKubernetes(machine.Spec.Version)
 	hop, _ := version.ParseKubernetes(machine.Annotations[controlplanev1.KubernetesHopAnnotation])

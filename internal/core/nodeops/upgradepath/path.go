@@ -102,9 +102,9 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	}
 
 	w := &walk{spec: spec, nodes: slices.Clone(nodes)}
-	p := Path{enabled: true, controlPlane: w.reached(), workers: w.reached(), stops: map[string][]Versions{}, leftShort: map[string]bool{}}
+	p := Path{enabled: true, controlPlane: w.oldestControlPlane(), workers: w.oldestControlPlane(), stops: map[string][]Versions{}, leftShort: map[string]bool{}}
 
-	// API servers never go back because another hop has become due.
+	// A Kubernetes upgrade that an API server has begun stays allowed, even if another hop is now first, so that no API server is downgraded.
 	if next, err := w.controlPlaneLeg(); err == nil && next.begun {
 		p.controlPlane = next.Kubernetes
 	}
@@ -134,7 +134,7 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	return p
 }
 
-// CheckLateWorkers blocks a path that cannot finish if the named workers keep their Kubernetes version until its end.
+// CheckLateWorkers blocks the path if it cannot finish while the late workers keep their Kubernetes version until the control plane is done.
 func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node, late []string) {
 	nodes = slices.Clone(nodes)
 
@@ -151,10 +151,10 @@ func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, node
 	}
 }
 
-// permit lets nodes get the version of the current hop, unless one of them may not have finished the previous hop. It then sets the hold.
+// permit allows nodes to get the version of the current hop. If a node may not have finished the previous hop, it sets p.hold to the reason instead.
 func (p *Path) permit(current leg, nodes []Node) {
 	if current.begun {
-		return
+		return // New has already allowed the version
 	}
 
 	var unreported, unverified []string
@@ -234,7 +234,7 @@ func (p *Path) KubeletFor(runs Versions, desired string) string {
 // OldestAPIServer returns the Kubernetes version that the whole control plane runs. It is empty without the opt-in.
 func (p *Path) OldestAPIServer() string { return p.workers.String() }
 
-// Revise adds the path's Kubernetes versions, which configs are rendered from, to the revision of a cluster's inputs.
+// Revise adds the Kubernetes versions that the path allows now to the revision of a cluster's inputs, because configs are rendered from them.
 func (p *Path) Revise(revision string) string {
 	if !p.enabled {
 		return revision

@@ -12,13 +12,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// walk takes the hops of a path on a copy of the nodes.
+// walk simulates the upgrades of a path, one after another, on a copy of the nodes.
 type walk struct {
 	spec  *controlplanev1.TalosControlPlaneSpec
 	nodes []Node
 }
 
-// leg is a possible hop. At most one of its versions is set.
+// leg is a candidate for the path's next Hop: an upgrade of either Talos or Kubernetes. The zero value means that there is no upgrade.
 type leg struct {
 	Versions
 
@@ -45,7 +45,7 @@ func (n *Node) needsTalos() bool {
 	return !n.Runs.Talos.IsZero() && n.Runs.Talos.Compare(n.Wants.Talos) < 0
 }
 
-// needsPatchRelease reports whether the node's etcd is too old to leave its minor version of Talos.
+// needsPatchRelease reports whether the node first needs a patch release of its current Talos, because its etcd is too old for the desired one.
 func (n *Node) needsPatchRelease() bool {
 	return n.ControlPlane && version.CheckEtcdUpgrade(n.Runs.Talos, n.Wants.Talos) != nil
 }
@@ -110,16 +110,16 @@ func (w *walk) next() (leg, error) {
 	case talos.exists():
 		return talos, nil
 	case kubernetes.exists() && talosErr != nil && replacesMachines:
-		return leg{}, errors.New("Kubernetes must be upgraded before the next Talos version, but the Machines that replace the control plane for that would skip to the final " +
+		return leg{}, errors.New("Kubernetes must be upgraded before the next Talos version, but that upgrade replaces the control-plane Machines, and the new ones would skip to the final " +
 			"Talos version; set spec.rollout.strategy.type to InPlace")
 	case kubernetes.exists():
 		return kubernetes, nil
 	default:
-		return leg{}, cmp.Or(kubernetesErr, talosErr, w.checkArrival())
+		return leg{}, cmp.Or(kubernetesErr, talosErr, w.checkNoNodeLeftBehind())
 	}
 }
 
-// talosLeg returns the upgrade to the lowest minor version that a node needs next.
+// talosLeg returns the next Talos upgrade: to the lowest minor version that any node needs next, or to a patch release that etcd needs first.
 func (w *walk) talosLeg() (leg, error) {
 	var needy []*Node
 
@@ -151,6 +151,7 @@ func (w *walk) talosLeg() (leg, error) {
 	return leg{Versions: Versions{Talos: newest}}, nil
 }
 
+// throughTalos returns the upgrade to the release of a minor version that nodes pass through on their way to the desired version.
 func (w *walk) throughTalos(minor uint64, wants version.Talos) (leg, error) {
 	talos, err := version.IntermediateTalos(minor, w.spec.NodeOperations.UpgradePath.TalosVersions)
 	if err != nil {
@@ -164,8 +165,8 @@ func (w *walk) throughTalos(minor uint64, wants version.Talos) (leg, error) {
 	return leg{Versions: Versions{Talos: talos}}, nil
 }
 
-// reached returns the oldest Kubernetes version of the control plane.
-func (w *walk) reached() version.Kubernetes {
+// oldestControlPlane returns the oldest Kubernetes version that a control-plane node runs, or zero if none is known.
+func (w *walk) oldestControlPlane() version.Kubernetes {
 	var oldest version.Kubernetes
 
 	for i := range w.nodes {
@@ -180,14 +181,14 @@ func (w *walk) reached() version.Kubernetes {
 	return oldest
 }
 
-// kubernetesLeg lets the workers catch up before the control plane begins another upgrade.
+// kubernetesLeg returns the next Kubernetes upgrade. Workers catch up with the control plane before it begins another upgrade.
 func (w *walk) kubernetesLeg() (leg, error) {
 	controlPlane, err := w.controlPlaneLeg()
 	if controlPlane.begun {
 		return controlPlane, nil
 	}
 
-	catchUp := leg{Versions: Versions{Kubernetes: w.reached()}, begun: true}
+	catchUp := leg{Versions: Versions{Kubernetes: w.oldestControlPlane()}, begun: true}
 
 	for i := range w.nodes {
 		if _, behind := w.nodes[i].after(catchUp); behind {
@@ -200,7 +201,7 @@ func (w *walk) kubernetesLeg() (leg, error) {
 
 // controlPlaneLeg returns the next Kubernetes upgrade of the control plane.
 func (w *walk) controlPlaneLeg() (leg, error) {
-	reached := w.reached()
+	reached := w.oldestControlPlane()
 
 	target, err := version.ParseKubernetes(w.spec.Version)
 	if err != nil || reached.IsZero() || target.Compare(reached) <= 0 {
@@ -224,13 +225,13 @@ func (w *walk) controlPlaneLeg() (leg, error) {
 	return l, nil
 }
 
-// checked returns the leg if every node stays inside Talos' support matrix and the version skew policy. Otherwise it returns none.
+// checked returns the leg if it keeps every node inside Talos' support matrix and the version skew policy, and otherwise an error. It passes err on.
 func (w *walk) checked(l leg, err error) (leg, error) {
 	if err != nil || !l.exists() {
 		return leg{}, err
 	}
 
-	upgradesAPIServers := l.Kubernetes.Compare(w.reached()) > 0
+	upgradesAPIServers := l.Kubernetes.Compare(w.oldestControlPlane()) > 0
 
 	for i := range w.nodes {
 		n := &w.nodes[i]
@@ -256,8 +257,9 @@ func (w *walk) checked(l leg, err error) (leg, error) {
 	return l, nil
 }
 
-// checkArrival finds a worker that asks for a newer Kubernetes than its control plane.
-func (w *walk) checkArrival() error {
+// checkNoNodeLeftBehind returns an error for a node that still needs a newer Kubernetes version. The result is valid only when no upgrade remains:
+// the control plane has then reached its spec.version, so the node must be a worker that specifies a newer version than that.
+func (w *walk) checkNoNodeLeftBehind() error {
 	for i := range w.nodes {
 		if n := &w.nodes[i]; n.needsKubernetes() {
 			return fmt.Errorf("%s: Kubernetes %s is newer than that of the control plane; raise spec.version of the TalosControlPlane", n.Name, n.Wants.Kubernetes)
