@@ -123,7 +123,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		Watches(&clusterv1.MachineDrainRule{}, namespace, specChanged).
 		WatchesRawSource(r.referenced(&shared.Memories, machineconfig.KindSecret)).
 		WatchesRawSource(r.referenced(&shared.Memories, machineconfig.KindConfigMap)).
-		WatchesRawSource(r.ClusterCache.GetClusterSource(schedulerName, itself)). // no work starts until the workload cluster is connected
+		WatchesRawSource(r.ClusterCache.GetClusterSource(schedulerName, requestForObject)). // no work starts until the workload cluster is connected
 		WatchesRawSource(&shared.SchedulerTrigger).
 		Complete(scheduler.New(shared, scheduler.Dependencies{
 			Inputs: reader, Metadata: r.Metadata, Secrets: r.Secrets, Pool: r.Talos, Tasks: tasks, LeaderLease: r.LeaderLease, SnapshotRoot: r.SnapshotRoot,
@@ -149,7 +149,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	return errors.Join(schedulerErr, executorErr, indexErr, mgr.Add(tasks))
 }
 
-func itself(_ context.Context, object client.Object) []reconcile.Request {
+func requestForObject(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKeyFromObject(object)}}
 }
 
@@ -160,7 +160,7 @@ func wakeGranted(queue scope.Queue, before, after client.Object) {
 	}
 }
 
-// machineChanged ignores the many status updates that do not concern node operations.
+// machineChanged reports whether an update of a Machine concerns node operations. Most status updates do not.
 func machineChanged(e event.UpdateEvent) bool {
 	before, beforeOK := e.ObjectOld.(*clusterv1.Machine)
 	after, afterOK := e.ObjectNew.(*clusterv1.Machine)

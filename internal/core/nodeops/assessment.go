@@ -28,7 +28,7 @@ type Node struct {
 	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
 	FailedKeySyncs map[string]int
 
-	// Volumes are its user, raw and swap volumes. VolumesUnknown is true for a node that is assumed from files, and so has all of its config.
+	// Volumes are the node's user, raw and swap volumes. VolumesUnknown is true if the node is only assumed from files, and was not read.
 	Volumes        volumes.Statuses
 	VolumesUnknown bool
 
@@ -40,7 +40,7 @@ type Node struct {
 	// NodeName is the name under which the kubelet registers.
 	NodeName string
 
-	// Address is the node's own, for the commands in messages.
+	// Address is the node's address, which messages put into the commands that they suggest.
 	Address string
 
 	// KubeletCertificateExpires is set only if the kubelet's self-signed serving certificate is close to its expiry, or past it.
@@ -62,7 +62,7 @@ func (n Node) HasStagedConfig() bool {
 	return n.Persistent != nil && !bytes.Equal(n.Active, n.Persistent)
 }
 
-// Facts returns what the effect of a config change on the node depends on.
+// Facts returns the properties of the node that decide which effect a config change has on it.
 func (n Node) Facts() configchange.Node {
 	return configchange.Node{UKI: n.UKI, FailedKeySyncs: n.FailedKeySyncs, Volumes: n.Volumes, Settled: n.NotReady == "" && !n.VolumesUnknown}
 }
@@ -78,7 +78,7 @@ type Assessment struct {
 	// Problem reports a difference that no operation can remove. Other work may still be pending.
 	Problem Blocker
 
-	// Goals identify the desired state for each kind of work. A goal that could not be determined is missing.
+	// Goals hold an ID of the desired state for each kind of work. A kind is missing if its desired state could not be determined.
 	Goals map[Kind]string
 
 	// Component is the next Kubernetes component that the node needs.
@@ -87,7 +87,7 @@ type Assessment struct {
 	// InSync is true if the node runs the desired config. Drifted is true if it runs neither that nor the last applied one.
 	InSync, Drifted bool
 
-	// TakenBack is true if the node was to be taken back, and has gone back as far as it can. Irreversible names what stays.
+	// TakenBack is true if a failed change has been reverted on the node as far as possible. Irreversible names the parts that remain.
 	TakenBack    bool
 	Irreversible string
 
@@ -107,7 +107,7 @@ type Assessment struct {
 // Outdated reports whether the node needs a Talos upgrade.
 func (a Assessment) Outdated() bool { return !a.Current.Meets(a.Target) }
 
-// Supersedes reports whether a goal is known to be no longer desired.
+// Supersedes reports whether the desired state for a kind of work no longer has the ID goal. It is false if that state is unknown.
 func (a Assessment) Supersedes(kind Kind, goal string) bool {
 	current, known := a.Goals[kind]
 

@@ -16,7 +16,7 @@ type Blocker struct {
 	Message string `json:"message,omitempty"`
 }
 
-// Blocked returns a Blocker.
+// Blocked returns a Blocker with a reason and a formatted message.
 func Blocked(reason, format string, args ...any) Blocker {
 	return Blocker{reason, fmt.Sprintf(format, args...)}
 }

@@ -49,13 +49,13 @@ func CanarySettingsOf(spec controlplanev1.CanaryPodSpec) CanarySettings {
 	}
 }
 
-// Proof states that a node of a pool is healthy with a change. The control plane is a pool of its own.
+// Proof is the map key for "some node of this pool is healthy with the change that has this Signature". The control plane is its own pool.
 type Proof struct {
 	ControlPlane    bool
 	Pool, Signature string
 }
 
-// ProofOf returns the proof that a node gives for a change.
+// ProofOf builds the Proof key for a node's pool and a change. It does not check the node's health.
 func ProofOf(controlPlane bool, settings *Settings, signature string) Proof {
 	if controlPlane {
 		return Proof{ControlPlane: true, Signature: signature}
@@ -79,12 +79,12 @@ type CanaryRecord struct {
 	// Result is set from the end of a run until its objects are gone.
 	Result []CanaryCheck `json:"result,omitempty"`
 
-	// Cause is what the first failed run after the change has found, and Lost names its check.
+	// Cause is the problem that the first failed run after the change has found, and Lost names the check that failed.
 	Cause string `json:"cause,omitempty"`
 	Lost  string `json:"lost,omitempty"`
 }
 
-// Wanted reports whether another run follows.
+// Wanted reports whether the operation is to run the canary pod again.
 func (c *CanaryRecord) Wanted() bool { return !c.Started.IsZero() }
 
 // CanaryName returns the name of the current run, with which the names of its Jobs begin.
@@ -92,7 +92,7 @@ func (r *Record) CanaryName(machine string) string {
 	return "ichor-canary-" + Digest(machine, r.ID, strconv.FormatInt(r.Canary.Started.UnixMilli(), 10), strconv.Itoa(r.Canary.Runs))
 }
 
-// CanaryCheck is the result of one check. A check that was not attempted has none.
+// CanaryCheck is the result of one check. There is no CanaryCheck for a check that was not attempted.
 type CanaryCheck struct {
 	Name string `json:"name"`
 
@@ -105,19 +105,19 @@ type Canary struct {
 	// Obstacle is why the run cannot start, or cannot be read. The other fields are then empty.
 	Obstacle string
 
-	// Exists is true if any Job of the run does. Incomplete is true while the pod waits for its peer, whose address it needs.
+	// Exists is true if any Job of the run exists. Incomplete is true while the canary pod waits for the address of its peer pod.
 	Exists, Incomplete bool
 
 	// Done is true once waiting would not change the Checks.
 	Done   bool
 	Checks []CanaryCheck
 
-	// StorageClass is that of the run's volume. Unreleased is why that volume still exists, once the Jobs are gone.
+	// StorageClass is the class of the run's volume. Unreleased is why that volume still exists, once the Jobs are gone.
 	StorageClass, Unreleased string
 
 	// PassedElsewhere is true if the canary has passed on another control-plane node with the same change.
 	PassedElsewhere bool
 
-	// Untested names the Elected components whose leaders lack the change, once no other control-plane node is to get it.
+	// Untested names the leader-elected components whose leader runs on a node without the change, if no other node is still to get it.
 	Untested []string
 }

@@ -28,7 +28,7 @@ type Cluster struct {
 	Timing Timing
 	Vitals Vitals
 
-	// Revision identifies the inputs of the whole cluster. Insist is the revision that the user insists on, or empty.
+	// Revision identifies the inputs of the whole cluster. Insist is a revision that the user wants kept even if it does harm, or empty.
 	Revision, Insist string
 }
 
@@ -57,7 +57,7 @@ type Machine struct {
 	// Unhealthy is why the node is unreachable, not ready or under pressure, or empty.
 	Unhealthy string
 
-	// KubeletCertificateExpires is that of Node.
+	// KubeletCertificateExpires is set only if the kubelet's self-signed serving certificate has expired or is about to.
 	KubeletCertificateExpires time.Time
 
 	// OtherCA is true if the node's certificate is not from a CA of the cluster.
@@ -89,7 +89,7 @@ func (m *Machine) Work() *Work {
 	return &m.Assessment.Work
 }
 
-// Proof returns the proof that the Machine gives once it is healthy with a change.
+// Proof builds the map key for the Machine's pool and the change with this signature. It does not check the Machine's health.
 func (m *Machine) Proof(signature string) Proof {
 	return ProofOf(m.ControlPlane, &m.Settings, signature)
 }
@@ -111,14 +111,14 @@ func (m *Machine) NeedsSnapshot() bool {
 // Busy reports whether a running operation is changing or checking the node. The rollout watch then leaves the node's health to that operation.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
-	passed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
-	undone := record.Step == StepRetest || record.Step == StepCompare
+	checksPassed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
+	changeUndone := record.Step == StepRetest || record.Step == StepCompare
 
-	return m.State.Running() && !passed && !undone && !record.Stuck
+	return m.State.Running() && !checksPassed && !changeUndone && !record.Stuck
 }
 
-// SoleControlPlane returns the only control-plane Machine, or nil. While it reboots, workers lose the Kubernetes API, and Ichor loses
-// those that it reaches through that node's apid.
+// SoleControlPlane returns the control-plane Machine if the cluster has exactly one, and otherwise nil. While that Machine reboots, workers lose the
+// Kubernetes API, and Ichor cannot reach the workers that it connects to through that node's apid.
 func (c *Cluster) SoleControlPlane() *Machine {
 	var sole *Machine
 
@@ -135,7 +135,7 @@ func (c *Cluster) SoleControlPlane() *Machine {
 	return sole
 }
 
-// Vitals are fresh readings of what the whole cluster depends on.
+// Vitals are recent readings of the health of the control-plane endpoint, etcd and the API servers.
 type Vitals struct {
 	// Endpoint is why the control-plane endpoint does not serve, or empty.
 	Endpoint string

@@ -22,17 +22,17 @@ const (
 type HookRecord struct {
 	Started time.Time `json:"started"`
 
-	// Kind is that of the work at the start. Both Jobs get it, even if urgent work takes over between them.
+	// Kind is the kind of the work when the first hook started. Both Jobs get it, even if urgent work replaces that work between them.
 	Kind Kind `json:"kind"`
 
 	BeforeDrain controlplanev1.CronJobReference `json:"beforeDrain,omitzero"`
 	AfterReboot controlplanev1.CronJobReference `json:"afterReboot,omitzero"`
 }
 
-// Open reports whether the first hook may have started, and the second has not succeeded.
+// Open reports whether the before-drain hook may have started, and the after-reboot hook has not yet succeeded.
 func (h HookRecord) Open() bool { return !h.Started.IsZero() }
 
-// Template returns the CronJob of a hook, which may be undefined.
+// Template returns the reference to the CronJob from which a hook's Job is created. It is undefined if the user has not set that hook.
 func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
 	if hook == HookBeforeDrain {
 		return h.BeforeDrain
@@ -41,7 +41,7 @@ func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
 	return h.AfterReboot
 }
 
-// JobName returns the name of a hook's Job. An operation ID alone repeats on other Machines, and on a replacement with the same name.
+// JobName returns the name of a hook's Job. It includes the Machine and the start time, because an operation ID alone is not unique.
 func (r *Record) JobName(machine string, hook Hook) string {
 	return "ichor-" + string(hook) + "-" + Digest(machine, r.ID, strconv.FormatInt(r.Hooks.Started.UnixMilli(), 10))
 }

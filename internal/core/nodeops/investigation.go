@@ -27,10 +27,10 @@ type Investigation struct {
 	Phase   InvestigationPhase `json:"phase"`
 	Problem string             `json:"problem"`
 
-	// Key is that of the work during which the Suspects failed. It is empty if the node itself did.
+	// Key is the Work.Key of the work during which the Suspects failed. It is empty if the node itself failed, and not a workload.
 	Key string `json:"key,omitempty"`
 
-	// Suspects failed with the change. From InvestigationUndone on, they have also recovered without it.
+	// Suspects are the workloads that failed with the change. From InvestigationUndone on, they have also recovered without it.
 	Suspects []Workload `json:"suspects,omitempty"`
 
 	// Unexplained names the workloads that failed and did not recover, without evidence that the change is the cause.
@@ -45,12 +45,12 @@ func (i Investigation) AwaitsComparison() bool {
 	return i.Phase == InvestigationUndoing || i.Phase == InvestigationTakingBack
 }
 
-// Repeats reports whether some work is the second attempt at the one during which the Suspects failed.
+// Repeats reports whether work is the second attempt at the change, which shows whether the same workloads fail again.
 func (i Investigation) Repeats(work *Work) bool {
 	return i.Phase == InvestigationRepeated && i.Key == work.Key
 }
 
-// IsSuspect reports whether a workload is one of the Suspects.
+// IsSuspect reports whether a workload is among those that failed with the change.
 func (i Investigation) IsSuspect(w Workload) bool {
 	return slices.ContainsFunc(i.Suspects, func(suspect Workload) bool { return suspect.String() == w.String() })
 }

@@ -31,14 +31,14 @@ type ManifestSync struct {
 	// Since is when the config last changed.
 	Since time.Time `json:"since"`
 
-	// Manifests and ExtraManifests are the IDs of those to apply, as in Work.
+	// Manifests are the IDs of Talos' own manifests to apply, and ExtraManifests the IDs of the inline and extra ones.
 	Manifests      []string `json:"manifests,omitempty"`
 	ExtraManifests []string `json:"extraManifests,omitempty"`
 
 	// Before describes the ExtraManifests before the change. Its objects may be pruned.
 	Before ManifestState `json:"before,omitzero"`
 
-	// ToRevert are the objects of an undone change that began at Introduced. See RevertedObjects for what happens to them.
+	// ToRevert are the objects of an undone change, and Introduced is when that change began. See RevertedObjects for what happens to them.
 	ToRevert   []ObjectRef `json:"withdrawn,omitempty"`
 	Introduced time.Time   `json:"introduced,omitzero"`
 
@@ -50,7 +50,7 @@ type ManifestSync struct {
 // Pending reports whether anything is left to do.
 func (m ManifestSync) Pending() bool { return !m.Since.IsZero() }
 
-// Including adds what an earlier sync has left undone.
+// Including returns m together with everything that an earlier sync has left undone.
 func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	m.Before.Downloads = m.downloadsBefore(earlier)
 	m.Manifests = union(earlier.Manifests, m.Manifests)
@@ -96,10 +96,10 @@ func Without[T comparable](items, others []T) (rest []T) {
 
 // ManifestProgress is what a running operation remembers about its work's manifests.
 type ManifestProgress struct {
-	// Tried are their objects while the config is in try mode, in which Talos already creates the missing ones.
+	// Tried are the objects of those manifests while the config is in try mode, in which Talos already creates the missing objects.
 	Tried []ObjectRef `json:"tried,omitempty"`
 
-	// Noted is the key of the work, once the node's ManifestSync includes it.
+	// Noted is set to the Work.Key once the work's manifests have been added to the node's ManifestSync.
 	Noted string `json:"noted,omitempty"`
 }
 
@@ -107,7 +107,7 @@ type ManifestProgress struct {
 type ManifestTrial struct {
 	Since time.Time `json:"since"`
 
-	// Unhealthy names the Machines that had a symptom before.
+	// Unhealthy names the Machines that were already unhealthy before the change.
 	Unhealthy []string `json:"unhealthy,omitempty"`
 
 	// Spared are the objects that the change has added, and that stay in the cluster while it is undone for an investigation.
@@ -116,7 +116,7 @@ type ManifestTrial struct {
 	RevertedObjects RevertedObjects `json:"withdrawal,omitzero"`
 }
 
-// Explains reports whether the manifests may be why a Machine has a symptom.
+// Explains reports whether the change may be why a Machine is unhealthy: it has changed manifests, and the Machine was healthy before.
 func (t ManifestTrial) Explains(machine string) bool {
 	return !t.Since.IsZero() && !slices.Contains(t.Unhealthy, machine)
 }

@@ -40,10 +40,10 @@ type Record struct {
 	// Unconfirmed is true if the installer's result is unknown.
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 
-	// EtcdWritten is true once etcd was seen to have written its data since the node booted the target.
+	// EtcdWritten is true once etcd was seen to have written its data since the node booted the new Talos version.
 	EtcdWritten bool `json:"etcdWritten,omitempty"`
 
-	// FallbackDropped is true once Talos no longer boots the previous image by itself, because that may not read etcd's data.
+	// FallbackDropped is true once Talos' automatic fallback to the previous image is off, because the older etcd may not read the data.
 	FallbackDropped bool `json:"fallbackDropped,omitempty"`
 
 	// Aborted is true if the user has aborted the operation. Cleanup is true if the record is all that remains of one that has ended.
@@ -56,13 +56,13 @@ type Record struct {
 	// Handovers counts the attempts to move a virtual IP.
 	Handovers int `json:"handovers,omitempty"`
 
-	// Readmissions counts the restarts of the kubelet for a static pod that it has ended.
+	// Readmissions counts how often the kubelet was restarted to make it run a static pod again that it had ended.
 	Readmissions int `json:"readmissions,omitempty"`
 
 	// Cordoned is true if urgent work has replaced work that had cordoned the Node.
 	Cordoned bool `json:"cordoned,omitempty"`
 
-	// Trial is to become the node's once it may run the work's config.
+	// Trial is copied to History.Trial at the first step in which the node may run the work's config.
 	Trial *Trial `json:"trial,omitempty"`
 
 	// ProbeFailed is when a probe began to be the only problem in this step.
@@ -74,7 +74,7 @@ type Record struct {
 	// Healthy is set while the node passes its checks in this step.
 	Healthy Healthy `json:"healthy,omitzero"`
 
-	// Progress is Longhorn's in this step.
+	// Progress is how far Longhorn has come with copying volumes in this step.
 	Progress Progress `json:"progress,omitzero"`
 
 	// Verified is true once the node has proved healthy with the change.
@@ -127,7 +127,7 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// WaitsUntil returns the deadline of the step, or the zero time if it has none or has passed it.
+// WaitsUntil returns the deadline of the step, which Longhorn's progress extends. It is zero if the step has no timeout or is stuck.
 func (r *Record) WaitsUntil() time.Time {
 	if r.Timeout <= 0 || r.Stuck {
 		return time.Time{}
@@ -161,7 +161,7 @@ func HarmOf(check health.Check) Harm {
 	return Harm{Problem: prose.Shorten(check.Problem), Severity: check.Severity, Check: check.Name, Probe: check.Probe}
 }
 
-// Explains reports whether a problem is a likely effect of the harm: the first probe that fails names the cause.
+// Explains reports whether a failed probe is likely an effect of h: h came from another probe, which failed first and at least as badly.
 func (h Harm) Explains(problem health.Check) bool {
 	return h.Probe && problem.Probe && problem.Name != h.Check && problem.Severity <= h.Severity
 }
@@ -173,7 +173,7 @@ type Healthy struct {
 	// Runs identifies the processes that have been running.
 	Runs string `json:"runs"`
 
-	// Heartbeat is the kubelet's at the start of the period.
+	// Heartbeat is the kubelet's heartbeat at the start of the period.
 	Heartbeat string `json:"heartbeat,omitempty"`
 }
 
@@ -222,13 +222,13 @@ type History struct {
 	// Canary is the signature of the last change after which the canary pod passed on the node.
 	Canary string `json:"canary,omitempty"`
 
-	// Applied is the SHA-256 of the last config that was sent to the node, or of the stage that it went back to. A node that runs it has not drifted.
+	// Applied is the SHA-256 of the last config that Ichor sent to the node or returned it to. A node that runs this config has not drifted.
 	Applied string `json:"applied,omitempty"`
 
-	// Upgraded is the goal of the last successful upgrade. A node that stops meeting it was rolled back.
+	// Upgraded is the Work.Goal of the last successful Talos upgrade. If the node no longer runs that image, it was rolled back.
 	Upgraded string `json:"upgraded,omitempty"`
 
-	// Rebooted is the goal of the last reboot request that was served.
+	// Rebooted is the Work.Goal of the last requested reboot that was carried out.
 	Rebooted string `json:"rebooted,omitempty"`
 
 	// Booted is the key of the last config work that rebooted the node.
@@ -246,8 +246,7 @@ type History struct {
 	// Replaced is the image that the last install was to replace.
 	Replaced Replaced `json:"replaced,omitzero"`
 
-	// Repull is true once work with new images has failed. The next pull removes its images first, because Talos never pulls a tag again
-	// that it has, not even from another mirror.
+	// Repull is true once work with new images has failed. The next pull first removes them, because Talos never pulls a tag that it has.
 	Repull bool `json:"repull,omitempty"`
 
 	// Postponed is work that was undone before the reboot.
@@ -288,7 +287,7 @@ type InstalledUpgrade struct {
 	Failed bool `json:"failed,omitempty"`
 }
 
-// AwaitsReboot reports whether there is such an upgrade, and the node is still in that boot.
+// AwaitsReboot reports whether an upgrade is installed, and the node has not rebooted since. u may be nil.
 func (u *InstalledUpgrade) AwaitsReboot(bootID string) bool { return u != nil && u.BootID == bootID }
 
 // Replaced is an image that an upgrade was to replace. A node that runs it again may have been started from the boot menu.
@@ -306,7 +305,7 @@ type Replaced struct {
 // DefaultEntry is what a node shows of the entry that its boot loader starts next.
 type DefaultEntry int
 
-// The values of DefaultEntry. Talos has no call that reads GRUB's, so that is often unknown.
+// The values of DefaultEntry. Talos has no call that reads the default entry of GRUB, so the entry is often unknown.
 const (
 	DefaultUnread DefaultEntry = iota
 	DefaultUnknown
@@ -324,7 +323,7 @@ type Postponed struct {
 	Urgent bool `json:"urgent,omitempty"`
 }
 
-// Failure stops all work of its kind in the cluster for as long as its goal is desired.
+// Failure records failed work. It stops all work of its Kind in the cluster for as long as the user desires the state that Goal identifies.
 type Failure struct {
 	Kind    Kind   `json:"kind"`
 	Goal    string `json:"goal"`
@@ -350,15 +349,15 @@ type Failure struct {
 	KeepsImages bool `json:"keepsImages,omitempty"`
 }
 
-// PulledImages reports whether a faulty image may be the cause.
+// PulledImages reports whether the failed work was a Talos or Kubernetes upgrade, so that a faulty image may be the cause.
 func (f Failure) PulledImages() bool { return f.NewImages || f.Kind == KindUpgrade }
 
-// RetryAdvice returns the command that retries the work on a node, and what that cannot do.
+// RetryAdvice returns the command that retries the work on a node, followed by the ImageAdvice, if any.
 func (f Failure) RetryAdvice(node string) string {
 	return prose.JoinNonEmpty(". ", prose.Command("retry", node), f.ImageAdvice())
 }
 
-// ImageAdvice returns what helps against a faulty image if a retry does not, or "".
+// ImageAdvice tells the user how to replace a faulty image on a node that cannot pull it again. It returns "" for any other failure.
 func (f Failure) ImageAdvice() string {
 	if !f.PulledImages() || !f.KeepsImages {
 		return ""
@@ -394,15 +393,14 @@ func (s State) Failed() bool { return s.Failure != Failure{} }
 // Interrupted reports whether an operation may have left the node broken: an upgrade has failed, or cleanup is pending.
 func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.CleanupPending() }
 
-// CleanupPending reports whether cleanup is deferred, or is running now. A manager that has just started attempts it without the API.
+// CleanupPending reports whether an ended operation still has to uncordon its Node or run its after-reboot hook, or is doing that now.
 func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.Cleanup }
 
-// afterRebootHookPending reports whether the second hook has yet to succeed.
 func (s State) afterRebootHookPending() bool {
 	return s.Record.Hooks.Open() || s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.Open()
 }
 
-func (s *State) parts() map[string]any {
+func (s *State) fieldsByAnnotation() map[string]any {
 	return map[string]any{
 		controlplanev1.OperationAnnotation:        &s.Record,
 		controlplanev1.OperationHistoryAnnotation: &s.History,
@@ -416,7 +414,7 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 
 	_, state.Abort = machine.Annotations[controlplanev1.AbortOperationAnnotation]
 
-	for name, part := range state.parts() {
+	for name, part := range state.fieldsByAnnotation() {
 		if value, ok := machine.Annotations[name]; ok {
 			if err := json.Unmarshal([]byte(value), part); err != nil {
 				return State{}, fmt.Errorf("annotation %s of Machine %s is invalid; correct or remove it: %w", name, machine.Name, err)
@@ -427,12 +425,12 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 	return state, nil
 }
 
-// RemediationSuspended is the value of Cluster API's skip-remediation annotation that tells Ichor's from the user's.
+// RemediationSuspended is the value that Ichor gives Cluster API's skip-remediation annotation, so that it never removes the user's own.
 const RemediationSuspended = "ichor-node-operation"
 
 // Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node is back in service.
 func (s State) Store(annotations map[string]string) error {
-	for name, part := range s.parts() {
+	for name, part := range s.fieldsByAnnotation() {
 		delete(annotations, name)
 
 		if reflect.ValueOf(part).Elem().IsZero() {
@@ -479,5 +477,5 @@ func OperationID(work Work, history History) string {
 	return strings.ToLower(string(work.Kind)) + "-" + Digest(work.Key, history.Last)
 }
 
-// Final reports whether the work must not be reversed.
+// Final reports whether the work must never be undone, because the config before it is the harmful one.
 func (r *Record) Final() bool { return r.Work.TakesBack() || r.Trial != nil && r.Trial.Final }

@@ -10,11 +10,11 @@ import (
 
 // RevertedObjects is what has happened to the objects that an undone change had added to the manifests.
 type RevertedObjects struct {
-	// Removed and Left were created by the change.
+	// Removed and Left were created by the change. The Left ones were not deleted, because they may hold data or be needed.
 	Removed []ObjectRef `json:"removed,omitempty"`
 	Left    []ObjectRef `json:"left,omitempty"`
 
-	// Restored and Unrestored existed before, and were overwritten by it.
+	// Restored and Unrestored existed before, and were overwritten by the change. The Unrestored ones could not be put back.
 	Restored   []ObjectRef `json:"restored,omitempty"`
 	Unrestored []ObjectRef `json:"unrestored,omitempty"`
 }
@@ -28,7 +28,7 @@ func (w RevertedObjects) Including(other RevertedObjects) RevertedObjects {
 	return w
 }
 
-// Sentences names every object.
+// Sentences returns a message for the user about each group of objects that is not empty.
 func (w RevertedObjects) Sentences() []string {
 	var sentences []string
 
@@ -59,7 +59,7 @@ func (r ObjectRef) String() string {
 	return r.Kind + " " + strings.TrimPrefix(r.Namespace+"/"+r.Name, "/")
 }
 
-// deleteCommands ends with the cluster-scoped objects, because a PersistentVolume waits for the deletion of its claim.
+// deleteCommands returns kubectl commands that delete the objects. Cluster-scoped ones come last: a PersistentVolume waits for its claim.
 func deleteCommands(objects []ObjectRef) string {
 	arguments := map[string][]string{}
 

@@ -38,7 +38,7 @@ type Settings struct {
 	// PoolMaxUnavailable is the pool's own limit, or nil.
 	PoolMaxUnavailable *intstr.IntOrString
 
-	// Hold is set if operations on the Machine are only reported.
+	// Hold is why no operation may start on the Machine, such as a lock or the mode PlanOnly. Pending work is then only reported.
 	Hold Blocker
 
 	Windows       []controlplanev1.MaintenanceWindow
@@ -109,6 +109,7 @@ func (s *Settings) HookTimeout() time.Duration {
 	return time.Duration(cmp.Or(s.Hooks.TimeoutSeconds, defaultHookTimeoutSeconds)) * time.Second
 }
 
+// poolOf returns the first pool that selects the Machine, or the zero pool if none does.
 func poolOf(spec *controlplanev1.NodeOperationsSpec, machine *clusterv1.Machine) (controlplanev1.NodeOperationsPool, error) {
 	for _, pool := range spec.Pools {
 		selector, err := metav1.LabelSelectorAsSelector(pool.MachineSelector)
@@ -124,6 +125,7 @@ func poolOf(spec *controlplanev1.NodeOperationsSpec, machine *clusterv1.Machine)
 	return controlplanev1.NodeOperationsPool{}, nil
 }
 
+// holdOf returns why no operation may start on the Machine, or the zero Blocker.
 func holdOf(tcp *controlplanev1.TalosControlPlane, pool controlplanev1.NodeOperationsPool, machine *clusterv1.Machine) Blocker {
 	_, controlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
 	_, locked := machine.Labels[controlplanev1.LockLabel]

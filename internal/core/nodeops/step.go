@@ -48,7 +48,7 @@ func (s Step) BeforeDrain() bool {
 	return s == StepPull || s == StepCanaryBefore || s == StepBeforeHook || s == StepPrepare
 }
 
-// Awaits describes what a step waits for if it has no message of its own.
+// Awaits describes what a step waits for, for use when its record has no message. It returns "" for most steps.
 func (s Step) Awaits() string {
 	switch s {
 	case StepPull:

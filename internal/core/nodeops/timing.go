@@ -12,7 +12,7 @@ type Timing struct {
 	// Stability is how long a control-plane node must stay healthy, without a restart, after any other change or a reboot.
 	Stability time.Duration
 
-	// Grace is how long a recorded call may take to reach the node.
+	// Grace is how long a call to the node may take to arrive, counted from when its step was stored on the Machine.
 	Grace time.Duration
 
 	// TryTimeout is when Talos undoes an unconfirmed change that restarts nothing. RestartTimeout applies to all others.
@@ -24,7 +24,7 @@ type Timing struct {
 	// Watch is how long a config rollout can be taken back after its last operation.
 	Watch time.Duration
 
-	// WatchAll is true if the user has set Watch, which then applies to contained changes too.
+	// WatchAll is true if the user has set Watch, which then also applies to changes that cannot affect pods or the cluster.
 	WatchAll bool
 
 	// Tolerance is how long the endpoint or a probe must keep failing to count as failed. Nodes and etcd members get three times as long.
@@ -55,7 +55,7 @@ func (t Timing) RecoveryTime(work Work) time.Duration {
 	return t.RestartTimeout
 }
 
-// WatchPeriod is how long a trial is watched after its last operation. With zero, it is not watched during the operation either.
+// WatchPeriod is how long after its last operation a change is still taken back if the cluster fails. Zero means that it is never watched.
 func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 	if trial.Contained && !t.WatchAll {
 		return 0
@@ -64,7 +64,7 @@ func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 	return t.Watch
 }
 
-// WatchEnds returns when the watch of a trial ends. If it is not watched, that is the end for its newest earlier trial, or the zero time.
+// WatchEnds returns when Ichor stops watching a change. For an unwatched one, it uses the newest watched change before it, or returns zero.
 func (t Timing) WatchEnds(trial *Trial) (ends time.Time) {
 	if period := t.WatchPeriod(trial); period > 0 && trial.Reversible() {
 		return trial.Time.Add(period)

@@ -18,7 +18,7 @@ type Change struct {
 	Paths    string `json:"paths"`
 }
 
-// Trial is the record of a node's last config change, with all that is needed to take it back. All stages toward one goal share it.
+// Trial is the record of a node's last config change, with all that is needed to take it back. All stages of the change share one Trial.
 type Trial struct {
 	// Rollout is equal on all nodes that are taken back together.
 	Rollout string `json:"rollout"`
@@ -33,7 +33,7 @@ type Trial struct {
 	// Inputs is the Machine's running-inputs annotation from before the first stage.
 	Inputs string `json:"inputs,omitempty"`
 
-	// Time is that of the last step of an operation for the change.
+	// Time is when an operation for the change last began a step or restarted the watch. The watch period counts from then.
 	Time time.Time `json:"time"`
 
 	// Failing names the symptoms that the cluster had before the change.
@@ -42,7 +42,7 @@ type Trial struct {
 	// Manifests is the zero value unless the change concerns manifests.
 	Manifests ManifestTrial `json:"manifests,omitzero"`
 
-	// Reverts is true if the change puts back values of a kept config. Repaired is true if that made an unhealthy node healthy.
+	// Reverts is true if the change puts back values of a config that the node ran earlier. Repaired is true if that made the node healthy.
 	Reverts  bool `json:"returns,omitempty"`
 	Repaired bool `json:"repaired,omitempty"`
 
@@ -53,7 +53,7 @@ type Trial struct {
 	TakenBack bool   `json:"undone,omitempty"`
 	Stays     string `json:"stays,omitempty"`
 
-	// Contained is true if all stages so far were. See health.Risk.
+	// Contained is true if no stage so far can affect pods or the cluster. See health.Risk.
 	Contained bool `json:"contained,omitempty"`
 
 	// Interruptible is true for a worker that its provider may reclaim at any time.
@@ -64,7 +64,7 @@ type Trial struct {
 	// RepairsDrift is true if the config before the change came from another tool.
 	RepairsDrift bool `json:"repairsDrift,omitempty"`
 
-	// Carried is true if Goal is that of a later edit, which the node has yet to get.
+	// Carried is true if Goal has been replaced with the ID of a later edit, which the node has yet to get.
 	Carried bool `json:"carried,omitempty"`
 
 	// Earlier are the node's trials that were still watched when this one began, oldest first. They have no Earlier of their own.
@@ -74,7 +74,7 @@ type Trial struct {
 // Reversible reports whether the node has a change that can be taken back.
 func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.TakenBack }
 
-// Includes reports whether some work applies the change, or takes it back.
+// Includes reports whether work applies this trial's change, or takes it back.
 func (t Trial) Includes(work *Work) bool {
 	return work.Kind == KindConfig && work.Goal == t.Goal && (!t.Carried || work.TakesBack())
 }
@@ -90,15 +90,14 @@ func (t Trial) LastManifests() ManifestTrial {
 	return t.Manifests
 }
 
-// MayBeReclaimed reports whether a failure of the node is no evidence against the change: the node is interruptible, and has not failed
-// with the change before.
+// MayBeReclaimed reports whether the provider may be why the node is down: it is interruptible, and this is not its second failure.
 func (t Trial) MayBeReclaimed() bool {
 	failedBefore := t.Investigation.Phase == InvestigationRepeated && t.Investigation.Key == ""
 
 	return t.Interruptible && !failedBefore
 }
 
-// Failure returns the failure that has the trial's rollout taken back.
+// Failure returns a Failure that, once stored on a Machine, makes Ichor take this change back on all nodes of its rollout.
 func (t Trial) Failure(cause string) Failure {
 	message := prose.Shorten(fmt.Sprintf(HarmFormat, t.Summary, cause))
 

@@ -40,10 +40,10 @@ func (s System) String() string {
 	return fmt.Sprintf("%s (schematic %.8s)", s.Version, s.Schematic)
 }
 
-// RemovesImages reports whether this Talos has a call that removes an image.
+// RemovesImages reports whether this Talos version has an API call that removes a container image. Talos 1.12 has none.
 func (s System) RemovesImages() bool { return !strings.HasPrefix(s.Version, "v1.12.") }
 
-// Meets reports whether the system is the target. A target without a schematic accepts any.
+// Meets reports whether s has the version and the schematic of target. A target without a schematic accepts any schematic.
 func (s System) Meets(target System) bool {
 	return s.Version == target.Version && (target.Schematic == "" || target.Schematic == cmp.Or(s.Schematic, machineconfig.VanillaSchematic))
 }
@@ -81,19 +81,19 @@ const (
 	// PurposeRotateCA only brings the CAs to the phase of a rotation. It has no Trial either.
 	PurposeRotateCA
 
-	// PurposeRevert applies a desired config that only puts back values of a kept one, as it does after a patch is deleted.
+	// PurposeRevert applies a desired config that only puts back values that the node had earlier, for example after a patch is deleted.
 	PurposeRevert
 
-	// PurposeTakeBack leaves the desired config for the last good one, because its rollout has failed.
+	// PurposeTakeBack applies the last good config instead of the desired one, because the rollout of the desired one has failed.
 	PurposeTakeBack
 
 	// PurposeUrgentRevert needs only the node's Talos API. It skips the ordinary preconditions, the drain and the handover of a virtual IP.
 	PurposeUrgentRevert
 
-	// PurposeUrgentTakeBack is a take-back that skips the same steps.
+	// PurposeUrgentTakeBack is a take-back that skips the same steps as PurposeUrgentRevert.
 	PurposeUrgentTakeBack
 
-	// PurposeRepair is an update with a reboot that skips them too, because an operation on the node has taken the Kubernetes API down.
+	// PurposeRepair is an update with a reboot that also skips those steps, because an operation on the node took the Kubernetes API down.
 	PurposeRepair
 )
 
@@ -181,23 +181,23 @@ func (w Work) Upgraded() map[string]string {
 // Reboots reports whether the work reboots the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
 
-// RotatesKubernetesCA reports whether the work is a phase of that rotation. A phase of the Talos CA's is light.
+// RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. Only a Talos CA rotation interrupts nothing.
 func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }
 
-// Reverts reports whether the work is a revert, urgent or not.
+// Reverts reports whether the work applies a desired config that puts back earlier values, urgently or not.
 func (w Work) Reverts() bool { return w.Purpose == PurposeRevert || w.Purpose == PurposeUrgentRevert }
 
-// TakesBack reports whether the work is a take-back, urgent or not.
+// TakesBack reports whether the work returns the node to its last good config after a failed rollout, urgently or not.
 func (w Work) TakesBack() bool {
 	return w.Purpose == PurposeTakeBack || w.Purpose == PurposeUrgentTakeBack
 }
 
-// Urgent reports whether the work needs only the node's Talos API.
+// Urgent reports whether the work skips the ordinary preconditions and the drain, and so needs only the node's Talos API.
 func (w Work) Urgent() bool {
 	return w.Purpose == PurposeUrgentRevert || w.Purpose == PurposeUrgentTakeBack || w.Purpose == PurposeRepair
 }
 
-// CanRepair reports whether the work is a requested reboot, or a new config that needs no more than a reboot.
+// CanRepair reports whether the work may be made urgent to revive a stuck node: a requested reboot, or a config update with a reboot.
 func (w Work) CanRepair() bool {
 	update := w.Purpose == PurposeUpdate || w.Purpose == PurposeRepair
 
@@ -207,7 +207,7 @@ func (w Work) CanRepair() bool {
 // GoesBack reports whether the work leads to a config that the node has run before.
 func (w Work) GoesBack() bool { return w.Reverts() || w.TakesBack() }
 
-// SetUrgent sets the urgency of a revert, a take-back or a repair. No other work can be urgent.
+// SetUrgent switches Purpose between its urgent and its ordinary form. It does nothing to work that has no urgent form.
 func (w *Work) SetUrgent(urgent bool) {
 	switch {
 	case w.TakesBack() && urgent:
@@ -235,5 +235,5 @@ func Hash(config []byte) string {
 // Digest returns a short identifier for a list of strings.
 func Digest(parts ...string) string { return Hash([]byte(strings.Join(parts, "\x00")))[:16] }
 
-// UpgradeGoal returns the goal of a Talos upgrade.
+// UpgradeGoal returns the Work.Goal of an upgrade to a Talos version and schematic.
 func UpgradeGoal(talos, schematic string) string { return Digest(talos, schematic) }

@@ -37,7 +37,7 @@ type Workload struct {
 	// Operator is the UID of the custom resource that controls a long-running Pod. Available then counts that resource's pods.
 	Operator types.UID `json:"operator,omitempty"`
 
-	// Generation is that of its controller, or zero if that is unknown.
+	// Generation is the metadata.generation of the workload's controller, or zero if that is unknown.
 	Generation int64 `json:"generation,omitempty"`
 
 	// Updating is true if its controller was in a rolling update.
@@ -49,10 +49,10 @@ type Workload struct {
 	// InManifests is true if the operation updates the workload from Talos' manifests, and so replaces its pods on all nodes.
 	InManifests bool `json:"inManifests,omitempty"`
 
-	// New is true if such a workload had no available pod before the change, so that the operation can do it no harm.
+	// New is true if a workload with InManifests had no available pod before the change, so that the operation can do it no harm.
 	New bool `json:"new,omitempty"`
 
-	// Unavailable counts the replicas that such a workload lacked before its update.
+	// Unavailable counts the replicas that a workload with InManifests lacked before its update.
 	Unavailable int32 `json:"unavailable,omitempty"`
 }
 
@@ -64,10 +64,10 @@ type Outage struct {
 
 	Cause string
 
-	// Blamed is true if the operation can explain it. It cannot if the workload is being updated, or only fails on other nodes.
+	// Blamed is true if the operation may be the cause. It is false if the workload is being updated, or only fails on other nodes.
 	Blamed bool
 
-	// Stalled is true if no pod is starting that could end it.
+	// Stalled is true if no pod is starting that could end the outage.
 	Stalled bool
 
 	// Unread is true if the workload's state is unknown.
@@ -81,17 +81,16 @@ func UnreadOutage(w Workload) Outage {
 
 func (o Outage) String() string { return o.Workload.String() + " is no longer available: " + o.Cause }
 
-// Conclusive reports whether the outage needs no further evidence. The workload is part of the node or its config, or the kubelet has
-// ended a Pod that no undo brings back.
+// Conclusive reports whether the change is blamed for the outage at once, without undoing and repeating the change to see if it is the cause.
 func (o Outage) Conclusive() bool {
 	nodeAgent := o.Kind == KindDaemonSet && o.Namespace == metav1.NamespaceSystem
 	inConfig := o.InManifests || o.Kind == KindStaticPod
-	endedForGood := o.Kind == KindPod && o.Operator == "" && o.Stalled
+	endedForGood := o.Kind == KindPod && o.Operator == "" && o.Stalled // no controller recreates it, so an undo would show nothing
 
 	return o.Blamed && (nodeAgent || inConfig || endedForGood)
 }
 
-// Outages are those of one node's workloads.
+// Outages are the outages of one node's workloads.
 type Outages []Outage
 
 // Workloads returns what is unavailable.
@@ -130,15 +129,15 @@ func (o Outages) Worst() (worst Outage, found bool) {
 	return worst, found
 }
 
-// Awaited is a workload that is checked between operations.
+// Awaited is a workload that was not yet available when its operation ended. Ichor keeps checking it between operations.
 type Awaited struct {
 	Workload
 
-	// Cause is the first that was found. It is empty until a new workload has had time to start.
+	// Cause is the first reason that was found for the outage. It is empty until a new workload has had time to start.
 	Cause string `json:"cause,omitempty"`
 }
 
-// Awaiting adds the workloads of some outages to those that are checked between operations.
+// Awaiting returns the state with the workloads of the outages added to History.Awaited, which is checked between operations.
 func (s State) Awaiting(outages Outages) State {
 	for _, outage := range outages {
 		if !slices.ContainsFunc(s.History.Awaited, func(a Awaited) bool { return a.String() == outage.Workload.String() }) {
@@ -165,7 +164,7 @@ func (h *History) Warnings() string {
 // unverifiedPeriod is how long a node runs with a change before it no longer matters what the operation could not verify.
 const unverifiedPeriod = 24 * time.Hour
 
-// WarningExpired reports whether the Warning has outlasted that period.
+// WarningExpired reports whether History.Warning is older than unverifiedPeriod.
 func (h *History) WarningExpired(now time.Time) bool {
 	return !h.Warned.IsZero() && now.Sub(h.Warned) > unverifiedPeriod
 }

@@ -33,14 +33,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// assessor polls the node, and compares it with its desired state.
 type assessor struct{ *operation }
 
 // finalPollLifetime is how long the poll that ended an operation counts as current.
 const finalPollLifetime = time.Second
 
-// poll reads the node, assesses it, and hands the result to the scheduler. It does that after any failure too, because the scheduler
-// waits for a result from every node.
+// poll reads and assesses the node. Even a failure gives a result, because the scheduler waits for a result from every node.
 func (o assessor) poll(ctx context.Context) {
 	if !o.machine.Status.NodeRef.IsDefined() {
 		o.findAddresses(ctx)
@@ -64,7 +62,7 @@ func (o assessor) evaluate(ctx context.Context, readErr error) {
 	}
 
 	if !o.machine.Status.NodeRef.IsDefined() {
-		o.explainUnjoined(ctx)
+		o.inspectUnjoined(ctx)
 	}
 
 	o.facts.Assessment = o.result.Assessment
@@ -94,8 +92,8 @@ func (o assessor) readNode(ctx context.Context) (nodeops.Node, error) {
 	return o.scope.Talos.Probe(ctx, o.machine.Name)
 }
 
-// keepFinalPoll assesses the node as its operation has left it, because the scheduler starts nothing until then. It stores the poll for
-// the reconcile that the end of the operation triggers.
+// keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing without a current assessment. It
+// also stores that poll, so that the next reconcile need not read the node again.
 func (o assessor) keepFinalPoll(ctx context.Context) {
 	current := o.scope.Clock.Since(o.polled) < finalPollLifetime
 
@@ -106,7 +104,7 @@ func (o assessor) keepFinalPoll(ctx context.Context) {
 	}
 }
 
-// assess compares the node with its desired state. It reuses the last result while its key is the same, so that nothing is read live or rendered at rest.
+// assess compares the node with its desired state, and sets o.result. While no input has changed, it reuses the last result without rendering.
 func (o assessor) assess(ctx context.Context) error {
 	o.config = &bootstrapv1.TalosConfig{}
 
@@ -158,7 +156,7 @@ func (o assessor) assess(ctx context.Context) error {
 		return disks
 	}
 
-	// Only a node that has had a change has kept configs.
+	// Earlier configs are stored in a Secret only once the node has had a config change.
 	if o.facts.State.History.Trial.Rollout != "" {
 		subject.Kept = sync.OnceValue(func() (kept [][]byte) {
 			kept, keptErr = o.keeper.keptConfigs(ctx)
@@ -173,7 +171,7 @@ func (o assessor) assess(ctx context.Context) error {
 	return cmp.Or(keptErr, disksErr)
 }
 
-// takeBackTarget returns the hash of the config that the node is to go back to, or "".
+// takeBackTarget returns the hash of the last good config if a failed change is to be reverted on the node, and otherwise "".
 func (o assessor) takeBackTarget() string {
 	if !o.facts.TakesBack() {
 		return ""
@@ -182,7 +180,7 @@ func (o assessor) takeBackTarget() string {
 	return o.facts.State.History.Trial.Previous
 }
 
-// assessedNode returns the node to assess. It hides a light change that is still in try mode, so that the assessment from before it stays valid.
+// assessedNode returns the node as it was before a change that interrupts nothing and is in try mode, so that the assessment stays valid.
 func (o assessor) assessedNode() nodeops.Node {
 	node := o.facts.Node
 	record := &o.facts.State.Record
@@ -206,7 +204,7 @@ func (o assessor) resolve(ctx context.Context, subject *assess.Subject) error {
 	config := o.config
 	machine := machineconfig.NewMachine(o.machine)
 	machine.KubernetesVersion = o.ownKubernetesVersion()
-	stopsOnTheWay := machine.KubernetesVersion != upgradepath.KubernetesOf(o.scope.TCP, o.machine)
+	intermediateVersion := machine.KubernetesVersion != upgradepath.KubernetesOf(o.scope.TCP, o.machine)
 
 	if o.updatesInPlace() {
 		config = o.config.DeepCopy()
@@ -233,8 +231,8 @@ func (o assessor) resolve(ctx context.Context, subject *assess.Subject) error {
 	subject.Input = input
 	o.result.Generations = seen.Generations
 
-	// The runtime extension would take the Machine's generation to mean that the update is complete.
-	if stopsOnTheWay {
+	// The node gets only an intermediate version. With the Machine's generation, the runtime extension would report the update as complete.
+	if intermediateVersion {
 		delete(o.result.Generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: o.machine.Name})
 	}
 
@@ -246,24 +244,23 @@ func (o assessor) resolve(ctx context.Context, subject *assess.Subject) error {
 	return nil
 }
 
-// ownKubernetesVersion returns the Kubernetes version to render for: the Machine's, or for a worker on an upgrade path, that of the current hop. It
-// reads the running versions from the node, because a move drops the Machine's status.
+// ownKubernetesVersion returns the Kubernetes version to render for: the Machine's, or for a worker on an upgrade path, the version that the path
+// allows now. It reads the running versions from the node, because clusterctl move drops the Machine's status.
 func (o assessor) ownKubernetesVersion() string {
 	specified := upgradepath.KubernetesOf(o.scope.TCP, o.machine)
 	if o.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(o.machine) {
 		return specified
 	}
 
-	// The assessment reports a version or a config that cannot be parsed.
+	// The errors are ignored here, because assess.Assess reports a version or a config that cannot be parsed.
 	running, _ := version.ParseTalos(o.facts.Node.Version)
 	active, _ := configchange.Parse(o.facts.Node.Active)
 
 	return o.scope.Path.KubeletFor(upgradepath.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
 }
 
-// A Machine without a Node still gets config changes, because its config may be why it has not joined.
-
-// findAddresses gives the scheduler the addresses that Cluster API has not copied to a Machine yet.
+// findAddresses gives the scheduler the addresses that Cluster API has not copied to a Machine yet. Ichor needs them to change the config of a
+// Machine without a Node, because that config may be why the node has not joined.
 func (o assessor) findAddresses(ctx context.Context) {
 	if len(o.machine.Status.Addresses) > 0 || o.machine.Spec.Bootstrap.DataSecretName == nil {
 		return
@@ -283,8 +280,8 @@ func (o assessor) findAddresses(ctx context.Context) {
 	}
 }
 
-// explainUnjoined records the node's name, and reports why it has not joined.
-func (o assessor) explainUnjoined(ctx context.Context) {
+// inspectUnjoined remembers the node name of a Machine without a Node, and sets o.result.ServiceError to the error of a failing service.
+func (o assessor) inspectUnjoined(ctx context.Context) {
 	known := o.scope.Memory.UnjoinedNode(o.machine.Name)
 	known.Name = cmp.Or(o.facts.Node.NodeName, known.Name, o.lease.Entries[o.machine.Name].Node)
 
@@ -300,7 +297,7 @@ func (o assessor) explainUnjoined(ctx context.Context) {
 	}
 }
 
-// lookUpNode returns the name of the Node of a Machine whose node does not report it, or "".
+// lookUpNode searches the workload cluster for the Machine's Node, and returns its name. It returns "" if it finds none or cannot search.
 func (o assessor) lookUpNode(ctx context.Context) string {
 	nodes, err := o.scope.WorkloadNodes(ctx)
 	if err != nil {

@@ -17,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// canaryRunner starts and reads the canary pod.
 type canaryRunner struct{ *operation }
 
 // observeCanary reads the canary's current run. Before the change, it first checks that the node can run one, and chooses its storage class.
@@ -57,7 +56,7 @@ func (o canaryRunner) observeCanary(ctx context.Context) (err error) {
 	return err
 }
 
-// canaryClient returns a client for the node's own API server if that is reachable, so that an unchanged one cannot hide a failure.
+// canaryClient returns a client for the node's own API server if it responds, so that another node's API server cannot hide a failure.
 func (o canaryRunner) canaryClient(ctx context.Context) (kubernetes.Interface, error) {
 	if own, _ := o.facts.Disruption.APIServers.Split(o.machine.Name); !own.Responded {
 		return o.scope.Clientset(ctx)

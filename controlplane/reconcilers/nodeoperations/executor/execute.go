@@ -31,9 +31,9 @@ func (o actor) execute(ctx context.Context, decision steps.Decision) error {
 	case nil:
 		wasRunning := o.facts.State.Running()
 
-		// The CLI compares with the kept config to name the patch of a rejected change.
+		// The change is rejected, because it would leave workloads without a Node. The CLI needs the active config to name the patch at fault.
 		if len(o.facts.Stranded) > 0 {
-			if err := o.keeper.keep(ctx); err != nil {
+			if err := o.keeper.saveLastGoodConfig(ctx); err != nil {
 				return err
 			}
 		}
@@ -50,7 +50,7 @@ func (o actor) execute(ctx context.Context, decision steps.Decision) error {
 			o.assessor.keepFinalPoll(ctx)
 		}
 
-		return errors.Join(o.store.completeUpdate(ctx), o.releaseNode(ctx))
+		return errors.Join(o.store.completeUpdate(ctx), o.uncordonLeftover(ctx))
 	case steps.Pull, steps.Install, steps.Reboot:
 		o.inBackground(ctx, decision)
 
@@ -90,7 +90,7 @@ func (o actor) inBackground(ctx context.Context, decision steps.Decision) {
 func (o actor) act(ctx context.Context, decision steps.Decision) error {
 	err := o.perform(ctx, decision)
 
-	// The task was canceled, or the call could not be recorded. The state is then not this reconcile's to write.
+	// The task was canceled, or storing the state before the call failed. Either way, this reconcile must not write the state.
 	if errors.Is(err, talos.ErrStopped) {
 		return err
 	}
@@ -106,7 +106,7 @@ func (o actor) act(ctx context.Context, decision steps.Decision) error {
 		return saveErr
 	}
 
-	// Returning the error of a call to the node delays the next attempt.
+	// steps.After has handled the error. A call to the node that failed without a rejection is also returned, to delay the next attempt.
 	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected {
 		return err
 	}
@@ -114,10 +114,11 @@ func (o actor) act(ctx context.Context, decision steps.Decision) error {
 	return nil
 }
 
+// perform carries out the action. Before a config change, it first stores the active config, so that the change can be taken back.
 func (o actor) perform(ctx context.Context, decision steps.Decision) error {
 	if o.facts.MustKeepActiveConfig(decision) {
-		if err := o.keeper.keep(ctx); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to start a config change; retrying")
+		if err := o.keeper.saveLastGoodConfig(ctx); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to store the node's active config before changing it; retrying")
 
 			return err
 		}
@@ -181,7 +182,7 @@ func (o actor) dispatch(ctx context.Context, decision steps.Decision) error {
 	return nil
 }
 
-// inWorkload calls change with a client for the workload cluster. It does nothing if that cluster has never served.
+// inWorkload calls change with a client for the workload cluster. It does nothing if no API server of that cluster has ever responded.
 func (o actor) inWorkload(ctx context.Context, change func(context.Context, client.Client) error) error {
 	if o.facts.Disruption.Unused {
 		return nil
@@ -205,14 +206,15 @@ func (o actor) moveVIP(ctx context.Context, action steps.MoveVIP) error {
 
 func (o actor) try(ctx context.Context, next nodeops.State, timeout time.Duration) error {
 	var previous []byte
-	if o.facts.Node.Persistent == nil {
+	if o.facts.Node.Persistent == nil { // Try then persists the active config first, so that any manager can undo the change
 		previous = o.facts.Node.Active
 	}
 
 	return o.scope.Talos.Try(ctx, o.machine.Name, o.facts.Assessment.Config, previous, timeout, o.store.once(next))
 }
 
-// confirm persists the tried config. No watch reports that, so light work continues from the same poll, and other work is requeued.
+// confirm persists the config that is in try mode. No watch event follows. So it updates the last poll if the change interrupts nothing, which lets
+// this reconcile continue, and otherwise requeues the Machine.
 func (o actor) confirm(ctx context.Context) error {
 	if err := o.scope.Talos.Confirm(ctx, o.machine.Name, o.facts.Node.Active); err != nil {
 		return err
@@ -233,7 +235,7 @@ func (o actor) evictReplicas(ctx context.Context, live client.Client) error {
 
 func (o actor) evictPods(ctx context.Context, live client.Client) error {
 	switch {
-	case o.drain == nil:
+	case o.drain == nil: // observeDrain has failed, and Undrained holds its error
 		return errors.New(o.facts.Undrained)
 	case o.facts.Uncordoned:
 		return workload.Cordon(ctx, live, o.drain.Node.Name)
@@ -242,7 +244,7 @@ func (o actor) evictPods(ctx context.Context, live client.Client) error {
 	}
 }
 
-// restore undoes the cordon and the replica eviction, except where a deletion has taken them over.
+// restore uncordons the Node and ends Longhorn's replica eviction. For a deleted Machine, it only uncordons, and only before its drain.
 func (o actor) restore(ctx context.Context, live client.Client) error {
 	node := o.nodeName()
 
@@ -250,7 +252,7 @@ func (o actor) restore(ctx context.Context, live client.Client) error {
 		return errors.New("the name of the Machine's Node is unknown")
 	}
 
-	if o.facts.Deleting && !beforeDrain(o.machine) {
+	if o.facts.Deleting && !heldBeforeDrain(o.machine) {
 		return nil
 	}
 
@@ -265,13 +267,13 @@ func (o actor) restore(ctx context.Context, live client.Client) error {
 	return longhornapi.Restore(ctx, live, o.facts.State.Record.StorageNamespace, node)
 }
 
-// beforeDrain reports whether a deletion hook keeps Cluster API from draining a deleted Machine.
-func beforeDrain(machine *clusterv1.Machine) bool {
+// heldBeforeDrain reports whether a deletion hook keeps Cluster API from draining a deleted Machine.
+func heldBeforeDrain(machine *clusterv1.Machine) bool {
 	return machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
 }
 
-// releaseNode uncordons a Node that Ichor has cordoned although no operation runs: its record was removed by hand, or a second manager was late.
-func (o actor) releaseNode(ctx context.Context) error {
+// uncordonLeftover uncordons a Node that Ichor left cordoned without an operation: its record was removed by hand, or a second manager was late.
+func (o actor) uncordonLeftover(ctx context.Context) error {
 	if o.facts.Deleting || o.facts.State.History.DeferredCleanup != nil {
 		return nil
 	}
@@ -307,7 +309,7 @@ func (o actor) reboot(ctx context.Context, next nodeops.State) error {
 
 	o.forwardLeadership(ctx)
 
-	// Neither the manager nor Cluster API's webhooks could start on a cordoned node, so nothing would uncordon it.
+	// This is the only node that can run the manager. If it stayed cordoned, the manager could not start after the reboot to uncordon it.
 	if o.facts.Disruption.SoleHost {
 		if err := o.uncordon(ctx); err != nil {
 			return err
@@ -323,7 +325,7 @@ func (o actor) forwardLeadership(ctx context.Context) {
 
 	if leader, ok := members.Member(members.Leader); ok && leader.Host == o.machine.Name && members.Voters() > 1 {
 		if _, err := o.scope.Talos.ForwardLeadership(ctx, o.machine.Name, leader.ID); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to move etcd leadership")
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to move etcd leadership off the node; continuing, because the other members can elect a leader")
 		}
 	}
 }

@@ -46,7 +46,7 @@ func New(manager *scope.Manager, inputs *inputs.Reader, tasks *scope.Tasks) *Exe
 type operation struct {
 	executor *Executor
 
-	// scope does all I/O, and facts none: they are what steps.Next decides from.
+	// scope does all I/O. facts is the plain data from which steps.Next decides.
 	scope *scope.Scope
 	facts *steps.Operation
 
@@ -60,7 +60,7 @@ type operation struct {
 	// lastKnown is the value that the Machine's LastKnownNodeAnnotation is to get, if any.
 	lastKnown string
 
-	// What the observation leaves for the action, and the action for the next state.
+	// These fields pass data within one reconcile: from the observation to the action, and from the action to the next state.
 	result          scope.Result
 	safety          scope.Safety
 	drain           *workload.Drain
@@ -90,7 +90,7 @@ func (e *Executor) newOperation(s *scope.Scope, machine *clusterv1.Machine) *ope
 
 // Reconcile observes one Machine, decides its next step, and performs at most one action.
 func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-	// Checked before the Machine is read, because a task writes to it as it ends.
+	// A background task writes to the Machine as it ends. So check for a task first, or the Machine could be read from before that write.
 	cancelTask := e.tasks.Running(req.NamespacedName)
 
 	o, err := e.operationOf(ctx, req.NamespacedName)
@@ -106,7 +106,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 		return ctrl.Result{RequeueAfter: o.scope.PollInterval}, nil
 	}
 
-	if o.hasLightWork() {
+	if o.hasLightWork() { // nothing interrupts the node's connections, so the calls of this reconcile can share one
 		shared := *o.scope.Connection
 		nodes, stop := shared.Talos.Sharing()
 		shared.Talos, o.scope.Connection = nodes, &shared
@@ -128,7 +128,7 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	switch {
 	case annotations.HasPaused(o.machine):
 		return result, nil
-	case cancelTask == nil:
+	case cancelTask == nil: // no background task runs for the Machine
 		return retry.OnConflict(result, client.IgnoreNotFound(o.actor.execute(ctx, decision)))
 	case o.facts.Interrupts(decision):
 		cancelTask()
@@ -146,7 +146,7 @@ func (o *operation) hasLightWork() bool {
 	return o.facts.Granted != "" && o.scope.Memory.Result(o.machine.Name).Work.Light()
 }
 
-// operationOf returns nil if node operations do not apply to the Machine.
+// operationOf reads a Machine, its Cluster and its stored state. It returns nil if node operations do not apply to the Machine.
 func (e *Executor) operationOf(ctx context.Context, key client.ObjectKey) (*operation, error) {
 	machine := &clusterv1.Machine{}
 	if err := e.manager.Client.Get(ctx, key, machine); err != nil || !nodeops.Covers(machine) {
@@ -163,7 +163,7 @@ func (e *Executor) operationOf(ctx context.Context, key client.ObjectKey) (*oper
 		return nil, err
 	}
 
-	// A stale cache must neither drain a node, nor cancel an operation, nor repeat a run of the canary.
+	// A running operation is read again live, because a stale cache could drain a node, cancel the operation or repeat a run of the canary.
 	lightAndGranted := o.facts.State.Record.Work.Light() && o.facts.Granted == o.facts.State.Record.ID && !o.facts.Reads().Has(steps.ReadsCanary)
 	if !o.facts.State.Running() || lightAndGranted {
 		return o, nil
@@ -184,7 +184,7 @@ func (o *operation) readState(ctx context.Context, reader client.Reader) (err er
 	}
 
 	o.facts.Granted = o.lease.Entries[o.machine.Name].Operation
-	if o.facts.Granted == disruption.Deletion {
+	if o.facts.Granted == disruption.Deletion { // this lease entry permits the Machine's deletion, and no operation
 		o.facts.Granted = ""
 	}
 

@@ -155,7 +155,7 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	}), func(f *scopetest.Fixture) (annotation string) {
 		next := f.Facts.State
 		f.Facts.State.History.Trial.TakenBack = metav1.HasAnnotation(f.Machine.ObjectMeta, "taken-back-before") // in the stored state
-		scopetest.Must(operationOf(f).store.describeConfig(f.Machine.Annotations, next))
+		scopetest.Must(operationOf(f).store.annotateConfig(f.Machine.Annotations, next))
 
 		return f.Machine.Annotations[bootstrapv1.RunningInputsAnnotation]
 	})
@@ -176,7 +176,7 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 		"other work":       {Given: scopetest.All(scopetest.InSync, scopetest.At(nodeops.StepTry, scopetest.LightWork)), Want: scopetest.Unchanged},
 		"ends":             {Given: scopetest.InSync, Want: ""}, // the annotation is removed
 	}.Check(t, scopetest.Annotated(controlplanev1.KubernetesHopAnnotation), func(f *scopetest.Fixture) (annotation string) {
-		operationOf(f).store.recordHop(f.Machine.Annotations, f.Facts.State)
+		operationOf(f).store.annotateNextVersion(f.Machine.Annotations, f.Facts.State)
 
 		return f.Machine.Annotations[controlplanev1.KubernetesHopAnnotation]
 	})
@@ -415,7 +415,7 @@ func TestIchorsCordonWithoutAnOperationIsLiftedUnlessTheMachineIsDeleted(t *test
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}
 		api := scopetest.WorkloadWith(node)
 		f.ClusterCache = api
-		scopetest.Must(errors.Join(workload.Cordon(t.Context(), api.Live, "w1"), operationOf(f).actor.releaseNode(t.Context()), api.Live.Get(t.Context(), client.ObjectKey{Name: "w1"}, node)))
+		scopetest.Must(errors.Join(workload.Cordon(t.Context(), api.Live, "w1"), operationOf(f).actor.uncordonLeftover(t.Context()), api.Live.Get(t.Context(), client.ObjectKey{Name: "w1"}, node)))
 
 		return node.Spec.Unschedulable
 	})

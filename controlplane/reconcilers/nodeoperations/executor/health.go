@@ -48,7 +48,7 @@ func (o observer) observeHealth(ctx context.Context) {
 		return
 	}
 
-	// Only these steps expect the new images.
+	// In all other steps, work stays empty, so that the checks do not expect the upgraded images.
 	var work nodeops.Work
 	if record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify {
 		work = record.Work
@@ -67,7 +67,7 @@ func (o observer) observeHealth(ctx context.Context) {
 	o.facts.Health = slices.Concat(o.facts.Health, kubernetes.Checks(o.facts.Node.BootID, node.WantedPods, work.Upgraded()), probed)
 }
 
-// withAPIServerCrash asks the container runtime whether an API server that does not serve keeps crashing. Its pod's status may be stale then.
+// withAPIServerCrash replaces the API server's check if the container runtime shows it crashing. Its pod's status may be stale by then.
 func (o observer) withAPIServerCrash(ctx context.Context, checks health.Checks) health.Checks {
 	i := slices.IndexFunc(checks, func(check health.Check) bool { return check.Name == health.CheckAPIServer })
 	serves := o.facts.Disruption.APIServers.Given(o.facts.Verdict.EndpointFails).ServedBy(o.machine.Name)

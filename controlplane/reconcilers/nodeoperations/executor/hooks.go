@@ -16,7 +16,7 @@ import (
 // hookRunner starts and reads the Jobs of the reboot hooks.
 type hookRunner struct{ *operation }
 
-// observeHooks reads the Jobs of the record's hooks. Until the record has hooks, it checks the templates of the settings.
+// observeHooks reads the Jobs of the reboot hooks. Before the first hook starts, it checks the CronJobs that are their templates instead.
 func (o hookRunner) observeHooks(ctx context.Context) {
 	record := &o.facts.State.Record
 
@@ -67,7 +67,7 @@ func (o hookRunner) hookJob(clientset kubernetes.Interface, hook nodeops.Hook) w
 	return workload.HookJob{Client: clientset, Hook: hook, Template: record.Hooks.Template(hook), Name: record.JobName(o.machine.Name, hook)}
 }
 
-// changeJob performs StartHook or StopHook.
+// changeJob starts a hook's Job for StartHook. For StopHook, it stops the before-drain Job.
 func (o hookRunner) changeJob(ctx context.Context, action steps.Action) error {
 	clientset, err := o.scope.Clientset(ctx)
 	if err != nil {

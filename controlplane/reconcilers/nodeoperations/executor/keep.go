@@ -27,7 +27,7 @@ import (
 // keeper keeps in Secrets what a take-back needs: earlier configs, and the previous values of overwritten objects.
 type keeper struct{ *operation }
 
-// keptKeys are the keys of a Machine's Secret of kept configs, from the last good config to the oldest.
+// keptKeys are the keys of the Secret with the configs that a node ran earlier, from the last good config to the oldest.
 var keptKeys = []string{"value", "earlier-1", "earlier-2", "earlier-3"}
 
 // maxKeptBytes leaves headroom below the size limit of a Secret. Inline manifests can make a config large.
@@ -68,8 +68,8 @@ func configsIn(secret *corev1.Secret) [][]byte {
 	return configs
 }
 
-// keep stores the active config as the last good one. Up to three earlier ones stay in the Secret, as far as they fit.
-func (o keeper) keep(ctx context.Context) error {
+// saveLastGoodConfig stores the active config as the last good one. Up to three earlier ones stay in the Secret, as far as they fit.
+func (o keeper) saveLastGoodConfig(ctx context.Context) error {
 	stored, err := o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
 	if err != nil {
 		return err
@@ -83,7 +83,7 @@ func (o keeper) keep(ctx context.Context) error {
 	earlier := slices.DeleteFunc(configsIn(stored), func(config []byte) bool { return bytes.Equal(config, o.facts.Node.Active) })
 	size := len(o.facts.Node.Active)
 
-	// However many changes follow, the config before a watched one is not the one to drop.
+	// A config must stay if a change that is still watched would be taken back to it. The loop drops the oldest of the other configs.
 	needed := func(config []byte) bool {
 		return slices.ContainsFunc(o.facts.Verdict.StillWatched(o.facts.State.History.Trial), func(t nodeops.Trial) bool { return t.Previous == nodeops.Hash(config) })
 	}
@@ -132,7 +132,7 @@ func (o keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map
 const (
 	overwrittenKey = "objects.json.gz"
 
-	// overwrittenLifetime outlasts the watch of any rollout to the control plane.
+	// overwrittenLifetime is how long a backup is kept. It is longer than the time in which any rollout to the control plane is taken back.
 	overwrittenLifetime = 24 * time.Hour
 )
 

@@ -34,27 +34,27 @@ const (
 type manifestContent struct {
 	objects []map[string]any
 
-	// sources has the manifest of each object.
+	// sources[i] is the manifest that objects[i] comes from.
 	sources []configchange.Manifest
 
-	// downloads holds a digest for each manifest that Talos has downloaded, and missing has the others.
+	// downloads holds a digest for each manifest that Talos has downloaded. missing lists the manifests with a URL that have no objects.
 	downloads map[string]string
 	missing   []configchange.Manifest
 
-	// address is that of the node.
+	// address is the node's address, for the talosctl command in an error message.
 	address string
 }
 
 func anyManifest(configchange.Manifest) bool { return true }
 
-// incomplete returns an error if a selected manifest is missing.
-func (m manifestContent) incomplete(selects func(configchange.Manifest) bool) error {
+// requireDownloaded returns an error if the node has not downloaded one of the selected manifests.
+func (m manifestContent) requireDownloaded(selects func(configchange.Manifest) bool) error {
 	names := xslices.Map(xslices.Filter(m.missing, selects), func(manifest configchange.Manifest) string { return manifest.Name })
 	if len(names) == 0 {
 		return nil
 	}
 
-	return fmt.Errorf("the node has not downloaded manifest %s, or it is empty; %s has the cause",
+	return fmt.Errorf("the node has not downloaded manifest %s, or it is empty; to find the cause, run %s",
 		prose.Names(names), prose.Talosctl(m.address, "logs", "controller-runtime"))
 }
 
@@ -108,11 +108,11 @@ func (o manifestSyncer) changedManifests() []string {
 	return slices.Concat(o.facts.State.Record.Work.ExtraManifests, o.facts.State.History.Sync.ExtraManifests)
 }
 
-func (o manifestSyncer) changedManifest(manifest configchange.Manifest) bool {
+func (o manifestSyncer) isChanged(manifest configchange.Manifest) bool {
 	return slices.Contains(o.changedManifests(), manifest.ID)
 }
 
-func (o manifestSyncer) prunes() bool {
+func (o manifestSyncer) pruningEnabled() bool {
 	return ptr.Deref(o.scope.TCP.Spec.NodeOperations.PruneManifests, false)
 }
 
@@ -126,7 +126,7 @@ func (o manifestSyncer) observeManifests(ctx context.Context) {
 		return
 	}
 
-	content, err := o.readManifests(ctx, o.changedManifest)
+	content, err := o.readManifests(ctx, o.isChanged)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's manifests; if this change removes objects from them, you may have to delete those yourself")
 
@@ -175,7 +175,7 @@ func (o manifestSyncer) syncManifests(ctx context.Context, sync *nodeops.Manifes
 		return err
 	}
 
-	// An object may have moved to any manifest.
+	// An object may have moved to another manifest, so revert and prune must spare the objects of all manifests, and not only the changed ones.
 	current := workload.ObjectRefs(slices.Concat(allOwn, extra.objects))
 
 	err = cmp.Or(o.revertObjects(ctx, live, sync, current), workload.ApplyManifests(ctx, live, own), o.applyExtraManifests(ctx, live, sync, allOwn, extra))
@@ -218,17 +218,17 @@ func (o manifestSyncer) applyExtraManifests(ctx context.Context, live client.Cli
 	}
 
 	skipped, err := workload.ApplyExtraManifests(ctx, live, changed)
-	if err = cmp.Or(err, extra.incomplete(due)); err != nil {
+	if err = cmp.Or(err, extra.requireDownloaded(due)); err != nil {
 		return err
 	}
 
 	o.reportObjects(eventObjectsSkipped, "Did not apply these manifest objects, because another tool manages them", skipped)
-	o.reportObjects(eventObjectsSkipped, "Did not apply these objects again, because an earlier manifest defines them too", shadowed)
+	o.reportObjects(eventObjectsSkipped, "Did not apply the later definitions of these objects, because an earlier manifest defines them too", shadowed)
 
 	return nil
 }
 
-// revertObjects reverts the objects that an undone change has created or overwritten. It skips a change whose start an earlier release did not record.
+// revertObjects reverts the objects that an undone change created or overwrote. That needs sync.Introduced, which older releases did not store.
 func (o manifestSyncer) revertObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) (err error) {
 	if sync.Introduced.IsZero() || len(sync.ToRevert) == 0 {
 		return nil
@@ -241,7 +241,8 @@ func (o manifestSyncer) revertObjects(ctx context.Context, live client.Client, s
 
 	o.revertedObjects, err = workload.RevertObjects(ctx, live, change)
 	o.reportObjects(eventObjectsPruned, "Deleted these objects, because the config change that created them was reverted", xslices.Map(o.revertedObjects.Removed, nodeops.ObjectRef.String))
-	o.reportObjects(eventObjectsSkipped, "Kept these objects, although the config change that created them was reverted", xslices.Map(o.revertedObjects.Left, nodeops.ObjectRef.String))
+	o.reportObjects(eventObjectsSkipped, "Kept these objects of a reverted config change, because they may hold data or be needed; "+
+		"delete them yourself if you no longer need them", xslices.Map(o.revertedObjects.Left, nodeops.ObjectRef.String))
 
 	return err
 }
@@ -249,11 +250,11 @@ func (o manifestSyncer) revertObjects(ctx context.Context, live client.Client, s
 // pruneObjects deletes the objects that have left the manifests, if the user has enabled that and the content of every manifest is known.
 func (o manifestSyncer) pruneObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef, extra manifestContent) error {
 	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, sync) })
-	if !o.prunes() || len(sync.Before.Objects) == 0 || stale {
+	if !o.pruningEnabled() || len(sync.Before.Objects) == 0 || stale {
 		return nil
 	}
 
-	if err := extra.incomplete(anyManifest); err != nil {
+	if err := extra.requireDownloaded(anyManifest); err != nil {
 		return err
 	}
 

@@ -27,7 +27,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// observer reads the facts that the running step decides from.
 type observer struct{ *operation }
 
 // observe reads what the current step decides from. An unreachable node or workload cluster is data, not an error.
@@ -40,7 +39,7 @@ func (o observer) observe(ctx context.Context) error {
 	o.facts.Verdict = o.scope.Memory.Verdict()
 	o.facts.Orders = o.facts.Verdict.Orders[o.machine.Name]
 	o.facts.RunningInputs = o.machine.Annotations[bootstrapv1.RunningInputsAnnotation]
-	o.lastKnown = o.observeAddresses(ctx)
+	o.lastKnown = o.nextLastKnownNode(ctx)
 
 	if !o.facts.Deleting {
 		o.assessor.poll(ctx)
@@ -70,7 +69,7 @@ func (o observer) observe(ctx context.Context) error {
 		o.hooks.observeHooks(ctx)
 	}
 
-	// This can take long, and the readings of etcd and Longhorn must be recent.
+	// Reading the workloads can take long, so it comes before the readings of etcd and Longhorn, which must be recent.
 	o.observeWorkloads(ctx, reads)
 
 	if o.facts.NeedsOnlyPoll(o.facts.State.Record.Work) {
@@ -86,8 +85,8 @@ func (o observer) observe(ctx context.Context) error {
 	return nil
 }
 
-// observeAddresses returns the next value of the Machine's LastKnownNodeAnnotation. It reads the Node only if the provider reports no IP address.
-func (o observer) observeAddresses(ctx context.Context) string {
+// nextLastKnownNode returns the JSON for the Machine's LastKnownNodeAnnotation. It reads the Node only if the provider reports no IP address.
+func (o observer) nextLastKnownNode(ctx context.Context) string {
 	machine := talos.MachineOf(o.machine)
 	if machine.NodeName == "" || machine.ReportsIP() {
 		return machine.NextLastKnown(nil)
@@ -98,7 +97,7 @@ func (o observer) observeAddresses(ctx context.Context) string {
 		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the Node", "err", err)
 	}
 
-	return machine.NextLastKnown(node.Status.Addresses)
+	return machine.NextLastKnown(node.Status.Addresses) // after an error, CachedNode returns an empty Node, so the known addresses stay
 }
 
 func (o observer) observeStep(ctx context.Context, reads steps.Reads) {
@@ -128,7 +127,8 @@ func (o observer) observeStep(ctx context.Context, reads steps.Reads) {
 	}
 }
 
-// observeInstaller finds out whether the installer still runs. It assumes so during the grace period, because the query takes a lock that the install needs.
+// observeInstaller finds out whether the installer still runs. It assumes so after an error, and at the start of the step, when the query could take
+// the lock that the install is about to need.
 func (o observer) observeInstaller(ctx context.Context) {
 	o.facts.Installing = true
 
@@ -183,8 +183,8 @@ func (o observer) observeDisruption(ctx context.Context, reads steps.Reads) erro
 	return nil
 }
 
-// relevantMachines returns the Machines that the safety check needs. For a worker that has joined, those are only the leased and the leaving ones.
-// Any other Machine needs all of them, for etcd or to know whether the cluster has served.
+// relevantMachines returns the Machines that the safety check needs. A joined worker needs only those that hold a lease entry or are leaving. Any
+// other Machine needs all of them, for etcd or to know whether an API server has ever responded.
 func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
 	joinedWorker := o.machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(o.machine)
 	if !joinedWorker {
@@ -212,7 +212,7 @@ func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]cl
 	return machines, nil
 }
 
-// interruptsNothing reports whether a lease holder's operation has ended or needs no reboot.
+// interruptsNothing reports whether the operation with this ID has ended on holder, or runs without a reboot. If in doubt, it is false.
 func (o observer) interruptsNothing(holder *clusterv1.Machine, id string) bool {
 	state, err := o.scope.Memory.StateOf(holder)
 	ended := state.History.Last == id
@@ -265,7 +265,7 @@ func (o observer) observeDrain(ctx context.Context) error {
 	return err
 }
 
-// hasNoRoute reports whether the kernel has a route to none of the Machine's IP addresses. Connecting a UDP socket sends no packet.
+// hasNoRoute reports whether the manager's host lacks a route to every IP address of the Machine. Connecting a UDP socket sends no packet.
 func hasNoRoute(machine *clusterv1.Machine) bool {
 	var routed []bool
 

@@ -26,17 +26,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// imagePuller gets the images of the work onto the nodes.
 type imagePuller struct{ *operation }
 
 // pull pulls the images of the work and tests the time servers, before the node is disrupted. afresh first removes the images of a failed attempt.
 func (o imagePuller) pull(ctx context.Context, afresh bool) error {
-	needs, err := o.needs()
+	needs, err := o.neededImages()
 	if err != nil {
 		return err
 	}
 
-	if err := o.pullSideBySide(ctx, needs, afresh); err != nil {
+	if err := o.pullWithPeers(ctx, needs, afresh); err != nil {
 		return err
 	}
 
@@ -46,16 +45,16 @@ func (o imagePuller) pull(ctx context.Context, afresh bool) error {
 
 	if o.facts.State.Record.Work.Component == configchange.APIServer.String() {
 		if err := o.reportRemovedAPIs(ctx); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to check for the use of removed APIs")
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to check whether clients use APIs that the new Kubernetes version removes; continuing")
 		}
 	}
 
 	return nil
 }
 
-// pullSideBySide pulls the node's own images. At the start of a Kubernetes upgrade, and after a failed attempt, the other control-plane nodes pull
+// pullWithPeers pulls the node's own images. At the start of a Kubernetes upgrade, and after a failed attempt, the other control-plane nodes pull
 // theirs at the same time, so that a missing image cannot stop the upgrade midway.
-func (o imagePuller) pullSideBySide(ctx context.Context, own machineconfig.BootNeeds, afresh bool) (err error) {
+func (o imagePuller) pullWithPeers(ctx context.Context, own machineconfig.BootNeeds, afresh bool) (err error) {
 	all := map[string]machineconfig.BootNeeds{}
 	isFirst := o.facts.State.Record.Work.Component == configchange.APIServer.String() && !o.facts.Proven
 
@@ -79,7 +78,7 @@ func (o imagePuller) pullSideBySide(ctx context.Context, own machineconfig.BootN
 
 	pulls.Wait()
 
-	// Another Machine is named only if this one has pulled everything.
+	// This Machine's own error comes first. Without one, the first error of another Machine is returned.
 	return cmp.Or(errs[slices.Index(machines, o.machine.Name)], cmp.Or(errs...))
 }
 
@@ -92,14 +91,14 @@ func (o imagePuller) pullFor(ctx context.Context, machine string, needs machinec
 
 	if image, err := o.pullImages(ctx, machine, needs); err != nil {
 		return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s%s",
-			image, machine, briefly(talos.Message(err)), o.assumption(image))
+			image, machine, shortPullError(talos.Message(err)), o.guessedImageNote(image))
 	}
 
 	return nil
 }
 
-// briefly keeps the end of a pull's error. The earlier parts repeat the image for each layer of Talos and containerd.
-func briefly(message string) string {
+// shortPullError keeps the end of a pull's error. The earlier parts repeat the image for each layer of Talos and containerd.
+func shortPullError(message string) string {
 	const parts = 3
 
 	chain := strings.Split(message, ": ")
@@ -147,8 +146,8 @@ func (o imagePuller) otherUpgrades(ctx context.Context) (map[string]machineconfi
 	return others, err
 }
 
-// assumption returns a remark for a failed pull if Ichor does not know the target release, and so has guessed the image. Otherwise it returns "".
-func (o imagePuller) assumption(image string) string {
+// guessedImageNote returns a sentence for a failed pull if Ichor has guessed the image, because it does not know the Talos release, or "".
+func (o imagePuller) guessedImageNote(image string) string {
 	work := &o.facts.State.Record.Work
 
 	tags, known := version.ImageTagsOf(work.Target.Version)
@@ -161,7 +160,7 @@ func (o imagePuller) assumption(image string) string {
 
 // install installs the new Talos image. It pulls the images again first, because Talos deletes unused ones after an hour, and a drain can take longer.
 func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
-	needs, err := o.needs()
+	needs, err := o.neededImages()
 	if err != nil {
 		return err
 	}
@@ -173,8 +172,8 @@ func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
 	return o.scope.Talos.Install(ctx, o.machine.Name, next.Record.Work.Installer, o.store.once(next))
 }
 
-// needs returns the images of the work and, for an upgrade, what the node needs to rejoin on the target version.
-func (o imagePuller) needs() (needs machineconfig.BootNeeds, err error) {
+// neededImages returns the images of the work and, for a Talos upgrade, what the node needs to rejoin the cluster on the new version.
+func (o imagePuller) neededImages() (needs machineconfig.BootNeeds, err error) {
 	work := &o.facts.State.Record.Work
 
 	if work.Kind == nodeops.KindUpgrade {
@@ -204,7 +203,7 @@ func withComponents(needs machineconfig.BootNeeds, images map[string]string) mac
 	return needs
 }
 
-// pullImages stops at the first image that fails. Talos contacts no registry for an image that it has.
+// pullImages pulls the images in order, and returns the first that fails. Talos contacts no registry for an image that the node has.
 func (o imagePuller) pullImages(ctx context.Context, machine string, needs machineconfig.BootNeeds) (failed string, _ error) {
 	for _, image := range slices.Concat(needs.SystemImages, needs.PodImages) {
 		if err := o.scope.Talos.Pull(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
@@ -223,12 +222,13 @@ func (o imagePuller) requireTimeServer(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("failed to test the node's time servers: %s", talos.Message(err))
 	case check.Problem != "":
-		return fmt.Errorf("%s; restore access to one, or configure another", check.Problem)
+		return fmt.Errorf("%s; restore access to a time server, or configure another one", check.Problem)
 	default:
 		return nil
 	}
 }
 
+// reportRemovedAPIs emits a warning event if clients have requested APIs that the new Kubernetes version removes.
 func (o imagePuller) reportRemovedAPIs(ctx context.Context) error {
 	target, versionErr := version.ParseKubernetes(o.scope.ControlPlaneVersion())
 	clientset, err := o.scope.Clientset(ctx)

@@ -29,14 +29,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// stateStore writes the state of the operation to the Machine, and announces its transitions.
+// stateStore writes the state of the operation to the Machine, and reports its transitions in logs, events and metrics.
 type stateStore struct{ *operation }
 
 // saveAttempts bounds the retries after unrelated writes to the Machine.
 const saveAttempts = 5
 
-// save replaces the state that the decision was made from. It returns a conflict error if that is no longer the Machine's state, or if
-// the Machine has been deleted meanwhile.
+// save writes next to the Machine, and retries after unrelated writes. It returns the conflict if the spec or the stored state has changed.
 func (o stateStore) save(ctx context.Context, next nodeops.State) error {
 	for attempt := 1; ; attempt++ {
 		err := o.write(ctx, next)
@@ -53,13 +52,13 @@ func (o stateStore) write(ctx context.Context, next nodeops.State) error {
 	changed := o.machine.DeepCopy()
 	changed.Annotations = map[string]string{}
 	maps.Copy(changed.Annotations, o.machine.Annotations)
-	o.recordHop(changed.Annotations, next)
+	o.annotateNextVersion(changed.Annotations, next)
 
 	if o.lastKnown != "" {
 		changed.Annotations[controlplanev1.LastKnownNodeAnnotation] = o.lastKnown
 	}
 
-	if err := errors.Join(next.Store(changed.Annotations), o.describeConfig(changed.Annotations, next), o.describeVolumes(changed.Annotations, next)); err != nil {
+	if err := errors.Join(next.Store(changed.Annotations), o.annotateConfig(changed.Annotations, next), o.annotateVolumes(changed.Annotations, next)); err != nil {
 		return err
 	}
 
@@ -84,8 +83,8 @@ func (o stateStore) once(next nodeops.State) talos.Once {
 	}}
 }
 
-// claim stores the state that precedes a call, unless the Cluster is paused: a move copies the Machines right after the pause. It checks that live,
-// except for light work on an unchanged worker, for which the scheduler has just done so.
+// claim stores the state that precedes a call to the node. It fails if the Cluster is paused, because clusterctl move then copies the Machines. It
+// reads the pause live, except for work that interrupts nothing on an unchanged worker: the scheduler has just checked.
 func (o stateStore) claim(ctx context.Context, next nodeops.State) error {
 	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(o.machine)
 
@@ -126,16 +125,16 @@ func (o stateStore) refresh(ctx context.Context) bool {
 	return true
 }
 
-// describeConfig records which config the node runs, for drift detection and for the status of patches and TalosStorages.
-func (o stateStore) describeConfig(annotations map[string]string, next nodeops.State) error {
+// annotateConfig records which config the node runs, for drift detection and for the status of patches and TalosStorages.
+func (o stateStore) annotateConfig(annotations map[string]string, next nodeops.State) error {
 	switch trial := &next.History.Trial; {
 	case next.Running():
 		return nil
-	case trial.TakenBack && !o.facts.State.History.Trial.TakenBack && !o.facts.Assessment.InSync:
+	case trial.TakenBack && !o.facts.State.History.Trial.TakenBack && !o.facts.Assessment.InSync: // the change has just been taken back
 		delete(annotations, bootstrapv1.RunningFingerprintAnnotation)
 		annotations[bootstrapv1.RunningInputsAnnotation] = cmp.Or(trial.Inputs, "[]")
 	case o.facts.Assessment.Drifted && o.scope.TCP.NodeOperationsEnabled():
-		annotations[bootstrapv1.RunningInputsAnnotation] = "[]"
+		annotations[bootstrapv1.RunningInputsAnnotation] = "[]" // the node runs a config that Ichor did not apply
 	case o.facts.Assessment.InSync:
 		inputs := make([]bootstrapv1.RenderedInput, len(o.facts.Assessment.Inputs))
 
@@ -161,9 +160,9 @@ func (o stateStore) describeConfig(annotations map[string]string, next nodeops.S
 	return nil
 }
 
-// describeVolumes records the volumes that the node lacks, for the status of TalosStorages. It also ends a consent that has been used,
-// because a device path may name another disk after the next boot.
-func (o stateStore) describeVolumes(annotations map[string]string, next nodeops.State) error {
+// annotateVolumes records the volumes that are not ready, for the status of TalosStorages. It also removes the user's consent to overwrite disks once
+// that has been used, because a device path may name another disk after the next boot.
+func (o stateStore) annotateVolumes(annotations map[string]string, next nodeops.State) error {
 	if polled := o.facts.Node.Active != nil; next.Running() || !polled {
 		return nil
 	}
@@ -201,9 +200,9 @@ func (o stateStore) completeUpdate(ctx context.Context) error {
 	return o.scope.Client.Patch(ctx, machine, client.MergeFrom(o.machine))
 }
 
-// recordHop annotates a control-plane Machine with the Kubernetes version that it is being upgraded to on an upgrade path, and removes that
-// afterwards. Nothing else on the Machine shows the hop until its last component is upgraded.
-func (o stateStore) recordHop(annotations map[string]string, next nodeops.State) {
+// annotateNextVersion annotates a control-plane Machine with the Kubernetes version that it is being upgraded to on an upgrade path, and removes the
+// annotation afterwards. Nothing else on the Machine shows that version until its last component is upgraded.
+func (o stateStore) annotateNextVersion(annotations map[string]string, next nodeops.State) {
 	onPath := o.scope.TCP.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(o.machine)
 	_, recorded := annotations[controlplanev1.KubernetesHopAnnotation]
 
@@ -236,7 +235,7 @@ func (o stateStore) announce(ctx context.Context, next nodeops.State) {
 
 	before := o.facts.State.Record
 
-	// A proven light change passes at its first healthy poll, and gets an event only if it does not.
+	// A change is routine if it interrupts nothing, and another node is healthy with it. It gets an event only if it does not pass at once.
 	routine := (before.Work.Light() || next.Record.Work.Light()) && o.facts.Proven
 
 	switch {

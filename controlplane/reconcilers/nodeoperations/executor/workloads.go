@@ -23,7 +23,7 @@ import (
 // workloadsTimeout limits the requests for all workloads of a node.
 const workloadsTimeout = 30 * time.Second
 
-// observeWorkloads finds the workloads before they are affected, and afterwards those that have yet to recover.
+// observeWorkloads lists the workloads that the operation may affect. In later steps, it finds those of them that have yet to recover.
 func (o observer) observeWorkloads(ctx context.Context, reads steps.Reads) {
 	var err error
 
@@ -52,7 +52,7 @@ func (o observer) observeOutages(ctx context.Context, workloads []nodeops.Worklo
 	}
 }
 
-func (o observer) availability(ctx context.Context) (workload.Availability, error) {
+func (o observer) availabilityReader(ctx context.Context) (workload.Availability, error) {
 	clientset, err := o.scope.Clientset(ctx)
 	active, _ := configchange.Parse(o.facts.Node.Active) // the assessment reports a config that cannot be parsed
 
@@ -64,7 +64,7 @@ func (o observer) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, er
 	ctx, cancel := context.WithTimeout(ctx, workloadsTimeout)
 	defer cancel()
 
-	availability, err := o.availability(ctx)
+	availability, err := o.availabilityReader(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -78,19 +78,19 @@ func (o observer) affectedWorkloads(ctx context.Context) ([]nodeops.Workload, er
 		return nil, err
 	}
 
-	extra, err := o.manifests.readManifests(ctx, o.manifests.changedManifest)
+	extra, err := o.manifests.readManifests(ctx, o.manifests.isChanged)
 	if err != nil {
 		return nil, err
 	}
 
-	// Talos' own manifests are applied with every Kubernetes upgrade, so none of their workloads is new.
+	// Talos' own manifests are applied with every Kubernetes upgrade, so their workloads are never really new. Those marked New are left out.
 	ofTalos, ownErr := availability.InManifests(ctx, objects, o.facts.Now)
 	ofUser, extraErr := availability.InManifests(ctx, extra.objects, o.facts.State.History.Trial.Manifests.Since)
 
 	return append(slices.DeleteFunc(ofTalos, func(w nodeops.Workload) bool { return w.New }), ofUser...), cmp.Or(ownErr, extraErr)
 }
 
-// outages returns those of some workloads that are unavailable. In try mode, its timeout is short, so that a dead endpoint cannot delay an undo.
+// outages checks the workloads, and returns the unavailable ones. In try mode, its timeout is short, so a dead endpoint cannot delay an undo.
 func (o observer) outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
 	timeout := workloadsTimeout
 	if o.facts.State.Record.Step == nodeops.StepTry || !o.facts.State.Running() {
@@ -100,7 +100,7 @@ func (o observer) outages(ctx context.Context, workloads []nodeops.Workload) (no
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
-	availability, err := o.availability(ctx)
+	availability, err := o.availabilityReader(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (o observer) outages(ctx context.Context, workloads []nodeops.Workload) (no
 	return availability.Outages(ctx, workloads)
 }
 
-// observeStart reads what is decided once, before a config change starts.
+// observeStart reads the facts that are needed only once, just before a config change starts.
 func (o observer) observeStart(ctx context.Context) {
 	if !o.facts.StartsChange() || !o.machine.Status.NodeRef.IsDefined() {
 		return
@@ -135,11 +135,12 @@ func (o observer) isInterruptible(ctx context.Context) bool {
 	return err == nil && metav1.HasLabel(node.ObjectMeta, clusterv1.InterruptibleLabel)
 }
 
+// observePlacement finds the workloads that would have no Node left after the change of the Node's labels and taints.
 func (o observer) observePlacement(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, workloadsTimeout)
 	defer cancel()
 
-	availability, err := o.availability(ctx)
+	availability, err := o.availabilityReader(ctx)
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 	}
 }
 
-// virtualIP checks that the node can still take over the endpoint's virtual IP. Its peers would hide that loss until the last of them is changed.
+// virtualIP checks that the node can still take over the endpoint's virtual IP. The other nodes would hide that loss until all are changed.
 func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	isEndpoint := p.isEndpoint(ctx)
 
@@ -76,7 +76,7 @@ func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// endpoint requires that the node's API server could serve the endpoint: with a certificate for its name, and on the port that it leads to.
+// endpoint checks that the node's API server can serve the control-plane endpoint: its certificate and its port must both fit the endpoint.
 func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
@@ -87,7 +87,7 @@ func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 	port := p.node.APIServerPort
 	others := p.otherControlPlanes()
 
-	// A load balancer may forward to another port than its own.
+	// A load balancer may forward to another port than it listens on, so a port that another API server uses counts as right too.
 	usualPort := port == int(endpoint.Port) || len(others) == 0 || slices.ContainsFunc(others, func(n talos.Node) bool { return n.APIServerPort == port })
 	wrongPort := health.Fails("its API server listens on port %d, but the control-plane endpoint %s does not forward to that port", port, endpoint.String())
 
@@ -104,7 +104,7 @@ func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 		return health.Check{}, nil
 	}
 
-	for range endpointSamples {
+	for range endpointSamples { // the port is unusual, so see whether the endpoint ever presents this node's certificate
 		if served, _, _ := server.Certificate(ctx, endpoint.String(), endpoint.Host); own.Equal(served) {
 			return health.Check{}, nil
 		}
@@ -121,13 +121,13 @@ func (p *Prober) writes(ctx context.Context) (health.Check, error) {
 	}
 
 	status, err := server.WriteStatus(ctx)
-	if status == 0 {
+	if status == 0 { // the write was accepted, or err is why there was no response
 		return health.Check{}, err
 	}
 
 	check := health.Fails("its API server rejects writes with status %d %s", status, http.StatusText(status))
 
-	// A denial is conclusive. It also keeps the node's own kubelet from reporting, so the other checks may never pass.
+	// A denial fails the change at once. It also keeps the node's own kubelet from reporting, so the other checks may never pass.
 	if status == http.StatusForbidden || status == http.StatusUnauthorized {
 		check.Severity = health.Crashing
 	}
@@ -142,7 +142,7 @@ func (p *Prober) kubeletAccess(ctx context.Context) (health.Check, error) {
 	}
 
 	if allowed, err := server.AuthorizesKubelet(ctx, p.nodeName); !allowed {
-		// The denial is conclusive. It also keeps the node's own kubelet from reporting, so the other checks may never pass.
+		// A denial fails the change at once, because the node's kubelet can no longer report. If err is set, run ignores this check.
 		return health.Check{Problem: "its API server no longer authorizes kubelets", Severity: health.Crashing}, err
 	}
 
@@ -174,7 +174,7 @@ func (p *Prober) token(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// kubePrism requires KubePrism on the port that DaemonSets such as kube-proxy and the CNI use, because Talos does not update them when it changes.
+// kubePrism checks that KubePrism still serves the port that DaemonSets such as kube-proxy use. Talos does not update them if it changes.
 func (p *Prober) kubePrism(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {
@@ -186,7 +186,7 @@ func (p *Prober) kubePrism(ctx context.Context) (health.Check, error) {
 		return health.Check{}, err
 	}
 
-	port, err := p.scope.Talos.KubePrismPort(ctx, p.machine)
+	port, err := p.scope.Talos.KubePrismPort(ctx, p.machine) // every return below passes err on, and run then ignores the check
 
 	for _, name := range slices.Sorted(maps.Keys(users)) {
 		if users[name] != port && users[name] != p.node.APIServerPort {

@@ -54,7 +54,7 @@ func (p *Prober) flannelPort(ctx context.Context) (health.Check, error) {
 	}
 
 	port, err := server.FlannelPort(ctx)
-	if port == 0 {
+	if port == 0 { // the cluster does not use Flannel's VXLAN backend, or err is set
 		return health.Check{}, err
 	}
 
@@ -88,8 +88,8 @@ func (p *Prober) admits(ctx context.Context, service string, isPeer func(*cluste
 	return health.Check{}, nil
 }
 
-// peerAddresses returns all addresses of the other Machines whose Node or Talos API reports some. A Machine's own status may lack the
-// private ones.
+// peerAddresses returns the IP addresses of each peer by Machine name. It skips a peer unless its Node or its Talos API reports some, because the
+// Machine's status alone may lack the private addresses.
 func (p *Prober) peerAddresses(ctx context.Context, isPeer func(*clusterv1.Machine) bool) (map[string][]netip.Addr, error) {
 	machines, err := p.scope.Machines(ctx)
 	if err != nil {
@@ -138,7 +138,7 @@ func appendIP(addresses []netip.Addr, text string) []netip.Addr {
 	return addresses
 }
 
-// maxPodsPerSide limits the pods that are requested on the node, and on other nodes.
+// maxPodsPerSide limits how many pods are tested on the changed node, and how many on all other nodes together.
 const maxPodsPerSide = 4
 
 // podRoute leads from an API server to a pod on another node. One of its ends is the changed node.
@@ -157,7 +157,7 @@ func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 
 	if p.before {
 		first := func(routes []podRoute) []podRoute { return routes[:min(len(routes), maxPodsPerSide)] }
-		p.baseline.routes = p.working(ctx, slices.Concat(first(inbound), first(outbound)))
+		p.baseline.routes = p.respondingRoutes(ctx, slices.Concat(first(inbound), first(outbound)))
 	}
 
 	known := slices.DeleteFunc(slices.Concat(inbound, outbound), func(route podRoute) bool { return !slices.Contains(p.baseline.routes, route) })
@@ -165,7 +165,7 @@ func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 	switch {
 	case len(known) == 0:
 		return health.Skips("there is no pod to test with: none with an HTTP health check was reached from another node before the change"), nil
-	case p.before || len(p.working(ctx, known)) > 0:
+	case p.before || len(p.respondingRoutes(ctx, known)) > 0:
 		return health.Check{}, nil
 	default:
 		return health.Fails("Pod %s/%s no longer responds to traffic between this node and another", known[0].to.Namespace, known[0].to.Name), nil
@@ -210,8 +210,8 @@ func (p *Prober) routesTo(ctx context.Context, from, namespace, fields string) (
 	return routes, err
 }
 
-// working returns the routes on which the pod responds.
-func (p *Prober) working(ctx context.Context, routes []podRoute) []podRoute {
+// respondingRoutes returns the routes on which the pod responds.
+func (p *Prober) respondingRoutes(ctx context.Context, routes []podRoute) []podRoute {
 	var requests sync.WaitGroup
 
 	working := make([]podRoute, len(routes))

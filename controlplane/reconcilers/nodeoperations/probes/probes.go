@@ -28,7 +28,7 @@ const (
 	OutboundTimeout = 5 * time.Second
 )
 
-// probeFuncs holds the probes by name. An error means that the probe could not run.
+// probeFuncs holds the probes by name. An empty check means that the probe passed. With an error, it could not run, and its check is ignored.
 var probeFuncs = map[string]func(*Prober, context.Context) (health.Check, error){
 	health.ProbeEtcdPorts:     (*Prober).etcdPorts,
 	health.ProbeTrustdPort:    (*Prober).trustdPort,
@@ -58,7 +58,7 @@ type Baseline struct {
 	// ran holds the probes that could run.
 	ran map[string]bool
 
-	// passed holds the probes that query an outside server, which may limit its rate, and that need not do so again.
+	// passed holds the probes that have passed against an outside server. They are not repeated, because that server may limit its rate.
 	passed map[probeRun]bool
 
 	token  workload.Token
@@ -72,7 +72,7 @@ type probeRun struct{ name, config string }
 // Baselines holds the Baseline of each Machine's last operation.
 type Baselines struct{ byMachine sync.Map }
 
-// Of returns the Baseline of an operation. A retest uses that of the change that failed, which may have been an earlier operation.
+// Of returns the Baseline of an operation, or a new one. StepRetest reuses the last Baseline, because it repeats a check of the failed change.
 func (b *Baselines) Of(machine client.ObjectKey, record *nodeops.Record) *Baseline {
 	stored, _ := b.byMachine.Load(machine)
 	if known, found := stored.(*Baseline); found && (known.operation == record.ID || record.Step == nodeops.StepRetest) {
@@ -104,7 +104,7 @@ type Prober struct {
 	firewall func() (talos.Firewall, error)
 }
 
-// New returns a Prober for the running operation of a Machine. node is a reading of its node, and controlPlanes of the control plane's.
+// New returns a Prober for a Machine's running operation. node and controlPlanes are readings of its node and of all control-plane nodes.
 func New(s *scope.Scope, facts *steps.Operation, machine *clusterv1.Machine, node talos.Node, controlPlanes map[string]talos.Node) *Prober {
 	return &Prober{scope: s, facts: facts, machine: machine.Name, nodeName: s.NodeName(machine), node: node, controlPlanes: controlPlanes}
 }
@@ -139,7 +139,7 @@ func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 
 	running.Wait()
 
-	// Talos' controllers need a moment to act on a new config.
+	// Talos' controllers need a moment to act on a new config, so a probe that passes before then is not remembered as passed.
 	inEffect := before || p.facts.Now.Sub(record.Since) > probeTimeout
 
 	for i, name := range record.Work.Probes {
@@ -165,7 +165,7 @@ func (p *Prober) run(ctx context.Context, name string) health.Check {
 	case !known:
 		return health.Skips("this release of Ichor does not have the probe")
 	case !p.before && slices.Contains(p.facts.State.Record.Before.Failing, name):
-		return health.Skips("it already failed before the change")
+		return health.Skips("the probe already failed before the change")
 	}
 
 	timeout := probeTimeout
@@ -202,7 +202,7 @@ func byTalos(check func(*talos.Nodes, context.Context, string) (health.Check, er
 	}
 }
 
-// imagePull checks that the node can still pull the images that it could pull before the change. Others may need a pod's pull secret.
+// imagePull checks that the node can still pull the images that it could pull before the change. Other images may need a pod's pull secret.
 func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	if p.before {
 		samples, err := p.scope.Talos.SampleImages(ctx, p.machine)

@@ -54,7 +54,7 @@ func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 		"Retest in a later operation": {Given: scopetest.All(step(nodeops.StepRetest), ranBefore, func(f *scopetest.Fixture) { f.Facts.State.Record.ID = "take-back" }), Want: fails},
 		"Undo":                        {Given: step(nodeops.StepUndo), Want: notRun},
 		"could not run before":        {Want: skipped},
-		"failed before":               {Given: failedBefore, Want: result{Skipped: "it already failed before the change"}},
+		"failed before":               {Given: failedBefore, Want: result{Skipped: "the probe already failed before the change"}},
 	}.Check(t, scopetest.At(nodeops.StepTry, nodeops.Work{Probes: []string{health.ProbeAPIPort}}), func(f *scopetest.Fixture) (got result) {
 		defer baselines.Forget(w1)
 

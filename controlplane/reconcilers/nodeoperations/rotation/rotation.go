@@ -87,7 +87,7 @@ func (s *Rotator) Advance(ctx context.Context, cluster *schedule.Input) (carotat
 	return decision, nil
 }
 
-// retrying adds a failed request to the decision's message. It does not block the rotation, because an API server may only be restarting.
+// retrying appends err, if any, to the decision's message. The error does not block the rotation: an API server may only be restarting.
 func retrying(decision carotation.Decision, err error) carotation.Decision {
 	if err != nil {
 		decision.Message += "; retrying: " + err.Error()
@@ -133,7 +133,7 @@ func (s *Rotator) observeKubernetesRotation(ctx context.Context, cluster *schedu
 			return carotation.Pods{Unreadable: err.Error()}
 		}
 
-		// Nothing watches the workloads.
+		// No watch reports changes of the workloads, so they are polled.
 		s.WakeScheduler(restartPollInterval)
 
 		pods := server.SystemPods(ctx)
@@ -182,7 +182,7 @@ func (s *Rotator) restartWorkloads(ctx context.Context, workloads []nodeops.Work
 		return err
 	}
 
-	// Another computer, whose clock is ahead, may have recorded the switch.
+	// A restart must not be dated before the switch to the new CA, whose time may come from another manager with a clock that is ahead.
 	now := slices.MaxFunc([]time.Time{s.Clock.Now(), s.CARotation.Switched}, time.Time.Compare)
 
 	for _, w := range workloads {

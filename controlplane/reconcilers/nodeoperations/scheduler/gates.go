@@ -36,14 +36,14 @@ func checkGates(ctx context.Context, s *scope.Scope, gates []controlplanev1.Gate
 	return workload.CheckGates(ctx, live, gates)
 }
 
-// gatesOpenAt returns when the gates were last recorded as open, or the zero time if that is unknown.
+// gatesOpenAt returns when the gates were last seen open. It returns the zero time if the annotation is missing or invalid.
 func gatesOpenAt(tcp *controlplanev1.TalosControlPlane) time.Time {
 	recorded, _ := time.Parse(time.RFC3339Nano, tcp.Annotations[controlplanev1.GatesOpenAnnotation])
 
 	return recorded
 }
 
-// readGates evaluates the gates, and records that they are open if a later decision can depend on that.
+// readGates evaluates the gates. It stores when they were open, so that a gate that closes later can be traced to a config change.
 func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	v.Checks.Gates = checkGates(ctx, s.Scope, v.Spec.Gates)
 
@@ -81,7 +81,7 @@ func (s deletions) holdDeletions(ctx context.Context, v *clusterView) error {
 	return s.releaseDeletion(ctx, v, gates, waiting)
 }
 
-// DeletionBlocker returns what a deleted Machine waits for. Cluster API only names the hook, so the storage's own cause comes first.
+// DeletionBlocker returns what a deleted Machine waits for. It prefers the storage's reason, because Cluster API only names the hook.
 func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	if m.DeletionTimestamp.IsZero() {
 		return nodeops.Blocker{}
@@ -139,7 +139,6 @@ func (s deletions) releaseDeletion(ctx context.Context, v *clusterView, gates []
 	return nil
 }
 
-// setDeletionHook adds or removes the annotation of a deletion hook.
 func (s deletions) setDeletionHook(ctx context.Context, machine *clusterv1.Machine, hook string, wanted bool) error {
 	if metav1.HasAnnotation(machine.ObjectMeta, hook) == wanted {
 		return nil
@@ -155,7 +154,7 @@ func (s deletions) setDeletionHook(ctx context.Context, machine *clusterv1.Machi
 	return client.IgnoreNotFound(s.Client.Patch(ctx, changed, objects.IfUnchanged(machine)))
 }
 
-// dropAfterRebootHooks releases the Machines of a Cluster that is being deleted, because no executor finishes their operations.
+// dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs. In a Cluster that is being deleted, nothing runs those.
 func (s deletions) dropAfterRebootHooks(ctx context.Context, machines []clusterv1.Machine) error {
 	for i := range machines {
 		if err := s.setDeletionHook(ctx, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {

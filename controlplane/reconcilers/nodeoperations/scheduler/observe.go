@@ -42,7 +42,7 @@ type clusterView struct {
 	objects map[string]*clusterv1.Machine
 	lease   *disruption.Lease
 
-	// finished names the Machines whose lease entries can be released, and wake those whose inputs have changed.
+	// finished names the Machines whose lease entries can be released, and wake the Machines whose executors must run again.
 	finished, wake []string
 
 	// tainted reports for each Node whether it has the taint of a pending reboot.
@@ -57,7 +57,7 @@ type clusterView struct {
 	// problem is why no node can be assessed.
 	problem error
 
-	// queue is that of the last call of admit.
+	// queue is the queue of waiting work that the last call of admit has built. It may be nil.
 	queue *schedule.Queue
 }
 
@@ -164,7 +164,7 @@ func (s *pass) nodesByName(ctx context.Context) (map[string]*corev1.Node, error)
 	return byName, err
 }
 
-// addHealth combines the last poll of a node with its Node, which may be nil.
+// addHealth sets the health fields of m from the last poll of its Talos node and from its Kubernetes Node, which may be nil.
 func (v *clusterView) addHealth(m *nodeops.Machine, polled scope.Result, node *corev1.Node) {
 	available := node != nil && workload.NodeAvailable(node)
 	unavailableInTalos := !polled.Ready && !m.Deleting
@@ -239,14 +239,15 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 	return m
 }
 
+// controlPlaneChanging reports whether control-plane Machines are being added, removed or replaced, or the spec has yet to be reconciled.
 func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) bool {
 	replaces := controlplane.StrategyOf(&tcp.Spec) == controlplanev1.RollingUpdateRollout
 	count := int32(0)
 
 	for i := range machines {
 		if m := &machines[i]; util.IsControlPlaneMachine(m) {
-			waitsForHop := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
-			outdated := conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForHop
+			waitsForUpgradePath := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
+			outdated := conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForUpgradePath
 
 			if !m.DeletionTimestamp.IsZero() || replaces && outdated {
 				return true
@@ -259,7 +260,7 @@ func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clus
 	return count != ptr.Deref(tcp.Spec.Replicas, 1) || tcp.Status.ObservedGeneration != tcp.Generation
 }
 
-// checkSkew compares a control plane's new API server with all kubelets, and a worker's new kubelet with the oldest API server.
+// checkSkew applies the version skew policy: to a new API server and all kubelets, or to a worker's new kubelet and the oldest API server.
 func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
 	apiServer := s.ControlPlaneVersion()
 	versions := slices.Sorted(maps.Keys(kubelets))
@@ -305,7 +306,7 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	return assessment
 }
 
-func (s *pass) readPath(ctx context.Context, machines []clusterv1.Machine) (upgradepath.Path, error) {
+func (s *pass) readUpgradePath(ctx context.Context, machines []clusterv1.Machine) (upgradepath.Path, error) {
 	if !s.TCP.Spec.NodeOperations.UpgradePath.Enabled() {
 		return upgradepath.Path{}, nil
 	}
@@ -318,7 +319,7 @@ func (s *pass) readPath(ctx context.Context, machines []clusterv1.Machine) (upgr
 	return upgradepath.Of(s.TCP, config, machines), nil
 }
 
-// withValues adds the Machines' values to a revision. An edit of a value is then a new change, which no node has proven and the user has not insisted on.
+// withValues mixes the Machines' value annotations into a revision, so that editing a value counts as a new change, and is checked as one.
 func withValues(revision string, machines []clusterv1.Machine) string {
 	var edited []string
 
@@ -366,7 +367,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 
 	c.Revision = nodeops.Digest(c.SettingsRevision, fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(state.Bundle)))
 
-	c.Path, err = s.readPath(ctx, machines)
+	c.Path, err = s.readUpgradePath(ctx, machines)
 	if err != nil {
 		return nil, err
 	}

@@ -26,8 +26,8 @@ const refillDelay = 200 * time.Millisecond
 // errOutdated means that something has changed that only a full pass can handle.
 var errOutdated = errors.New("the cluster has changed since the scheduler last read all Machines")
 
-// keptPass is what remains of a full pass after which light work waits for slots. Until anything else changes, the scheduler reads only
-// the Machines that have changed, and hands their slots on.
+// keptPass is the result of a full pass, which reads all Machines. It is kept while work that interrupts nothing waits for one of its limited slots.
+// Until anything else changes, the scheduler reads only the changed Machines, and gives their slots to waiting ones.
 type keptPass struct {
 	*clusterView
 
@@ -49,7 +49,7 @@ func (s *pass) keepPass(v *clusterView) {
 	}
 }
 
-// continuePass hands free slots to waiting light work without reading all Machines. It returns when to call it again, or zero if a full pass is due.
+// continuePass gives free slots to waiting work from the keptPass. It returns when to call it again, or zero if a full pass is due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
 	kept := s.own.pass
 	if kept == nil {
@@ -75,7 +75,7 @@ func (s *pass) continuePass(ctx context.Context) time.Duration {
 	return max(s.watcher.vitalsLifetime()-s.Clock.Since(s.own.vitals.time), scope.BatchDelay)
 }
 
-// watchAgain repeats the rollout watch once its vitals have expired. It fails unless the nodes' health and the verdict are as before.
+// watchAgain repeats the rollout watch once its last health reading is too old. It returns errOutdated if any health or the verdict changed.
 func (s *pass) watchAgain(ctx context.Context, kept *keptPass) error {
 	if s.Clock.Since(s.own.vitals.time) < s.watcher.vitalsLifetime() {
 		return nil
@@ -111,7 +111,7 @@ func (s *pass) watchAgain(ctx context.Context, kept *keptPass) error {
 	return nil
 }
 
-// refill releases the lease entries of finished operations, and grants as many new ones.
+// refill releases the lease entries of finished operations, and grants new ones. It returns errOutdated if a full pass is needed.
 func (s *pass) refill(ctx context.Context, kept *keptPass) error {
 	changes := s.Memory.TakeChanges()
 	if changes.Inputs || s.settings() != kept.settings {

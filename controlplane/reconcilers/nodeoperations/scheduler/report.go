@@ -98,7 +98,7 @@ func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 		return nil
 	}
 
-	recordPlan(s.Key, plan)
+	setNodesGauge(s.Key, plan)
 
 	if reflect.DeepEqual(summary, plan.Summary) && s.isPublished(ctx, plan) {
 		return nil
@@ -110,7 +110,7 @@ func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 
 	s.own.published = s.Clock.Now()
 
-	// The executor reports progress on the Machines.
+	// Routine reasons get no event here, because the executor reports progress in events of the Machines.
 	if row := reasons.Of(plan.Reason); !row.Routine() && summary.Message != plan.Message {
 		s.Event(s.TCP, row.EventType(), plan.Reason, "Schedule", plan.Message)
 	}
@@ -129,7 +129,7 @@ func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 	return err
 }
 
-// isPublished reports whether the stored plan equals this one. It is false if that cannot be decoded, so that it is overwritten.
+// isPublished reports whether the stored plan equals plan. It is false if the stored plan cannot be read, so that it is overwritten.
 func (s reporter) isPublished(ctx context.Context, plan schedule.Plan) bool {
 	stored, err := disruption.ReadPlan(ctx, s.Client, s.Cluster)
 
@@ -146,7 +146,7 @@ type storageWarnings struct {
 	expires    time.Time
 }
 
-// unprotectedData names the claims whose storage check only warns. A new warning is also an event.
+// unprotectedData returns warnings about claims whose storage check warns instead of blocking. After an error, it returns the last ones.
 func (s reporter) unprotectedData(ctx context.Context) []string {
 	last, now := &s.own.storageWarnings, s.Clock.Now()
 	if last.generation == s.TCP.Generation && now.Before(last.expires) {
@@ -182,7 +182,7 @@ func (s reporter) unprotectedData(ctx context.Context) []string {
 	return messages
 }
 
-func recordPlan(cluster client.ObjectKey, plan schedule.Plan) {
+func setNodesGauge(cluster client.ObjectKey, plan schedule.Plan) {
 	counts := map[[2]string]float64{}
 	for _, row := range plan.Nodes {
 		counts[[2]string{row.Current.Version, row.Reason}]++
@@ -195,7 +195,7 @@ func recordPlan(cluster client.ObjectKey, plan schedule.Plan) {
 	}
 }
 
-func recordEndpoint(cluster client.ObjectKey, up bool) {
+func setEndpointGauge(cluster client.ObjectKey, up bool) {
 	var value float64
 	if up {
 		value = 1

@@ -60,7 +60,7 @@ func New(manager *scope.Manager, deps Dependencies) *Scheduler {
 	return &Scheduler{manager: manager, deps: deps}
 }
 
-// memory is what the scheduler alone remembers about a Cluster.
+// memory is what the scheduler remembers about a Cluster between reconciles, and does not share with the executors.
 type memory struct {
 	pass                *keptPass
 	published, nextPass time.Time
@@ -126,10 +126,11 @@ func (r *Scheduler) forget(cluster client.ObjectKey) {
 	snapshots.DeleteMetrics(cluster)
 }
 
+// schedule runs a full pass: it reads all Machines, watches the rollouts, grants and releases lease entries, and publishes the plan.
 func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	poll := ctrl.Result{RequeueAfter: s.PollInterval}
 
-	s.Memory.TakeChanges()
+	s.Memory.TakeChanges() // discarded, because this pass reads everything
 
 	v, err := s.observeCluster(ctx)
 	if err != nil {
@@ -188,8 +189,8 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 }
 
-// mustYield reports whether work would start although the Cluster may be paused, or another manager holds the cluster. An urgent revert
-// undoes this manager's own change, and must not wait for the workload cluster's API server.
+// mustYield reports whether the admitted work must not start, because the Cluster may be paused or another manager holds it. Urgent work skips the
+// second check: it undoes this manager's own change, and must not wait for the workload cluster's API server.
 func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) bool {
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
 	if starts && s.RequireUnpaused(ctx, s.APIReader) != nil {
@@ -201,7 +202,8 @@ func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) b
 	return startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.Cluster)
 }
 
-// admit decides which Machines start now. It reads gates, etcd and Longhorn only if one would start, and takes a snapshot only if it still would.
+// admit decides which Machines start now. It decides again after each costly check (gates, etcd, Longhorn, snapshot), which it makes only if some
+// Machine would otherwise start.
 func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission, error) {
 	// Nothing starts until all Machines are assessed, or a worker could overtake the control plane.
 	if v.stale || v.problem != nil {
@@ -270,7 +272,7 @@ func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	return entries
 }
 
-// updateTaints steers evicted pods away from the nodes that are drained later. The next pass does what this one has no time for.
+// updateTaints taints the Nodes that await a reboot, so that evicted pods avoid them. After a timeout, the next pass does the rest.
 func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []schedule.Admission) error {
 	changes := schedule.TaintChanges(admissions, v.tainted)
 	if len(changes) == 0 || v.Verdict.EndpointFails {

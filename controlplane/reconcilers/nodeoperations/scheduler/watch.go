@@ -20,10 +20,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 )
 
-// samplesPerTolerance is how often the vitals are read within the tolerance while a rollout is watched.
+// samplesPerTolerance is how often the cluster's health is read within Timing.Tolerance while a rollout is watched.
 const samplesPerTolerance = 4
 
-// timedVitals is a reading of the vitals.
+// timedVitals is a reading of the cluster's health. controlPlane is true if it includes etcd and the API servers.
 type timedVitals struct {
 	nodeops.Vitals
 
@@ -51,12 +51,12 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 
 	verdict := v.Verdict
 	s.Memory.LastVerdict.Store(&verdict)
-	recordEndpoint(s.Key, verdict.EndpointDown == "")
+	setEndpointGauge(s.Key, verdict.EndpointDown == "")
 
 	for i := range v.Machines {
 		m := &v.Machines[i]
 
-		overruled := verdict.Insisted && m.State.Failure.Rollout != ""
+		overruled := verdict.Insisted && m.State.Failure.Rollout != "" // the user wants to keep a change that has failed
 		if overruled || verdict.Orders[m.Name] != before.Orders[m.Name] {
 			v.wake = append(v.wake, m.Name)
 		}
@@ -82,7 +82,7 @@ func (s watcher) watchInterval() time.Duration {
 	return min(s.PollInterval, tolerance)
 }
 
-// vitalsLifetime is how long a reading of the vitals may be decided from.
+// vitalsLifetime is how long a reading of the cluster's health may be reused.
 func (s watcher) vitalsLifetime() time.Duration {
 	return s.OperationTiming.Tolerance / samplesPerTolerance / 2
 }
@@ -149,10 +149,10 @@ func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
 	return nil
 }
 
-// sampledWorkers is how many workers are queried besides the control plane, to tell its outage from that of the manager's network.
+// sampledWorkers is how many workers are queried too, to tell an outage of the control plane from an outage of the manager's network.
 const sampledWorkers = 2
 
-// nothingResponds reports whether nothing in the cluster responds. It stays true until the executors have had time to poll their nodes again.
+// nothingResponds reports whether neither the endpoint nor a node responds. It stays true for one PollInterval, so that all polls are renewed.
 func (s watcher) nothingResponds(ctx context.Context, v *clusterView, endpointFails bool) bool {
 	if endpointFails && !s.anyNodeResponds(ctx, v) {
 		s.own.lastNoResponse = s.Clock.Now()

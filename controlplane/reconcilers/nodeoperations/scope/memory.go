@@ -47,7 +47,7 @@ type Memory struct {
 	changes  Changes
 }
 
-// Changes are those that the scheduler has yet to see: Machines whose object or Result has changed, and Inputs that Machines share.
+// Changes are what the scheduler has yet to see: the Machines whose object or Result has changed, and whether any shared input has.
 type Changes struct {
 	Machines sets.Set[string]
 	Inputs   bool
@@ -95,13 +95,13 @@ type decodedState struct {
 type Result struct {
 	nodeops.Assessment
 
-	// Basis is Connection.Basis, and LastOperation the ID of the Machine's last operation, when the node was assessed.
+	// Basis and LastOperation are Connection.Basis and History.Last at the time of the assessment. If either changes, the result is stale.
 	Basis, LastOperation string
 
-	// Key covers everything that the assessment depends on. DisksKey covers the node's disks, if the assessment has read them.
+	// Key is a digest of everything that the assessment depends on. DisksKey is a digest of the node's disks, if the assessment has read them.
 	Key, DisksKey string
 
-	// Fingerprint and Generations are those of the config's inputs.
+	// Fingerprint identifies the inputs of the desired config, and Generations holds the metadata.generation of each input object.
 	Fingerprint string
 	Generations map[machineconfig.ObjectKey]int64
 
@@ -109,7 +109,7 @@ type Result struct {
 	Ready     bool
 	Unhealthy string
 
-	// KubeletCertificateExpires is that of nodeops.Node.
+	// KubeletCertificateExpires is set only if the kubelet's self-signed serving certificate has expired or is about to.
 	KubeletCertificateExpires time.Time
 
 	// OtherCA is true if the node's certificate is not from a CA of the cluster.
@@ -156,7 +156,7 @@ func (m *Memories) Forget(cluster client.ObjectKey) {
 	delete(m.clusters, cluster)
 }
 
-// NoteMachine notes the change of a Machine, if its Cluster is served, and returns a request for that Cluster.
+// NoteMachine maps a changed Machine to a request for its Cluster. If that Cluster has a Memory, it also adds the Machine to its Changes.
 func (m *Memories) NoteMachine(ctx context.Context, machine client.Object) []reconcile.Request {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -172,7 +172,7 @@ func (m *Memories) NoteMachine(ctx context.Context, machine client.Object) []rec
 	return requests
 }
 
-// NoteInputs notes new inputs in the Clusters of a namespace that match or have no connection yet, and returns requests for them.
+// NoteInputs flags changed inputs in each Cluster of the namespace whose Connection matches or is nil, and returns a request for each.
 func (m *Memories) NoteInputs(namespace string, match func(*Connection) bool) []reconcile.Request {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -198,7 +198,7 @@ func (m *Memory) Result(machine string) Result {
 	return m.results[machine]
 }
 
-// Remember stores a result and reports whether the scheduler needs to see it.
+// Remember stores a Machine's latest result, and reports whether it differs from the previous one in a way that concerns the scheduler.
 func (m *Memory) Remember(machine string, now Result) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -212,7 +212,7 @@ func (m *Memory) Remember(machine string, now Result) bool {
 	return reassessed || healthChanged || !before.KubeletCertificateExpires.Equal(now.KubeletCertificateExpires)
 }
 
-// StateOf is nodeops.StateOf for callers that read many Machines. They must not modify the state.
+// StateOf is nodeops.StateOf with a cache by resource version. Callers share the returned state, and must not modify it.
 func (m *Memory) StateOf(machine *clusterv1.Machine) (nodeops.State, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -245,7 +245,7 @@ func (m *Memory) RememberUnjoined(machine string, node UnjoinedNode) {
 	m.unjoined[machine] = node
 }
 
-// ResultsOf returns the results of the named Machines and drops all others.
+// ResultsOf returns a copy of the results of the given Machines. It also forgets everything about any other Machine, which must be gone.
 func (m *Memory) ResultsOf(machines map[string]*clusterv1.Machine) map[string]Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -275,7 +275,7 @@ func (t *Trigger) Start(_ context.Context, queue Queue) error {
 // String keeps the controller's log from printing the queue.
 func (*Trigger) String() string { return "node operations trigger" }
 
-// add does nothing before the controller has started, which then reconciles every object anyway.
+// add enqueues key after a delay. Before the controller has started, it does nothing, because the start reconciles every object anyway.
 func (t *Trigger) add(key client.ObjectKey, after time.Duration) {
 	if queue := t.queue.Load(); queue != nil {
 		(*queue).AddAfter(reconcile.Request{NamespacedName: key}, after)

@@ -32,7 +32,7 @@ type Safety struct {
 	ControlPlanes map[string]talos.Node
 	APIServers    health.APIServers
 
-	// Unused is true if the cluster has never served. SingleNode is true if it has only one Node.
+	// Unused is true if no API server of the cluster has ever responded. SingleNode is true if the cluster has only one Node.
 	Unused, SingleNode bool
 
 	// FreshStorage makes ReadWorkload list Longhorn's objects instead of using the cache.
@@ -47,7 +47,7 @@ type Safety struct {
 	otherStorage storage.Systems
 }
 
-// ReadWorkload reads the storage and finds the manager's Pod. An unreachable cluster gives an unreadable storage state.
+// ReadWorkload reads the workload cluster's storage and finds the manager's Pod. An unreachable cluster is no error: Longhorn is Unreadable.
 func (r *Safety) ReadWorkload(ctx context.Context, s *Scope, machine *clusterv1.Machine) error {
 	list := &bootstrapv1.TalosStorageList{}
 	if err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace)); err != nil {
@@ -81,7 +81,7 @@ func (r *Safety) ReadWorkload(ctx context.Context, s *Scope, machine *clusterv1.
 
 // findManager finds out whether the cluster has only one Node, where the manager's Pod runs, and whether it could run anywhere else.
 func (r *Safety) findManager(ctx context.Context, s *Scope, live client.Reader) error {
-	// A list of all Nodes is large, and each running operation would hold one.
+	// Two Nodes suffice to tell whether there is only one. A list of all is large, and each running operation would hold its own.
 	nodes, err := s.WorkloadNodes(ctx, client.Limit(2))
 	if err != nil {
 		return err
@@ -149,7 +149,7 @@ func (r *Safety) ReadControlPlane(ctx context.Context, s *Scope, machines []clus
 		m := &machines[i]
 		node, controlPlane := r.ControlPlanes[m.Name]
 
-		// A move drops the Node reference for a while.
+		// After clusterctl move, a Machine lacks its nodeRef for a while, so static pods also show that the node has joined.
 		joined := m.Status.NodeRef.IsDefined() || len(node.StaticPods) > 0
 
 		if controlPlane && joined && m.DeletionTimestamp.IsZero() {

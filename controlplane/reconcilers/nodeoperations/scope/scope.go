@@ -93,7 +93,7 @@ type Connection struct {
 	// Path limits the versions that nodes may get now.
 	Path upgradepath.Path
 
-	// Verified holds the signatures of the changes that some node is healthy with. Proofs holds the same for each pool.
+	// Verified holds the Work.Signature of each change that some node is healthy with. Proofs holds the same, but separately for each pool.
 	Verified map[string]bool
 	Proofs   map[nodeops.Proof]bool
 
@@ -101,7 +101,7 @@ type Connection struct {
 	Leaving []string
 }
 
-// ScopeOf returns nil if the Cluster does not exist or has no TalosControlPlane that this manager serves.
+// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil and no error if either is missing, or this manager does not serve it.
 func (m *Manager) ScopeOf(ctx context.Context, reader client.Reader, key client.ObjectKey) (*Scope, error) {
 	s := &Scope{Manager: m, Key: key, Cluster: &clusterv1.Cluster{}, TCP: &controlplanev1.TalosControlPlane{}}
 
@@ -164,7 +164,7 @@ func (s *Scope) WorkloadNodes(ctx context.Context, options ...client.ListOption)
 	return list.Items, err
 }
 
-// CachedNode reads a Node from the cache. After an error, the Node is empty.
+// CachedNode reads a Node from the cache. The Node is never nil: after an error, it is empty.
 func (s *Scope) CachedNode(ctx context.Context, name string, options ...client.GetOption) (*corev1.Node, error) {
 	node := &corev1.Node{}
 
@@ -222,7 +222,7 @@ func (s *Scope) NodeName(machine *clusterv1.Machine) string {
 	return s.Memory.UnjoinedNode(machine.Name).Name
 }
 
-// NeverServed reports whether no API server of the cluster has ever responded. The annotations survive a move.
+// NeverServed reports whether no API server of the cluster can ever have responded. It also reads annotations, because a move drops status.
 func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
 	mayBeBootstrapped := controlplane.BootstrapMarkOf(s.TCP.Annotations).MayBeDone()
 	initialized := ptr.Deref(s.TCP.Status.Initialization.ControlPlaneInitialized, false)
@@ -235,7 +235,7 @@ func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
 	return !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
 }
 
-// Basis identifies the shared inputs, the current Talos hop and the Machine's values. An assessment with another basis is out of date.
+// Basis is a key of the shared inputs, the Talos version allowed now and the Machine's values. An assessment with another Basis is stale.
 func (c *Connection) Basis(machine *clusterv1.Machine) string {
 	return c.Revision + c.Path.TalosHop() + values.OfMachine(machine.Annotations).Encode()
 }
@@ -290,7 +290,7 @@ func IsLeaving(m *clusterv1.Machine) bool {
 	return !m.DeletionTimestamp.IsZero() || conditions.IsFalse(m, clusterv1.MachineOwnerRemediatedCondition)
 }
 
-// NodeInfo returns the zero value for a Machine without a Node.
+// NodeInfo returns the Machine's status.nodeInfo, or the zero value for a Machine without a Node.
 func NodeInfo(machine *clusterv1.Machine) corev1.NodeSystemInfo {
 	return ptr.Deref(machine.Status.NodeInfo, corev1.NodeSystemInfo{})
 }

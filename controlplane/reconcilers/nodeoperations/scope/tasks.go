@@ -20,7 +20,7 @@ type Tasks struct {
 // NewTasks returns Tasks, which must be added to the manager.
 func NewTasks() *Tasks { return &Tasks{cancels: map[client.ObjectKey]context.CancelFunc{}} }
 
-// Start cancels all tasks when the manager stops, and waits for them.
+// Start implements manager.Runnable. It blocks until the manager stops, then cancels all tasks and waits for them.
 func (t *Tasks) Start(ctx context.Context) error {
 	<-ctx.Done()
 
@@ -37,7 +37,7 @@ func (t *Tasks) Start(ctx context.Context) error {
 	return nil
 }
 
-// Run starts a task that outlives ctx, and calls done with its result once it no longer counts as running.
+// Run starts a task that outlives ctx, and calls done after it. It does nothing if the Machine has a task, or the manager has stopped.
 func (t *Tasks) Run(ctx context.Context, machine client.ObjectKey, task func(context.Context) error, done func(error)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

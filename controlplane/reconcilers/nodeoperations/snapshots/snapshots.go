@@ -60,7 +60,7 @@ type Taker struct {
 // New returns a Taker that runs its snapshots as tasks. root is the directory that may hold snapshots, or empty.
 func New(s *scope.Scope, tasks *scope.Tasks, root string) *Taker { return &Taker{s, tasks, root} }
 
-// Check blocks the upgrade of a control-plane Machine that has passed all other preconditions, until its etcd snapshot is stored.
+// Check starts the etcd snapshot that must precede an upgrade, and blocks until it is stored. Call it after all other preconditions pass.
 func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	record := schedule.SnapshotRecordOf(s.TCP)
 
@@ -107,7 +107,7 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 		return
 	}
 
-	// No Machine can have this name.
+	// Tasks are keyed by Machine. The slash keeps this key apart from all Machine names.
 	key := client.ObjectKey{Namespace: s.Key.Namespace, Name: s.Key.Name + "/snapshot"}
 
 	s.tasks.Run(ctx, key, func(ctx context.Context) error {
@@ -121,6 +121,7 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 	})
 }
 
+// take saves a snapshot, and stores the outcome on the TalosControlPlane. It returns an error only if it cannot store the outcome.
 func (s *Taker) take(ctx context.Context, upgrade string) error {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	now := s.Clock.Now()
