@@ -337,20 +337,8 @@ func AddToPlan(p schedule.Plan, c *schedule.Input, decision Decision) schedule.P
 
 // hasOtherCA reports whether all joined control-plane nodes have a certificate from another CA than the cluster's.
 func hasOtherCA(c *schedule.Input) bool {
-	found := false
+	joined := func(m nodeops.Machine) bool { return m.ControlPlane && !m.Unjoined && !m.Deleting }
+	hasClusterCA := func(m nodeops.Machine) bool { return joined(m) && !m.OtherCA }
 
-	for i := range c.Machines {
-		m := &c.Machines[i]
-		if !m.ControlPlane || m.Unjoined || m.Deleting {
-			continue
-		}
-
-		if !m.OtherCA {
-			return false
-		}
-
-		found = true
-	}
-
-	return found
+	return slices.ContainsFunc(c.Machines, joined) && !slices.ContainsFunc(c.Machines, hasClusterCA)
 }

@@ -4,6 +4,7 @@ package carotation
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -110,18 +111,10 @@ func stalePodsWarning(state secrets.CARotation) string {
 
 // controlPlaneUpdated reports whether there are control-plane Machines, and all have their desired config and no running operation.
 func controlPlaneUpdated(c *schedule.Input) bool {
-	updated := false
+	isControlPlane := func(m nodeops.Machine) bool { return m.ControlPlane }
+	lags := func(m nodeops.Machine) bool { return m.ControlPlane && (!m.Assessment.InSync || m.Leased) }
 
-	for i := range c.Machines {
-		if m := &c.Machines[i]; m.ControlPlane {
-			updated = m.Assessment.InSync && !m.Leased
-			if !updated {
-				return false
-			}
-		}
-	}
-
-	return updated
+	return slices.ContainsFunc(c.Machines, isControlPlane) && !slices.ContainsFunc(c.Machines, lags)
 }
 
 // unavailableNodes holds a rotation of the Kubernetes CA until every kubelet has shown that it works with the current phase.
