@@ -115,7 +115,7 @@ func (o assessor) assess(ctx context.Context) error {
 
 	history := &o.facts.State.History
 	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
-	node := o.assessedNode()
+	node := o.nodeToAssess()
 	key := nodeops.Digest(o.scope.Basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, scope.NodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.scope.TCP.Generation, o.config.Generation, o.config.Status.ConfigContract, o.facts.Node.System, o.facts.Node.BootID,
@@ -180,8 +180,9 @@ func (o assessor) takeBackTarget() string {
 	return o.facts.State.History.Trial.Previous
 }
 
-// assessedNode returns the node as it was before a change that interrupts nothing and is in try mode, so that the assessment stays valid.
-func (o assessor) assessedNode() nodeops.Node {
+// nodeToAssess returns the polled node. While the node tries a change that interrupts nothing, it hides that change and its volumes, so that
+// the cached assessment stays valid and the config is not rendered again.
+func (o assessor) nodeToAssess() nodeops.Node {
 	node := o.facts.Node
 	record := &o.facts.State.Record
 

@@ -127,7 +127,7 @@ func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 		f.Facts.Node.Active, f.Facts.Node.Persistent = []byte("new"), []byte("old") // the change from "old" to "new" is in try mode
 		f.Facts.State.Record.Work.ConfigHash, f.Facts.State.Record.Before.ConfigHash = nodeops.Hash(f.Facts.Node.Active), nodeops.Hash(f.Facts.Node.Persistent)
 	}), func(f *scopetest.Fixture) (assessedConfig string) {
-		return string(operationOf(f).assessor.assessedNode().Active)
+		return string(operationOf(f).assessor.nodeToAssess().Active)
 	})
 }
 

@@ -135,7 +135,7 @@ func (s *Scope) Paused() bool { return annotations.IsPaused(s.Cluster, s.TCP) }
 func (s *Scope) RequireUnpaused(ctx context.Context, reader client.Reader) error {
 	current, err := s.ScopeOf(ctx, reader, s.Key)
 	if err == nil && (current == nil || current.Paused()) {
-		return errors.New("the Cluster is paused")
+		return errors.New("the Cluster or its TalosControlPlane has been paused or deleted")
 	}
 
 	return err

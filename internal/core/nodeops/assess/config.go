@@ -44,7 +44,7 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 
 	desired, err := a.compare(rendered.Bytes)
 	if err != nil {
-		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to compare the configs: %v", err)
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to parse the desired machine config, or the one that the node has stored, to compare the two: %v", err)
 	}
 
 	a.InSync = a.changes.Effect() == configchange.None || a.keepsAdoptedConfig()
@@ -60,7 +60,7 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	case obstacle != "":
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "no config change is applied, because %s", obstacle)
 	case a.ReportConfig:
-		return nodeops.Work{}, nodeops.Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report; set it to Apply", a.summary(a.changes))
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report in spec.nodeOperations of the TalosControlPlane; set it to Apply", a.summary(a.changes))
 	}
 
 	work, err := a.nextStageWork(desired)

@@ -207,7 +207,7 @@ func advancing(why string) Decision {
 // rotationObstacle returns why the rotation could never finish, with the remedy.
 func rotationObstacle(c *schedule.Input, r *Rotation) string {
 	if len(r.Uncovered) > 0 {
-		return "it cannot reach the nodes of " + prose.Names(r.Uncovered) + "; delete them, or replace them with MachineDeployments"
+		return "it cannot reach the nodes of " + prose.Names(r.Uncovered) + ", which node operations do not cover; delete them, or replace them with MachineDeployments"
 	}
 
 	if r.SelfHosted {
@@ -222,7 +222,7 @@ func rotationObstacle(c *schedule.Input, r *Rotation) string {
 
 	for i := range c.Machines {
 		if obstacle := inPlaceObstacle(&c.Machines[i].Settings); obstacle != "" {
-			obstacles = append(obstacles, "Machine "+c.Machines[i].Name+" is not changed in place: "+obstacle)
+			obstacles = append(obstacles, "it must change the config of Machine "+c.Machines[i].Name+", but "+obstacle)
 		}
 	}
 
@@ -241,7 +241,7 @@ func inPlaceObstacle(settings *nodeops.Settings) string {
 	case hold.Reason == controlplanev1.PlanOnlyReason, hold.Reason == controlplanev1.NodeOperationsDisabledReason:
 		return hold.Message
 	case settings.ReportConfig:
-		return "configChanges is Report; set it to Apply"
+		return "configChanges is Report in spec.nodeOperations of the TalosControlPlane; set it to Apply"
 	default:
 		return ""
 	}

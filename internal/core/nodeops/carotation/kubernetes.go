@@ -150,14 +150,14 @@ func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trus
 		return ""
 	}
 
-	return "Talos could not check the static pods of " + prose.Names(names) + ", whose kubelets have serving certificates from the old CA; " +
+	return "with the new CA, Talos would be unable to check the static pods of " + prose.Names(names) + ", whose kubelets have serving certificates from the old CA; " +
 		"turn off rotate-server-certificates and serverTLSBootstrap on the control plane until the rotation has finished"
 }
 
 // kubernetesLag is lag for the Kubernetes CA. Only the last phase needs a check, because each operation has waited for its components to restart.
 func (t Trust) kubernetesLag(state secrets.CARotation) string {
 	if state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted) {
-		return "it still accepts the old CA, which must not be in spec.acceptedCAsSecretRef of the TalosClusterConfig"
+		return "it still accepts the old CA; if spec.acceptedCAsSecretRef of the TalosClusterConfig lists that CA, remove it there"
 	}
 
 	return ""

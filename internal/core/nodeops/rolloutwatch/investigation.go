@@ -27,7 +27,7 @@ func (w *watcher) evaluateInvestigations() {
 		}
 
 		awaitsTakeBack := trial.Investigation.Phase == nodeops.InvestigationTakingBack && reachable(m)
-		testing := changing(m) && !m.State.Record.Stuck
+		testing := stillChanging(m) && !m.State.Record.Stuck
 
 		if testing || awaitsTakeBack {
 			w.Suspect = cmp.Or(w.Suspect, "on Machine "+m.Name+", "+trial.Investigation.Problem)
@@ -35,7 +35,7 @@ func (w *watcher) evaluateInvestigations() {
 
 		for _, workload := range trial.Investigation.Unexplained {
 			key := loss{trial.Rollout, workload}
-			if other := lostOn[key]; other != "" && w.watched[trial.Rollout] {
+			if other := lostOn[key]; other != "" && w.watchedAndDesired[trial.Rollout] {
 				w.failRollout(m, workload+" failed after the change on Machine "+other+" and on Machine "+m.Name)
 			}
 

@@ -56,7 +56,7 @@ type Verdict struct {
 	// ManifestsSince holds when the first node of a rollout got its manifests.
 	ManifestsSince map[string]time.Time
 
-	// recent holds the rollouts within their watch period.
+	// recent holds all rollouts within their watch period, including those that a later change has replaced.
 	recent map[string]bool
 }
 
@@ -92,8 +92,8 @@ type watcher struct {
 	// latest is the Machine that last got a change that is still desired, and is nil unless that was within the watch period.
 	latest *nodeops.Machine
 
-	// watched holds the rollouts within the watch period.
-	watched map[string]bool
+	// watchedAndDesired holds the rollouts that are within their watch period, and that the user has not edited since.
+	watchedAndDesired map[string]bool
 
 	// toInvestigate holds the symptom that a Machine is to investigate, by its name.
 	toInvestigate map[string]string
@@ -105,7 +105,7 @@ type watcher struct {
 // Watch evaluates the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
 // period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
 func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
-	w := &watcher{Cluster: &cluster, watched: map[string]bool{}, toInvestigate: map[string]string{}}
+	w := &watcher{Cluster: &cluster, watchedAndDesired: map[string]bool{}, toInvestigate: map[string]string{}}
 	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}, recent: map[string]bool{}}
 	w.ManifestsSince = map[string]time.Time{}
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
@@ -147,8 +147,10 @@ func onTrial(m *nodeops.Machine) bool {
 	return trial.Rollout != "" && !m.Deleting && !m.Assessment.Supersedes(nodeops.KindConfig, trial.Goal)
 }
 
-// changing reports whether the Machine's running operation is still applying, checking or reverting its last config change.
-func changing(m *nodeops.Machine) bool { return m.State.History.Trial.Includes(&m.State.Record.Work) }
+// stillChanging reports whether the Machine's running operation is still applying, checking or reverting its last config change.
+func stillChanging(m *nodeops.Machine) bool {
+	return m.State.History.Trial.Includes(&m.State.Record.Work)
+}
 
 // index notes what a Machine's last config change contributes: a stored failure, the rollout that other nodes with the same change will join, and its watch
 // period.
@@ -180,7 +182,7 @@ func (w *watcher) index(m *nodeops.Machine) {
 // indexWatch notes the rollout of a Machine's trial as watched unless its watch has ended, and tracks the Machine that was changed last.
 func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	trial := &m.State.History.Trial
-	inProgress := changing(m) && !m.State.Record.Stuck
+	inProgress := stillChanging(m) && !m.State.Record.Stuck
 	period := w.Timing.WatchPeriod(trial)
 	watchEnded := period == 0 || age >= period && !inProgress
 
@@ -188,7 +190,7 @@ func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 		return
 	}
 
-	w.watched[trial.Rollout] = true
+	w.watchedAndDesired[trial.Rollout] = true
 
 	if w.latest == nil || trial.Time.After(w.latest.State.History.Trial.Time) {
 		w.latest = m
@@ -270,7 +272,7 @@ func (w *watcher) evaluate() {
 			w.WatchEnds = ends
 		}
 
-		if w.watches(trial) {
+		if w.isWatched(trial) {
 			members = append(members, m)
 		}
 	}
@@ -293,15 +295,15 @@ func (w *watcher) evaluate() {
 	}
 }
 
-// watches reports whether the watch period of a trial, or of an earlier change that it keeps, is still running.
-func (w *watcher) watches(trial *nodeops.Trial) bool {
-	inPeriod := w.watched[trial.Rollout] || w.recent[trial.Rollout]
+// isWatched reports whether a failure can still be blamed on a trial's change, or on an earlier change that the node's config still contains.
+func (w *watcher) isWatched(trial *nodeops.Trial) bool {
+	inPeriod := w.watchedAndDesired[trial.Rollout] || w.recent[trial.Rollout]
 
 	return inPeriod && w.Timing.WatchPeriod(trial) > 0 || w.watchedEarlier(trial) != nil
 }
 
 func lostInReboot(m *nodeops.Machine) bool {
-	return changing(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
+	return stillChanging(m) && m.State.Record.Stuck && m.State.Record.Step == nodeops.StepReboot
 }
 
 // machineToBlame returns the member that was changed last among those whose change can have caused a symptom, or nil.
@@ -345,19 +347,19 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	return Orders{
 		TakeBack:      onTrial(m) && (w.TakesBack(trial) || earlierFailed),
 		ToInvestigate: w.toInvestigate[m.Name],
-		Urgent:        m.Assessment.Work.GoesBack() && w.urgent(m) || w.repairs(m),
+		Urgent:        m.Assessment.Work.GoesBack() && w.urgent(m) || w.needsUrgentRepair(m),
 		Failing:       failing,
 	}
 }
 
-// repairs reports whether a reboot must skip the drain, because an operation on this control-plane node has taken the Kubernetes API down. That holds
-// for a requested reboot, and for a config change while the node is still cordoned.
-func (w *watcher) repairs(m *nodeops.Machine) bool {
+// needsUrgentRepair reports whether the pending work may bring back the Kubernetes API, which an earlier operation on this control-plane node took down.
+// The work is a requested reboot, or a config change with one. It must skip the drain, because a drain needs the API.
+func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
-	requested := work.Kind == nodeops.KindReboot && m.State.Interrupted()
-	cordoned := m.State.History.DeferredCleanup != nil
+	rebootAfterInterruption := work.Kind == nodeops.KindReboot && m.State.Interrupted()
+	leftCordoned := m.State.History.DeferredCleanup != nil
 
-	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (requested || cordoned)
+	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (rebootAfterInterruption || leftCordoned)
 }
 
 // urgent reports whether a revert or a take-back skips the usual preconditions, because the cluster is unhealthy. If it needs a reboot, the node itself
@@ -366,13 +368,13 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	certain := work.TakesBack() || w.Repairing
 
-	established := func(key SymptomKey) bool { return w.established(w.Symptoms[key], certain) }
-	nodeFails := established(SymptomKey{symptomNode, m.Name})
+	justifiesUrgency := func(key SymptomKey) bool { return w.justifiesUrgency(w.Symptoms[key], certain) }
+	nodeFails := justifiesUrgency(SymptomKey{symptomNode, m.Name})
 
 	if work.Reboots() {
-		apiDown := established(SymptomKey{Name: symptomEndpoint}) && !w.Vitals.APIServers.ServedBy(m.Name)
+		apiDown := justifiesUrgency(SymptomKey{Name: symptomEndpoint}) && !w.Vitals.APIServers.ServedBy(m.Name)
 		nodeDown := nodeFails && m.Unavailable
-		controlPlaneFails := m.ControlPlane && (apiDown || established(etcdSymptom(m.Name)))
+		controlPlaneFails := m.ControlPlane && (apiDown || justifiesUrgency(etcdSymptom(m.Name)))
 
 		return nodeDown || controlPlaneFails
 	}
@@ -382,7 +384,7 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	}
 
 	for key := range w.Symptoms {
-		if key.concernsCluster(m) && established(key) {
+		if key.concernsCluster(m) && justifiesUrgency(key) {
 			return true
 		}
 	}
@@ -390,9 +392,9 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	return false
 }
 
-// established reports whether a symptom justifies urgent work. It must have lasted. Unless the work is certain to be right, as a take-back is, the symptom
+// justifiesUrgency reports whether a symptom justifies urgent work. It must have lasted. Unless the work is certain to be right, as a take-back is, the symptom
 // must also not be one that the revert itself may have caused on another node.
-func (w *watcher) established(symptom Symptom, certain bool) bool {
+func (w *watcher) justifiesUrgency(symptom Symptom, certain bool) bool {
 	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
 	mayStemFromRevert := symptom.New || afterFailedRevert
 

@@ -166,8 +166,8 @@ type scheduler struct {
 	// ahead names, for each change and pool, a Machine that runs it, or is about to retry an unproven config.
 	ahead map[nodeops.Proof]string
 
-	// slowest is the control-plane Machine that needs the earliest Kubernetes component.
-	slowest *nodeops.Machine
+	// furthestBehind is the control-plane Machine that needs the earliest Kubernetes component.
+	furthestBehind *nodeops.Machine
 
 	// sole is the only control-plane Machine, or nil.
 	sole *nodeops.Machine
@@ -425,8 +425,8 @@ func (s *scheduler) indexBlockers(m queued) {
 		s.controlPlaneDown = m.Name
 	}
 
-	if needs := m.Assessment.Component; needs != configchange.NoComponent && (s.slowest == nil || needs < s.slowest.Assessment.Component) {
-		s.slowest = m.Machine
+	if needs := m.Assessment.Component; needs != configchange.NoComponent && (s.furthestBehind == nil || needs < s.furthestBehind.Assessment.Component) {
+		s.furthestBehind = m.Machine
 	}
 }
 

@@ -29,28 +29,28 @@ type precondition func(*scheduler, queued) nodeops.Blocker
 // preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
 // repair would otherwise wait for.
 var preconditions = []precondition{
-	(*scheduler).notHeld,             // Node operations must be activated, and no mode, strategy or lock label may forbid them.
-	(*scheduler).notStopped,          // A change that has failed on one node must not reach another.
-	(*scheduler).notSuspected,        // A config change must wait until it is known whether it has caused a failure.
-	(*scheduler).connected,           // The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.
-	(*scheduler).cleanedUp,           // A node that an aborted operation has left cordoned must be back in service before another is drained.
-	(*scheduler).notPostponed,        // A postponed operation must wait for its retry delay.
-	(*scheduler).inWindow,            // A maintenance window must be open, unless the node has not joined or an operation has left it unavailable.
-	(*scheduler).schematicRegistered, // The schematic must be registered, or the Image Factory serves no installer for it.
-	(*scheduler).etcdUpgradable,      // All etcd members must run a patch release from which etcd can go to its next minor version.
-	(*scheduler).componentInOrder,    // Kubernetes components must be upgraded in order, within the version skew policy.
-	(*scheduler).inTurn,              // The control plane must go first, then each pool's canary node, and then the pools in order.
-	(*scheduler).managerLast,         // The manager's node must get a change last in its pool, so that the manager can still take it back.
-	(*scheduler).trustdUpdated,       // Every control-plane node must have new Talos CAs before a worker gets them.
-	(*scheduler).kubeletsUpdated,     // Every worker must have new Kubernetes CAs before the control plane gets them.
-	(*scheduler).provenOrAlone,       // A config change must succeed on one node before several get it at once.
-	(*scheduler).canaryPassed,        // The first node of a pool must pass the canary pod's checks before a second one starts.
-	(*scheduler).controlPlaneStable,  // Control-plane nodes must go one at a time, and no node may be disrupted while the control plane is degraded.
-	(*scheduler).workersReachable,    // The only control-plane node must not reboot while a worker's config change is being checked.
-	(*scheduler).withinBudget,        // Workers that are unavailable for any reason count against maxUnavailableWorkers.
-	(*scheduler).gatesOpen,           // The user's gates must be open. Work that may reopen them is exempt, such as a revert or the repair of a node.
-	(*scheduler).safe,                // etcd, the other API servers and all volumes must survive if the node never returns.
-	(*scheduler).snapshotTaken,       // If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.
+	(*scheduler).notHeld,              // Node operations must be activated, and no mode, strategy or lock label may forbid them.
+	(*scheduler).notStopped,           // A change that has failed on one node must not reach another.
+	(*scheduler).notSuspected,         // A config change must wait until it is known whether it has caused a failure.
+	(*scheduler).connected,            // The Kubernetes API must be reachable. A config change that may repair the control plane is exempt.
+	(*scheduler).cleanedUp,            // A node that an aborted operation has left cordoned must be back in service before another is drained.
+	(*scheduler).notPostponed,         // A postponed operation must wait for its retry delay.
+	(*scheduler).inWindow,             // A maintenance window must be open, unless the node has not joined or an operation has left it unavailable.
+	(*scheduler).schematicRegistered,  // The schematic must be registered, or the Image Factory serves no installer for it.
+	(*scheduler).etcdUpgradable,       // All etcd members must run a patch release from which etcd can go to its next minor version.
+	(*scheduler).componentInOrder,     // Kubernetes components must be upgraded in order, within the version skew policy.
+	(*scheduler).inTurn,               // The control plane must go first, then each pool's canary node, and then the pools in order.
+	(*scheduler).managerLast,          // The manager's node must get a change last in its pool, so that the manager can still take it back.
+	(*scheduler).trustdUpdated,        // Every control-plane node must have new Talos CAs before a worker gets them.
+	(*scheduler).kubeletsUpdated,      // Every worker must have new Kubernetes CAs before the control plane gets them.
+	(*scheduler).provenOrAlone,        // A config change must succeed on one node before several get it at once.
+	(*scheduler).canaryPassed,         // The first node of a pool must pass the canary pod's checks before a second one starts.
+	(*scheduler).controlPlaneStable,   // Control-plane nodes must go one at a time, and no node may be disrupted while the control plane is degraded.
+	(*scheduler).apiStaysUpForWorkers, // The only control-plane node must not reboot while a worker's config change is being checked.
+	(*scheduler).withinBudget,         // Workers that are unavailable for any reason count against maxUnavailableWorkers.
+	(*scheduler).gatesOpen,            // The user's gates must be open. Work that may reopen them is exempt, such as a revert or the repair of a node.
+	(*scheduler).safe,                 // etcd, the other API servers and all volumes must survive if the node never returns.
+	(*scheduler).snapshotTaken,        // If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.
 }
 
 // urgentPreconditions replace preconditions for urgent work. None of them depends on anything that a harmful config can break for good.
@@ -225,8 +225,8 @@ func (s *scheduler) componentInOrder(m queued) nodeops.Blocker {
 	switch {
 	case m.Work().Component == "":
 		return nodeops.Blocker{}
-	case s.slowest != nil && s.slowest.Assessment.Component < m.Assessment.Component:
-		return nodeops.Queued("%s on Machine %s goes first", s.slowest.Assessment.Component, s.slowest.Name)
+	case s.furthestBehind != nil && s.furthestBehind.Assessment.Component < m.Assessment.Component:
+		return nodeops.Queued("%s on Machine %s goes first", s.furthestBehind.Assessment.Component, s.furthestBehind.Name)
 	default:
 		return m.Skew
 	}
@@ -300,8 +300,8 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	}
 }
 
-// workersReachable keeps the reboot of the only control-plane node apart from workers' config changes, whose checks need the Kubernetes API.
-func (s *scheduler) workersReachable(m queued) nodeops.Blocker {
+// apiStaysUpForWorkers keeps the reboot of the only control-plane node apart from workers' config changes, whose checks need the Kubernetes API.
+func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 	if s.sole == nil || !s.sole.Work().Reboots() {
 		return nodeops.Blocker{}
 	}

@@ -117,7 +117,7 @@ func syncStep(o *Operation) Decision {
 
 func attemptSync(o *Operation, s nodeops.State) Decision {
 	if unchanged := prose.Names(unchangedDownloads(o)); unchanged != "" {
-		s = s.WithWarning("manifest "+unchanged+" has a new URL, but the node still has its old content", "unless both URLs serve the same content, Talos has failed to download it")
+		s = s.WithWarning("manifest "+unchanged+" has a new URL, but the node still has its old content", "unless both URLs serve the same content, Talos has failed to download it; check that the node can reach the new URL")
 	}
 
 	return Decision{s, SyncManifests{}}

@@ -84,7 +84,7 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 	return Decision{s.At(nodeops.StepRebootAgain, o.Now), RebootAgain{}}
 }
 
-// rebootAgainStep waits for a requested reboot of a stuck node. If the call had no effect, the request stays pending.
+// rebootAgainStep waits for a requested reboot of a stuck node. If the call was lost, it moves on all the same, and the request stays pending.
 func rebootAgainStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace

@@ -250,7 +250,7 @@ func (w *walk) checked(l leg, err error) (leg, error) {
 		}
 
 		if err != nil {
-			return leg{}, fmt.Errorf("%s: %w; change its desired Talos or Kubernetes version", n.Name, err)
+			return leg{}, fmt.Errorf("a hop would leave Machine %s on unsupported versions (%w); change the Talos or Kubernetes version that you specify for it", n.Name, err)
 		}
 	}
 
