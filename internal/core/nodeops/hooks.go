@@ -29,7 +29,7 @@ type HookRecord struct {
 	AfterReboot controlplanev1.CronJobReference `json:"afterReboot,omitzero"`
 }
 
-// Open reports whether the before-drain hook may have started, and the after-reboot hook has not yet succeeded.
+// Open reports whether the operation is between its hooks: Started is set before the first Job, and cleared once the after-reboot hook has succeeded.
 func (h HookRecord) Open() bool { return !h.Started.IsZero() }
 
 // Template returns the reference to the CronJob from which a hook's Job is created. It is undefined if the user has not set that hook.

@@ -111,7 +111,7 @@ func TestLaterChangeThatFailsItsOwnChecksLeavesTheEarlierOneWatched(t *testing.T
 		c.TakesBack(func() { c.Patch("harm", "w", bubble.BlockAll) }, "failed to apply")
 
 		failsWith(c, "w1", bubble.SysctlMark)
-		c.Stops("an earlier change was still watched")
+		c.Stops("an earlier change is recent enough to be the cause")
 		c.RunUntil("the earlier change is taken back", func() bool { return !bubble.Stores(bubble.SysctlMark)(c.Node("w1")) })
 		c.DeletePatch("harm")
 		c.DeletePatch("sysctl")

@@ -106,7 +106,7 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	return desired, nil
 }
 
-// nextStageWork returns the work that applies the next stage of the changes that lead to the desired config.
+// nextStageWork returns the work for the next batch (stage) of the changes, and sets a.Config. If a disk key must be enrolled first, it returns that reboot.
 func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, error) {
 	stage, config, err := a.nextStage(desired)
 	if err != nil {
@@ -125,7 +125,6 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	}
 
 	effect := stage.Effect()
-
 	work := a.configWork(stage, config)
 	risk := health.RiskOf(stage, a.Input.Machine.ControlPlane)
 	work.Contained, work.Probes, work.Elected = risk.Contained, risk.Probes, risk.Elected
@@ -138,10 +137,10 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	}
 
 	// A revert may skip the preconditions. So neither a Kubernetes upgrade, which has an order, nor a reinstall, which needs a drain, counts as one.
-	revertible := effect < configchange.Reinstall && stage.NextComponent() == configchange.NoComponent
+	mayCountAsRevert := effect < configchange.Reinstall && stage.NextComponent() == configchange.NoComponent
 
 	switch {
-	case revertible && a.reverts(stage, desired):
+	case mayCountAsRevert && a.reverts(stage, desired):
 		work.Purpose = nodeops.PurposeRevert
 	case work.Light() && stage.OnlyInstallerImage():
 		work.Purpose = nodeops.PurposeInstallerImage
@@ -151,7 +150,7 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 		a.setKubernetesUpgrade(&work, stage, desired)
 	}
 
-	if effect == configchange.Reinstall {
+	if effect == configchange.Reinstall { // the installer runs again, as an upgrade to the running version
 		work.Impact = nodeops.ImpactLegacyUpgrade
 		work.Target = a.Current
 		work.Installer, err = a.installer(config, &work.Target)

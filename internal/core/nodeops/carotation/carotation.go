@@ -294,7 +294,7 @@ func laggingNodes(c *schedule.Input, state secrets.CARotation, all map[string]Tr
 
 // lag returns what the node lacks for the current phase, or "".
 func (t Trust) lag(state secrets.CARotation) string {
-	const remedy = "; if that lasts, check that it reaches trustd on the control-plane nodes, or reboot it"
+	const remedy = "; if that lasts, check that the node reaches trustd on the control-plane nodes, or reboot the node"
 
 	switch {
 	case state.Rotates(secrets.KubernetesCA):
@@ -306,7 +306,7 @@ func (t Trust) lag(state secrets.CARotation) string {
 	case state.Phase == secrets.CAIssue && t.Issuer != state.New:
 		return "its Talos API has no certificate from the new CA yet" + remedy
 	case state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted):
-		return "its Talos API still accepts the old CA, which must not be in spec.acceptedCAsSecretRef of the TalosClusterConfig" + remedy
+		return "its Talos API still accepts the old CA. If the Secret in spec.acceptedCAsSecretRef of the TalosClusterConfig has that CA, remove it there" + remedy
 	default:
 		return ""
 	}

@@ -67,7 +67,7 @@ func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 
 	if earlier := w.watchedEarlier(&m.State.History.Trial); earlier != nil && first {
 		w.Failure.Earlier = earlier.Rollout
-		w.Failure.Message += "; an earlier change was still watched, and is taken back too: " + earlier.Summary
+		w.Failure.Message += "; an earlier change is recent enough to be the cause, so Ichor takes it back too: " + earlier.Summary
 	}
 }
 
