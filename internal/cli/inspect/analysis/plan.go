@@ -62,7 +62,7 @@ func (p *ClusterPlan) Remark() string {
 	case p.Paused:
 		return "The Cluster is paused. This is the last plan before the pause; unpause it to continue"
 	case own.Blocks() && own.Reason != p.Reason && own.Reason != controlplanev1.PlanUpToDateReason:
-		return "Control plane: " + own.Message
+		return "The TalosControlPlane reports: " + own.Message
 	default:
 		return ""
 	}
