@@ -28,7 +28,7 @@ func partition(name, selector, sizes string) string {
 	return fmt.Sprintf("apiVersion: v1alpha1\nkind: UserVolumeConfig\nname: %s\nprovisioning: {diskSelector: {match: '%s'}, %s}\n", name, selector, sizes)
 }
 
-func wholeDisk(selector string) string { return partition("a", selector, "") + "volumeType: disk\n" }
+func wholeDisk(selector string) string { return onDisk("a", selector) }
 
 // The prediction and the simulator are written apart, each from Talos' source.
 func TestVolumesGetThePredictedDisks(t *testing.T) {

@@ -125,8 +125,8 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 }
 
 // tableOf returns the partitions that Talos finds on a disk, in the order of their numbers. Talos reports the offset 0 for a partition that
-// it has probed by itself, as after formatting it. Such a one is taken to follow its predecessor, which is where Talos creates it.
-// Source: Talos, controllers/block/discovery.go.
+// it has last probed by itself, as is common after formatting it. Such a one is taken to follow its predecessor, which is where Talos
+// creates it. Source: Talos, controllers/block/discovery.go.
 func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volumes.Partition {
 	const alignment = 1 << 20
 

@@ -48,7 +48,7 @@ type Faults struct {
 
 	// NotMounted is the ID of a volume that is not mounted yet.
 	NotMounted string
-	// ResetStopsAfterState fails a reset once it has wiped STATE, as a busy partition does. The node still boots into maintenance mode.
+	// ResetStopsAfterState fails a reset once it has wiped STATE, whose empty partition stays. The node still boots into maintenance mode.
 	ResetStopsAfterState bool
 	// DisksBusy makes BlockDeviceWipe fail.
 	DisksBusy bool

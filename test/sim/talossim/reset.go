@@ -12,6 +12,7 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
 // Reset wipes the requested targets, then powers off or reboots. Source: Talos, internal/app/machined/internal/server/v1alpha1, Reset, and
@@ -100,7 +101,8 @@ func (n *Node) wipe(config *nodeConfig, mode machine.ResetRequest_WipeMode, labe
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.faults.ResetStopsAfterState {
-		n.disk.wipe(false, map[string]bool{constants.StatePartitionLabel: true}, n.disks()[0].Name)
+		state := n.disk.edit(constants.StatePartitionLabel)
+		n.disk.config, state.filesystem, state.keys = nil, block.FilesystemTypeNone, nil
 		return
 	}
 	for name := range disks {

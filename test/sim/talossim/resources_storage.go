@@ -78,7 +78,7 @@ func discoveredDisk(disk Disk, format string) resource.Resource {
 	return r
 }
 
-// discovered lacks the offset in the boot that formats the partition, because Talos then probes it without its table.
+// discovered lacks the offset in the boot that formats the partition, as on a real node whose last probe of it was without its table.
 func (p partition) discovered(boot int) resource.Resource {
 	r := block.NewDiscoveredVolume(block.NamespaceName, p.device())
 	spec := r.TypedSpec()

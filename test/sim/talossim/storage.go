@@ -113,12 +113,18 @@ func (n *Node) provision(c *nodeConfig) []volume {
 		{volume: constants.MetaPartitionLabel, size: metaSize},
 		{volume: constants.StatePartitionLabel, size: stateSize, filesystem: block.FilesystemTypeXFS, keys: c.systemKeys(constants.StatePartitionLabel)},
 	} {
-		if n.disk.partition(fixed.volume) == nil {
+		switch found := n.disk.partition(fixed.volume); {
+		case found == nil:
 			fixed.disk = system
 			fixed.offset, _ = n.disk.free(n.disks()[0])
 			n.disk.add(fixed)
-			_ = n.unlock(fixed.volume, fixed.keys) // it was formatted with these keys
+		case found.format() == "" && fixed.format() != "":
+			empty := n.disk.edit(fixed.volume)
+			empty.filesystem, empty.keys = fixed.filesystem, fixed.keys
+		default:
+			continue
 		}
+		_ = n.unlock(fixed.volume, fixed.keys) // it was formatted with these keys
 	}
 	all := []volume{
 		{id: constants.MetaPartitionLabel, on: n.disk.partition(constants.MetaPartitionLabel)},
