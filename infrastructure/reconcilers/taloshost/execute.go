@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // execute stores the decision's record, and then makes its call.
@@ -32,6 +33,9 @@ func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error
 	case hosts.Reset:
 		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks)
 	case hosts.Wipe:
+		// The condition has this message only until the next probe.
+		s.Recorder.Eventf(s.host, nil, corev1.EventTypeWarning, "ResetIncomplete", "Reconcile", "%s", prose.Shorten(decision.Message+". Ichor now erases what it can identify"))
+
 		err = talos.WipeInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, decision.Devices)
 	case hosts.Reboot:
 		err = s.nodes.Restart(ctx, s.machine.Name, s.Node.Boot)

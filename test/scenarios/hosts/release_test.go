@@ -15,6 +15,7 @@ import (
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	eventsv1 "k8s.io/api/events/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -271,6 +272,12 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 		l.Expect(l.World().Transcript()).To(MatchRegexp("wiped: .*Reset.* mode=ALL wipes=EPHEMERAL,STATE"))
 		l.Expect(l.nodes["wiped"].CallCount("StorageService/BlockDeviceWipe")).To(Equal(1))
 		l.Expect(l.Host("wiped").Status.Disks).To(ContainElement(And(HaveField("Serial", "D1"), HaveField("Use", BeEmpty()))))
+		l.Eventually(func() ([]eventsv1.Event, error) {
+			events := &eventsv1.EventList{}
+			err := l.Client.List(l.Ctx, events, client.InNamespace(l.Key("wiped").Namespace))
+
+			return events.Items, err
+		}).Should(ContainElement(And(HaveField("Reason", "ResetIncomplete"), HaveField("Note", ContainSubstring("(D1) holds data")))))
 		l.HostIs("kept", retained, infrastructurev1.RetainedReason, "policy is Retain", "talosctl reset")
 		l.HostIs("typo", retained, infrastructurev1.RetainedReason, "no disk /dev/sdz")
 		l.HostIs("dead", retained, infrastructurev1.RetainedReason, "did not return to maintenance mode", "connection refused")
