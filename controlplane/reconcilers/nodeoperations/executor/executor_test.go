@@ -224,7 +224,7 @@ func TestEarlierConfigsOfANodeAreKeptUpToASizeLimit(t *testing.T) {
 
 	for _, config := range [][]byte{[]byte("a"), large, []byte("b")} {
 		f.Facts.Node.Active = config
-		scopetest.Must(operationOf(f).keeper.keep(t.Context()))
+		scopetest.Must(operationOf(f).keeper.saveLastGoodConfig(t.Context()))
 	}
 
 	g.Expect(nodeopstest.Must(operationOf(f).keeper.keptConfigs(t.Context()))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
