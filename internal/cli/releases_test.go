@@ -46,7 +46,7 @@ func TestDiffRejectsAPathThatPooledWorkersWouldBlock(t *testing.T) {
 		return outputOf("diff", "--from", edited(t, plainCluster, "v1.13.9", "v1.14.1", "v1.35.2", "v1.33.7"), "-f", after)
 	}
 
-	g.Expect(preview("1")).To(And(ContainSubstring("Impossible"), MatchRegexp(`v1.36.3 -> blocked: MachineDeployment lab-workers: .*a second edit`)))
+	g.Expect(preview("1")).To(And(ContainSubstring("Impossible"), MatchRegexp(`v1.36.3 -> blocked: a hop would leave MachineDeployment lab-workers on .*a second edit`)))
 	g.Expect(preview("2")).To(And(ContainSubstring("-> Kubernetes v1.37.0\n"), Not(ContainSubstring("Impossible"))))
 }
 

@@ -48,6 +48,7 @@ func TestEveryContractRendersAValidConfig(t *testing.T) {
 					in := input(t, contract.String(), controlPlane)
 					withInstall(&in)
 					with(t, &in)
+					in.Descriptive = true // Talos v1.12.0 cannot pull with all of these settings.
 
 					loadsAndValidates(t, mustRender(t, in).Bytes)
 				})

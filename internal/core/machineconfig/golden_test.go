@@ -41,6 +41,7 @@ func TestEverySupportedContractMatchesGoldenFiles(t *testing.T) {
 					in := input(t, contract.String(), role == "controlplane")
 					withInstall(&in)
 					with(t, &in)
+					in.Descriptive = true // Talos v1.12.0 cannot pull with all of these settings.
 
 					config := mustRender(t, in)
 

@@ -210,7 +210,8 @@ func TestPendingWorkNamesWhatItWaitsFor(t *testing.T) {
 		controlplanev1.OperationQueuedReason:  "to be updated: the cause",
 		controlplanev1.StorageUnsafeReason:    "to be updated: the cause",
 		controlplanev1.NodesUnavailableReason: "to be updated, once the other nodes are available",
-		controlplanev1.VolumeFailedReason:     "for a volume: the cause",
+		controlplanev1.VolumePendingReason:    "for a volume: the cause",
+		controlplanev1.VolumeFailedReason:     "for a volume", // The run ends with the cause.
 	} {
 		s, c := healthy(), newClock()
 		s.plan.Nodes[worker].Blocker = nodeops.Blocked(reason, "the cause")

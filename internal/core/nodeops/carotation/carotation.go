@@ -257,7 +257,7 @@ func pendingMachines(c *schedule.Input) string {
 		case m.Deleting:
 			problems = append(problems, "Machine "+m.Name+": it is being deleted")
 		case m.State.Failure.Kind == nodeops.KindConfig:
-			problems = append(problems, "Machine "+m.Name+": its config change has failed; for the cause and the remedy, run "+prose.Command("plan"))
+			problems = append(problems, "Machine "+m.Name+": its config change has failed, and its row in the plan has the cause and the remedy")
 		case !m.Assessment.InSync && m.Assessment.Problem.Blocks():
 			problems = append(problems, "Machine "+m.Name+": "+m.Assessment.Problem.Message)
 		case !m.Assessment.InSync, m.Leased, m.Work().Pending():

@@ -46,11 +46,11 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 		}, path: `^Kubernetes v1.36.3 -> Kubernetes v1.37.0$`},
 		"Talos does not support the target": {
 			runs: recent, wants: nodeopstest.Versions("v1.13.9", "v1.37.0"),
-			path: `^Talos v1.13.9 -> Kubernetes v1.36.3 -> blocked: a hop would leave Machine cp .*only supports Kubernetes 1.31 to 1.36`,
+			path: `^Talos v1.13.9 -> Kubernetes v1.36.3 -> blocked: a hop would leave cp .*only supports Kubernetes 1.31 to 1.36`,
 		},
 		"a worker lags too far": {runs: nodeopstest.Versions("v1.14.1", "v1.33.1"), wants: newest, change: func(j *nodeopstest.Journey) {
 			j.Worker.Wants = j.Worker.Runs
-		}, path: `Kubernetes v1.36.3 -> blocked: a hop would leave Machine w on unsupported versions \(kubelet v1.33.1 is too old`},
+		}, path: `Kubernetes v1.36.3 -> blocked: a hop would leave w on unsupported versions \(kubelet v1.33.1 is too old`},
 		"a worker asks for more than the control plane": {runs: modest, wants: modest, change: func(j *nodeopstest.Journey) { j.Worker.Wants = newest }, path: `^blocked: w: .*raise spec.version`},
 		"replacements would skip Talos hops":            {runs: old, wants: modest, change: func(j *nodeopstest.Journey) { j.Spec.Rollout.Strategy.Type = "" }, path: `^blocked: .*to InPlace$`},
 	} {

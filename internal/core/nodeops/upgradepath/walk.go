@@ -110,7 +110,7 @@ func (w *walk) next() (leg, error) {
 	case talos.exists():
 		return talos, nil
 	case kubernetes.exists() && talosErr != nil && replacesMachines:
-		return leg{}, errors.New("Kubernetes must be upgraded before the next Talos version, but that upgrade replaces the control-plane Machines, and the new ones would skip to the final " +
+		return leg{}, errors.New("the next Talos version needs a Kubernetes upgrade first, but that upgrade replaces the control-plane Machines, and the new ones would skip to the final " +
 			"Talos version; set spec.rollout.strategy.type to InPlace")
 	case kubernetes.exists():
 		return kubernetes, nil
@@ -250,7 +250,7 @@ func (w *walk) checked(l leg, err error) (leg, error) {
 		}
 
 		if err != nil {
-			return leg{}, fmt.Errorf("a hop would leave Machine %s on unsupported versions (%w); change the Talos or Kubernetes version that you specify for it", n.Name, err)
+			return leg{}, fmt.Errorf("a hop would leave %s on unsupported versions (%w); change the Talos or Kubernetes version that you specify for it", n.Name, err)
 		}
 	}
 
