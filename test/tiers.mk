@@ -186,15 +186,17 @@ test-hosts test-up test-tutorial: test-tools
 ##@ Other checks
 
 # The product's packages that start a goroutine or import a package for synchronization, and the suites that test more of them.
-RACE_PACKAGES ?= ./internal/cli ./test/integration/talosconfig ./test/stories/operations \
+RACE_PACKAGES ?= ./internal/cli ./test/integration/talosconfig \
 	$(call folders,'^\s*go [a-zA-Z]|"(golang.org/x/)?sync[/"]' -- '*.go' ':!*_test.go' ':!test' ':!*/testdata/*')
 # How long each fuzz target runs, and how many attempts it makes to minimize an input. Go's default spends a minute on each.
 FUZZTIME ?= 1m
 FUZZMINIMIZETIME ?= 10x
 
 .PHONY: test-race fuzz bench test-tools
+# The stories get one thread. Go runs all timers of a synctest bubble in one context of the race detector, which crashes if two threads use it.
 test-race: test-tools ## Test every concurrent package with the race detector, which compiles all dependencies again
 	CGO_ENABLED=1 $(GO_TEST) -race $(ONE_AT_A_TIME) -timeout 60m $(RACE_PACKAGES) $(FLAGS)
+	CGO_ENABLED=1 $(GO_TEST) -race -cpu 1 $(PATIENT) ./test/stories/operations $(FLAGS)
 
 fuzz: ## Run each fuzz target for FUZZTIME
 	@grep -rlE '^func Fuzz' --include='*_test.go' . | xargs -r dirname | sort -u | while read -r dir; do \
