@@ -5,6 +5,7 @@ package hosts_test
 import (
 	"path/filepath"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -70,6 +71,10 @@ func TestManifestsBundleAndSnapshotBringALostClusterBack(t *testing.T) {
 		l.Delete(&clusterv1.Cluster{}, cluster)
 		l.Kubectl("delete", "--ignore-not-found", "-f", folder)
 		l.Kubectl("delete", "secrets,configmaps", "--all")
+
+		// Cluster API sees the deletion only after its health probe of the dead API server has timed out, which takes 5 seconds. If the
+		// Cluster is back by then, it keeps its cache of Nodes, which is newer than the snapshot. A real outage outlasts that cache.
+		time.Sleep(15 * time.Second) //nolint:forbidigo // No object shows that Cluster API has disconnected.
 
 		// An automatic hostname changes with a reset, so the snapshot has another Node with the host's provider ID.
 		l.nodes[controlPlane].SetFaults(talossim.Faults{Hostname: renamed})
