@@ -12,9 +12,11 @@ import (
 func TestAdoptedHostIsNotModifiedUnlessReleasedWithTheResetPolicy(t *testing.T) {
 	nodeOfThisCluster := func(s *hosts.Snapshot) { s.Node.Mode = hosts.Member }
 	adopted := func(s *hosts.Snapshot) { s.Record.Adopted = true }
+	notRendered := func(s *hosts.Snapshot) { s.Claimant.HasBootstrapData = false }
 
 	checkNextStep(t, infrastructurev1.HostClaimed, stepCases{
 		"a node of the cluster": {given{adopted, nodeOfThisCluster}, step{enters: infrastructurev1.HostProvisioned, reason: infrastructurev1.ProvisionedReason}},
+		"no bootstrap data yet": {given{adopted, nodeOfThisCluster, notRendered}, step{reason: infrastructurev1.WaitingForBootstrapDataReason}},
 		"in maintenance mode":   {given{adopted, inMaintenanceMode}, step{reason: infrastructurev1.ConfigLostReason}},
 		"another CA or role":    {given{adopted, nodeOfAnotherCA}, step{reason: infrastructurev1.IdentityMismatchReason}},
 		"other hardware":        {given{adopted, nodeOfThisCluster, otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
