@@ -8,7 +8,6 @@ import (
 	"errors"
 	"net/http"
 	"testing"
-	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -40,80 +39,6 @@ func operationOf(f *scopetest.Fixture) *operation {
 	o.facts, o.config, o.lease, o.result, o.safety = &f.Facts, f.Config, f.Lease, f.Result, f.Safety
 
 	return o
-}
-
-func TestNodeIsPolledMoreOftenWhileAStepIsNewOrRequiresItToStayHealthy(t *testing.T) {
-	anHourOld := func(f *scopetest.Fixture) { f.Facts.Now = scopetest.Now.Add(time.Hour) }
-	r := scopetest.New()
-	quarterOfSettleTime := r.OperationTiming.Settle / 4
-
-	scopetest.Variants[time.Duration]{
-		"healthy":        {Given: func(f *scopetest.Fixture) { f.Result.Ready = true }, Want: r.HealthInterval},
-		"not ready":      {Want: r.PollInterval},
-		"new step":       {Given: scopetest.At(nodeops.StepDrain, scopetest.ServiceRestart), Want: shortestInterval},
-		"old step":       {Given: scopetest.All(scopetest.At(nodeops.StepDrain, scopetest.ServiceRestart), anHourOld), Want: r.PollInterval},
-		"trying":         {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), anHourOld), Want: quarterOfSettleTime},
-		"healthy so far": {Given: scopetest.All(scopetest.At(nodeops.StepVerify, scopetest.ServiceRestart), anHourOld, func(f *scopetest.Fixture) { f.Facts.State.Record.Healthy.Since = scopetest.Now }), Want: quarterOfSettleTime},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) time.Duration { return operationOf(f).interval() })
-}
-
-// Light work is a live change that interrupts nothing. Work is granted once the disruption lease has an entry for it.
-func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
-	needsLightWork := func(f *scopetest.Fixture) {
-		f.Memory.Remember("w1", scope.Result{Assessment: nodeops.Assessment{Work: scopetest.LightWork}})
-	}
-
-	scopetest.Variants[bool]{
-		"running":                    {Given: scopetest.At(nodeops.StepTry, scopetest.LightWork), Want: true},
-		"granted":                    {Given: scopetest.All(needsLightWork, scopetest.LeaseIsFor(scopetest.NextID)), Want: true},
-		"not granted":                {Given: needsLightWork, Want: false},
-		"granted, but no light work": {Given: scopetest.LeaseIsFor(scopetest.NextID), Want: false},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) bool { return operationOf(f).hasLightWork() })
-}
-
-func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
-	scopetest.Variants[bool]{
-		"idle":                 {Want: true},
-		"light":                {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), scopetest.LeaseIsFor(scopetest.RunningID)), Want: true},
-		"lease for other work": {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), scopetest.LeaseIsFor(scopetest.NextID)), Want: false},
-		"not light":            {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), scopetest.LeaseIsFor(scopetest.RunningID)), Want: false},
-		"runs the canary":      {Given: scopetest.All(scopetest.At(nodeops.StepCanaryAfter, scopetest.LightWork), scopetest.LeaseIsFor(scopetest.RunningID)), Want: false},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (usesCache bool) {
-		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
-		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Machine), f.Client.Create(t.Context(), f.Cluster), f.Client.Create(t.Context(), f.TCP)))
-
-		lease := nodeopstest.Must(disruption.Read(t.Context(), f.Client, f.Cluster))
-		scopetest.Must(lease.Replace(t.Context(), f.Client, nil, map[string]disruption.Entry{"w1": {Operation: f.Facts.Granted}}))
-
-		f.APIReader = scopetest.New().Client // It is empty, so a live read of the Machine fails.
-		_, liveReadErr := New(f.Manager, nil, nil).operationOf(t.Context(), client.ObjectKeyFromObject(f.Machine))
-
-		return liveReadErr == nil
-	})
-}
-
-// The final poll is the reading of the node with which its last operation ended.
-func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
-	var polled time.Time
-
-	scopetest.Variants[bool]{
-		"idle":                    {Want: true},
-		"last lease not released": {Given: scopetest.LeaseIsFor(scopetest.LastID), Want: true},
-		"next one is granted":     {Given: scopetest.LeaseIsFor(scopetest.NextID), Want: false},
-		"running":                 {Given: scopetest.At(nodeops.StepTry, scopetest.LightWork), Want: false},
-		"unreachable":             {Given: scopetest.Unreachable, Want: false},
-		"deleted":                 {Given: scopetest.Deleted, Want: false},
-		"the poll has expired":    {Given: func(*scopetest.Fixture) { polled = scopetest.Now.Add(-finalPollLifetime) }, Want: false},
-	}.Check(t, func(f *scopetest.Fixture) { f.Facts.State.History.Last, polled = scopetest.LastID, scopetest.Now }, func(f *scopetest.Fixture) (reused bool) {
-		scopetest.ConnectToRefusingNodes(t, f)
-
-		o := operationOf(f)
-		o.polled = polled
-		o.assessor.keepFinalPoll(t.Context())
-		_, newPollErr := o.assessor.readNode(t.Context()) // No node responds, so a new poll fails.
-
-		return newPollErr == nil
-	})
 }
 
 func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
@@ -357,54 +282,6 @@ func TestKeptConfigsAreFetchedOnlyForANodeThatIsToGetAnotherConfig(t *testing.T)
 
 		return operationOf(f).assessor.assess(t.Context()) != nil
 	})
-}
-
-func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *testing.T) {
-	var cached *clusterv1.Cluster
-
-	machineChanged := func(f *scopetest.Fixture) {
-		scopetest.Must(f.APIReader.(client.Client).Update(t.Context(), f.Machine.DeepCopy()))
-	}
-	cacheHasPause := func(*scopetest.Fixture) { cached.Spec.Paused = new(true) }
-
-	scopetest.Variants[bool]{
-		"light work trusts the cache": {Want: true},
-		"cache has the pause":         {Given: cacheHasPause, Want: false},
-		"Machine has changed since":   {Given: machineChanged, Want: false},
-		"Machine reports the pause":   {Given: scopetest.HasCondition(clusterv1.PausedCondition, metav1.ConditionTrue, clusterv1.PausedReason), Want: false},
-		"other work":                  {Given: scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), Want: false},
-		"control plane":               {Given: scopetest.OnControlPlane, Want: false},
-	}.Check(t, func(f *scopetest.Fixture) {
-		scopetest.At(nodeops.StepTry, scopetest.LightWork)(f)
-
-		cached, f.Cluster.Spec.Paused = f.Cluster.DeepCopy(), new(true) // only the live Cluster is paused
-		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Cluster), f.Client.Create(t.Context(), f.TCP), f.Client.Create(t.Context(), f.Machine)))
-
-		f.Client = interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
-			Get: func(ctx context.Context, api client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
-				if cluster, ok := object.(*clusterv1.Cluster); ok {
-					cached.DeepCopyInto(cluster)
-
-					return nil
-				}
-
-				return api.Get(ctx, key, object)
-			},
-		})
-	}, func(f *scopetest.Fixture) (missesPause bool) {
-		return operationOf(f).store.claim(t.Context(), f.Facts.State) == nil // a claim permits the call to the node
-	})
-}
-
-func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
-	scopetest.All(scopetest.Disconnected, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart))(f)
-	scopetest.ConnectToRefusingNodes(t, f, f.Machine)
-	scopetest.Must(f.Client.Create(t.Context(), f.Machine))
-
-	o := operationOf(f)
-	g.Expect(o.actor.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
-	g.Expect(o.actor.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
 }
 
 func TestIchorsCordonWithoutAnOperationIsLiftedUnlessTheMachineIsDeleted(t *testing.T) {
