@@ -44,7 +44,7 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 		}
 
 		for i := range patches {
-			w.counts(fmt.Sprint("p", i), int32(machines), int32(applied))
+			w.counts(fmt.Sprint("p", i), int32(1+machines), int32(applied))
 		}
 
 		reconciles := func(kind string) int {
@@ -55,7 +55,11 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 		w.Expect(ofConfig).To(BeNumerically("<=", limit))
 	}
 
+	// The first render creates the Cluster's own Secrets. Each of them reconciles the TalosClusterConfig at once, which is not a cost per Machine.
+	w.machineOf("first")
+	w.ready("first")
 	w.rests()
+
 	changeEachMachine(0, w.machineOf)
 	changeEachMachine(machines, func(name string) {
 		machine := &clusterv1.Machine{}
@@ -66,7 +70,7 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 
 	since, patch := w.rests(), &bootstrapv1.TalosConfigPatch{}
 	w.change(patch, "p0", func() { patch.Spec.Documents[0].SysctlConfig.Params["kernel.x0"] = "2" })
-	w.counts("p0", int32(machines), 0)
+	w.counts("p0", int32(1+machines), 0)
 	w.rests()
 	w.Expect(occurrences(since(), "PATCH talosconfigpatches")).To(Equal(1), "the status of the others is unchanged")
 }
