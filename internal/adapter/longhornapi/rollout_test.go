@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
@@ -152,7 +153,10 @@ func (r *rollout) upgrade(node string) {
 	r.busyUntil = r.Now.Add(busyPeriod)
 	request := storage.Request{Node: node, Policy: r.policy}
 	disruption := func() safety.Disruption {
-		return safety.Disruption{Work: &nodeops.Work{Impact: nodeops.ImpactReboot}, Longhorn: r.state, Request: request}
+		facts := nodeopstest.Facts()
+		facts.Longhorn = r.state
+
+		return safety.Disruption{Facts: facts, Work: &nodeops.Work{Impact: nodeops.ImpactReboot}, Request: request}
 	}
 
 	r.await(waitTimeout, func() string {

@@ -16,9 +16,11 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -68,6 +70,16 @@ func Etcd(states ...Health) etcd.Cluster {
 	}
 
 	return etcd.Assess(hosts)
+}
+
+// Facts returns those of a cluster without workers, storage or etcd members, in which each fact of safety.Rules was read at Now.
+func Facts() safety.Facts {
+	facts := safety.Facts{Readings: safety.Readings{}, Longhorn: longhorn.NotInstalled()}
+	for _, rule := range safety.Rules {
+		facts.Readings[rule.Fact] = safety.Reading{State: safety.Read, Time: Now}
+	}
+
+	return facts
 }
 
 // Versions parses the versions of a node.

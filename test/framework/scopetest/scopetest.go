@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
@@ -146,6 +147,14 @@ type WorkloadAPI struct {
 // WorkloadWith returns a connected WorkloadAPI with some objects.
 func WorkloadWith(objects ...client.Object) WorkloadAPI {
 	return WorkloadAPI{Live: fake.NewClientBuilder().WithObjects(objects...).Build()}
+}
+
+// ReadyNode returns a Node that is available.
+func ReadyNode(name string) *corev1.Node {
+	return &corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: name},
+		Status:     corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}},
+	}
 }
 
 // GetUncachedClient returns Live.

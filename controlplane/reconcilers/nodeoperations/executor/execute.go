@@ -310,7 +310,7 @@ func (o actor) reboot(ctx context.Context, next nodeops.State) error {
 	o.forwardLeadership(ctx)
 
 	// This is the only node that can run the manager. If it stayed cordoned, the manager could not start after the reboot to uncordon it.
-	if o.facts.Disruption.SoleHost {
+	if o.facts.Disruption.SoleHost() {
 		if err := o.uncordon(ctx); err != nil {
 			return err
 		}

@@ -356,7 +356,7 @@ func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.
 
 	scopetest.Variants[string]{
 		"one of several":      {Want: "all pods"},
-		"only node":           {Given: func(f *scopetest.Fixture) { f.Safety.SingleNode = true }, Want: "pods with volumes"},
+		"only node":           {Given: func(f *scopetest.Fixture) { f.Safety.Manager.SingleNode = true }, Want: "pods with volumes"},
 		"its Node is missing": {Given: nodeNotFound, Want: "fails"},
 		"never joined":        {Given: scopetest.All(nodeNotFound, scopetest.WithoutNode), Want: "nothing"},
 	}.Check(t, func(f *scopetest.Fixture) {

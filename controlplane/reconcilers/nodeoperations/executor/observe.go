@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
@@ -138,7 +139,7 @@ func (o observer) observeInstaller(ctx context.Context) {
 	}
 }
 
-// observeDisruption reads what the safety check of the step needs: the other disrupted nodes, the storage, and etcd.
+// observeDisruption reads what the safety check of the step needs: the other disrupted nodes, and the facts of its Reads.
 func (o observer) observeDisruption(ctx context.Context, reads steps.Reads) error {
 	record := &o.facts.State.Record
 
@@ -163,19 +164,13 @@ func (o observer) observeDisruption(ctx context.Context, reads steps.Reads) erro
 		}
 	}
 
-	o.safety.Unused = o.scope.NeverServed(machines)
+	o.safety.Lease, o.safety.Machine, o.safety.Unused = o.lease, o.machine, o.scope.NeverServed(machines)
 
-	if reads.Has(steps.ReadsStorage) && !o.safety.Unused {
-		if err := o.safety.ReadWorkload(ctx, o.scope, o.machine); err != nil {
-			return err
-		}
+	if err := o.safety.Read(ctx, o.scope, o.facts.Needs(reads)...); err != nil {
+		return err
 	}
 
-	// etcd is read last, so that its verdict is the most recent one before a reboot.
-	if util.IsControlPlaneMachine(o.machine) && reads.Has(steps.ReadsControlPlane) {
-		o.safety.ReadControlPlane(ctx, o.scope, machines)
-		o.observeEtcdVersions(ctx)
-	}
+	o.observeEtcdVersions(ctx)
 
 	o.facts.Disruption = o.safety.DisruptionOf(o.scope, o.machine, &record.Work, disrupted)
 	o.facts.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
@@ -192,7 +187,7 @@ func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]cl
 	}
 
 	machines := []clusterv1.Machine{*o.machine}
-	if !reads.Has(steps.ReadsStorage) {
+	if !reads.Has(steps.ReadsRules | steps.ReadsStorage) {
 		return machines, nil
 	}
 
@@ -223,6 +218,11 @@ func (o observer) interruptsNothing(holder *clusterv1.Machine, id string) bool {
 
 // observeDrain prepares the drain, and finds out what it still waits for.
 func (o observer) observeDrain(ctx context.Context) error {
+	// Which pods must stay depends on where the manager can run.
+	if problem := o.safety.Readings[safety.FactManager].Problem; problem != "" {
+		return errors.New(problem)
+	}
+
 	clientset, err := o.scope.Clientset(ctx)
 	if err != nil {
 		return err
@@ -238,12 +238,12 @@ func (o observer) observeDrain(ctx context.Context) error {
 	policy := o.facts.Disruption.Request.Policy
 	o.drain = &workload.Drain{
 		Client: clientset, Node: node, Since: o.facts.State.Record.Since, Skip: o.facts.Settings.SkipSelectors,
-		OnlyWithVolumes:  o.safety.SingleNode || o.facts.Disruption.SoleHost,
+		OnlyWithVolumes:  o.safety.Manager.SingleNode || o.facts.Disruption.SoleHost(),
 		StorageNamespace: cmp.Or(o.facts.State.Record.StorageNamespace, policy.Namespace), Storage: o.facts.State.Record.Step == nodeops.StepStopStorage,
 		SkipInstanceManagers: o.facts.Disruption.SkipsInstanceManagers(),
 	}
 
-	if o.facts.Disruption.SoleHost {
+	if o.facts.Disruption.SoleHost() {
 		o.drain.Keep = o.scope.Pod.UID
 	}
 
@@ -290,7 +290,7 @@ func (o observer) decide(ctx context.Context) (steps.Decision, error) {
 		return decision, nil
 	}
 
-	o.safety.FreshStorage = true
+	o.safety.Live = sets.New(safety.FactLonghorn)
 	err := o.observe(ctx)
 
 	return steps.Next(*o.facts), err

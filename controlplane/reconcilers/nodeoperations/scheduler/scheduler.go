@@ -11,6 +11,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/sets"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -28,6 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
@@ -233,17 +235,9 @@ func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission,
 		return admissions, nil
 	}
 
-	read := &scope.Safety{Unused: v.Unused}
-
-	if slices.ContainsFunc(v.Machines, func(m nodeops.Machine) bool { return m.ControlPlane && m.Work().Pending() && !m.Work().Light() }) {
-		read.ReadControlPlane(ctx, s.Scope, v.all)
-		s.markVIPHolders(ctx, v)
-	}
-
-	if i := slices.IndexFunc(v.Machines, func(m nodeops.Machine) bool { return m.Work().Reboots() }); i >= 0 && !v.Unused {
-		if err := read.ReadWorkload(ctx, s.Scope, v.objects[v.Machines[i].Name]); err != nil {
-			return nil, err
-		}
+	read, err := s.readFacts(ctx, v)
+	if err != nil {
+		return nil, err
 	}
 
 	v.Checks.Safety = func(m *nodeops.Machine, disrupted []string) nodeops.Blocker {
@@ -258,6 +252,28 @@ func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission,
 	}
 
 	return admissions, nil
+}
+
+// readFacts reads what safety.Rules need for the work that waits.
+func (s *pass) readFacts(ctx context.Context, v *clusterView) (*scope.Safety, error) {
+	read := &scope.Safety{Lease: v.lease, Unused: v.Unused}
+	needed := sets.New[safety.Fact]()
+
+	for i := range v.Machines {
+		if m := &v.Machines[i]; m.Work().Pending() && !m.Leased {
+			needed.Insert(safety.Needs(m.ControlPlane, m.Work())...)
+
+			if read.Machine == nil && m.Work().Reboots() {
+				read.Machine = v.objects[m.Name]
+			}
+		}
+	}
+
+	if needed.Has(safety.FactControlPlane) {
+		s.markVIPHolders(ctx, v)
+	}
+
+	return read, read.Read(ctx, s.Scope, needed.UnsortedList()...)
 }
 
 func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {

@@ -276,7 +276,7 @@ func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 		"disruptive": {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.ServiceRestart)), Want: []string{"cp2", "w1"}},
 		"light":      {Given: scopetest.All(scopetest.OnControlPlane, needs(scopetest.LightWork)), Want: nil},
 		"worker":     {Given: needs(scopetest.ServiceRestart), Want: nil},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (queried []string) {
+	}.Check(t, scopetest.Disconnected, func(f *scopetest.Fixture) (queried []string) {
 		other := scopetest.New()
 		other.Machine.Name = "cp2"
 		scopetest.OnControlPlane(other)

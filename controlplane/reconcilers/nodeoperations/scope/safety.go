@@ -3,102 +3,126 @@
 package scope
 
 import (
-	"cmp"
 	"context"
-	"sync"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
-	"github.com/maesh-dev/ichor/internal/core/controlplane"
-	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/storage"
-	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// Safety is a reading of what the disruption of a node could endanger.
+// Recent is how long a fact is reused within one reconcile.
+const Recent = 2 * time.Second
+
+var errUnreachable = errors.New("the workload cluster's API server is unreachable")
+
+// Safety reads the facts of safety.Rules, for the scheduler and the executor alike.
 type Safety struct {
-	Etcd          etcd.Cluster
+	safety.Facts
+
+	// Lease is the Cluster's. The TalosStorage of Machine names the namespace in which Longhorn is expected.
+	Lease   *disruption.Lease
+	Machine *clusterv1.Machine
+
+	// Unused is true if no API server of the cluster has ever responded. Only FactControlPlane is read then.
+	Unused bool
+
+	// Live holds the facts that must not come from a cache.
+	Live sets.Set[safety.Fact]
+
+	// ControlPlanes are the nodes that FactControlPlane was read from.
 	ControlPlanes map[string]talos.Node
-	APIServers    health.APIServers
 
-	// Unused is true if no API server of the cluster has ever responded. SingleNode is true if the cluster has only one Node.
-	Unused, SingleNode bool
-
-	// FreshStorage makes ReadWorkload list Longhorn's objects instead of using the cache.
-	FreshStorage bool
-
-	// ManagerNode is the node that the manager runs on in a self-hosted cluster. SoleHost is true if it can run on no other.
-	ManagerNode string
-	SoleHost    bool
-
-	storages     []bootstrapv1.TalosStorage
-	longhorn     *longhorn.State
-	otherStorage storage.Systems
+	storages    []bootstrapv1.TalosStorage
+	unavailable map[string]bool
 }
 
-// ReadWorkload reads the workload cluster's storage and finds the manager's Pod. An unreachable cluster is no error: Longhorn is Unreadable.
-func (r *Safety) ReadWorkload(ctx context.Context, s *Scope, machine *clusterv1.Machine) error {
-	list := &bootstrapv1.TalosStorageList{}
-	if err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace)); err != nil {
-		return err
+// Read reads some facts, except those that it has just read. A fact that cannot be read is no error: it is unread, and its Reading says why.
+func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error {
+	if r.Readings == nil {
+		r.Readings = safety.Readings{}
 	}
 
-	r.storages = list.Items
+	if slices.Contains(facts, safety.FactLonghorn) {
+		list := &bootstrapv1.TalosStorageList{}
+		if err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace)); err != nil {
+			return err
+		}
 
-	live, err := s.WorkloadClient(ctx)
-	if err == nil {
-		err = r.findManager(ctx, s, live)
+		r.storages = list.Items
 	}
 
-	policy, _ := r.policy(s, machine) // DisruptionOf reports the error
+	for _, reader := range readers {
+		wanted := slices.Contains(facts, reader.fact) && (!r.Unused || reader.fact == safety.FactControlPlane)
 
-	reader := workload.Storage{Management: s.Client, Clients: s.ClusterCache, Cluster: s.Key}
-	r.otherStorage = checks.Enforced(s.TCP).Open(reader.Source(ctx), s.Clock.Now())
-
-	switch {
-	case err != nil:
-		r.longhorn = longhorn.Unreadable(err)
-	case s.TCP.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff: // Longhorn is not read
-	case r.FreshStorage:
-		r.longhorn = reader.Fresh(ctx, policy.Namespace)
-	default:
-		r.longhorn = reader.Cached(ctx, policy.Namespace)
+		if wanted && !r.Current(s, reader.fact) {
+			r.Readings[reader.fact] = r.run(ctx, s, reader)
+		}
 	}
 
 	return nil
 }
 
-// findManager finds out whether the cluster has only one Node, where the manager's Pod runs, and whether it could run anywhere else.
-func (r *Safety) findManager(ctx context.Context, s *Scope, live client.Reader) error {
-	// Two Nodes suffice to tell whether there is only one. A list of all is large, and each running operation would hold its own.
-	nodes, err := s.WorkloadNodes(ctx, client.Limit(2))
-	if err != nil {
-		return err
+// Current reports whether another read of a fact would add nothing.
+func (r *Safety) Current(s *Scope, fact safety.Fact) bool {
+	reading, tried := r.Readings[fact]
+	needsLiveRead := reading.Cached && r.Live.Has(fact)
+	aged := reading.State == safety.Read && expiry.Age(reading.Time, s.Clock.Now()) > Recent
+
+	return tried && !needsLiveRead && !aged
+}
+
+func (r *Safety) run(ctx context.Context, s *Scope, reader reader) safety.Reading {
+	reading := safety.Reading{State: safety.Read, Time: s.Clock.Now()}
+
+	err := reader.read(r, ctx, s, &reading)
+	if err == nil {
+		return reading
 	}
 
-	r.SingleNode = len(nodes) == 1
+	// The text of a network error changes from one attempt to the next, so it goes only to the log.
+	if errors.Is(err, errUnreachable) || !s.workloadResponds(ctx) {
+		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read a fact of the safety check", "fact", reader.fact, "err", err)
 
-	pod, err := workload.FindPod(ctx, live, s.Pod)
-	if pod == nil {
-		return err
+		return safety.Reading{Problem: errUnreachable.Error()}
 	}
 
-	nodes, err = s.WorkloadNodes(ctx)
-	r.ManagerNode = pod.Spec.NodeName
-	r.SoleHost = !workload.CanMove(pod, nodes)
+	return safety.Reading{Problem: fmt.Sprintf("failed to read %s: %v", reader.fact, err)}
+}
 
-	return err
+// workloadResponds reports whether the workload cluster is connected, and its API server answers a request.
+func (s *Scope) workloadResponds(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, KubernetesTimeout)
+	defer cancel()
+
+	live, err := s.WorkloadClient(ctx)
+	if err == nil {
+		err = live.List(ctx, &corev1.NodeList{}, client.Limit(1))
+	}
+
+	return err == nil || apierrors.IsForbidden(err)
+}
+
+func (s *Scope) storage() workload.Storage {
+	return workload.Storage{Management: s.Client, Clients: s.ClusterCache, Cluster: s.Key}
 }
 
 func (r *Safety) policy(s *Scope, machine *clusterv1.Machine) (storage.Policy, error) {
@@ -109,74 +133,21 @@ func (r *Safety) policy(s *Scope, machine *clusterv1.Machine) (storage.Policy, e
 
 // DisruptionOf describes some work on a Machine for the safety check. disrupted names the Nodes that are already disrupted.
 func (r *Safety) DisruptionOf(s *Scope, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) safety.Disruption {
-	node := s.NodeName(machine)
+	spec, settings := &s.TCP.Spec.NodeOperations, nodeops.SettingsFor(s.TCP, machine)
 	policy, err := r.policy(s, machine)
 
 	d := safety.Disruption{
-		Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: r.Unused, APIServers: r.APIServers,
-		SoleHost: r.SoleHost && r.ManagerNode == node, Etcd: r.Etcd, Longhorn: r.longhorn, OtherStorage: r.otherStorage,
+		Facts: r.Facts, Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: r.Unused,
 		EndpointDown: s.Memory.Verdict().EndpointDown != "",
+		Budget:       safety.Budget{Limit: spec.MaxUnavailableWorkers, PoolLimit: settings.PoolMaxUnavailable, Pool: settings.Pool, Unavailable: r.unavailable[machine.Name]},
 		Request: storage.Request{
-			Node: node, Disrupted: disrupted, Policy: policy, AllowDowntime: ptr.Deref(s.TCP.Spec.NodeOperations.AllowDowntime, false),
+			Node: s.NodeName(machine), Disrupted: disrupted, Policy: policy, AllowDowntime: ptr.Deref(spec.AllowDowntime, false),
 		}.WithAnnotations(machine.Annotations),
 	}
 
-	if err != nil {
+	if err != nil && d.Longhorn != nil {
 		d.Longhorn = longhorn.Unreadable(err)
 	}
 
 	return d
-}
-
-// ReadControlPlane reads etcd, and queries the API server of each control-plane node.
-func (r *Safety) ReadControlPlane(ctx context.Context, s *Scope, machines []clusterv1.Machine) {
-	r.ControlPlanes = s.Talos.Observe(ctx)
-
-	var hosts []etcd.Host
-
-	for i := range machines {
-		if m := &machines[i]; util.IsControlPlaneMachine(m) {
-			// The TalosControlPlane reconciler reports an invalid annotation.
-			recorded, _ := controlplane.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
-			hosts = append(hosts, etcd.Host{Name: m.Name, NodeName: m.Status.NodeRef.Name, Recorded: recorded, View: r.ControlPlanes[m.Name].Etcd})
-		}
-	}
-
-	r.Etcd = etcd.Assess(hosts)
-	r.APIServers = nil
-
-	for i := range machines {
-		m := &machines[i]
-		node, controlPlane := r.ControlPlanes[m.Name]
-
-		// After clusterctl move, a Machine lacks its nodeRef for a while, so static pods also show that the node has joined.
-		joined := m.Status.NodeRef.IsDefined() || len(node.StaticPods) > 0
-
-		if controlPlane && joined && m.DeletionTimestamp.IsZero() {
-			r.APIServers = append(r.APIServers, health.APIServer{Machine: m.Name})
-		}
-	}
-
-	var queries sync.WaitGroup
-
-	for i, server := range r.APIServers {
-		queries.Go(func() { r.APIServers[i] = queryAPIServer(ctx, s, r.ControlPlanes[server.Machine]) })
-	}
-
-	queries.Wait()
-}
-
-func queryAPIServer(ctx context.Context, s *Scope, node talos.Node) health.APIServer {
-	pod, _ := node.StaticPod(health.CheckAPIServer)
-	server := health.APIServer{
-		Machine: node.Machine, PodReady: pod.Ready || node.PodStatusUnavailable(), NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
-	}
-
-	if node.Err != nil {
-		server.NotReady = server.NodeProblem
-	} else {
-		server.Responded, server.NotReady = workload.Readyz(ctx, s.Client, s.Key, node.APIServerAddress())
-	}
-
-	return server
 }

@@ -3,12 +3,18 @@
 package scope_test
 
 import (
+	"errors"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
@@ -54,12 +60,48 @@ func TestAPIServersAreThoseOfJoinedControlPlaneMachines(t *testing.T) {
 	})
 }
 
-func TestNodeIsTheManagersSoleHostOnlyIfTheManagerRunsThereAndCannotMove(t *testing.T) {
-	scopetest.Variants[bool]{
-		"on w1, and cannot move": {Given: func(f *scopetest.Fixture) { f.Safety = scope.Safety{ManagerNode: "w1", SoleHost: true} }, Want: true},
-		"on w1, but can move":    {Given: func(f *scopetest.Fixture) { f.Safety = scope.Safety{ManagerNode: "w1"} }, Want: false},
-		"on another node":        {Given: func(f *scopetest.Fixture) { f.Safety = scope.Safety{ManagerNode: "w2", SoleHost: true} }, Want: false},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (soleHost bool) {
-		return f.Safety.DisruptionOf(f.Scope, f.Machine, &scopetest.ServiceRestart, nil).SoleHost
-	})
+func TestUnreachableClusterIsReportedAsThatWhetherOrNotLonghornIsChecked(t *testing.T) {
+	const unreachable = "the workload cluster's API server is unreachable"
+
+	scopetest.Variants[string]{
+		"checked": {Want: unreachable},
+		"off":     {Given: func(f *scopetest.Fixture) { f.TCP.Spec.NodeOperations.StorageSafety = controlplanev1.StorageSafetyOff }, Want: unreachable},
+	}.Check(t, scopetest.Disconnected, func(f *scopetest.Fixture) string { return checkReboot(t, f).Message })
+}
+
+// Each case adds the worker w2 to a cluster in which one worker may be unavailable, and w1 is about to reboot.
+func TestBudgetCountsTheWorkersThatAreDownOrDisrupted(t *testing.T) {
+	const free, down, busy = "", controlplanev1.NodesUnavailableReason, controlplanev1.OperationQueuedReason
+
+	withoutNode := func(f *scopetest.Fixture) { f.ClusterCache = scopetest.WorkloadWith(scopetest.ReadyNode("w1")) }
+	leasedFor := func(work nodeops.Work) func(*scopetest.Fixture) {
+		return func(f *scopetest.Fixture) {
+			f.Lease.Entries["w2"] = disruption.Entry{Operation: scopetest.NextID}
+			f.Memory.Remember("w2", scope.Result{Assessment: nodeops.Assessment{Work: work}})
+		}
+	}
+
+	scopetest.Variants[string]{
+		"available":              {Want: free},
+		"its Node is missing":    {Given: withoutNode, Want: down},
+		"Talos is unreachable":   {Given: func(f *scopetest.Fixture) { f.Memory.Remember("w2", scope.Result{Unhealthy: "unreachable"}) }, Want: down},
+		"both are down":          {Given: func(f *scopetest.Fixture) { f.ClusterCache = scopetest.WorkloadWith() }, Want: free},
+		"it reboots":             {Given: leasedFor(nodeopstest.Upgrade), Want: busy},
+		"it gets a light change": {Given: leasedFor(scopetest.LightWork), Want: free},
+		"two may be down":        {Given: scopetest.All(withoutNode, func(f *scopetest.Fixture) { f.TCP.Spec.NodeOperations.MaxUnavailableWorkers = new(intstr.FromInt32(2)) }), Want: free},
+	}.Check(t, func(f *scopetest.Fixture) {
+		f.TCP.Spec.NodeOperations.StorageSafety = controlplanev1.StorageSafetyOff
+		f.ClusterCache = scopetest.WorkloadWith(scopetest.ReadyNode("w1"), scopetest.ReadyNode("w2"))
+		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Machine), f.Client.Create(t.Context(), scopetest.NewMachine("w2"))))
+	}, func(f *scopetest.Fixture) string { return checkReboot(t, f).Reason })
+}
+
+// checkReboot reads the facts for an upgrade of the Fixture's worker, and checks it.
+func checkReboot(t *testing.T, f *scopetest.Fixture) nodeops.Blocker {
+	t.Helper()
+
+	f.Safety.Lease, f.Safety.Machine = f.Lease, f.Machine
+	scopetest.Must(f.Safety.Read(t.Context(), f.Scope, safety.Needs(false, &nodeopstest.Upgrade)...))
+
+	return f.Safety.DisruptionOf(f.Scope, f.Machine, &nodeopstest.Upgrade, nil).Check()
 }

@@ -5,6 +5,7 @@ package safety_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -45,7 +46,8 @@ func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T
 		"without a route, unready pods block": {own: noRoute, others: health.APIServers{noRoute, noPod}, blocked: true},
 	} {
 		test.own.Machine = "own"
-		disruption := safety.Disruption{Machine: "own", ControlPlane: true, Work: &nodeops.Work{Kind: nodeops.KindConfig}, APIServers: append(test.others, test.own)}
+		disruption := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "own", ControlPlane: true, Work: &nodeops.Work{Kind: nodeops.KindConfig}}
+		disruption.APIServers = slices.Concat(test.others, health.APIServers{test.own})
 
 		check.EqualIn(t, name, test.blocked, disruption.Check().Blocks())
 
@@ -72,7 +74,8 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 		"reboot of the only, dead node":  {members: states{up}, servers: states{down}, impact: nodeops.ImpactReboot},
 		"reboot of the only live node":   {members: states{up}, servers: states{up}, impact: nodeops.ImpactReboot, blocker: controlplanev1.DowntimeNotAllowedReason},
 	} {
-		d := safety.Disruption{Machine: "cp0", ControlPlane: true, Etcd: nodeopstest.Etcd(test.members...), Request: storage.Request{Policy: storage.PolicyOf(nil)}}
+		d := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "cp0", ControlPlane: true, Request: storage.Request{Policy: storage.PolicyOf(nil)}}
+		d.Etcd = nodeopstest.Etcd(test.members...)
 		d.Work = &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: test.impact}
 
 		for i, state := range test.servers {
@@ -93,7 +96,8 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 
 func TestOnlyRebootsAndNetworkChangesOnTheControlPlaneWaitForEtcd(t *testing.T) {
 	for impact, waits := range map[nodeops.Impact]bool{nodeops.ImpactRestart: false, nodeops.ImpactNetwork: true, nodeops.ImpactReboot: true} {
-		d := safety.Disruption{Machine: "cp0", Etcd: nodeopstest.Etcd(up, up, down), Work: &nodeops.Work{Impact: impact}} // another member is down
+		d := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "cp0", Work: &nodeops.Work{Impact: impact}}
+		d.Etcd = nodeopstest.Etcd(up, up, down) // another member is down
 		check.EqualIn(t, "a worker", false, d.Check().Blocks())
 
 		d.ControlPlane = true
@@ -103,6 +107,10 @@ func TestOnlyRebootsAndNetworkChangesOnTheControlPlaneWaitForEtcd(t *testing.T) 
 
 // unreadableSystem is a storage system other than Longhorn that cannot be read.
 type unreadableSystem struct{ storage.System }
+
+func (unreadableSystem) Reboot(storage.Request) storage.Verdict {
+	return storage.Verdict{Result: storage.ResultUnknown}
+}
 
 func (unreadableSystem) Repair(storage.Request) storage.Verdict {
 	return storage.Verdict{Result: storage.ResultUnknown}
@@ -124,10 +132,11 @@ func TestUnreadableStorageHoldsARebootExceptAnUrgentRevertOfAControlPlaneNodeWit
 		"unreadable":                           {longhorn: unreadable, disrupted: []string{"own"}, blocker: unsafe},
 		"another node goes first":              {longhorn: unreadable, disrupted: []string{"other"}, blocker: controlplanev1.OperationQueuedReason},
 		"a drained node is not queued":         {longhorn: unreadable, disrupted: []string{"other"}, drained: true, blocker: unsafe},
-		"another system, and an urgent worker": {purpose: urgent, blocker: unsafe},
+		"another system, and an urgent worker": {longhorn: absent, purpose: urgent, blocker: unsafe},
 		"it restores the API":                  {longhorn: unreadable, purpose: urgent, controlPlaneWithoutAPI: true},
 	} {
-		d := safety.Disruption{ControlPlane: test.controlPlaneWithoutAPI, Longhorn: test.longhorn, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
+		d := safety.Disruption{Facts: nodeopstest.Facts(), ControlPlane: test.controlPlaneWithoutAPI, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
+		d.Longhorn = test.longhorn
 		d.APIServers = health.APIServers{{Responded: true, NotReady: "/readyz returned 500"}} // its own, on the control plane
 		d.Request = storage.Request{Node: "own", Policy: storage.PolicyOf(nil), Disrupted: test.disrupted, Drained: test.drained}
 

@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 )
 
 // Input is everything that Admit decides from.
@@ -27,7 +28,7 @@ type Input struct {
 	Checks Checks
 }
 
-// Checks are the verdicts of the Image Factory, the user's gates, the etcd snapshot, etcd and Longhorn.
+// Checks are the verdicts of the Image Factory, the user's gates, the etcd snapshot and safety.Rules.
 type Checks struct {
 	Schematics, Gates, Snapshot nodeops.Blocker
 
@@ -131,15 +132,6 @@ type class struct {
 	reboot bool
 }
 
-// usage counts the workers of the cluster or of a pool.
-type usage struct {
-	// stuck counts the holders whose operation is stuck.
-	workers, holders, stuck int
-
-	// unavailable are the unavailable workers without a lease entry.
-	unavailable []string
-}
-
 // scheduler is an Input with the indexes that keep Admit linear.
 type scheduler struct {
 	*Input
@@ -187,8 +179,7 @@ type scheduler struct {
 	// light holds the workers that occupy one of the MaxLightOperations slots, which are for work that interrupts nothing.
 	light map[string]bool
 
-	all       usage
-	pools     map[string]*usage
+	workers   safety.Workers
 	disrupted []string
 	windows   map[string]nodeops.Blocker
 }
@@ -197,7 +188,7 @@ func newScheduler(input *Input) *scheduler {
 	s := &scheduler{
 		Input: input, queue: make([]queued, len(input.Machines)), first: map[class]queued{}, stopped: map[nodeops.Kind]*nodeops.Machine{},
 		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{},
-		ahead: map[nodeops.Proof]string{}, light: map[string]bool{}, pools: map[string]*usage{}, windows: map[string]nodeops.Blocker{},
+		ahead: map[nodeops.Proof]string{}, light: map[string]bool{}, windows: map[string]nodeops.Blocker{},
 	}
 
 	s.sole = s.SoleControlPlane()
@@ -289,31 +280,14 @@ func trueFirst(a, b bool) int {
 	}
 }
 
-// usages returns the two counters that a worker belongs to: the cluster's and its pool's.
-func (s *scheduler) usages(m queued) [2]*usage {
-	if s.pools[m.Settings.Pool] == nil {
-		s.pools[m.Settings.Pool] = &usage{}
-	}
-
-	return [2]*usage{&s.all, s.pools[m.Settings.Pool]}
-}
-
 // count adds a Machine to the counts of lease entries and of workers.
 func (s *scheduler) count(m queued) {
 	if m.Leased {
 		s.hold(m)
 	}
 
-	if m.ControlPlane {
-		return
-	}
-
-	for _, u := range s.usages(m) {
-		u.workers++
-
-		if m.Unavailable && !m.Leased {
-			u.unavailable = append(u.unavailable, m.Name)
-		}
+	if !m.ControlPlane {
+		s.workers.Add(m.Settings.Pool, m.Name, m.Unavailable && !m.Leased)
 	}
 }
 
@@ -346,13 +320,7 @@ func (s *scheduler) hold(m queued) {
 	case light && !m.Deleting:
 		s.light[m.Name] = true
 	default:
-		for _, u := range s.usages(m) {
-			u.holders++
-
-			if m.State.Record.Stuck {
-				u.stuck++
-			}
-		}
+		s.workers.Hold(m.Settings.Pool, m.Name, m.State.Record.Stuck)
 	}
 }
 

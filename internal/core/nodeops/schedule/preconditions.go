@@ -10,11 +10,11 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -23,7 +23,7 @@ import (
 // MaxLightOperations is how many workers apply a change at once that interrupts nothing.
 const MaxLightOperations = 16
 
-// precondition is a built-in safety rule. It returns the zero value if the Machine's work may start.
+// precondition returns the zero value if the Machine's work may start. It is not checked again: what must hold until a reboot belongs in safety.Rules.
 type precondition func(*scheduler, queued) nodeops.Blocker
 
 // preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
@@ -49,7 +49,7 @@ var preconditions = []precondition{
 	(*scheduler).apiStaysUpForWorkers, // The only control-plane node must not reboot while a worker's config change is being checked.
 	(*scheduler).withinBudget,         // Workers that are unavailable for any reason count against maxUnavailableWorkers.
 	(*scheduler).gatesOpen,            // The user's gates must be open. Work that may reopen them is exempt, such as a revert or the repair of a node.
-	(*scheduler).safe,                 // etcd, the other API servers and all volumes must survive if the node never returns.
+	(*scheduler).safe,                 // All of safety.Rules must hold, which the executor checks again until the node goes down.
 	(*scheduler).snapshotTaken,        // If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.
 }
 
@@ -239,7 +239,7 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 		return nodeops.Blocker{}
 	case first.tier < m.tier:
 		return goesFirst(first.Name)
-	case m.tier == tierCanary && s.pools[m.Settings.Pool].holders > 0:
+	case m.tier == tierCanary && s.workers.HeldIn(m.Settings.Pool):
 		return nodeops.Queued("another node of its pool must finish first, as the pool's canary")
 	default:
 		return nodeops.Blocker{}
@@ -321,45 +321,19 @@ func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 var noFreeSlot = nodeops.Queued("other workers go first")
 
 // withinBudget limits how many workers work at once: MaxLightOperations if the work interrupts nothing, else maxUnavailableWorkers of the cluster and of
-// the pool.
+// the pool. The second is one of safety.Rules. It is applied here too, so that it counts the grants of this pass, and spares the costly reads.
 func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	if m.ControlPlane {
 		return nodeops.Blocker{}
 	}
 
-	if m.Work().Light() || m.urgentWithoutReboot() {
+	if !safety.CountsAgainstBudget(m.Work()) {
 		return blockIf(len(s.light) >= MaxLightOperations, noFreeSlot)
 	}
 
-	if blocker := s.all.admits(m, s.Spec.MaxUnavailableWorkers); blocker.Blocks() || m.Settings.PoolMaxUnavailable == nil {
-		return blocker
-	}
-
-	return s.pools[m.Settings.Pool].admits(m, m.Settings.PoolMaxUnavailable)
-}
-
-// admits blocks a worker's operation if too many workers are disrupted or unavailable. A revert does not count the unavailable and the stuck workers,
-// because the config that it removes may be their cause.
-func (u *usage) admits(m queued, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
-	const named = 5
-
-	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
-	limit = max(limit, 1)
-
-	repairs := m.Work().TakesBack() || m.Work().Urgent() || m.revertsLive()
-
-	switch {
-	case repairs && u.holders-u.stuck < limit:
-		return nodeops.Blocker{}
-	case u.holders >= limit:
-		return nodeops.Queued("other workers go first (maxUnavailableWorkers is %d)", limit)
-	case !m.Unavailable && u.holders+len(u.unavailable) >= limit:
-		return nodeops.Blocked(controlplanev1.NodesUnavailableReason,
-			"maxUnavailableWorkers is %d, with %d already unavailable (%s); repair those Machines, or raise the limit",
-			limit, len(u.unavailable), prose.Names(u.unavailable[:min(len(u.unavailable), named)]))
-	default:
-		return nodeops.Blocker{}
-	}
+	return s.workers.Admit(m.Name, m.Work(), safety.Budget{
+		Limit: s.Spec.MaxUnavailableWorkers, PoolLimit: m.Settings.PoolMaxUnavailable, Pool: m.Settings.Pool, Unavailable: m.Unavailable,
+	})
 }
 
 func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {

@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 var (
@@ -54,6 +55,7 @@ func newCanaryNode(work nodeops.Work, runs ...canaryRun) *canaryNode {
 	n := &canaryNode{Operation: *upgradeAt(idle), runs: runs, jobs: map[string]canaryRun{}, eachDecision: func(*canaryNode) {}}
 	n.Settings.Canary, n.Settings.WorkloadsTimeout = defaultCanary, workloadsTimeout
 	n.Assessment.Work, n.Assessment.Goals = work, map[nodeops.Kind]string{work.Kind: work.Goal}
+	n.Disruption.Facts = nodeopstest.Facts()
 	n.Granted, n.Disruption.Work = nodeops.OperationID(work, nodeops.History{}), &work
 	n.Node.Active, n.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
 

@@ -111,7 +111,7 @@ func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
 		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
 		Granted: nodeops.OperationID(upgrade, nodeops.History{}), Node: nodeops.Node{System: before, BootID: "first", Address: "192.0.2.1"},
 		Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
-		Disruption: safety.Disruption{Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
+		Disruption: safety.Disruption{Facts: nodeopstest.Facts(), Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
 	}
 
 	if step != idle {

@@ -79,7 +79,7 @@ func TestNodeRebootsOnlyIfTheLastCheckFindsThatSafe(t *testing.T) {
 		"two members":              {from: "Recheck", given: all(ownAndPeerEtcd(up, up), downtimeAllowed), to: "Recheck", message: "scale the control plane to 3"},
 		"one member":               {from: "Recheck", given: ownAndPeerEtcd(up), to: "Recheck", message: "allowDowntime"},
 		"one member with downtime": {from: "Recheck", given: all(ownAndPeerEtcd(up), downtimeAllowed), to: "Reboot", calls: steps.Reboot{}},
-		"manager's only node":      {from: "Recheck", given: func(o *steps.Operation) { o.Disruption.SoleHost = true }, to: "Recheck", message: "allowDowntime"},
+		"manager's only node":      {from: "Recheck", given: func(o *steps.Operation) { o.Disruption.Manager.Pinned = true }, to: "Recheck", message: "allowDowntime"},
 		"yields to a deletion":     {from: "Recheck", given: all(ownAndPeerEtcd(up, up, down), twoMinutesLater, deletionWaits), to: "Restore", postponed: true},
 		"uncordoned meanwhile":     {from: "Recheck", given: func(o *steps.Operation) { o.Uncordoned = true }, to: "Drain"},
 		"desired state unreadable": {from: "Recheck", given: unassessed, to: "Recheck", message: "forbidden"},

@@ -115,8 +115,6 @@ func (o *Operation) Reads() Reads {
 	switch {
 	case record.Step == nodeops.StepTry && o.TakesBack():
 		return 0
-	case record.Step == nodeops.StepRevert && !record.Work.Reboots():
-		return reads &^ ReadsStorage
 	case record.Step == nodeops.StepVerify && record.Work.Reboots():
 		return reads &^ ReadsOutages // evicted workloads may not recover until the Node is uncordoned
 	case record.Step == nodeops.StepApply && !checksWorkloads(o):
@@ -126,6 +124,23 @@ func (o *Operation) Reads() Reads {
 	default:
 		return reads
 	}
+}
+
+// Needs returns the facts that some Reads stand for.
+func (o *Operation) Needs(reads Reads) (facts []safety.Fact) {
+	if reads.Has(ReadsRules) {
+		facts = safety.Needs(o.Disruption.ControlPlane, &o.State.Record.Work)
+	}
+
+	if reads.Has(ReadsControlPlane) && o.Disruption.ControlPlane {
+		facts = append(facts, safety.FactControlPlane)
+	}
+
+	if reads.Has(ReadsStorage) {
+		facts = append(facts, safety.FactLonghorn, safety.FactOtherStorage, safety.FactManager)
+	}
+
+	return facts
 }
 
 // Interrupts reports whether a call that still runs in the background must be canceled: the decision ends the operation, or the step
@@ -185,7 +200,9 @@ func (o *Operation) whyUnsafe() string {
 		return o.whyUnknown()
 	}
 
-	return cmp.Or(o.whyUnknown(), o.Disruption.Check().Message)
+	blocker := o.Disruption.Check()
+
+	return cmp.Or(o.whyUnknown(), blocker.Message, blocker.Reason)
 }
 
 func (o *Operation) elapsed() time.Duration { return o.Now.Sub(o.State.Record.Since) }

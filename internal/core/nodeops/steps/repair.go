@@ -75,7 +75,7 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 		return d
 	}
 
-	if blocker := cmp.Or(o.Settings.Hold, o.Disruption.CheckUrgent()); blocker.Blocks() {
+	if blocker := cmp.Or(o.Settings.Hold, o.Disruption.CheckRepair()); blocker.Blocks() {
 		return store(s.WithMessage("the requested reboot is blocked: %s", blocker.Message))
 	}
 

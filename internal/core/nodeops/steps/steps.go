@@ -15,8 +15,9 @@ type Reads uint
 
 // What a step can read.
 const (
-	ReadsControlPlane Reads = 1 << iota // etcd and the API servers, for a control-plane node
-	ReadsStorage                        // Longhorn
+	ReadsRules        Reads = 1 << iota // the facts that safety.Rules need for the work
+	ReadsControlPlane                   // etcd and the API servers, for a control-plane node
+	ReadsStorage                        // the storage systems, and where the manager can run
 	ReadsDrain                          // the Node's cordon, pods and volumes
 	ReadsInstaller                      // whether an installer is running
 	ReadsHealth                         // the node's health checks, which also need ReadsControlPlane
@@ -89,8 +90,8 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepPrepare, nodeops.StepAfterHook, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepPrepare, run: prepareStep,
-	Purpose:    "Check etcd, the other API servers and Longhorn again, and record the health, workloads and storage that the node must regain after its reboot.",
-	Reads:      ReadsControlPlane | ReadsStorage | ReadsHealth | ReadsWorkloads,
+	Purpose:    "Check the [safety rules](upgrade-reference.md#safety-rules) again, and record the health, workloads and storage that the node must regain after its reboot.",
+	Reads:      ReadsRules | ReadsControlPlane | ReadsHealth | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepEvict, nodeops.StepDrain, nodeops.StepAfterHook, nodeops.StepEnd},
@@ -111,7 +112,7 @@ var All = []Rules{{
 }, {
 	Step: nodeops.StepStopStorage, run: stopStorageStep,
 	Purpose:    "Check again that the reboot is safe, then evict Longhorn's pods.",
-	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
+	Reads:      ReadsRules | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
 	Next: []nodeops.Step{nodeops.StepInstall, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepDrain, nodeops.StepRestore},
@@ -124,7 +125,7 @@ var All = []Rules{{
 }, {
 	Step: nodeops.StepRecheck, run: recheckStep,
 	Purpose:    "Check again that the reboot is safe, then request it.",
-	Reads:      ReadsControlPlane | ReadsStorage | ReadsDrain,
+	Reads:      ReadsRules | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainedWait, Overdue: drainUndone,
 	Next: []nodeops.Step{nodeops.StepReboot, nodeops.StepVerify, nodeops.StepDrain, nodeops.StepRestore},
@@ -135,15 +136,15 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepVerify, nodeops.StepRecheck, nodeops.StepRevert, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepApply, run: applyStep,
-	Purpose:    "Before a live change, check the other control-plane nodes, and record the node's health and workloads.",
-	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP | ReadsWorkloads,
+	Purpose:    "Before a live change, check the safety rules again, and record the node's health and workloads.",
+	Reads:      ReadsRules | ReadsControlPlane | ReadsHealth | ReadsVIP | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepMoveVIP, nodeops.StepTry, nodeops.StepVerify, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepMoveVIP, run: moveVIPStep,
 	Purpose:    "Hand the virtual IP to another control-plane node. If the node still holds it after two attempts, the change is taken back.",
-	Reads:      ReadsControlPlane | ReadsHealth | ReadsVIP,
+	Reads:      ReadsRules | ReadsControlPlane | ReadsHealth | ReadsVIP,
 	Cancelable: true,
 	Deadline:   restartTimeout, Overdue: postponed("the virtual IP could not be moved off the node"),
 	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepVerify, nodeops.StepRetest, nodeops.StepEnd},
@@ -161,7 +162,7 @@ var All = []Rules{{
 }, {
 	Step: nodeops.StepRevert, run: revertStep,
 	Purpose:    "Revert to an earlier config, or begin a [repair](how-to/upgrade.md#repair-a-node). This needs only the Talos API. It waits while the cluster cannot do without the node.",
-	Reads:      ReadsControlPlane | ReadsStorage,
+	Reads:      ReadsRules | ReadsControlPlane,
 	Cancelable: true,
 	Deadline:   tryTimeout, Overdue: postponedBriefly,
 	Next: []nodeops.Step{nodeops.StepTry, nodeops.StepReboot, nodeops.StepRollback, nodeops.StepRecover, nodeops.StepRestore, nodeops.StepEnd},
@@ -329,7 +330,8 @@ var (
 	}}
 
 	drainUndone = Consequence{"The drain is canceled, and the work postponed. If the drain itself timed out, the delay doubles with each attempt", func(o *Operation, cause string) nodeops.State {
-		if o.whyUnsafe() != "" {
+		checksRules := o.State.Record.Step != nodeops.StepDrain
+		if o.whyUnknown() != "" || checksRules && o.whyUnsafe() != "" {
 			return o.postpone("the drain was canceled: %s", cause)
 		}
 

@@ -134,11 +134,12 @@ func TestUrgentRevertKeepsAKnownLastReplicaAndIgnoresUnreadableStorageOnlyToRest
 		"unreadable, its API is down": {state: unreadable, ownAPI: apiDown, blocked: false},
 	} {
 		disruption := safety.Disruption{
-			Machine: "cp0", ControlPlane: test.ownAPI != nil, APIServers: test.ownAPI,
-			Etcd:     nodeopstest.Etcd(nodeopstest.Down, nodeopstest.Up, nodeopstest.Up), // etcd can spare cp0
-			Work:     &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
-			Longhorn: test.state, Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
+			Facts: nodeopstest.Facts(), Machine: "cp0", ControlPlane: test.ownAPI != nil,
+			Work:    &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
+			Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
 		}
+		disruption.Longhorn, disruption.APIServers = test.state, test.ownAPI
+		disruption.Etcd = nodeopstest.Etcd(nodeopstest.Down, nodeopstest.Up, nodeopstest.Up) // etcd can spare cp0
 
 		if got := disruption.Check(); (got.Reason == controlplanev1.StorageUnsafeReason) != test.blocked || got.Blocks() != test.blocked {
 			t.Errorf("%s: got %+v", name, got)

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scope
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+// reader sets the value of one fact in Safety. An error leaves the fact unread, which blocks its rules. The Reading is that of a live read
+// that begins now: change it only if the fact is off, or comes from a cache.
+type reader struct {
+	fact safety.Fact
+	read func(*Safety, context.Context, *Scope, *safety.Reading) error
+}
+
+// readers has the reader of each fact. They run in this order: first those that can take long, and last etcd, whose verdict must be the most recent.
+var readers = []reader{
+	{safety.FactLonghorn, (*Safety).readLonghorn},
+	{safety.FactOtherStorage, (*Safety).readOtherStorage},
+	{safety.FactManager, (*Safety).readManager},
+	{safety.FactWorkers, (*Safety).readWorkers},
+	{safety.FactControlPlane, (*Safety).readControlPlane},
+}
+
+func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Reading) error {
+	if s.TCP.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff {
+		reading.State = safety.Off
+
+		return nil
+	}
+
+	policy, _ := r.policy(s, r.Machine) // DisruptionOf reports the error
+
+	if r.Live.Has(safety.FactLonghorn) {
+		r.Longhorn = s.storage().Fresh(ctx, policy.Namespace)
+	} else {
+		r.Longhorn = s.storage().Cached(ctx, policy.Namespace)
+	}
+
+	reading.Cached = r.Longhorn.Cached()
+
+	// The steps that wait for Longhorn report its state, so that state must not blame Longhorn either.
+	if reason, _ := r.Longhorn.Unavailable(); reason == storage.ReasonUnreadable && !s.workloadResponds(ctx) {
+		r.Longhorn = longhorn.Incomplete(errUnreachable.Error())
+
+		return errUnreachable
+	}
+
+	return nil
+}
+
+// readOtherStorage opens the systems, which read the cluster when a rule first asks them.
+func (r *Safety) readOtherStorage(ctx context.Context, s *Scope, reading *safety.Reading) error {
+	r.OtherStorage = checks.Enforced(s.TCP).Open(s.storage().Source(ctx), reading.Time)
+	if len(r.OtherStorage) == 0 {
+		reading.State = safety.Off
+	}
+
+	return nil
+}
+
+// readManager finds out whether the cluster has only one Node, where the manager's Pod runs, and whether it could run anywhere else.
+func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) error {
+	live, err := s.WorkloadClient(ctx)
+	if err != nil {
+		return err
+	}
+
+	// Two Nodes suffice to tell whether there is only one. A list of all is large, and each running operation would hold its own.
+	nodes, err := s.WorkloadNodes(ctx, client.Limit(2))
+	if err != nil {
+		return err
+	}
+
+	r.Manager = safety.Manager{SingleNode: len(nodes) == 1}
+
+	pod, err := workload.FindPod(ctx, live, s.Pod)
+	if pod == nil {
+		return err
+	}
+
+	nodes, err = s.storage().Source(ctx).Nodes()
+	r.Manager.Node = pod.Spec.NodeName
+	r.Manager.Pinned = !workload.CanMove(pod, nodes)
+
+	return err
+}
+
+// readWorkers counts the workers that are disrupted or unavailable. Without a connection to the cluster, only a live read fails: the cached one
+// then uses the polls of the nodes, so that a worker that never joined can still get its config corrected.
+func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Reading) error {
+	machines, err := s.Machines(ctx)
+	if err != nil {
+		return err
+	}
+
+	var nodes []corev1.Node
+
+	if reading.Cached = !r.Live.Has(safety.FactWorkers); reading.Cached {
+		nodes, err = s.WorkloadNodes(ctx)
+	} else if nodes, err = s.storage().Source(ctx).Nodes(); err != nil {
+		return err
+	}
+
+	connected := err == nil
+	available := make(map[string]bool, len(nodes))
+
+	for i := range nodes {
+		available[nodes[i].Name] = workload.NodeAvailable(&nodes[i])
+	}
+
+	r.Workers, r.unavailable = safety.Workers{}, map[string]bool{}
+
+	for i := range machines {
+		m := &machines[i]
+		state, _ := s.Memory.StateOf(m) // the scheduler reports an invalid annotation
+		entry, leased := r.Lease.Entries[m.Name]
+		deleted := !m.DeletionTimestamp.IsZero()
+
+		if util.IsControlPlaneMachine(m) || !nodeops.Covers(m) && !leased {
+			continue
+		}
+
+		polled := s.Memory.Result(m.Name)
+		work := &polled.Work
+
+		if state.Running() {
+			work = &state.Record.Work
+		}
+
+		pool := nodeops.SettingsFor(s.TCP, m).Pool
+		leased = leased && entry.Operation != state.History.Last
+		r.unavailable[m.Name] = polled.Unhealthy != "" && !deleted || connected && !available[s.NodeName(m)]
+
+		if leased && (deleted || safety.CountsAgainstBudget(work)) {
+			r.Workers.Hold(pool, m.Name, state.Record.Stuck)
+		}
+
+		r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased)
+	}
+
+	return nil
+}
+
+func (r *Safety) readControlPlane(ctx context.Context, s *Scope, _ *safety.Reading) error {
+	machines, err := s.Machines(ctx)
+	if err == nil {
+		r.ReadControlPlane(ctx, s, machines)
+	}
+
+	return err
+}
+
+// ReadControlPlane reads etcd, and queries the API server of each control-plane node.
+func (r *Safety) ReadControlPlane(ctx context.Context, s *Scope, machines []clusterv1.Machine) {
+	r.ControlPlanes = s.Talos.Observe(ctx)
+
+	var hosts []etcd.Host
+
+	for i := range machines {
+		if m := &machines[i]; util.IsControlPlaneMachine(m) {
+			// The TalosControlPlane reconciler reports an invalid annotation.
+			recorded, _ := controlplane.ParseMembers(m.Annotations[controlplanev1.EtcdMembersAnnotation])
+			hosts = append(hosts, etcd.Host{Name: m.Name, NodeName: m.Status.NodeRef.Name, Recorded: recorded, View: r.ControlPlanes[m.Name].Etcd})
+		}
+	}
+
+	r.Etcd = etcd.Assess(hosts)
+	r.APIServers = nil
+
+	for i := range machines {
+		m := &machines[i]
+		node, controlPlane := r.ControlPlanes[m.Name]
+
+		// After clusterctl move, a Machine lacks its nodeRef for a while, so static pods also show that the node has joined.
+		joined := m.Status.NodeRef.IsDefined() || len(node.StaticPods) > 0
+
+		if controlPlane && joined && m.DeletionTimestamp.IsZero() {
+			r.APIServers = append(r.APIServers, health.APIServer{Machine: m.Name})
+		}
+	}
+
+	var queries sync.WaitGroup
+
+	for i, server := range r.APIServers {
+		queries.Go(func() { r.APIServers[i] = queryAPIServer(ctx, s, r.ControlPlanes[server.Machine]) })
+	}
+
+	queries.Wait()
+}
+
+func queryAPIServer(ctx context.Context, s *Scope, node talos.Node) health.APIServer {
+	pod, _ := node.StaticPod(health.CheckAPIServer)
+	server := health.APIServer{
+		Machine: node.Machine, PodReady: pod.Ready || node.PodStatusUnavailable(), NodeProblem: cmp.Or(node.ServiceError(), node.NotReady()),
+	}
+
+	if node.Err != nil {
+		server.NotReady = server.NodeProblem
+	} else {
+		server.Responded, server.NotReady = workload.Readyz(ctx, s.Client, s.Key, node.APIServerAddress())
+	}
+
+	return server
+}

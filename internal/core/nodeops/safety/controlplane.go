@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package safety
+
+import (
+	"cmp"
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
+
+func (d Disruption) checkEtcd() nodeops.Blocker {
+	switch verdict := d.Etcd.MayReboot(d.Machine); {
+	case verdict.OK, !d.Work.Reboots() && d.spareMember():
+		return nodeops.Blocker{}
+	case verdict.Reason != etcd.LastMember:
+		return nodeops.Blocked(controlplanev1.EtcdUnsafeReason, "%s", verdict.Message)
+	default:
+		return d.downtime("it runs the only etcd member")
+	}
+}
+
+// checkEtcdUnlessSpare blocks only a reboot, and only of a member that etcd depends on.
+func (d Disruption) checkEtcdUnlessSpare() nodeops.Blocker {
+	if !d.Work.Reboots() || d.spareMember() {
+		return nodeops.Blocker{}
+	}
+
+	return d.checkEtcd()
+}
+
+// spareMember reports whether etcd loses nothing if the node reboots. While no API server serves, that holds for an unhealthy member and for the only one.
+// Otherwise it holds for an unhealthy member of a cluster that has quorum.
+func (d Disruption) spareMember() bool {
+	healthy := slices.ContainsFunc(d.Etcd.MembersOf(d.Machine), etcd.MemberState.Healthy)
+
+	if !slices.ContainsFunc(d.APIServers, d.APIServers.Serves) {
+		return !healthy || d.Etcd.Voters() == 1
+	}
+
+	return !healthy && d.Etcd.HasQuorum().OK
+}
+
+// checkAPIServers blocks the restart of a serving API server until all other control-plane nodes are healthy. A node that is itself not ready only needs one
+// other API server to serve.
+func (d Disruption) checkAPIServers() nodeops.Blocker {
+	serves := d.APIServers.Serves
+	own, others := d.APIServers.Split(d.Machine)
+	repair := own.NodeProblem != ""
+
+	if !serves(own) || repair && slices.ContainsFunc(others, serves) {
+		return nodeops.Blocker{}
+	}
+
+	for _, other := range others {
+		problem := other.NodeProblem
+		if !serves(other) {
+			problem = cmp.Or(problem, "its API server is not ready: "+other.NotReady)
+		}
+
+		if problem != "" {
+			return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "control-plane Machine %s is unavailable (%s); repair it first", other.Machine, problem)
+		}
+	}
+
+	return nodeops.Blocker{}
+}
+
+// checkLastAPIServer blocks work that would interrupt the last serving of several API servers.
+func (d Disruption) checkLastAPIServer() nodeops.Blocker {
+	serves := d.APIServers.Serves
+	own, others := d.APIServers.Split(d.Machine)
+
+	if serves(own) && len(others) > 0 && !slices.ContainsFunc(others, serves) {
+		return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "it runs the last working API server; repair another control-plane Machine first")
+	}
+
+	return nodeops.Blocker{}
+}

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package safety
+
+import (
+	"cmp"
+	"slices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// Disruption is a piece of work on a Machine, with the facts about everything that it could endanger.
+type Disruption struct {
+	Facts
+
+	Machine      string
+	ControlPlane bool
+	Work         *nodeops.Work
+
+	// Request names the Machine's Node, and holds its storage settings.
+	Request storage.Request
+
+	// Budget holds the limits of a worker.
+	Budget Budget
+
+	// Unused is true until the cluster's first API server has responded. No disruption can endanger anything before that.
+	Unused bool
+
+	// EndpointDown is true if the last Verdict says so. A single failed request may only have reached an API server that is restarting.
+	EndpointDown bool
+}
+
+// Needs returns the facts that Check needs for some work. One can occur twice.
+func Needs(controlPlane bool, work *nodeops.Work) (facts []Fact) {
+	for _, rule := range Rules {
+		if rule.checkFor(controlPlane, work, work.Urgent()) != nil {
+			facts = append(facts, rule.Fact)
+		}
+	}
+
+	return facts
+}
+
+// checkFor returns the function that checks some work, or nil if the rule does not apply to it.
+func (r Rule) checkFor(controlPlane bool, work *nodeops.Work, urgent bool) func(Disruption) nodeops.Blocker {
+	switch {
+	case !r.applies(controlPlane, work):
+		return nil
+	case urgent:
+		return r.urgent
+	default:
+		return r.check
+	}
+}
+
+// Check returns the result of the first of the Rules that blocks the work, or the zero value.
+func (d Disruption) Check() nodeops.Blocker {
+	if d.Unused {
+		return nodeops.Blocker{}
+	}
+
+	return d.firstBlocker(Rules, d.Work.Urgent())
+}
+
+// CheckRepair decides whether a node that is drained and stuck may reboot again. It needs only FactControlPlane: the other rules have let the node
+// go out of service, and their facts may be unreadable until it is back.
+func (d Disruption) CheckRepair() nodeops.Blocker {
+	return d.firstBlocker(slices.DeleteFunc(slices.Clone(Rules), func(r Rule) bool { return r.Fact != FactControlPlane }), true)
+}
+
+// CheckEtcd is the rule that protects quorum. It alone decides whether a drained node is rolled back.
+func (d Disruption) CheckEtcd() nodeops.Blocker {
+	return d.firstBlocker([]Rule{{Fact: FactControlPlane, applies: mayStopEtcd, check: Disruption.checkEtcd}}, false)
+}
+
+func (d Disruption) firstBlocker(rules []Rule, urgent bool) nodeops.Blocker {
+	if urgent {
+		d.APIServers = d.APIServers.Given(d.EndpointDown)
+	}
+
+	for _, rule := range rules {
+		check := rule.checkFor(d.ControlPlane, d.Work, urgent)
+		reading := d.Readings[rule.Fact]
+
+		switch {
+		case check == nil, reading.State == Off:
+		case reading.State == Read:
+			if blocker := check(d); blocker.Blocks() {
+				return blocker
+			}
+		case urgent && reading.Problem != "" && d.restoresAPI(): // the work may be what makes the fact readable
+		default:
+			return nodeops.Blocked(controlplanev1.NodesUnavailableReason, "%s", cmp.Or(reading.Problem, "Ichor has not read "+string(rule.Fact)))
+		}
+	}
+
+	return nodeops.Blocker{}
+}
+
+// restoresAPI reports whether the node is part of the control plane, and its API server is down.
+func (d Disruption) restoresAPI() bool { return d.ControlPlane && !d.APIServers.ServedBy(d.Machine) }
+
+// downtime blocks a reboot that causes an outage, unless the user allows downtime.
+func (d Disruption) downtime(why string) nodeops.Blocker {
+	if d.Request.AllowDowntime || !d.Work.Reboots() {
+		return nodeops.Blocker{}
+	}
+
+	return nodeops.Blocked(controlplanev1.DowntimeNotAllowedReason, "%s; add nodes, or set spec.nodeOperations.allowDowntime to accept the outage", why)
+}

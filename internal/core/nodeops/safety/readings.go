@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package safety
+
+import "time"
+
+// State is how much is known about a Fact.
+type State int
+
+const (
+	// Unread means that no read was tried, or that it failed. It blocks every rule that needs the fact.
+	Unread State = iota
+
+	// Off means that the user has turned the fact's rules off.
+	Off
+
+	// Read means that the fact's value in Facts is valid.
+	Read
+)
+
+// Reading is the result of reading one Fact.
+type Reading struct {
+	State State
+
+	// Time is when the read began. The value includes every change before it, unless Cached is true.
+	Time   time.Time
+	Cached bool
+
+	// Problem is why the read failed.
+	Problem string
+}
+
+// Readings holds the Reading of each Fact. A missing one is Unread.
+type Readings map[Fact]Reading
+
+// Oldest returns the time of the oldest fact that is read, or else the given time.
+func (r Readings) Oldest(latest time.Time) time.Time {
+	for _, reading := range r {
+		if reading.State == Read && reading.Time.Before(latest) {
+			latest = reading.Time
+		}
+	}
+
+	return latest
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package safety_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+)
+
+// rebootOf returns the safe reboot of the worker w1, or of cp0, which is one of three control-plane nodes.
+func rebootOf(machine string) safety.Disruption {
+	d := safety.Disruption{
+		Facts: nodeopstest.Facts(), Machine: machine, ControlPlane: machine == "cp0", Work: &nodeops.Work{Kind: nodeops.KindReboot, Impact: nodeops.ImpactReboot},
+		Request: storage.Request{Node: machine, Policy: storage.PolicyOf(nil)},
+	}
+	d.Etcd, d.APIServers = nodeopstest.Etcd(up, up, up), health.APIServers{{Machine: "cp0", Responded: true}, {Machine: "cp1", Responded: true}}
+
+	return d
+}
+
+func TestEachRuleBlocksTheRebootThatItMust(t *testing.T) {
+	for name, test := range map[string]struct {
+		machine string
+		given   func(*safety.Disruption)
+		reason  string // empty if the node may reboot
+	}{
+		"a safe worker":             {machine: "w1", given: func(*safety.Disruption) {}},
+		"a safe control-plane node": {machine: "cp0", given: func(*safety.Disruption) {}},
+		"an etcd member is down":    {machine: "cp0", given: func(d *safety.Disruption) { d.Etcd = nodeopstest.Etcd(up, up, down) }, reason: controlplanev1.EtcdUnsafeReason},
+		"an API server is down":     {machine: "cp0", given: func(d *safety.Disruption) { d.APIServers[1].NotReady = "refused" }, reason: controlplanev1.NodesUnavailableReason},
+		"the manager's only node":   {machine: "w1", given: func(d *safety.Disruption) { d.Manager = safety.Manager{Node: "w1", Pinned: true} }, reason: controlplanev1.DowntimeNotAllowedReason},
+		"the manager can move":      {machine: "w1", given: func(d *safety.Disruption) { d.Manager = safety.Manager{Node: "w1"} }},
+		"the manager is elsewhere":  {machine: "w1", given: func(d *safety.Disruption) { d.Manager = safety.Manager{Node: "w2", Pinned: true} }},
+		"another worker is down":    {machine: "w1", given: func(d *safety.Disruption) { d.Workers.Add("", "w2", true) }, reason: controlplanev1.NodesUnavailableReason},
+		"its own lease entry":       {machine: "w1", given: func(d *safety.Disruption) { d.Workers.Hold("", "w1", false) }},
+		"two workers may be down": {machine: "w1", given: func(d *safety.Disruption) {
+			d.Budget.Limit = new(intstr.FromInt32(2))
+			d.Workers.Hold("", "w1", false)
+			d.Workers.Add("", "w2", true)
+		}},
+		"another system blocks, and Longhorn is off": {machine: "w1", given: func(d *safety.Disruption) {
+			d.Longhorn, d.Readings[safety.FactLonghorn] = nil, safety.Reading{State: safety.Off}
+			d.OtherStorage = storage.Systems{unreadableSystem{}}
+		}, reason: controlplanev1.StorageUnsafeReason},
+	} {
+		d := rebootOf(test.machine)
+		test.given(&d)
+
+		NewWithT(t).Expect(d.Check().Reason).To(Equal(test.reason), name)
+	}
+}
+
+func TestUnreadFactBlocksAndOneThatIsOffDoesNot(t *testing.T) {
+	g, needed := NewWithT(t), map[safety.Fact]bool{}
+
+	for _, machine := range []string{"w1", "cp0"} {
+		for _, fact := range safety.Needs(machine == "cp0", rebootOf(machine).Work) {
+			d := rebootOf(machine)
+			needed[fact] = true
+
+			delete(d.Readings, fact)
+			g.Expect(d.Check().Message).To(Equal("Ichor has not read " + string(fact)))
+
+			d.Readings[fact] = safety.Reading{Problem: "the read failed"}
+			g.Expect(d.Check().Message).To(Equal("the read failed"))
+
+			d.Readings[fact] = safety.Reading{State: safety.Off}
+			g.Expect(d.Check()).To(BeZero())
+		}
+	}
+
+	for _, rule := range safety.Rules {
+		g.Expect(needed).To(HaveKey(rule.Fact), "a reboot needs every fact")
+	}
+}
+
+func TestFailedReadLetsOnlyTheRepairOfANodeWithoutAnAPIServerPass(t *testing.T) {
+	g, d := NewWithT(t), rebootOf("cp0")
+	d.Work.Purpose, d.Readings[safety.FactManager] = nodeops.PurposeRepair, safety.Reading{Problem: "unreachable"}
+	g.Expect(d.Check().Message).To(Equal("unreachable"))
+
+	d.APIServers[0].NotReady = "refused"
+	g.Expect(d.Check()).To(BeZero())
+
+	delete(d.Readings, safety.FactManager)
+	g.Expect(d.Check().Blocks()).To(BeTrue(), "the read must at least be tried")
+}
+
+func TestVerdictIsAsOldAsItsOldestFactThatIsRead(t *testing.T) {
+	now := nodeopstest.Now
+	readings := safety.Readings{
+		safety.FactLonghorn:     {State: safety.Off, Time: now.Add(-time.Hour)},
+		safety.FactManager:      {State: safety.Read, Time: now.Add(-time.Minute)},
+		safety.FactControlPlane: {State: safety.Read, Time: now.Add(-time.Second)},
+		safety.FactWorkers:      {Problem: "unreachable"},
+	}
+
+	NewWithT(t).Expect(readings.Oldest(now)).To(Equal(now.Add(-time.Minute)))
+}

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package safety
+
+import (
+	"cmp"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+)
+
+// checkLonghorn blocks a reboot that would endanger a volume, or disrupt too many storage nodes.
+func (d Disruption) checkLonghorn() nodeops.Blocker {
+	limit := d.Request.Policy.MaxConcurrentDisruptions
+	checksLonghorn := d.Request.Policy.Reboot.Strategy != bootstrapv1.StorageStrategyNone
+
+	countsAgainstLimit := checksLonghorn && !d.Request.Drained && d.Longhorn.HoldsData(d.Request.Node)
+	if countsAgainstLimit && d.otherStorageNodes() >= limit {
+		return nodeops.Queued("other storage nodes go first (maxConcurrentDisruptions is %d)", limit)
+	}
+
+	return d.blockerOf(d.Longhorn.Reboot(d.Request))
+}
+
+func (d Disruption) checkOtherStorage() nodeops.Blocker {
+	return d.blockerOf(d.OtherStorage.Reboot(d.Request))
+}
+
+// blockerOf converts the verdict on a reboot. Before the drain, it is enough that eviction can help.
+func (d Disruption) blockerOf(verdict storage.Verdict) nodeops.Blocker {
+	switch {
+	case verdict.OK(), verdict.MayStart() && !d.Request.Drained:
+		return nodeops.Blocker{}
+	case verdict.NeedsUser():
+		return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", verdict.Message())
+	default:
+		return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
+	}
+}
+
+// checkLastReplicas blocks a reboot that would take a volume's last replica down. An unreadable Longhorn does not block a control-plane node
+// whose API server is down, because the reboot may be what makes it readable.
+func (d Disruption) checkLastReplicas() nodeops.Blocker {
+	if !d.Longhorn.Installed() && d.restoresAPI() {
+		return nodeops.Blocker{}
+	}
+
+	return blockerOfRepair(d.Longhorn.Repair(d.Request))
+}
+
+// checkOtherStorageServes is checkLastReplicas for the other storage systems.
+func (d Disruption) checkOtherStorageServes() nodeops.Blocker {
+	verdict := d.OtherStorage.Repair(d.Request)
+	if verdict.Result == storage.ResultUnknown && d.restoresAPI() {
+		return nodeops.Blocker{}
+	}
+
+	return blockerOfRepair(verdict)
+}
+
+func blockerOfRepair(verdict storage.Verdict) nodeops.Blocker {
+	if verdict.OK() {
+		return nodeops.Blocker{}
+	}
+
+	return nodeops.Blocked(controlplanev1.StorageUnsafeReason, "%s", verdict.Message())
+}
+
+// Evicts reports whether replicas are moved off the node before the reboot.
+func (d Disruption) Evicts() bool {
+	return d.Longhorn != nil && d.Longhorn.EvictsBeforeReboot(d.Request)
+}
+
+// SkipsInstanceManagers reports whether Longhorn's instance managers stay during the drain.
+func (d Disruption) SkipsInstanceManagers() bool {
+	return cmp.Or(d.Longhorn, longhorn.NotInstalled()).SkipsInstanceManagers(d.Request)
+}
+
+func (d Disruption) otherStorageNodes() int {
+	count := 0
+
+	for _, node := range d.Request.Disrupted {
+		if node != d.Request.Node && d.Longhorn.HoldsData(node) {
+			count++
+		}
+	}
+
+	return count
+}

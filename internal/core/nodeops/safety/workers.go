@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package safety
+
+import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Workers counts the workers of the cluster, and those of each pool.
+type Workers struct {
+	all   usage
+	pools map[string]usage
+}
+
+type usage struct {
+	// stuck counts the holders whose operation is stuck.
+	workers, stuck int
+
+	// holders have a lease entry for work that interrupts them. unavailable are the unavailable workers without one.
+	holders, unavailable []string
+}
+
+// Add counts a worker. Call Hold instead of passing unavailable for one with a lease entry.
+func (w *Workers) Add(pool, machine string, unavailable bool) {
+	w.update(pool, func(u *usage) {
+		u.workers++
+
+		if unavailable {
+			u.unavailable = append(u.unavailable, machine)
+		}
+	})
+}
+
+// Hold counts the lease entry of a worker.
+func (w *Workers) Hold(pool, machine string, stuck bool) {
+	w.update(pool, func(u *usage) {
+		u.holders = append(u.holders, machine)
+
+		if stuck {
+			u.stuck++
+		}
+	})
+}
+
+// HeldIn reports whether a worker of a pool has a lease entry.
+func (w *Workers) HeldIn(pool string) bool { return len(w.pools[pool].holders) > 0 }
+
+func (w *Workers) update(pool string, change func(*usage)) {
+	if w.pools == nil {
+		w.pools = map[string]usage{}
+	}
+
+	own := w.pools[pool]
+	change(&own)
+	change(&w.all)
+	w.pools[pool] = own
+}
+
+// CountsAgainstBudget reports whether a worker with some work is disrupted. Urgent work without a reboot goes to workers that the config has harmed already.
+func CountsAgainstBudget(work *nodeops.Work) bool {
+	return work.Reboots() || !work.Light() && !work.Urgent()
+}
+
+// Budget is what limits the disruption of one worker.
+type Budget struct {
+	// Limit is maxUnavailableWorkers of the cluster, and PoolLimit that of the worker's Pool, or nil.
+	Limit, PoolLimit *intstr.IntOrString
+	Pool             string
+
+	// Unavailable is true if the worker is unavailable already, so that its work takes nothing away.
+	Unavailable bool
+}
+
+func (d Disruption) checkBudget() nodeops.Blocker {
+	return d.Workers.Admit(d.Machine, d.Work, d.Budget)
+}
+
+// Admit blocks a worker's work if too many other workers of the cluster or of its pool are disrupted or unavailable.
+func (w *Workers) Admit(machine string, work *nodeops.Work, budget Budget) nodeops.Blocker {
+	if blocker := w.all.admit(machine, work, budget.Unavailable, budget.Limit); blocker.Blocks() || budget.PoolLimit == nil {
+		return blocker
+	}
+
+	return w.pools[budget.Pool].admit(machine, work, budget.Unavailable, budget.PoolLimit)
+}
+
+// admit applies one limit. A revert does not count the unavailable and the stuck workers, because the config that it removes may be their cause.
+func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
+	const named = 5
+
+	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
+	limit = max(limit, 1)
+
+	others := len(u.holders)
+	if slices.Contains(u.holders, machine) {
+		others--
+	}
+
+	repairs := work.TakesBack() || work.Urgent() || work.Reverts() && !work.Reboots()
+
+	switch {
+	case repairs && others-u.stuck < limit:
+		return nodeops.Blocker{}
+	case others >= limit:
+		return nodeops.Queued("other workers go first (maxUnavailableWorkers is %d)", limit)
+	case !unavailable && others+len(u.unavailable) >= limit:
+		return nodeops.Blocked(controlplanev1.NodesUnavailableReason,
+			"maxUnavailableWorkers is %d, with %d already unavailable (%s); repair those Machines, or raise the limit",
+			limit, len(u.unavailable), prose.Names(u.unavailable[:min(len(u.unavailable), named)]))
+	default:
+		return nodeops.Blocker{}
+	}
+}
