@@ -5,6 +5,7 @@ package machineconfig_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -71,6 +72,19 @@ func firewallSpec(tcp, udp string) string {
 	return "documents: [{kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}}" + rule("tcp", tcp) + rule("udp", udp) + "]"
 }
 
+// rulesSpec has one rule for each list of sources, and leaves the default action at accept.
+func rulesSpec(protocol, ports string, sources ...string) string {
+	var documents []string
+	for i, ingress := range sources {
+		documents = append(documents, fmt.Sprintf(
+			"{kind: NetworkRuleConfig, networkRuleConfig: {name: rule-%d, portSelector: {protocol: %s, ports: [%s]}%s}}", i, protocol, ports, ingress))
+	}
+
+	return "documents: [" + strings.Join(documents, ", ") + "]"
+}
+
+func from(subnet string) string { return ", ingress: [{subnet: '" + subnet + "'}]" }
+
 func apiServerFlags(flags string) string {
 	return legacySpec("cluster: {apiServer: {extraArgs: {" + flags + "}}}")
 }
@@ -84,12 +98,19 @@ func TestSettingsThatCauseAnOutageAreRejectedOnlyWhenNew(t *testing.T) {
 		contract, spec, rule, message string
 		worker, breaksInstall         bool
 	}{
-		"legacy sysctl":     {"v1.12", legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}"), "kubelet-sysctl", "vm.overcommit_memory is 1", true, true},
-		"sysctl document":   {"v1.14", "documents: [{kind: SysctlConfig, sysctlConfig: {params: {kernel/panic: '0'}}}]", "kubelet-sysctl", "kernel.panic is 10", false, true},
-		"etcd port":         {"v1.14", firewallSpec("2379, 6443, 10250, 50000-50001", "4789"), "firewall", "tcp port 2380", false, true},
-		"Talos API as UDP":  {"v1.13", firewallSpec("10240-10260", "4789, 50000"), "firewall", "tcp port 50000", true, true},
-		"legacy Flannel":    {"v1.12", firewallSpec(clusterPorts, "8472"), "firewall", "udp port 4789", false, true},
-		"Flannel on worker": {"v1.14", firewallSpec(clusterPorts, "8472"), "firewall", "udp port 4789", true, true},
+		"legacy sysctl":           {"v1.12", legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}"), "kubelet-sysctl", "vm.overcommit_memory is 1", true, true},
+		"sysctl document":         {"v1.14", "documents: [{kind: SysctlConfig, sysctlConfig: {params: {kernel/panic: '0'}}}]", "kubelet-sysctl", "kernel.panic is 10", false, true},
+		"etcd port":               {"v1.14", firewallSpec("2379, 6443, 10250, 50000-50001", "4789"), "firewall", "tcp port 2380", false, true},
+		"Talos API as UDP":        {"v1.13", firewallSpec("10240-10260", "4789, 50000"), "firewall", "tcp port 50000", true, true},
+		"legacy Flannel":          {"v1.12", firewallSpec(clusterPorts, "8472"), "firewall", "udp port 4789", false, true},
+		"Flannel on worker":       {"v1.14", firewallSpec(clusterPorts, "8472"), "firewall", "udp port 4789", true, true},
+		"rule without sources":    {"v1.14", rulesSpec("tcp", "50000", ""), "firewall", "tcp port 50000", false, true},
+		"range without sources":   {"v1.12", rulesSpec("udp", "4000-5000", ""), "firewall", "udp port 4789", true, true},
+		"rules without agreement": {"v1.13", rulesSpec("tcp", "6443", from("192.0.2.0/24"), from("2001:db8::/32")), "firewall", "tcp port 6443", false, true},
+		"all sources excepted": {
+			"v1.14", rulesSpec("tcp", "10250", ", ingress: [{subnet: 192.0.2.0/24, except: 192.0.2.0/24}]"), "firewall", "tcp port 10250", true, true,
+		},
+
 		"legacy API port":   {"v1.13", legacySpec("cluster: {controlPlane: {localAPIServerPort: 7443}}"), "endpoint-port", "use port 6443", false, true},
 		"API port":          {"v1.14", "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {apiPort: 7443}}]", "endpoint-port", "use port 6443", false, true},
 		"virtual IP":        {"v1.14", vipDeletion, "endpoint-vip", "192.0.2.10", false, false},
@@ -136,6 +157,8 @@ func TestChangesThatCauseNoOutageAreAccepted(t *testing.T) {
 	for name, spec := range map[string]string{
 		"required sysctl value": legacySpec("machine: {sysctls: {vm.overcommit_memory: '1', kernel.panic: '10'}}"),
 		"complete firewall":     firewallSpec(clusterPorts, "4789"),
+		"closed unused port":    rulesSpec("tcp", "9100", ""),
+		"nested sources":        rulesSpec("tcp", "50000", from("192.0.2.0/25"), from("0.0.0.0/0"), from("192.0.2.8/29")),
 		"additional issuer": "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {service-account-issuer: ['https://oidc.example.com', '" +
 			defaultIssuer + "']}}}]",
 	} {

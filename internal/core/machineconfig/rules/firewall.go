@@ -4,8 +4,10 @@ package rules
 
 import (
 	"cmp"
+	"net/netip"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
@@ -34,12 +36,12 @@ type neededPort struct {
 	certain bool
 }
 
-// closedPorts finds required ports that the ingress firewall blocks entirely. It does not check source subnets, which depend
-// on the network.
+// closedPorts finds required ports that the ingress firewall blocks entirely. It does not check whether the sources are the right ones,
+// which depends on the network.
 func (m *Machine) closedPorts(documents []config.Document) []Finding {
 	firewall, ok := merge.Find[*network.DefaultActionConfigV1Alpha1](documents)
 	if !ok || firewall.Ingress != nethelpers.DefaultActionBlock {
-		return nil
+		return m.portsClosedByRules(documents)
 	}
 
 	var findings []Finding
@@ -48,9 +50,7 @@ func (m *Machine) closedPorts(documents []config.Document) []Finding {
 
 	for _, each := range m.neededPorts(documents, flannelIn(manifests)) {
 		if !opens(documents, each.protocol, each.port) {
-			found := findingf(merge.IDOf(firewall), "/ingress", "blocks %s port %d, which %s needs", each.protocol, each.port, each.user)
-			found.Advice, found.Enforced = "open it with a NetworkRuleConfig", each.certain
-			findings = append(findings, found)
+			findings = append(findings, each.closedBy(firewall, "open it with a NetworkRuleConfig"))
 		}
 	}
 
@@ -60,6 +60,38 @@ func (m *Machine) closedPorts(documents []config.Document) []Finding {
 	}
 
 	return findings
+}
+
+// portsClosedByRules is closedPorts for the default action accept. Each rule then drops the sources that it does not list, so traffic
+// passes only if all rules of its port list it. Source: Talos, controllers/network/nftables_chain_config.go.
+func (m *Machine) portsClosedByRules(documents []config.Document) []Finding {
+	if len(merge.FindAll[*network.RuleConfigV1Alpha1](documents)) == 0 {
+		return nil
+	}
+
+	var findings []Finding
+
+	for _, each := range m.neededPorts(documents, flannelIn(m.manifestConfig(documents))) {
+		passing := []netip.Prefix{netip.PrefixFrom(netip.IPv4Unspecified(), 0), netip.PrefixFrom(netip.IPv6Unspecified(), 0)}
+
+		for _, rule := range rulesFor(documents, each.protocol, each.port) {
+			if passing = intersection(passing, sourcesOf(rule)); len(passing) == 0 {
+				findings = append(findings, each.closedBy(rule, "under the default action accept, each NetworkRuleConfig drops the sources "+
+					"that it does not list, so list the allowed subnets in the ingress of every rule for this port"))
+
+				break
+			}
+		}
+	}
+
+	return findings
+}
+
+func (p neededPort) closedBy(document config.Document, advice string) Finding {
+	found := findingf(merge.IDOf(document), "/ingress", "blocks %s port %d, which %s needs", p.protocol, p.port, p.user)
+	found.Advice, found.Enforced = advice, p.certain
+
+	return found
 }
 
 func (m *Machine) neededPorts(documents []config.Document, flannel *k8s.KubeFlannelCNIConfigV1Alpha1) []neededPort {
@@ -98,10 +130,33 @@ func opensCNIPort(documents []config.Document) bool {
 }
 
 func opens(documents []config.Document, protocol nethelpers.Protocol, port int) bool {
-	return slices.ContainsFunc(merge.FindAll[*network.RuleConfigV1Alpha1](documents), func(rule *network.RuleConfigV1Alpha1) bool {
-		return rule.PortSelector.Protocol == protocol && len(rule.Ingress) > 0 &&
+	return slices.ContainsFunc(rulesFor(documents, protocol, port), func(rule *network.RuleConfigV1Alpha1) bool { return len(sourcesOf(rule)) > 0 })
+}
+
+func rulesFor(documents []config.Document, protocol nethelpers.Protocol, port int) []*network.RuleConfigV1Alpha1 {
+	return xslices.Filter(merge.FindAll[*network.RuleConfigV1Alpha1](documents), func(rule *network.RuleConfigV1Alpha1) bool {
+		return rule.PortSelector.Protocol == protocol &&
 			slices.ContainsFunc(rule.PortSelector.Ports, func(ports network.PortRange) bool { return int(ports.Lo) <= port && port <= int(ports.Hi) })
 	})
+}
+
+// sourcesOf returns the subnets of a rule, without those that an exception removes entirely.
+func sourcesOf(rule *network.RuleConfigV1Alpha1) []netip.Prefix {
+	exceptions := rule.ExceptSubnets()
+
+	return xslices.Filter(rule.Subnets(), func(subnet netip.Prefix) bool { return !isWithin(subnet, exceptions) })
+}
+
+// intersection relies on two subnets being either nested or disjoint.
+func intersection(a, b []netip.Prefix) []netip.Prefix {
+	return slices.Concat(
+		xslices.Filter(a, func(subnet netip.Prefix) bool { return isWithin(subnet, b) }),
+		xslices.Filter(b, func(subnet netip.Prefix) bool { return isWithin(subnet, a) }),
+	)
+}
+
+func isWithin(subnet netip.Prefix, others []netip.Prefix) bool {
+	return slices.ContainsFunc(others, func(other netip.Prefix) bool { return other.Bits() <= subnet.Bits() && other.Overlaps(subnet) })
 }
 
 // flannelIn returns the settings of the Flannel that a control-plane config deploys, or nil.
