@@ -57,6 +57,10 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 		Namesake: r.machineWithNodeName, Addressing: r.addressing(), Documents: r.documents, TalosAssumed: r.talosVersion() == "",
 	}
 
+	if r.in.Machine.Kind == KindMachinePool {
+		r.machine.Pool = r.in.Machine.Name
+	}
+
 	if config := r.in.ClusterConfig; config != nil {
 		r.machine.KubePrismPort = config.Spec.Network.KubePrismPort
 		r.machine.Registries = registryHosts(config)

@@ -130,3 +130,29 @@ func TestStorageThatMayNotWorkIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestLonghornDisksOnAMachinePoolAreAnError(t *testing.T) {
+	t.Parallel()
+
+	pool := func(contract string) machineconfig.Input {
+		in := input(t, contract, false)
+		in.Machine.Kind, in.Machine.Name, in.FirstInstall = machineconfig.KindMachinePool, "spot", true
+
+		return in
+	}
+	rejected := func(cause string) OmegaMatcher {
+		return MatchError(And(ContainSubstring(cause), ContainSubstring("MachinePool spot"), ofRule("data-loss")))
+	}
+
+	g, governed := NewWithT(t), pool("v1.14")
+	withStorage(&governed)
+	g.Expect(machineconfig.Render(governed)).Error().To(rejected("TalosStorage longhorn"))
+
+	label := legacySpec("machine: {nodeLabels: {node.longhorn.io/create-default-disk: 'true'}}")
+	g.Expect(machineconfig.Render(withPatch(t, pool("v1.12"), "", label))).Error().To(rejected("TalosConfigPatch harm"))
+	g.Expect(renderWarnings(t, withPatch(t, pool("v1.12"), "data-loss", label))).To(ContainSubstring("[rule: data-loss]"))
+	g.Expect(renderWarnings(t, withPatch(t, governed, "data-loss", legacySpec("machine: {sysctls: {vm.swappiness: '7'}}")))).To(ContainSubstring("[rule: data-loss]"))
+
+	governed.Storages[0].Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"storage": "longhorn"}}
+	g.Expect(renderWarnings(t, governed)).To(BeEmpty(), "the remedy")
+}

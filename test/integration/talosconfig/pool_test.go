@@ -161,6 +161,27 @@ func TestMachineNameAsHostnameIsRejectedForAMachinePool(t *testing.T) {
 	w.Expect(w.stored("pool").ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
+func TestLonghornDisksDoNotReachAMachinePool(t *testing.T) {
+	w := newCluster(t)
+
+	before := w.pool()
+
+	w.create(`
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosStorage
+metadata: {name: longhorn}
+spec: {clusterName: c, preset: longhorn-v1, volume: {type: Directory}}
+`)
+	w.condition("pool", rendered, "ValidationFailed", And(ContainSubstring("MachinePool pool"), ContainSubstring("[rule: data-loss]")))
+	w.Expect(conditions.IsTrue(w.config("pool"), dataSecret)).To(BeTrue())
+
+	storage := &bootstrapv1.TalosStorage{}
+	w.change(storage, "longhorn", func() {
+		storage.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"storage": "longhorn"}}
+	})
+	w.Expect(w.ready("pool").Data).To(Equal(before.Data))
+}
+
 func TestMachinePoolSecretIsRestoredIfItsValueOrHashAnnotationIsRemoved(t *testing.T) {
 	w := newCluster(t)
 

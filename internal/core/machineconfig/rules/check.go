@@ -21,6 +21,8 @@ type Machine struct {
 	KubernetesVersion string
 	ControlPlane      bool
 	Platform          bootstrapv1.Platform
+	// Pool is the name of the MachinePool whose instances get the config, or empty.
+	Pool string
 	// TalosAssumed is set if no version is specified, so that Talos is only the first release of the contract.
 	TalosAssumed bool
 	// Registries are the hosts of spec.registries in the TalosClusterConfig.
@@ -107,6 +109,7 @@ func (m *Machine) nodeRules(merged *merge.Config) []Finding {
 			findings = slices.Concat(findings, tag(RestrictedLabel, forbiddenLabels(settings)), workerTaints(settings, m.Talos))
 		}
 
+		findings = append(findings, tag(DataLoss, m.longhornOnPool(settings))...)
 		findings = append(findings, tag(LonghornSetting, longhornFindings(settings), unknownDiskFields(settings),
 			unusedLonghornDisks(settings, merged.Documents()), longhornOnPlainImage(settings, merged.Documents()))...)
 	}

@@ -69,6 +69,16 @@ func unusedLonghornDisks(settings nodeSettings, documents []config.Document) []F
 	return findings
 }
 
+// longhornOnPool finds the label with which Longhorn creates disks on the instances of a MachinePool.
+func (m *Machine) longhornOnPool(settings nodeSettings) []Finding {
+	if value := settings.labels[storage.LonghornCreateDiskLabel]; m.Pool == "" || value != "true" && value != "config" {
+		return nil
+	}
+
+	return []Finding{settings.finding("labels", storage.LonghornCreateDiskLabel, fmt.Errorf("puts Longhorn's disks on MachinePool %s, whose provider "+
+		"deletes instances without waiting for their replicas to move: exclude the pool with spec.machineSelector, or use a MachineDeployment", m.Pool))}
+}
+
 // longhornOnPlainImage finds a Longhorn node that installs the Image Factory's image without extensions.
 func longhornOnPlainImage(settings nodeSettings, documents []config.Document) []Finding {
 	if settings.labels[storage.LonghornCreateDiskLabel] == "" {
