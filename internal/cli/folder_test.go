@@ -110,6 +110,10 @@ func TestAClusterOfWhichNothingIsCheckedIsNoSuccess(t *testing.T) {
 		"---\n{apiVersion: cluster.x-k8s.io/v1beta2, kind: ClusterClass, metadata: {name: kubeadm}, spec: {controlPlane: " +
 		"{templateRef: {apiVersion: controlplane.cluster.x-k8s.io/v1beta2, kind: KubeadmControlPlaneTemplate, name: a}}}}"
 
+	sidero := pairs("controlplane.ichor.maesh.dev", "controlplane.cluster.x-k8s.io",
+		"bootstrap.ichor.maesh.dev, kind", "bootstrap.cluster.x-k8s.io, kind",
+		"ichor.maesh.dev/v1alpha1\nkind: TalosConfigTemplate", "cluster.x-k8s.io/v1alpha3\nkind: TalosConfigTemplate")
+
 	runCAPICases(t, textOf(t, proxmoxCluster), map[string]capiCase{
 		"validate":         {command: "validate", extra: own, exit: 1, want: "second: no machine config is checked"},
 		"render":           {command: "render", extra: own, exit: 1, want: "second: no machine config is checked"},
@@ -117,7 +121,7 @@ func TestAClusterOfWhichNothingIsCheckedIsNoSuccess(t *testing.T) {
 		"diff of the fix":  {extra: own, after: pairs(own, ""), want: "0 of 2 change"},
 		"another provider": {command: "validate --strict", extra: kubeadm, want: "second belongs to another provider and is not checked"},
 		"another's class":  {command: "validate --strict", extra: kubeadmClass, want: "second belongs to another provider and is not checked"},
-		"only others":      {command: "validate", before: pairs("ichor.maesh.dev", "cluster.x-k8s.io"), exit: 1, want: "lab: no machine config is checked"},
+		"only others":      {command: "validate", before: sidero, exit: 1, want: "lab: no machine config is checked"},
 		"no API group":     {command: "validate", before: pairs("apiGroup: controlplane", "apiVersion: controlplane"), exit: 1, want: "controlPlaneRef.apiGroup: is required"},
 	})
 }

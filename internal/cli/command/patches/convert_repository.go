@@ -16,6 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/command/modernize"
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/generate/sidero"
+	"github.com/maesh-dev/ichor/internal/cli/load/admission"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/load/secretsfile"
@@ -30,6 +31,10 @@ func (o *ConvertOptions) convertRepository(read []manifest.Document) error {
 	options, err := o.repositoryOptions()
 	if err != nil {
 		return err
+	}
+
+	if err := manifest.CheckGroups(read, admission.Embedded()); err != nil {
+		return console.Finding(err)
 	}
 
 	r, err := o.readRepository(read)

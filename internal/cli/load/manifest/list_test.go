@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/cli/load/admission"
 )
 
 func TestConcatenatedListsAreReadOrAMissingSeparatorIsReported(t *testing.T) {
@@ -32,7 +34,7 @@ func TestConcatenatedListsAreReadOrAMissingSeparatorIsReported(t *testing.T) {
 	} {
 		g := NewWithT(t)
 
-		set, err := Load(Files{Names: []string{Stdin}, Stdin: strings.NewReader(fmt.Sprintf(test.content, "a", "b"))}, "default", nil)
+		set, err := Load(Files{Names: []string{Stdin}, Stdin: strings.NewReader(fmt.Sprintf(test.content, "a", "b"))}, "default", admission.Embedded())
 		if test.wantErr != "" {
 			g.Expect(err).To(MatchError(ContainSubstring(test.wantErr)), name)
 

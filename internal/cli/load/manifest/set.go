@@ -192,9 +192,14 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 		return nil
 	}
 
+	misplaced := wrongGroups(object, rules.Kinds())
+	s.Problems = append(s.Problems, misplaced...)
+
 	k, relevant := kindOf(object.GVK)
 	if !relevant {
-		s.addUnknownKind(object, rules)
+		if len(misplaced) == 0 {
+			s.addUnknownKind(object, rules)
+		}
 
 		return nil
 	}
@@ -343,10 +348,11 @@ func MergeStringData(secret *corev1.Secret) {
 func (s *Set) addUnknownKind(object *Object, rules *admission.Rules) {
 	_, known := kinds[clusterv1.GroupVersion.WithKind(object.Kind)]
 	intended := intendedKind(object.GVK)
+	names, version := kindsOf(object.GVK.Group, rules)
 
 	switch {
-	case object.GVK.Group == bootstrapv1.GroupVersion.Group || object.GVK.Group == controlplanev1.GroupVersion.Group:
-		names, version := kindsOf(object.GVK.Group, rules)
+	case object.GVK.Group == bootstrapv1.GroupVersion.Group || object.GVK.Group == controlplanev1.GroupVersion.Group,
+		slices.Contains(names, object.Kind) && object.GVK.Version != version:
 		s.problem(object, "kind", "%s has no kind %s in %s; the kinds are %s of %s",
 			object.GVK.Group, object.Kind, object.GVK.Version, strings.Join(names, ", "), version)
 	case object.GVK.Group == clusterv1.GroupVersion.Group && object.GVK.Version != clusterv1.GroupVersion.Version && known:
