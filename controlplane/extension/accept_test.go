@@ -26,10 +26,13 @@ type situation struct {
 	tcp     controlplanev1.TalosControlPlane
 	machine clusterv1.Machine
 	row     schedule.Row
+
+	// desired is the spec of the new TalosConfig. The current one is empty.
+	desired string
 }
 
 func newSituation() *situation {
-	s := &situation{row: schedule.Row{Machine: "w", Current: nodeops.System{Version: "v1.14.1"}, Target: nodeops.System{Version: "v1.14.1"}}}
+	s := &situation{desired: "{}", row: schedule.Row{Machine: "w", Current: nodeops.System{Version: "v1.14.1"}, Target: nodeops.System{Version: "v1.14.1"}}}
 	s.tcp.ObjectMeta = metav1.ObjectMeta{
 		Namespace: "team", Name: "cp", Annotations: map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue},
 	}
@@ -38,7 +41,7 @@ func newSituation() *situation {
 		OwnerReferences: []metav1.OwnerReference{{Kind: "MachineSet", Name: "old", Controller: new(true)}},
 	}
 	s.machine.Spec = clusterv1.MachineSpec{ClusterName: "c", Version: "v1.36.1"}
-	s.machine.Spec.Bootstrap.ConfigRef.APIGroup = bootstrapv1.GroupVersion.Group
+	s.machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{APIGroup: bootstrapv1.GroupVersion.Group, Name: "w"}
 
 	return s
 }
@@ -52,18 +55,19 @@ func (s *situation) extension(t *testing.T) *Extension {
 	t.Helper()
 
 	g, scheme := NewWithT(t), runtime.NewScheme()
-	g.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme))).To(Succeed())
+	g.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme), bootstrapv1.AddToScheme(scheme))).To(Succeed())
 
 	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c"}}
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Name: "cp"}
 
-	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, &s.tcp, &s.machine).Build()
+	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "w"}}
+	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, &s.tcp, &s.machine, config).Build()
 	g.Expect(disruption.WritePlan(t.Context(), c, cluster, schedule.Plan{Nodes: []schedule.Row{s.row}})).To(Succeed())
 
 	return &Extension{Client: c}
 }
 
-func TestExtensionAcceptsInPlaceUpdatesOnlyIfNodeOperationsWillApplyThem(t *testing.T) {
+func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 	const report, planOnly, oldTalos = controlplanev1.ReportConfigChanges, controlplanev1.PlanOnlyMode, "v1.12.11"
 
 	for name, test := range map[string]struct {
@@ -78,15 +82,19 @@ func TestExtensionAcceptsInPlaceUpdatesOnlyIfNodeOperationsWillApplyThem(t *test
 		"another Machine is blocked": {func(s *situation) {
 			s.row.Machine, s.row.Reason = "other", controlplanev1.ConfigNotApplicableReason
 		}, true},
+		"not activated":        {func(s *situation) { s.tcp.Annotations = nil }, true},
+		"Report":               {func(s *situation) { s.tcp.Spec.NodeOperations.ConfigChanges = report }, true},
+		"PlanOnly":             {func(s *situation) { s.tcp.Spec.NodeOperations.Mode = planOnly }, true},
+		"a pool with Report":   {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{ConfigChanges: report}) }, true},
+		"a pool with PlanOnly": {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{Mode: planOnly}) }, true},
+		"an impossible change under Report": {func(s *situation) {
+			s.row.Reason, s.tcp.Spec.NodeOperations.ConfigChanges = controlplanev1.ConfigNotApplicableReason, report
+		}, true},
 
 		"another bootstrap provider": {func(s *situation) { s.machine.Spec.Bootstrap.ConfigRef.APIGroup = "example.com" }, false},
-		"not activated":              {func(s *situation) { s.tcp.Annotations = nil }, false},
-		"Report":                     {func(s *situation) { s.tcp.Spec.NodeOperations.ConfigChanges = report }, false},
-		"PlanOnly":                   {func(s *situation) { s.tcp.Spec.NodeOperations.Mode = planOnly }, false},
-		"a pool with Report":         {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{ConfigChanges: report}) }, false},
-		"a pool with PlanOnly":       {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{Mode: planOnly}) }, false},
 		"a pool with Replace":        {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{Strategy: controlplanev1.ReplacePool}) }, false},
 		"an impossible change":       {func(s *situation) { s.row.Reason = controlplanev1.ConfigNotApplicableReason }, false},
+		"another install disk":       {func(s *situation) { s.desired = `{"install": {"disk": "/dev/sdb"}}` }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, s := NewWithT(t), newSituation()
@@ -95,18 +103,52 @@ func TestExtensionAcceptsInPlaceUpdatesOnlyIfNodeOperationsWillApplyThem(t *test
 			e, config := s.extension(t), runtime.RawExtension{Raw: []byte("{}")}
 
 			machine := hooksv1.CanUpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: config}
-			forMachine := &hooksv1.CanUpdateMachineResponse{}
-			e.CanUpdateMachine(t.Context(), &hooksv1.CanUpdateMachineRequest{Current: machine, Desired: machine}, forMachine)
+			newMachine, forMachine := machine, &hooksv1.CanUpdateMachineResponse{}
+			newMachine.BootstrapConfig.Raw = []byte(`{"spec": ` + s.desired + `}`)
+			e.CanUpdateMachine(t.Context(), &hooksv1.CanUpdateMachineRequest{Current: machine, Desired: newMachine}, forMachine)
 			g.Expect(forMachine.Status).To(Equal(hooksv1.ResponseStatusSuccess), forMachine.Message)
 			g.Expect(forMachine.MachinePatch.IsDefined()).To(Equal(test.accepted), "CanUpdateMachine")
 
 			// A MachineSet's template lacks the labels that are specific to one Machine.
 			set := hooksv1.CanUpdateMachineSetRequestObjects{BootstrapConfigTemplate: config}
 			set.MachineSet.Namespace, set.MachineSet.Name, set.MachineSet.Spec.Template.Spec = "team", "old", s.machine.Spec
-			forSet := &hooksv1.CanUpdateMachineSetResponse{}
-			e.CanUpdateMachineSet(t.Context(), &hooksv1.CanUpdateMachineSetRequest{Current: set, Desired: set}, forSet)
+			newSet, forSet := set, &hooksv1.CanUpdateMachineSetResponse{}
+			newSet.BootstrapConfigTemplate.Raw = []byte(`{"spec": {"template": {"spec": ` + s.desired + `}}}`)
+			e.CanUpdateMachineSet(t.Context(), &hooksv1.CanUpdateMachineSetRequest{Current: set, Desired: newSet}, forSet)
 			g.Expect(forSet.Status).To(Equal(hooksv1.ResponseStatusSuccess), forSet.Message)
 			g.Expect(forSet.MachineSetPatch.IsDefined()).To(Equal(test.accepted), "CanUpdateMachineSet")
 		})
+	}
+}
+
+func TestUpdateThatIsOnlyReportedWaitsUntilItIsSuperseded(t *testing.T) {
+	const reported, pending = "only report the changes", "Waiting for the node"
+
+	for name, test := range map[string]struct {
+		change func(*situation)
+		wait   string
+	}{
+		"superseded":         {change: func(*situation) {}},
+		"still desired":      {change: func(s *situation) { s.machine.Status.Conditions[1].Reason = clusterv1.MachineUpToDateUpdatingReason }, wait: reported},
+		"status before move": {change: func(s *situation) { s.machine.Status.Conditions[0].Status = metav1.ConditionFalse }, wait: reported},
+		"status of old spec": {change: func(s *situation) { s.machine.Generation++ }, wait: reported},
+		"no status":          {change: func(s *situation) { s.machine.Status.Conditions = nil }, wait: reported},
+		"being applied":      {change: func(s *situation) { s.tcp.Spec.NodeOperations.Mode = "" }, wait: pending},
+	} {
+		g, s := NewWithT(t), newSituation()
+		s.tcp.Spec.NodeOperations.Mode, s.machine.Generation = controlplanev1.PlanOnlyMode, 2
+		s.machine.Status.Conditions = []metav1.Condition{
+			{Type: clusterv1.MachineUpdatingCondition, Status: metav1.ConditionTrue},
+			{Type: clusterv1.MachineUpToDateCondition, Status: metav1.ConditionFalse, Reason: clusterv1.MachineNotUpToDateReason, ObservedGeneration: 2},
+		}
+		test.change(s)
+
+		desired := hooksv1.UpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: runtime.RawExtension{Raw: []byte("{}")}}
+		response := &hooksv1.UpdateMachineResponse{}
+		s.extension(t).UpdateMachine(t.Context(), &hooksv1.UpdateMachineRequest{Desired: desired}, response)
+
+		g.Expect(response.Status).To(Equal(hooksv1.ResponseStatusSuccess), name)
+		g.Expect(response.RetryAfterSeconds > 0).To(Equal(test.wait != ""), name)
+		g.Expect(response.Message).To(ContainSubstring(test.wait), name)
 	}
 }

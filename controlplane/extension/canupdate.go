@@ -6,10 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	hooksv1 "sigs.k8s.io/cluster-api/api/runtime/hooks/v1alpha1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -18,21 +18,22 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/core/controlplane"
-	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 )
 
-// CanUpdateMachine returns patches for the changes that can be made in place. Cluster API replaces the Machine if others remain.
+// CanUpdateMachine returns patches if the changes can be made in place. Cluster API replaces the Machine if they do not cover everything.
 func (e *Extension) CanUpdateMachine(ctx context.Context, request *hooksv1.CanUpdateMachineRequest, response *hooksv1.CanUpdateMachineResponse) {
 	var current, desired bootstrapv1.TalosConfig
 
-	managed, err := e.accepts(ctx, &request.Desired.Machine, func(m *clusterv1.Machine) bool { return m.Name == request.Current.Machine.Name })
-	if managed {
-		err = errors.Join(json.Unmarshal(request.Current.BootstrapConfig.Raw, &current), json.Unmarshal(request.Desired.BootstrapConfig.Raw, &desired))
+	machine := &request.Desired.Machine
+
+	accepted, err := decodeOwn(machine, request.Current.BootstrapConfig, request.Desired.BootstrapConfig, &current, &desired)
+	if accepted {
+		accepted, err = e.accepts(ctx, machine, &current.Spec, &desired.Spec, func(m *clusterv1.Machine) bool { return m.Name == request.Current.Machine.Name })
 	}
 
-	if managed && err == nil && current.TypeMeta == desired.TypeMeta {
-		response.MachinePatch, response.BootstrapConfigPatch, err = patches("/spec", request.Desired.Machine.Spec.Version, &current.Spec, &desired.Spec)
+	if accepted {
+		response.MachinePatch, response.BootstrapConfigPatch, err = patches("/spec", machine.Spec.Version, &current.Spec, &desired.Spec)
 	}
 
 	respond(response, err)
@@ -42,21 +43,31 @@ func (e *Extension) CanUpdateMachine(ctx context.Context, request *hooksv1.CanUp
 func (e *Extension) CanUpdateMachineSet(ctx context.Context, request *hooksv1.CanUpdateMachineSetRequest, response *hooksv1.CanUpdateMachineSetResponse) {
 	var current, desired bootstrapv1.TalosConfigTemplate
 
+	from, to := &current.Spec.Template.Spec, &desired.Spec.Template.Spec
 	set := &request.Desired.MachineSet
 	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: set.Namespace, Labels: set.Spec.Template.Labels}, Spec: set.Spec.Template.Spec}
 
-	managed, err := e.accepts(ctx, machine, func(m *clusterv1.Machine) bool { return isOwnedBy(m, &request.Current.MachineSet) })
-	if managed {
-		err = errors.Join(
-			json.Unmarshal(request.Current.BootstrapConfigTemplate.Raw, &current), json.Unmarshal(request.Desired.BootstrapConfigTemplate.Raw, &desired))
+	accepted, err := decodeOwn(machine, request.Current.BootstrapConfigTemplate, request.Desired.BootstrapConfigTemplate, &current, &desired)
+	if accepted {
+		accepted, err = e.accepts(ctx, machine, from, to, func(m *clusterv1.Machine) bool { return isOwnedBy(m, &request.Current.MachineSet) })
 	}
 
-	if managed && err == nil && current.TypeMeta == desired.TypeMeta {
-		response.MachineSetPatch, response.BootstrapConfigTemplatePatch, err = patches(
-			"/spec/template/spec", machine.Spec.Version, &current.Spec.Template.Spec, &desired.Spec.Template.Spec)
+	if accepted {
+		response.MachineSetPatch, response.BootstrapConfigTemplatePatch, err = patches("/spec/template/spec", machine.Spec.Version, from, to)
 	}
 
 	respond(response, err)
+}
+
+// decodeOwn decodes the bootstrap objects of a request, and reports whether both are Ichor's.
+func decodeOwn(machine *clusterv1.Machine, rawCurrent, rawDesired runtime.RawExtension, current, desired runtime.Object) (bool, error) {
+	if machine.Spec.Bootstrap.ConfigRef.APIGroup != bootstrapv1.GroupVersion.Group {
+		return false, nil
+	}
+
+	err := errors.Join(json.Unmarshal(rawCurrent.Raw, current), json.Unmarshal(rawDesired.Raw, desired))
+
+	return err == nil && current.GetObjectKind().GroupVersionKind() == desired.GetObjectKind().GroupVersionKind(), err
 }
 
 // isOwnedBy compares names, because the objects in a request have no UID.
@@ -75,29 +86,18 @@ func patches(spec, version string, current, desired *bootstrapv1.TalosConfigSpec
 
 	machine, err = set(spec+"/version", version)
 
-	if err == nil && !equality.Semantic.DeepEqual(current, desired) && controlplane.ConfigChangesInPlace(current, desired) {
+	if err == nil && !equality.Semantic.DeepEqual(current, desired) {
 		config, err = set(spec, desired)
 	}
 
 	return machine, config, err
 }
 
-// accepts reports whether node operations would bring the affected Machines to a desired state. Cluster API waits for an accepted update
-// without limit, and replaces the Machines otherwise.
-func (e *Extension) accepts(ctx context.Context, desired *clusterv1.Machine, affected func(*clusterv1.Machine) bool) (bool, error) {
-	if desired.Spec.Bootstrap.ConfigRef.APIGroup != bootstrapv1.GroupVersion.Group {
-		return false, nil
-	}
-
-	cluster, tcp := &clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}
-
-	err := e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Namespace, Name: desired.Spec.ClusterName}, cluster)
-	if err != nil || cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
-		return false, err
-	}
-
-	err = e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp)
-	if err != nil || !nodeops.AppliesConfigs(tcp, desired) {
+// accepts reads what inplace.Accepts needs to know about the affected Machines.
+func (e *Extension) accepts(ctx context.Context, machine *clusterv1.Machine, current, desired *bootstrapv1.TalosConfigSpec, affected func(*clusterv1.Machine) bool,
+) (bool, error) {
+	cluster, tcp, err := e.controlPlaneOf(ctx, machine)
+	if tcp == nil {
 		return false, err
 	}
 
@@ -111,13 +111,29 @@ func (e *Extension) accepts(ctx context.Context, desired *clusterv1.Machine, aff
 		return false, err
 	}
 
-	// A Talos version that is too old is no reason to decline: it may be about to be raised, and a replacement would have it too.
-	unchangeable := map[string]bool{}
-	for _, row := range plan.Nodes {
-		unchangeable[row.Machine] = row.Reason == controlplanev1.ConfigNotApplicableReason
+	var workers []*clusterv1.Machine
+
+	for i := range machines {
+		if affected(&machines[i]) {
+			workers = append(workers, &machines[i])
+		}
 	}
 
-	return !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool {
-		return affected(&m) && (!nodeops.AppliesConfigs(tcp, &m) || unchangeable[m.Name])
-	}), nil
+	return inplace.Accepts(tcp, inplace.Update{Current: current, Desired: desired, Labels: machine.Labels, Workers: inplace.WorkersOf(workers, plan)}), nil
+}
+
+// controlPlaneOf returns no TalosControlPlane after an error, or if the Cluster has another provider's control plane.
+func (e *Extension) controlPlaneOf(ctx context.Context, machine *clusterv1.Machine) (*clusterv1.Cluster, *controlplanev1.TalosControlPlane, error) {
+	cluster, tcp := &clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}
+
+	err := e.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.ClusterName}, cluster)
+	if err != nil || cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {
+		return nil, nil, err
+	}
+
+	if err := e.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp); err != nil {
+		return nil, nil, err
+	}
+
+	return cluster, tcp, nil
 }

@@ -13,13 +13,8 @@ func TestCanUpdatePatchesOnlyTheKubernetesVersionAndInstallerImage(t *testing.T)
 		desired bootstrapv1.TalosConfigSpec
 		want    string
 	}{
-		"unchanged":        {},
-		"image":            {bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Image: "x"}}, `[{"op":"add","path":"/spec","value":{"install":{"image":"x"}}}]`},
-		"install disk":     {desired: bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Disk: "/dev/sdb"}}},
-		"kernel arguments": {desired: bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{ExtraKernelArgs: []string{"quiet"}}}},
-		"platform":         {desired: bootstrapv1.TalosConfigSpec{Platform: bootstrapv1.PlatformMetal}},
-		"contract":         {desired: bootstrapv1.TalosConfigSpec{ConfigContract: "v1.14"}},
-		"patches":          {desired: bootstrapv1.TalosConfigSpec{PatchRefs: []bootstrapv1.PatchReference{{Name: "x"}}}},
+		"unchanged": {},
+		"image":     {bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Image: "x"}}, `[{"op":"add","path":"/spec","value":{"install":{"image":"x"}}}]`},
 	} {
 		machine, config, err := patches("/spec", "v1.36.1", &bootstrapv1.TalosConfigSpec{}, &test.desired)
 		if err != nil || string(machine.Patch) != `[{"op":"add","path":"/spec/version","value":"v1.36.1"}]` || string(config.Patch) != test.want {

@@ -13,49 +13,72 @@ import (
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	hooksv1 "sigs.k8s.io/cluster-api/api/runtime/hooks/v1alpha1"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 )
 
 const retryAfterSeconds = 5
 
 // UpdateMachine reports the progress of an update. Cluster API has already changed the specs, which starts the node operation.
 func (e *Extension) UpdateMachine(ctx context.Context, request *hooksv1.UpdateMachineRequest, response *hooksv1.UpdateMachineResponse) {
-	done, err := e.updated(ctx, &request.Desired)
-	if err == nil && !done {
-		response.RetryAfterSeconds = retryAfterSeconds
-		response.Message = "Waiting for the node to run the new config; see clusterctl ichor plan"
+	wait, err := e.waitFor(ctx, &request.Desired)
+	if wait != "" {
+		response.RetryAfterSeconds, response.Message = retryAfterSeconds, wait
 	}
 
 	respond(response, err)
 }
 
-func (e *Extension) updated(ctx context.Context, desired *hooksv1.UpdateMachineRequestObjects) (bool, error) {
+// waitFor returns what an update waits for, or "" if it has ended.
+func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineRequestObjects) (string, error) {
 	machine, config, desiredConfig := &clusterv1.Machine{}, &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosConfig{}
+	_, tcp, err := e.controlPlaneOf(ctx, &desired.Machine)
 
 	if err := errors.Join(
+		err,
 		json.Unmarshal(desired.BootstrapConfig.Raw, desiredConfig),
 		e.Client.Get(ctx, client.ObjectKeyFromObject(&desired.Machine), machine),
 		e.Client.Get(ctx, client.ObjectKey{Namespace: desired.Machine.Namespace, Name: desired.Machine.Spec.Bootstrap.ConfigRef.Name}, config),
 	); err != nil {
-		return false, err
+		return "", err
 	}
 
 	state, err := nodeops.StateOf(machine)
 	if err != nil {
-		return false, err
-	}
-
-	if state.Failure.Kind == nodeops.KindConfig {
-		return false, fmt.Errorf("the update of Machine %s failed; see clusterctl ichor plan", machine.Name)
+		return "", err
 	}
 
 	cacheCurrent := machine.Spec.Version == desired.Machine.Spec.Version && equality.Semantic.DeepEqual(config.Spec, desiredConfig.Spec)
+	onlyReported := tcp != nil && inplace.OnlyReported(tcp, machine.Labels) && !state.Running()
 
-	return cacheCurrent && runs(machine, machineconfig.KindMachine, machine) && runs(machine, machineconfig.KindTalosConfig, config), nil
+	switch {
+	case state.Failure.Kind == nodeops.KindConfig:
+		return "", fmt.Errorf("the update of Machine %s failed; see clusterctl ichor plan", machine.Name)
+	case cacheCurrent && runs(machine, machineconfig.KindMachine, machine) && runs(machine, machineconfig.KindTalosConfig, config):
+		return "", nil
+	case cacheCurrent && onlyReported && isSuperseded(machine):
+		return "", nil
+	case onlyReported:
+		return "Waiting, because node operations only report the changes of this Machine; clusterctl ichor plan names the setting", nil
+	default:
+		return "Waiting for the node to run the new config; see clusterctl ichor plan", nil
+	}
+}
+
+// isSuperseded reports whether the MachineDeployment has changed again since the update began. Cluster API gives a Machine no other
+// spec until its update ends, so the node would otherwise have to get a change that the user has reverted without ever applying it.
+//
+// Cluster API sets both conditions at once. Without Updating, NotUpToDate would be the cause of this update.
+func isSuperseded(machine *clusterv1.Machine) bool {
+	upToDate := conditions.Get(machine, clusterv1.MachineUpToDateCondition)
+
+	return conditions.IsTrue(machine, clusterv1.MachineUpdatingCondition) &&
+		upToDate != nil && upToDate.Reason == clusterv1.MachineNotUpToDateReason && upToDate.ObservedGeneration == machine.Generation
 }
 
 // runs reports whether a Machine's node runs a config that was rendered from the current generation of an object.

@@ -138,9 +138,12 @@ func TestDiffPredictsRollouts(t *testing.T) {
 			extra: "{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigTemplate, metadata: {name: spare}, spec: {template: {spec: {platform: Cloud}}}}",
 			after: pairs("platform: Cloud", "configContract: v1.14"), exit: 1, want: "spare: Impossible",
 		},
-		"upgrade":             {after: upgrade, want: "add Namespace default.*7 Machines replaced"},
-		"upgrade in place":    {before: noSurge, extra: extension, after: upgrade, want: "workers: Restart.*3 Machines replaced"},
-		"upgrade with surge":  {extra: extension, after: upgrade, want: "replaces 1 Machine because maxUnavailable is 0"},
+		"upgrade":            {after: upgrade, want: "add Namespace default.*7 Machines replaced"},
+		"upgrade in place":   {before: noSurge, extra: extension, after: upgrade, want: "workers: Restart.*3 Machines replaced"},
+		"upgrade with surge": {extra: extension, after: upgrade, want: "replaces 1 Machine because maxUnavailable is 0"},
+		"upgrade under PlanOnly": {
+			before: append(pairs("replicas: 3", "replicas: 3\n  nodeOperations: {mode: PlanOnly}"), noSurge...), extra: extension, after: upgrade, want: "workers: Restart",
+		},
 		"declined update":     {before: noSurge, extra: extension, after: otherVMs, want: "4 Machines replaced"},
 		"forced":              {after: workers("{after: '2026-01-01T00:00:00Z'}"), want: "rollout.after.*4 Machines replaced"},
 		"on delete":           {before: workers("{strategy: {type: OnDelete}}"), after: hostname, want: "workers: NewMachinesOnly"},
@@ -153,6 +156,35 @@ func TestDiffPredictsRollouts(t *testing.T) {
 		"on delete with a patch": {
 			before: workers("{strategy: {type: OnDelete}}"), extra: workerPatch("{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '7'}}}"),
 			after: append(pairs("'7'", "'8'"), hostname...), want: `workers: Immediate.*HostnameConfig[^\n]*NewMachinesOnly`,
+		},
+	})
+}
+
+func TestDiffKeepsWorkerHostsOnlyIfItKnowsOfTheExtension(t *testing.T) {
+	const (
+		extension = "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {controlplane.ichor.maesh.dev/in-place-updates: Enabled}}}"
+		hosts     = `
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: a, labels: {cluster: fir}}, spec: {address: 192.0.2.21}}
+---
+{apiVersion: infrastructure.ichor.maesh.dev/v1alpha1, kind: TalosHost, metadata: {name: b, labels: {cluster: fir}}, spec: {address: 192.0.2.22}}`
+		replaceA = "{name: a, machineSelector: {matchLabels: {infrastructure.ichor.maesh.dev/host: a}}, strategy: Replace}"
+	)
+
+	upgrade := pairs("v1.35.4", "v1.36.1")
+	settings := func(fields string) []string {
+		return pairs("  talosConfigSpec:", "  nodeOperations: {"+fields+"}\n  talosConfigSpec:")
+	}
+
+	runCAPICases(t, textOf(t, "testdata/capi/hosts.yaml"), map[string]capiCase{
+		"without hosts":      {after: upgrade, want: "fir-workers: Replaced.*add Namespace default", not: "workers: Restart"},
+		"with hosts":         {extra: hosts, after: upgrade, want: "default/a.*: Reset.*add Namespace default"},
+		"with the extension": {extra: extension + hosts, after: upgrade, want: "default/a.*: Restart", not: "Reset"},
+		"one host to replace": {
+			before: settings("pools: [" + replaceA + "]"), extra: extension + hosts, after: upgrade, want: "default/b[^\n]*: Reset",
+		},
+		"the other is only reported": {
+			before: settings("configChanges: Report, pools: [" + replaceA + "]"), extra: extension + hosts, after: upgrade, want: "default/b", not: "Reset",
 		},
 	})
 }

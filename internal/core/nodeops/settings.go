@@ -72,7 +72,7 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 	s.WorkloadsTimeout = time.Duration(*workloadsTimeout) * time.Second
 
 	if err != nil {
-		s.Hold = Blocked(controlplanev1.PlanOnlyReason, "%v", err)
+		s.Hold, s.Replace = Blocked(controlplanev1.PlanOnlyReason, "%v", err), false
 	}
 
 	if s.PoolRank < 0 {
@@ -90,8 +90,7 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 	return s
 }
 
-// AppliesConfigs reports whether the settings let node operations change a Machine's config. A lock or a pause only delays that, and
-// must not get the Machine replaced.
+// AppliesConfigs reports whether the settings let node operations change a Machine's config. A lock or a pause only delays that.
 func AppliesConfigs(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) bool {
 	settings := SettingsFor(tcp, machine)
 	onlyReported := settings.ReportConfig || settings.Hold.Reason == controlplanev1.PlanOnlyReason

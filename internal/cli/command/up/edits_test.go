@@ -161,7 +161,7 @@ func (c commit) edit(random *rand.Rand, history []commit) commit {
 			c.hosts = slices.Delete(c.hosts, i, i+1)
 		}
 	case 6:
-		c.mode, c.kubernetes = pick(random, "mode: Automatic", "mode: PlanOnly", "configChanges: Report"), pick(random, "v1.35.4", "v1.35.5")
+		c.mode, c.kubernetes = pick(random, "mode: Automatic", "mode: PlanOnly", "configChanges: Report", replacePool), pick(random, "v1.35.4", "v1.35.5")
 	case 7:
 		c.talos = pick(random, "v1.13.8", "v1.13.9")
 	case 8:
@@ -195,7 +195,8 @@ const clusterManifests = `
 
 const poolManifests = `---
 {apiVersion: cluster.x-k8s.io/v1beta2, kind: MachineDeployment, metadata: {name: worker, namespace: ns},
- spec: {clusterName: lab, replicas: %d, template: {spec: {clusterName: lab, version: %s,
+ spec: {rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}},
+  clusterName: lab, replicas: %d, template: {spec: {clusterName: lab, version: %s,
   bootstrap: {configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfigTemplate, name: worker}},
   infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev, kind: TalosHostMachineTemplate, name: worker}}}}}
 ---

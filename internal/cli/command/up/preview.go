@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -36,9 +37,6 @@ type preview struct {
 	// after has the objects that the run leaves, and installs are the hosts that may get their first config.
 	after    *manifest.Set
 	installs []*inventory.Subject
-
-	// retemplated names the hosts whose machine template changes.
-	retemplated []string
 
 	// compared names the hosts whose images were compared with the edited objects.
 	compared []string
@@ -99,6 +97,10 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 		return diff
 	}
 
+	afterSide.ServedWorkers = func(deployment manifest.Ref) []inplace.Worker {
+		return inplace.WorkersOf(now.machinesOf(deployment), now.plan)
+	}
+
 	if len(p.lines) > 0 {
 		p.addDiffs(analysis.CompareFiles(sideOf(c.stored), afterSide, true), now, pending)
 	}
@@ -109,7 +111,6 @@ func newPreview(c *changes, prune bool, now snapshot, pending []analysis.Machine
 	}
 
 	p.addPools(afterSide, staying)
-	p.addDeclinedUpdates(now)
 	p.addKubernetesUpgrades(staying)
 	p.addRebootRequests(c, now)
 	p.addRotationRequest(c, now)
@@ -146,7 +147,6 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 			continue
 		}
 
-		diff.Notes = nodeops.Without(diff.Notes, []string{analysis.NoteNeedsExtension}) // This command runs the extension.
 		m := now.machineOf(diff.Object)
 		node, _ := nodeDiff(pending, m)
 
@@ -171,8 +171,6 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 }
 
 func (p *preview) addRetemplated(host, effect string) {
-	p.retemplated = append(p.retemplated, host)
-
 	if effect != analysis.EffectImpossible && effect != analysis.EffectNewMachinesOnly {
 		p.inPlace[host] = effect != analysis.EffectReplaced
 	}

@@ -10,7 +10,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -20,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
-	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 // pool is a TalosControlPlane or a MachineDeployment.
@@ -87,19 +85,6 @@ func (p *preview) addPools(after analysis.Side, now snapshot) {
 
 		if installed < each.replicas {
 			p.installs = append(p.installs, freeHosts(each, after, now)...)
-		}
-	}
-}
-
-// addDeclinedUpdates adds the workers that Cluster API will replace, because Ichor would not update them in place.
-func (p *preview) addDeclinedUpdates(now snapshot) {
-	for _, tcp := range p.after.TalosControlPlanes {
-		for _, host := range p.retemplated {
-			m := now.machineOn(host)
-
-			if m != nil && !util.IsControlPlaneMachine(m) && (!nodeops.AppliesConfigs(tcp, m) || nodeops.SettingsFor(tcp, m).Replace) {
-				p.addReplacement(m, now)
-			}
 		}
 	}
 }

@@ -31,7 +31,8 @@ const stored = `
  spec: {clusterName: lab, talos: {version: v1.13.8, configContract: v1.13, installer: {platform: metal}}}}
 ---
 {apiVersion: cluster.x-k8s.io/v1beta2, kind: MachineDeployment, metadata: {name: workers, namespace: ns},
- spec: {clusterName: lab, replicas: 1, template: {spec: {clusterName: lab, version: v1.35.4,
+ spec: {rollout: {strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}},
+  clusterName: lab, replicas: 1, template: {spec: {clusterName: lab, version: v1.35.4,
   bootstrap: {configRef: {apiGroup: bootstrap.ichor.maesh.dev, kind: TalosConfigTemplate, name: workers}},
   infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev, kind: TalosHostMachineTemplate, name: workers}}}}}
 ---
@@ -53,6 +54,8 @@ const activeControlPlane = `---
 {apiVersion: controlplane.ichor.maesh.dev/v1alpha1, kind: TalosControlPlane, spec: {replicas: 1, nodeOperations: {mode: Automatic}},
  metadata: {name: cp, namespace: ns, annotations: {controlplane.ichor.maesh.dev/node-operations: Enabled, controlplane.ichor.maesh.dev/rotate-talos-ca: new}}}
 `
+
+const replacePool = "pools: [{name: all, machineSelector: {}, strategy: Replace}]"
 
 func objectsOf(g Gomega, manifests string) map[manifest.Ref]*unstructured.Unstructured {
 	decoded, err := management.DecodeYAML([]byte("---" + manifests))
@@ -227,12 +230,18 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		edits            []string
+		reason           string
 		deleted, rotated []string
 	}{
-		"in place":              {edits: []string{"v1.35.4", "v1.36.1"}},
-		"only planned":          {edits: []string{"v1.35.4", "v1.36.1", "Automatic", "PlanOnly"}, deleted: []string{"worker (on-worker)"}},
-		"only reported":         {edits: []string{"v1.35.4", "v1.36.1", "mode: Automatic", "configChanges: Report"}, deleted: []string{"worker (on-worker)"}},
-		"not activated":         {edits: []string{"v1.35.4", "v1.36.1", "Enabled", "Disabled"}, deleted: []string{"worker (on-worker)"}},
+		"in place":         {edits: []string{"v1.35.4", "v1.36.1"}},
+		"only planned":     {edits: []string{"v1.35.4", "v1.36.1", "Automatic", "PlanOnly"}},
+		"only reported":    {edits: []string{"v1.35.4", "v1.36.1", "mode: Automatic", "configChanges: Report"}},
+		"not activated":    {edits: []string{"v1.35.4", "v1.36.1", "Enabled", "Disabled"}},
+		"strategy Replace": {edits: []string{"v1.35.4", "v1.36.1", "mode: Automatic", replacePool}, deleted: []string{"worker (on-worker)"}},
+		"a surge":          {edits: []string{"v1.35.4", "v1.36.1", "maxSurge: 0, maxUnavailable: 1", "maxSurge: 1"}, deleted: []string{"worker (on-worker)"}},
+		"an unchangeable node": {
+			edits: []string{"v1.35.4", "v1.36.1"}, reason: controlplanev1.ConfigNotApplicableReason, deleted: []string{"worker (on-worker)"},
+		},
 		"only the mode changes": {edits: []string{"Automatic", "PlanOnly"}},
 		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"lab"}},
 	} {
@@ -243,7 +252,10 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
 		}
 
-		p, err := newPreview(c, false, healthy(), nil)
+		now := healthy()
+		now.plan.Nodes[worker].Reason = test.reason
+
+		p, err := newPreview(c, false, now, nil)
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(named(p)[consent.Deletes]).To(Equal(test.deleted), name)
 		g.Expect(named(p)[consent.Rotates]).To(Equal(test.rotated), name)
@@ -351,8 +363,8 @@ func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 	before, after := healthy(), healthy()
 	before.machines[worker].Spec.Version, after.machines[worker].Spec.Version = "v1.35.4", "v1.36.1"
 
-	for mode, how := range map[string]string{"Automatic": "in place", "PlanOnly": "by replacing Machines"} {
-		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer("v1.35.4", "v1.36.1", "Automatic", mode).Replace(manifests))}
+	for mode, how := range map[string]string{"mode: Automatic": "in place", "mode: PlanOnly": "in place", replacePool: "by replacing Machines"} {
+		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer("v1.35.4", "v1.36.1", "mode: Automatic", mode).Replace(manifests))}
 		for ref := range c.accepted {
 			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
 		}
@@ -360,7 +372,7 @@ func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 		p, err := newPreview(c, false, before, nil)
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(p.lines).To(ContainElement("Upgrade Kubernetes from v1.35.4 to v1.36.1 " + how + ": worker"))
-		g.Expect(p.lines).NotTo(ContainElement(ContainSubstring("unless in-place updates are enabled")))
+		g.Expect(p.lines).NotTo(ContainElement(ContainSubstring("in-place updates would keep")))
 	}
 
 	after.machines[worker].Annotations = map[string]string{controlplanev1.OperationHistoryAnnotation: `{"last":"config-1"}`}

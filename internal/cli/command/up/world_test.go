@@ -281,7 +281,7 @@ func (w *world) reconcilePool(ctx context.Context, s snapshot, role string, repl
 
 	// Cluster API chooses the Machine of a scale-down, and a MachineHealthCheck may delete any worker.
 	m := new(pick(w.random, machines...))
-	replaced := role == "worker" && (w.random.IntN(50) == 0 || m.Spec.Version != kubernetes && !nodeops.AppliesConfigs(&s.controlPlane, m))
+	replaced := role == "worker" && (w.random.IntN(50) == 0 || m.Spec.Version != kubernetes && nodeops.SettingsFor(&s.controlPlane, m).Replace)
 
 	if len(machines) > int(*replicas) || replaced {
 		if w.gate.Admits(m, nil) {

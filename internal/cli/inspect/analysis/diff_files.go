@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -28,6 +29,7 @@ type fileComparison struct {
 	paths         Paths
 
 	editedTemplates []manifest.Ref
+	servedWorkers   func(deployment manifest.Ref) []inplace.Worker
 }
 
 // fileSide is one set of manifests.
@@ -74,6 +76,9 @@ type Side struct {
 
 	// Node returns the result of CompareWithNodes for a machine, which tells the image and the volumes that it really has. It may be nil.
 	Node func(manifest.Ref) MachineDiff
+
+	// ServedWorkers returns the Machines of a MachineDeployment. Only a caller that runs the runtime extension sets it.
+	ServedWorkers func(deployment manifest.Ref) []inplace.Worker
 }
 
 // CompareFiles compares two sets of objects, assuming that the nodes run the earlier one. complete is false if the sides have only some
@@ -83,7 +88,7 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c.paths = PathsBetween(before.Findings.set, after.Findings.set)
 	c.editedTemplates = editedTemplates(c.before.set, c.after.set)
 	c.keepEndpoints()
-	c.before.renderer.Stored, c.after.node = true, after.Node
+	c.before.renderer.Stored, c.after.node, c.servedWorkers = true, after.Node, after.ServedWorkers
 	c.after.renderer.Pair(c.before.renderer)
 
 	diffs := c.machines(before.Subjects, after.Subjects, complete)
@@ -161,7 +166,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 
 	var r groupRollout
 	if len(rejections) == 0 {
-		r = c.rolloutOf(old, subject, contract)
+		r = c.rolloutOf(old, subject, all, contract)
 	}
 
 	rolledOut := map[controlplane.Treatment]string{controlplane.Replace: EffectReplaced, controlplane.OnDelete: EffectNewMachinesOnly}[r.treatment]

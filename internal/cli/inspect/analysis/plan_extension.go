@@ -34,7 +34,7 @@ func ExtensionWarning(ctx context.Context, c client.Reader, cluster *clusterv1.C
 	deployments := sets.New[string]()
 
 	for i := range machines {
-		if name := machines[i].Labels[clusterv1.MachineDeploymentNameLabel]; name != "" && nodeops.AppliesConfigs(tcp, &machines[i]) {
+		if name := machines[i].Labels[clusterv1.MachineDeploymentNameLabel]; name != "" && !nodeops.SettingsFor(tcp, &machines[i]).Replace {
 			deployments.Insert(name)
 		}
 	}

@@ -32,9 +32,10 @@ func TestPlanWarnsUntilTheExtensionServesTheWorkers(t *testing.T) {
 		return ExtensionWarning(ctx, c, &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c"}}, tcp)
 	}
 
-	g.Expect(warning()).To(BeEmpty(), "without node operations, the extension would decline")
+	tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{MachineSelector: &metav1.LabelSelector{}, Strategy: controlplanev1.ReplacePool}}
+	g.Expect(warning()).To(BeEmpty(), "the extension would decline")
 
-	tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+	tcp.Spec.NodeOperations = controlplanev1.NodeOperationsSpec{Mode: controlplanev1.PlanOnlyMode}
 	g.Expect(warning()).To(HavePrefix("Cannot check"), "the namespace is unreadable")
 
 	g.Expect(c.Create(ctx, namespace)).To(Succeed())

@@ -19,12 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
-	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
-
-// NoteNeedsExtension is the note of a diff that assumes the runtime extension.
-const NoteNeedsExtension = "the machine template changes, which replaces the Machines unless in-place updates are enabled"
 
 // groupRollout is what an owner does with its Machines after an edit.
 type groupRollout struct {
@@ -40,7 +37,7 @@ type groupRollout struct {
 }
 
 // rolloutOf predicts the rollout of the group that a subject stands for. contract is that of its running machines.
-func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, contract string) groupRollout {
+func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, all []*inventory.Subject, contract string) groupRollout {
 	r := groupRollout{causes: templateChanges(old, subject)}
 
 	switch kind := subject.Owner().Kind; {
@@ -53,7 +50,7 @@ func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, contract str
 	case kind == machineconfig.KindMachinePool:
 		r.treatment, r.notes = controlplane.Replace, []string{"the infrastructure provider decides when it replaces the instances of a MachinePool"}
 	default:
-		c.ofDeployment(&r, old, subject)
+		c.ofDeployment(&r, old, subject, all)
 	}
 
 	return r
@@ -102,26 +99,21 @@ func (r *groupRollout) ofControlPlane(old, subject *inventory.Subject, contract 
 	}
 }
 
-func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.Subject) {
+func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.Subject, all []*inventory.Subject) {
 	owner := subject.Owner()
-	strategy := manifest.Find(c.after.set.MachineDeployments, owner.Namespace, owner.Name).Spec.Rollout.Strategy
-
-	// up registers the extension without a manifest.
-	assumesExtension := (onHost(subject) || subject.Machine.AwaitsHost) && old.Infrastructure == subject.Infrastructure
+	spec := &manifest.Find(c.after.set.MachineDeployments, owner.Namespace, owner.Name).Spec
+	strategy := spec.Rollout.Strategy
 
 	switch {
 	case strategy.Type == clusterv1.OnDeleteMachineDeploymentStrategyType:
 		r.treatment = controlplane.OnDelete
-	case !c.extensionAccepts(old, subject):
+	case !c.keepsInfrastructure(old, subject) || !c.extensionAccepts(old, subject, all, spec.Template.Labels):
 		r.treatment = controlplane.Replace
-	case enablesExtension(c.after.set, owner.Namespace):
+	case c.servedWorkers != nil || enablesExtension(c.after.set, owner.Namespace):
 		r.treatment, r.surges = controlplane.InPlace, needsSurge(strategy.RollingUpdate, subject.Replicas)
-	case assumesExtension:
-		r.treatment = controlplane.InPlace
-		r.notes = []string{NoteNeedsExtension}
 	default:
 		r.treatment = controlplane.Replace
-		r.notes = []string{fmt.Sprintf("in-place updates would keep the Machines; if they are enabled, add Namespace %s with its label %s to the input",
+		r.notes = []string{fmt.Sprintf("in-place updates would keep the Machines; if they are enabled, as they are under up, add Namespace %s with its label %s to the input",
 			owner.Namespace, controlplanev1.InPlaceUpdatesLabel)}
 	}
 }
@@ -132,20 +124,38 @@ func enablesExtension(set *manifest.Set, namespace string) bool {
 	})
 }
 
-// extensionAccepts reports whether Ichor's runtime extension covers the whole change. It assumes that node operations are activated.
-func (c *fileComparison) extensionAccepts(old, subject *inventory.Subject) bool {
-	if subject.ControlPlane == nil || isForced(old, subject) || old.FailureDomain != subject.FailureDomain {
+// keepsInfrastructure is false if Cluster API needs new infrastructure machines, whatever the runtime extension answers.
+func (c *fileComparison) keepsInfrastructure(old, subject *inventory.Subject) bool {
+	sameSpec, _ := c.sameInfrastructureSpec(old, subject)
+
+	return (sameSpec || old.Infrastructure == subject.Infrastructure) && old.FailureDomain == subject.FailureDomain && !isForced(old, subject)
+}
+
+// extensionAccepts predicts the answer of the runtime extension for the subject's MachineDeployment.
+func (c *fileComparison) extensionAccepts(old, subject *inventory.Subject, all []*inventory.Subject, templateLabels map[string]string) bool {
+	if subject.ControlPlane == nil {
 		return false
 	}
 
+	update := inplace.Update{Current: &old.TalosConfig.Spec, Desired: &subject.TalosConfig.Spec, Labels: templateLabels}
+
+	if c.servedWorkers != nil {
+		update.Workers = c.servedWorkers(subject.Owner())
+
+		return inplace.Accepts(subject.ControlPlane, update)
+	}
+
+	for _, each := range all {
+		if each.Owner() == subject.Owner() {
+			update.Workers = append(update.Workers, inplace.Worker{Labels: each.Machine.Labels})
+		}
+	}
+
+	// Files do not show whether node operations are activated. If they are not, no more Machines are replaced than predicted.
 	activated := subject.ControlPlane.DeepCopy()
 	metav1.SetMetaDataAnnotation(&activated.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 
-	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: subject.Machine.Labels}}
-	sameSpec, _ := c.sameInfrastructureSpec(old, subject)
-	sameInfrastructure := sameSpec || old.Infrastructure == subject.Infrastructure
-
-	return sameInfrastructure && nodeops.AppliesConfigs(activated, machine) && controlplane.ConfigChangesInPlace(&old.TalosConfig.Spec, &subject.TalosConfig.Spec)
+	return inplace.Accepts(activated, update)
 }
 
 // sameInfrastructureSpec compares the content of the infrastructure templates, if both are in the input.

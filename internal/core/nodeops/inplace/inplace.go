@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package inplace
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+)
+
+// Update is a new Kubernetes version or TalosConfig for workers that Cluster API either all updates or all replaces.
+type Update struct {
+	Current, Desired *bootstrapv1.TalosConfigSpec
+
+	// Labels are those of the desired machine template.
+	Labels map[string]string
+
+	Workers []Worker
+}
+
+// Worker is an existing Machine.
+type Worker struct {
+	Labels map[string]string
+
+	// Unchangeable is true if its node cannot get the config that is already pending.
+	Unchangeable bool
+}
+
+// WorkersOf describes Machines with what the plan reports about them. A Talos version that is too old makes none unchangeable: it may
+// be about to be raised, and a replacement would have it too.
+func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
+	unchangeable := map[string]bool{}
+	for _, row := range plan.Nodes {
+		unchangeable[row.Machine] = row.Reason == controlplanev1.ConfigNotApplicableReason
+	}
+
+	workers := make([]Worker, len(machines))
+	for i, m := range machines {
+		workers[i] = Worker{Labels: m.Labels, Unchangeable: unchangeable[m.Name]}
+	}
+
+	return workers
+}
+
+// Accepts reports whether the workers keep their Machines. Cluster API waits for an accepted update without limit, and erases the
+// workers otherwise. So while the changes of any worker are only reported, an update that can be made in place is accepted.
+func Accepts(tcp *controlplanev1.TalosControlPlane, update Update) bool {
+	onlyReported := func(w Worker) bool { return OnlyReported(tcp, w.Labels) }
+	needsReplacement := func(w Worker) bool { return w.Unchangeable || hasStrategyReplace(tcp, w.Labels) }
+
+	switch {
+	case !controlplane.ConfigChangesInPlace(update.Current, update.Desired):
+		return false
+	case slices.ContainsFunc(update.Workers, onlyReported):
+		return true
+	default:
+		return !hasStrategyReplace(tcp, update.Labels) && !slices.ContainsFunc(update.Workers, needsReplacement)
+	}
+}
+
+// OnlyReported reports whether a worker's update waits for the user to activate node operations, or to end PlanOnly or Report.
+func OnlyReported(tcp *controlplanev1.TalosControlPlane, labels map[string]string) bool {
+	return !hasStrategyReplace(tcp, labels) && !nodeops.AppliesConfigs(tcp, machineWith(labels))
+}
+
+func hasStrategyReplace(tcp *controlplanev1.TalosControlPlane, labels map[string]string) bool {
+	return nodeops.SettingsFor(tcp, machineWith(labels)).Replace
+}
+
+func machineWith(labels map[string]string) *clusterv1.Machine {
+	return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: labels}}
+}
