@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -21,6 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
@@ -32,6 +36,9 @@ type pass struct {
 	lease  *disruption.Lease
 	remote client.Client
 	state  *longhorn.State
+
+	// checked is the time of the oldest fact.
+	checked time.Time
 }
 
 func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
@@ -73,11 +80,23 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 // plan decides from the cache, and again from a fresh state if a deletion would advance.
 func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.Deletion, identities []nodelookup.Identity) []storage.Step {
 	reader := workload.Storage{Management: p.Client, Clients: p.ClusterCache, Cluster: seen.key}
-	source := reader.Source(ctx)
-	others := seen.enforced.Open(source, p.Clock.Now())
+
+	var (
+		source storage.Source
+		others storage.Systems
+		opened time.Time
+	)
 
 	decide := func(state *longhorn.State) []storage.Step {
-		p.state = state
+		now := p.Clock.Now()
+
+		// Longhorn may have taken long to read.
+		if expiry.Age(opened, now) > expiry.Recent {
+			source, opened = reader.Source(ctx), now
+			others = seen.enforced.Open(source, now)
+		}
+
+		p.state, p.checked = state, nodeops.Earliest(opened, now.Add(-state.Age()))
 
 		cluster := state.Cluster().With(others, source)
 		for i, identity := range identities {
@@ -172,12 +191,17 @@ func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storag
 	case storage.StepYield:
 		return p.lease.Release(ctx, p.Client, d.Machine)
 	case storage.StepAllowDrain:
-		return p.setHooks(ctx, machine, false, preDrainHook)
+		return p.release(ctx, machine, preDrainHook)
 	case storage.StepAllowTermination:
-		return p.setHooks(ctx, machine, false, preDrainHook, preTerminateHook)
+		return p.release(ctx, machine, preDrainHook, preTerminateHook)
 	default:
 		return nil
 	}
+}
+
+// release removes hooks, unless the verdict has expired. The error then has the deletion checked again.
+func (p *pass) release(ctx context.Context, machine *clusterv1.Machine, hooks ...string) error {
+	return objects.UnlessExpired(ctx, p.Clock, p.checked, func(ctx context.Context) error { return p.setHooks(ctx, machine, false, hooks...) })
 }
 
 func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, step storage.Step) error {

@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
 // observeLease marks the Machines whose lease entry another controller is using.
@@ -105,11 +106,18 @@ func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decisi
 		return decision
 	}
 
+	began := r.Clock.Now()
+
 	for i, m := range seen.machines {
 		if m.object.Name == action.Machine && m.hasStorageHook() {
 			blocked := &seen.snapshot.Machines[i]
 			blocked.StorageBlocker, blocked.StorageNeedsUser = evacuation.Obstacle(ctx, r.Client, r.ClusterCache, seen.cluster, m.object)
 		}
+	}
+
+	// A large Longhorn takes long to read, and the verdict on etcd must not expire because of that.
+	if expiry.Age(began, r.Clock.Now()) > expiry.Recent {
+		r.observer().inspect(ctx, seen, true)
 	}
 
 	return controlplane.Plan(seen.snapshot)

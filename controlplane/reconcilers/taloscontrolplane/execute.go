@@ -12,7 +12,9 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
 // execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig, which
@@ -31,6 +33,10 @@ func (r actor) execute(ctx context.Context, seen *observation, decision controlp
 	err := r.acquireLease(ctx, seen, decision.Action)
 	if err == nil {
 		err = r.act(ctx, seen, decision)
+	}
+
+	if errors.Is(err, expiry.ErrExpired) {
+		err = &notYetError{err}
 	}
 
 	r.recordAction(seen, decision, err)
@@ -96,7 +102,7 @@ func (r actor) act(ctx context.Context, seen *observation, decision controlplane
 	case controlplane.CreateMachine:
 		return r.creator().createMachine(ctx, seen, action)
 	case controlplane.DeleteMachine:
-		return r.deleteMachine(ctx, seen, action.Machine)
+		return objects.UnlessExpired(ctx, r.Clock, seen.checked, func(ctx context.Context) error { return r.deleteMachine(ctx, seen, action.Machine) })
 	case controlplane.RecordRemediation:
 		return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, action.Record.Marshal())
 	case controlplane.ClearRemediation:
@@ -106,11 +112,11 @@ func (r actor) act(ctx context.Context, seen *observation, decision controlplane
 	case controlplane.LeaveEtcd:
 		return r.leaveEtcd(ctx, seen, action)
 	case controlplane.RemoveEtcdMember:
-		return seen.nodes.RemoveEtcdMember(ctx, action.Through, action.Member)
+		return seen.nodes.RemoveEtcdMember(ctx, action.Through, action.Member, seen.checked)
 	case controlplane.ShutDownNode:
 		return r.shutDownNode(ctx, seen, action.Machine)
 	case controlplane.ReleaseHook:
-		return r.setHook(ctx, seen, action.Machine, false)
+		return objects.UnlessExpired(ctx, r.Clock, seen.checked, func(ctx context.Context) error { return r.setHook(ctx, seen, action.Machine, false) })
 	case controlplane.ReleaseHooks:
 		return forEachMachine(action.Machines, func(name string) error { return r.setHook(ctx, seen, name, false) })
 	case controlplane.DeleteMachines:

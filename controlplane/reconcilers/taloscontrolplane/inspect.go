@@ -29,10 +29,10 @@ type nodes interface {
 	Observe(ctx context.Context, names ...string) map[string]talos.Node
 	Bootstrap(ctx context.Context, machine string) error
 	ForwardLeadership(ctx context.Context, machine string, from etcd.MemberID) (string, error)
-	LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID) error
-	RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID) error
-	ShutDown(ctx context.Context, machine string) error
-	ResetUnjoined(ctx context.Context, machine string, disks []string) error
+	LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID, checked time.Time) error
+	RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID, checked time.Time) error
+	ShutDown(ctx context.Context, machine string, checked time.Time) error
+	ResetUnjoined(ctx context.Context, machine string, disks []string, checked time.Time) error
 }
 
 // inspect adds node state to the snapshot. It probes when forced, due, or when a starting node changed, and otherwise
@@ -90,7 +90,7 @@ func probeKey(m *controlplane.Machine) string {
 }
 
 func (r observer) observeNodes(ctx context.Context, seen *observation) {
-	seen.fresh = true
+	seen.fresh, seen.checked = true, r.Clock.Now()
 
 	if seen.nodes == nil || len(seen.machines) == 0 {
 		return

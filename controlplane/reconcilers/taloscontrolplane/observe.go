@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -67,8 +68,9 @@ type observation struct {
 	// disconnected explains why nodes is nil although the secrets exist.
 	disconnected string
 
-	// fresh is true if all nodes were probed in this reconcile.
-	fresh bool
+	// fresh is true if all nodes were probed in this reconcile, and checked is when that began.
+	fresh   bool
+	checked time.Time
 
 	// invalid is the error from parsing an Ichor annotation.
 	invalid error

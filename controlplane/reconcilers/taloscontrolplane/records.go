@@ -135,8 +135,8 @@ func (r actor) leaveEtcd(ctx context.Context, seen *observation, action controlp
 		return err
 	}
 
-	err = seen.nodes.LeaveEtcd(ctx, action.Machine, action.Member)
-	if errors.Is(err, talos.ErrTooSoon) {
+	err = seen.nodes.LeaveEtcd(ctx, action.Machine, action.Member, seen.checked)
+	if errors.Is(err, talos.ErrTooSoon) || errors.Is(err, talos.ErrExpired) {
 		return &notYetError{err}
 	}
 
@@ -167,17 +167,24 @@ func (r actor) forwardLeadership(ctx context.Context, seen *observation, action 
 	return err
 }
 
-// shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures.
+// shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures. An expired verdict is no attempt.
 func (r actor) shutDownNode(ctx context.Context, seen *observation, machine string) error {
 	m, err := seen.machine(machine)
 	if err != nil {
 		return err
 	}
 
-	if _, tried := seen.plane.shutdowns[m.object.UID]; !tried {
-		seen.plane.shutdowns[m.object.UID] = r.Clock.Now()
+	began := r.Clock.Now()
+	err = r.stopNode(ctx, seen, m)
+
+	if _, tried := seen.plane.shutdowns[m.object.UID]; !tried && !errors.Is(err, talos.ErrExpired) {
+		seen.plane.shutdowns[m.object.UID] = began
 	}
 
+	return err
+}
+
+func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) error {
 	// Nothing can power a TalosHost on again, so it gets the reset that its release would bring.
 	if name := m.object.Labels[infrastructurev1.HostLabel]; name != "" {
 		host := &infrastructurev1.TalosHost{}
@@ -190,15 +197,17 @@ func (r actor) shutDownNode(ctx context.Context, seen *observation, machine stri
 		retained := release.Policy == infrastructurev1.ReleaseRetain || record.Adopted && release.Policy != infrastructurev1.ReleaseReset
 
 		if !retained {
-			if obstacle := resetguard.Obstacle(ctx, r.Client, r.APIReader, seen.cluster, m.object, ""); obstacle != "" {
+			obstacle, age := resetguard.Obstacle(ctx, r.Client, r.APIReader, seen.cluster, m.object, "")
+			if obstacle != "" {
 				return fmt.Errorf("reset TalosHost %s: %s", name, obstacle)
 			}
 
-			return seen.nodes.ResetUnjoined(ctx, machine, release.WipeDisks)
+			// The call itself verifies that the node has no etcd data.
+			return seen.nodes.ResetUnjoined(ctx, m.object.Name, release.WipeDisks, r.Clock.Now().Add(-age))
 		}
 	}
 
-	return seen.nodes.ShutDown(ctx, machine)
+	return seen.nodes.ShutDown(ctx, m.object.Name, seen.checked)
 }
 
 // release removes the finalizer.

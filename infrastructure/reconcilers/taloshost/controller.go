@@ -133,7 +133,10 @@ func (s *scope) decide(ctx context.Context) (hosts.Decision, error) {
 	err := s.observeInstall(ctx)
 
 	if hosts.Next(s.Snapshot).Call == hosts.Reset {
-		s.DataAtRisk = resetguard.Obstacle(ctx, s.APIReader, s.APIReader, s.cluster, s.machine, s.Node.NodeName)
+		var age time.Duration
+
+		s.DataAtRisk, age = resetguard.Obstacle(ctx, s.APIReader, s.APIReader, s.cluster, s.machine, s.Node.NodeName)
+		s.checked = s.Clock.Now().Add(-age)
 	}
 
 	return hosts.Next(s.Snapshot), err

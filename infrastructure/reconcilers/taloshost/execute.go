@@ -31,7 +31,7 @@ func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error
 	case hosts.ApplyConfig:
 		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, s.config())
 	case hosts.Reset:
-		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks)
+		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks, s.checked)
 	case hosts.Wipe:
 		// The condition has this message only until the next probe.
 		s.Recorder.Eventf(s.host, nil, corev1.EventTypeWarning, "ResetIncomplete", "Reconcile", "%s", prose.Shorten(decision.Message+". Ichor now erases what it can identify"))

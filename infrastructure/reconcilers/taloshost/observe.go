@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -40,6 +41,9 @@ type scope struct {
 
 	// nodes is set if the host was queried with its cluster's credentials.
 	nodes *talos.Nodes
+
+	// checked is the time of the oldest fact that permits a reset.
+	checked time.Time
 }
 
 // observeClaimant reads the objects that the claim names.

@@ -30,7 +30,12 @@ const (
 func PlanName(cluster string) string { return cluster + "-node-plan" }
 
 func getPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (*corev1.ConfigMap, error) {
-	object := NewConfigMap(cluster, PlanName(cluster.Name))
+	return getConfigMap(ctx, reader, cluster, PlanName(cluster.Name))
+}
+
+// getConfigMap returns a new ConfigMap if the Cluster has none with the name.
+func getConfigMap(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, name string) (*corev1.ConfigMap, error) {
+	object := NewConfigMap(cluster, name)
 	if err := reader.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("read ConfigMap %s: %w", object.Name, err)
 	}

@@ -131,11 +131,22 @@ type event struct {
 	object  json.RawMessage
 }
 
-// watch handles the changes after a resource version until the API server ends the watch, and returns the version to resume from. An
+// applyTo changes a collection as the event says, and reports whether it differs.
+func (e event) applyTo(items collection) (changed bool, err error) {
+	if e.deleted {
+		items.remove(e.name)
+
+		return true, nil
+	}
+
+	return items.put(func(into any) error { return json.Unmarshal(e.object, into) })
+}
+
+// watch handles the changes after a resource version for a duration, or until the API server ends the watch, and returns the version to resume from. An
 // empty version starts with the existing objects.
-func (a api) watch(ctx context.Context, k kind, resourceVersion string, handle func(event) error) (string, error) {
+func (a api) watch(ctx context.Context, k kind, resourceVersion string, duration time.Duration, handle func(event) error) (string, error) {
 	body, err := a.request(a.watches, k).Param("watch", "true").Param("resourceVersion", resourceVersion).
-		Param("allowWatchBookmarks", "true").Param("timeoutSeconds", strconv.Itoa(int(watchDuration.Seconds()))).Stream(ctx)
+		Param("allowWatchBookmarks", "true").Param("timeoutSeconds", strconv.Itoa(int(duration.Seconds()))).Stream(ctx)
 	if err != nil {
 		return resourceVersion, err
 	}

@@ -5,7 +5,6 @@ package longhornapi
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -83,7 +82,7 @@ func (m *mirror) follow(k kind, resourceVersion string) {
 	}
 
 	err := wait.PollUntilContextCancel(m.ctx, interval, resourceVersion != "", func(ctx context.Context) (_ bool, err error) {
-		resourceVersion, err = m.api.watch(ctx, k, resourceVersion, func(e event) error { return m.apply(k, e) })
+		resourceVersion, err = m.api.watch(ctx, k, resourceVersion, watchDuration, func(e event) error { return m.apply(k, e) })
 		if stillAbsent := resourceVersion == "" && apierrors.IsNotFound(err); stillAbsent {
 			return false, nil
 		}
@@ -94,17 +93,11 @@ func (m *mirror) follow(k kind, resourceVersion string) {
 	m.stop(fmt.Errorf("watch %s: %w", k.GroupKind(), err))
 }
 
-func (m *mirror) apply(k kind, e event) (err error) {
+func (m *mirror) apply(k kind, e event) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	changed := e.deleted
-	if e.deleted {
-		k.items.remove(e.name)
-	} else {
-		changed, err = k.items.put(func(into any) error { return json.Unmarshal(e.object, into) })
-	}
-
+	changed, err := e.applyTo(k.items)
 	if changed {
 		m.indexed = nil
 		m.changed()

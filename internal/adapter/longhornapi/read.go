@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
@@ -42,9 +43,18 @@ func (s Source) Read(ctx context.Context, namespace string) *longhorn.State {
 	}
 
 	objects := &longhorn.Objects{Namespace: a.namespace, ReadAt: time.Now()}
-	if err := a.listAll(ctx, objects, func(kind, string) {}); err != nil {
+
+	var lists []listed
+	if err := a.listAll(ctx, objects, func(k kind, resourceVersion string) { lists = append(lists, listed{k, resourceVersion}) }); err != nil {
 		return longhorn.Unreadable(err)
 	}
+
+	current := objects.ReadAt
+	if ended := time.Now(); expiry.Age(current, ended) > slowRead && a.catchUp(ctx, lists) == nil {
+		current = ended
+	}
+
+	objects.Age = expiry.Age(current, time.Now())
 
 	return longhorn.NewState(objects)
 }

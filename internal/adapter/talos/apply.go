@@ -21,7 +21,16 @@ import (
 
 // Apply applies and persists a config without a reboot.
 func (n *Nodes) Apply(ctx context.Context, machine string, config []byte) error {
+	return n.Revert(ctx, machine, config, time.Time{})
+}
+
+// Revert is Apply for a change that a safety check has permitted. checked is as in Once.
+func (n *Nodes) Revert(ctx context.Context, machine string, config []byte, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := (Once{Checked: checked}).requireCurrent(s); err != nil {
+			return err
+		}
+
 		return s.apply(ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_NO_REBOOT})
 	})
 }
@@ -38,6 +47,10 @@ func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte
 
 		if previous != nil {
 			if err := s.apply(ctx, &machineapi.ApplyConfigurationRequest{Data: previous, Mode: machineapi.ApplyConfigurationRequest_STAGED}); err != nil {
+				return err
+			}
+
+			if err := once.requireCurrent(s); err != nil {
 				return err
 			}
 		}

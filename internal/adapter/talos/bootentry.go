@@ -40,18 +40,25 @@ func (n *Nodes) DefaultEntry(ctx context.Context, machine string, uki bool) (ent
 	}
 }
 
-// sdBootDefault compares the versions first, because the booted entry can be stale after kexec.
-func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
+// sdBootEntry returns the name of sd-boot's default entry in lowercase, and its Talos version.
+func (s *session) sdBootEntry(ctx context.Context) (name, release string, _ error) {
 	variable, err := s.readFile(ctx, loaderEntryDefault)
-	if err != nil {
-		return nodeops.DefaultUnread, err
-	}
 
 	// The variable has four bytes of attributes, and then ASCII in UTF-16.
 	const attributes = 4
 
-	name := strings.ToLower(strings.ReplaceAll(variable[min(attributes, len(variable)):], "\x00", ""))
-	release, _, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, "talos-"), ".efi"), "~")
+	name = strings.ToLower(strings.ReplaceAll(variable[min(attributes, len(variable)):], "\x00", ""))
+	release, _, _ = strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, "talos-"), ".efi"), "~")
+
+	return name, release, err
+}
+
+// sdBootDefault compares the versions first, because the booted entry can be stale after kexec.
+func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
+	name, release, err := s.sdBootEntry(ctx)
+	if err != nil {
+		return nodeops.DefaultUnread, err
+	}
 
 	if release != s.facts.version {
 		return nodeops.DefaultIsOther, nil

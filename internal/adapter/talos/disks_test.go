@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
@@ -190,7 +191,7 @@ func TestWhatAFailedResetLeavesCanBeSeenAndWiped(t *testing.T) {
 
 	n.SetUserData(nil)
 	n.SetFaults(talossim.Faults{ResetStopsAfterState: true, DisksBusy: true})
-	w.Expect(w.open(machineOf(n)).Reset(w.ctx, "cp1", n.BootID(), []string{"/dev/vdd"})).To(Succeed())
+	w.Expect(w.open(machineOf(n)).Reset(w.ctx, "cp1", n.BootID(), []string{"/dev/vdd"}, time.Now())).To(Succeed())
 
 	inspect := func(ctx context.Context) hosts.Node { return talos.InspectMaintenance(ctx, n.Address()) }
 	w.Eventually(inspect, waitTimeout, "5ms").WithContext(w.ctx).Should(HaveField("Mode", hosts.Maintenance))

@@ -5,6 +5,8 @@ package talos
 import (
 	"errors"
 	"fmt"
+
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
 // Error classes. Each error from this package matches one with errors.Is.
@@ -53,6 +55,9 @@ var (
 	// ErrTooSoon means that the call was not made, because it would do harm now and none shortly.
 	ErrTooSoon = errors.New("too soon")
 
+	// ErrExpired means that the call was not made, because the facts that permitted it are too old.
+	ErrExpired = expiry.ErrExpired
+
 	// ErrUnsupported means that the node's Talos has no such call.
 	ErrUnsupported = errors.New("not supported")
 
@@ -68,7 +73,7 @@ var reasons = map[error]string{
 	ErrNoAddress: "NoAddress", ErrUnreachable: "Unreachable", ErrSlow: "Slow", ErrForeign: "Foreign", ErrAnotherNode: "AnotherNode",
 	ErrMaintenance: "Maintenance", ErrRefused: "Refused", ErrClock: "Clock", ErrNotReady: "NotReady", ErrAlreadyExists: "AlreadyExists",
 	ErrNotFound: "NotFound", ErrPrecondition: "Precondition", ErrTooSoon: "TooSoon", ErrUnsupported: "Unsupported", ErrFailed: "Failed", ErrStopped: "Stopped",
-	ErrOtherCA: "Foreign",
+	ErrOtherCA: "Foreign", ErrExpired: "Expired",
 }
 
 // Error is a failure on a machine's node. Its message is stable and free of secrets, so it can be used in a condition.

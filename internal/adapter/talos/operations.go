@@ -77,7 +77,9 @@ func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd
 // LeaveEtcd makes a node's member leave etcd and verifies the result. It succeeds if the member has already left.
 // ErrPrecondition means that the node runs a different member. ErrNotReady means that etcd is not running there, so the
 // member must be removed through another node. ErrTooSoon means that the node cannot hand over its virtual IP yet.
-func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID) error {
+//
+// Here and in the other disruptive calls, checked is the time of the oldest fact that permits the call. See ErrExpired.
+func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
 
@@ -104,6 +106,10 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 			logr.FromContextOrDiscard(ctx).Error(err, "Failed to hand over the virtual IP; it may be unavailable for up to a minute", "Machine", machine)
 		}
 
+		if err := s.requireCurrent(checked); err != nil {
+			return err
+		}
+
 		if err := send(ctx, s, leaveTimeout, s.conn.machine.EtcdLeaveCluster, &machineapi.EtcdLeaveClusterRequest{}); err != nil {
 			return err
 		}
@@ -116,7 +122,7 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 
 // RemoveEtcdMember removes a member through another Machine's node and verifies the result. It succeeds if the member was
 // already removed. ErrPrecondition means that the member runs on that node.
-func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID) error {
+func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID, checked time.Time) error {
 	return n.operate(ctx, through, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
 
@@ -132,6 +138,10 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 			return err
 		}
 
+		if err := s.requireCurrent(checked); err != nil {
+			return err
+		}
+
 		err = send(ctx, s, operationTimeout, s.conn.machine.EtcdRemoveMemberByID, &machineapi.EtcdRemoveMemberByIDRequest{MemberId: uint64(member)})
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return err
@@ -143,9 +153,13 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 
 // ShutDown shuts down a node that has not joined etcd; a member must leave first. It verifies that there is no etcd data,
 // with the same errors as Bootstrap.
-func (n *Nodes) ShutDown(ctx context.Context, machine string) error {
+func (n *Nodes) ShutDown(ctx context.Context, machine string, checked time.Time) error {
 	return n.operate(ctx, machine, operator, func(ctx context.Context, s *session) error {
 		if err := s.verifyNoEtcdData(ctx); err != nil {
+			return err
+		}
+
+		if err := s.requireCurrent(checked); err != nil {
 			return err
 		}
 

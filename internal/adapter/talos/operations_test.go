@@ -5,6 +5,7 @@ package talos_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
@@ -66,7 +67,7 @@ func TestShutdownSkipsNodesThatAreEtcdMembers(t *testing.T) {
 
 	w := newWorld(t, talos.Options{})
 	w.grow(1)
-	w.Expect(w.open().ShutDown(w.ctx, "cp1")).To(MatchError(talos.ErrAlreadyExists))
+	w.Expect(w.open().ShutDown(w.ctx, "cp1", time.Now())).To(MatchError(talos.ErrAlreadyExists))
 	w.Expect(w.nodes[0].CallCount("Shutdown")).To(BeZero(), "a member is not shut down: it has to leave first")
 
 	// While the only etcd voter is powered off, no node can join.
@@ -80,11 +81,11 @@ func TestShutdownSkipsNodesThatAreEtcdMembers(t *testing.T) {
 		}
 	})
 	coming.FailNext("Shutdown", status.Error(codes.Unimplemented, "method is not supported"))
-	w.Expect(w.open().ShutDown(w.ctx, "cp2")).To(MatchError(talos.ErrUnsupported))
+	w.Expect(w.open().ShutDown(w.ctx, "cp2", time.Now())).To(MatchError(talos.ErrUnsupported))
 
-	w.Expect(w.open().ShutDown(w.ctx, "cp2")).To(Succeed())
+	w.Expect(w.open().ShutDown(w.ctx, "cp2", time.Now())).To(Succeed())
 	w.Eventually(coming.On, waitTimeout, "5ms").Should(BeFalse())
-	w.Expect(w.open().ShutDown(w.ctx, "cp2")).To(MatchError(talos.ErrUnreachable))
+	w.Expect(w.open().ShutDown(w.ctx, "cp2", time.Now())).To(MatchError(talos.ErrUnreachable))
 }
 
 func TestContainerNodeCanBeStopped(t *testing.T) {
@@ -142,32 +143,32 @@ func TestLeaveEtcdChecksTheMemberIDBeforeAndTheMemberListAfter(t *testing.T) {
 
 	left := member(w.nodes[2])
 
-	err := w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]))
+	err := w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]), time.Now())
 	w.Expect(err).To(MatchError(talos.ErrPrecondition))
 	w.Expect(err.Error()).To(Equal("machine cp3: its node is now etcd member " + left.String() + ", expected " + member(w.nodes[1]).String()))
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(BeZero())
 
 	w.nodes[2].SetFaults(talossim.Faults{LeaveFails: "etcdserver: unhealthy cluster"})
-	err = w.open().LeaveEtcd(w.ctx, "cp3", left)
+	err = w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())
 	w.Expect(err).To(MatchError(talos.ErrFailed))
 	w.Expect(err.Error()).To(Equal("machine cp3: etcdserver: unhealthy cluster"))
 
 	w.nodes[2].SetFaults(talossim.Faults{LeaveDoesNothing: true})
-	err = w.open().LeaveEtcd(w.ctx, "cp3", left)
+	err = w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())
 	w.Expect(err).To(MatchError(talos.ErrFailed), "a word is no proof")
 	w.Expect(err.Error()).To(Equal("machine cp3: Talos reports that etcd member " + left.String() + " has left, but it is still in the member list"))
 	w.nodes[2].SetFaults(talossim.Faults{})
 
-	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left)).To(Succeed())
+	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())).To(Succeed())
 	w.Expect(w.observe(w.nodes[0]).Etcd.Members).To(HaveLen(2))
 
 	node := w.observe(w.nodes[2])
 	w.Expect(node.Etcd.Self).To(BeZero())
 	w.Expect(node.Etcd.Problem).To(Equal("etcd has stopped"))
 
-	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left)).To(Succeed(), "it is gone already")
+	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())).To(Succeed(), "it is gone already")
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(Equal(2))
-	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]))).To(MatchError(talos.ErrNotReady), "the member belongs to another running node")
+	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", member(w.nodes[1]), time.Now())).To(MatchError(talos.ErrNotReady), "the member belongs to another running node")
 }
 
 // The node dies after leaving etcd, before it responds. The call fails, and a later call detects that the member is gone.
@@ -180,8 +181,8 @@ func TestLeaveWithoutAResponseIsNotASuccess(t *testing.T) {
 	left := member(w.nodes[2])
 
 	w.nodes[2].CrashAfter("EtcdLeaveCluster")
-	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left)).To(Or(MatchError(talos.ErrUnreachable), MatchError(talos.ErrNotReady)))
-	w.Eventually(func() error { return w.open().LeaveEtcd(w.ctx, "cp3", left) }, waitTimeout, "20ms").Should(Succeed())
+	w.Expect(w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now())).To(Or(MatchError(talos.ErrUnreachable), MatchError(talos.ErrNotReady)))
+	w.Eventually(func() error { return w.open().LeaveEtcd(w.ctx, "cp3", left, time.Now()) }, waitTimeout, "20ms").Should(Succeed())
 	w.Expect(w.nodes[2].CallCount("EtcdLeaveCluster")).To(BeNumerically("<=", 1))
 }
 
@@ -192,20 +193,20 @@ func TestEtcdMemberIsRemovedThroughAnotherNode(t *testing.T) {
 	w.grow(3)
 
 	gone := member(w.nodes[2])
-	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp3", gone)).To(MatchError(talos.ErrPrecondition), "a member does not remove itself")
+	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp3", gone, time.Now())).To(MatchError(talos.ErrPrecondition), "a member does not remove itself")
 
 	w.nodes[2].PowerOff()
-	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp3", gone)).To(MatchError(talos.ErrUnreachable))
+	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp3", gone, time.Now())).To(MatchError(talos.ErrUnreachable))
 
-	err := w.open().RemoveEtcdMember(w.ctx, "cp1", member(w.nodes[1]))
+	err := w.open().RemoveEtcdMember(w.ctx, "cp1", member(w.nodes[1]), time.Now())
 	w.Expect(err).To(MatchError(talos.ErrFailed), "etcd itself refuses to remove a healthy member beside one that is down")
 
-	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", gone)).To(Succeed())
-	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", gone)).To(Succeed(), "it is gone already")
+	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", gone, time.Now())).To(Succeed())
+	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", gone, time.Now())).To(Succeed(), "it is gone already")
 	w.Expect(w.nodes[0].CallCount("EtcdRemoveMemberByID")).To(Equal(1))
 	w.Expect(w.observe(w.nodes[0]).Etcd.Members).To(HaveLen(2))
 
 	w.nodes[1].PowerOff()
-	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", member(w.nodes[1]))).NotTo(Succeed(), "without a quorum the membership is unknown")
-	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", etcd.MemberID(1))).NotTo(Succeed())
+	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", member(w.nodes[1]), time.Now())).NotTo(Succeed(), "without a quorum the membership is unknown")
+	w.Expect(w.open().RemoveEtcdMember(w.ctx, "cp1", etcd.MemberID(1), time.Now())).NotTo(Succeed())
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
@@ -58,7 +59,7 @@ func TestLastKnownAddressLeadsOnlyToTheSameNode(t *testing.T) {
 	replaced := moved("cp2", one.UUID(), two)
 	replaced.NodeName, replaced.SystemUUID = "cp2", two.UUID()
 	w.Expect(replaced.NextLastKnown([]corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: two.Address()}})).To(Equal(replaced.LastKnown))
-	w.Expect(w.open(replaced).ShutDown(w.ctx, "m")).To(MatchError(talos.ErrAnotherNode))
+	w.Expect(w.open(replaced).ShutDown(w.ctx, "m", time.Now())).To(MatchError(talos.ErrAnotherNode))
 
 	seen := w.open(replaced, machineOf(two)).Observe(w.ctx)
 	w.Expect(seen["m"].Err).To(MatchError(talos.ErrNoAddress))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/siderolabs/talos/pkg/machinery/config/machine"
@@ -151,7 +152,7 @@ func TestSimulatorLeavesTheDisksOfARealReset(t *testing.T) {
 
 			n.SetUserData(nil)
 			n.SetFaults(talossim.Faults{ResetStopsAfterState: test.fails})
-			w.Expect(w.open(machineOf(n)).Reset(w.ctx, "cp1", n.BootID(), []string{"/dev/nvme2n1", "/dev/nvme3n1"})).To(Succeed())
+			w.Expect(w.open(machineOf(n)).Reset(w.ctx, "cp1", n.BootID(), []string{"/dev/nvme2n1", "/dev/nvme3n1"}, time.Now())).To(Succeed())
 
 			inspect := func() hosts.Node { return talos.InspectMaintenance(w.ctx, n.Address()) }
 			w.Eventually(inspect, waitTimeout, "5ms").Should(HaveField("Mode", hosts.Maintenance))

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -73,12 +74,12 @@ func (s *session) readInstall(ctx context.Context, node *hosts.Node) {
 
 // Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos stays installed. The
 // node must already be drained and out of etcd. The call is made only during the given boot, and returns before the wipe.
-func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []string) error {
-	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.reset(ctx, disks) })
+func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []string, checked time.Time) error {
+	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.reset(ctx, disks, checked) })
 }
 
 // ResetUnjoined is ShutDown for a host that nothing could power on again. It resets the node instead, unless that is a container.
-func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []string) error {
+func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []string, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := s.verifyNoEtcdData(ctx); err != nil {
 			return err
@@ -88,7 +89,7 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 			return s.stopContainer(ctx)
 		}
 
-		return s.reset(ctx, disks)
+		return s.reset(ctx, disks, checked)
 	})
 }
 
@@ -117,7 +118,7 @@ func (n *Nodes) inBoot(ctx context.Context, machine, bootID string, do func(cont
 	})
 }
 
-func (s *session) reset(ctx context.Context, disks []string) (err error) {
+func (s *session) reset(ctx context.Context, disks []string, checked time.Time) (err error) {
 	request := &machineapi.ResetRequest{Reboot: true, Mode: machineapi.ResetRequest_SYSTEM_DISK}
 
 	if request.SystemPartitionsToWipe, err = s.systemPartitions(ctx); err != nil {
@@ -130,6 +131,10 @@ func (s *session) reset(ctx context.Context, disks []string) (err error) {
 		if request.UserDisksToWipe, err = s.devicePaths(ctx, disks); err != nil {
 			return err
 		}
+	}
+
+	if err := s.requireCurrent(checked); err != nil {
+		return err
 	}
 
 	return send(ctx, s, operationTimeout, s.conn.machine.Reset, request)

@@ -3,6 +3,7 @@
 package talos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
 
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -24,6 +26,9 @@ const imageTimeout = 25 * time.Minute
 type Once struct {
 	// BootID is the boot for which the call was decided. It is not made in another one.
 	BootID string
+
+	// Checked is the time of the oldest fact that permits the call. It is zero if the call disrupts nothing, and so needs none.
+	Checked time.Time
 
 	// Claim stores the write-ahead record. It runs when the connection is ready, immediately before the call, and its error prevents
 	// the call.
@@ -40,6 +45,24 @@ func (s *session) requireBoot(ctx context.Context, bootID string) error {
 	return err
 }
 
+// requireCurrent fails once the facts that were read at some time have expired. It must directly precede the call that they permit.
+func (s *session) requireCurrent(checked time.Time) error {
+	if err := expiry.Check(checked, s.nodes.cluster.clock.Now()); err != nil {
+		return &nodeError{ErrExpired, err.Error()}
+	}
+
+	return nil
+}
+
+func (o Once) requireCurrent(s *session) error {
+	if o.Checked.IsZero() {
+		return nil
+	}
+
+	return s.requireCurrent(o.Checked)
+}
+
+// claim records the call. After ErrExpired, the call was not made, although it may be recorded.
 func (o Once) claim(ctx context.Context, s *session) error {
 	if err := s.refresh(ctx); err != nil {
 		return err
@@ -49,11 +72,15 @@ func (o Once) claim(ctx context.Context, s *session) error {
 		return err
 	}
 
+	if err := o.requireCurrent(s); err != nil {
+		return err
+	}
+
 	if err := o.Claim(ctx); err != nil {
 		return &nodeError{ErrStopped, "failed to record the call, so it was not made: " + err.Error()}
 	}
 
-	return nil
+	return o.requireCurrent(s)
 }
 
 // Rejected reports whether the node responded that a call failed. After any other error, its outcome is unknown.
@@ -123,6 +150,28 @@ func (s *session) pull(ctx context.Context, image string, store *common.Containe
 	})
 
 	return name, err
+}
+
+// InstallUpgrade is Install of the target version, unless the node shows that this would delete the running image. It then only records the
+// call, and returns ErrAlreadyExists if a reboot may start the target, or else ErrPrecondition.
+func (n *Nodes) InstallUpgrade(ctx context.Context, machine, image, target string, once Once) error {
+	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		earlier, err := s.readEarlierInstall(ctx)
+		if err != nil {
+			return err
+		}
+
+		if obstacle := earlier.obstacle(s, target); obstacle != nil {
+			return cmp.Or(once.claim(ctx, s), obstacle)
+		}
+
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	return n.Install(ctx, machine, image, once)
 }
 
 // Install installs an image for the next boot, on Talos 1.13 or later. It pulls the image again, because Talos deletes unused images
@@ -223,6 +272,11 @@ func (n *Nodes) Reboot(ctx context.Context, machine string, options RebootOption
 
 			if err := s.apply(ctx, request); err != nil {
 				return err
+			}
+
+			// The node has the config now, so the record of the call must stand. The caller treats the reboot as lost.
+			if err := once.requireCurrent(s); err != nil {
+				return &nodeError{ErrSlow, err.Error()}
 			}
 		}
 

@@ -63,8 +63,14 @@ func (s *session) releaseVIP(ctx context.Context) error {
 }
 
 // MoveVIP makes a node hand its virtual IPs to the next node in the election.
-func (n *Nodes) MoveVIP(ctx context.Context, machine string) error {
-	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { return s.releaseVIP(ctx) })
+func (n *Nodes) MoveVIP(ctx context.Context, machine string, checked time.Time) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		if err := s.requireCurrent(checked); err != nil {
+			return err
+		}
+
+		return s.releaseVIP(ctx)
+	})
 }
 
 // VIPs are the virtual IPs in a node's config, those of them whose link is up, and those that it holds.

@@ -30,7 +30,7 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	w.Eventually(w.sim.VIPHolder, waitTimeout).ShouldNot(BeNil())
 
 	leave := func(n *talossim.Node) {
-		w.Expect(w.open().LeaveEtcd(w.ctx, n.Name(), member(n))).To(Succeed())
+		w.Expect(w.open().LeaveEtcd(w.ctx, n.Name(), member(n), clock.Now())).To(Succeed())
 	}
 
 	holder := w.sim.VIPHolder()
@@ -40,7 +40,7 @@ func TestLeaveEtcdHandsOverTheVIP(t *testing.T) {
 	other.PowerOff()
 
 	// The holder of the virtual IP must not leave etcd yet, because the virtual IP could pass to the node that has just left.
-	w.Expect(w.open().LeaveEtcd(w.ctx, holder.Name(), member(holder))).To(MatchError(talos.ErrTooSoon))
+	w.Expect(w.open().LeaveEtcd(w.ctx, holder.Name(), member(holder), clock.Now())).To(MatchError(talos.ErrTooSoon))
 	w.Expect(holder.CallCount("ServiceRestart")).To(BeZero())
 
 	clock.SetTime(clock.Now().Add(70 * time.Second))

@@ -22,25 +22,27 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
 // Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host reports for its
-// Node, if that is known. The storage is read live.
-func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string) string {
+// Node, if that is known. The storage is read live, and age is that of the oldest fact on return.
+func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string,
+) (obstacle string, age time.Duration) {
 	if cluster == nil || cluster.Name == "" || !cluster.DeletionTimestamp.IsZero() {
-		return ""
+		return "", 0
 	}
 
 	r := reset{cluster: cluster, machine: machine}
 	if err := r.read(ctx, cached, live); err != nil {
-		return "failed to check its volumes: " + err.Error()
+		return "failed to check its volumes: " + err.Error(), 0
 	}
 
 	if r.waived() {
-		return ""
+		return "", 0
 	}
 
 	r.identity.NodeName = cmp.Or(nodeName, r.identity.NodeName)
@@ -50,7 +52,10 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 		ctrl.LoggerFrom(ctx).V(4).Info(message)
 	}
 
-	return r.obstacle(state, workload.ConnectStorage(ctx, cached, client.ObjectKeyFromObject(cluster)))
+	read := time.Now().Add(-state.Age())
+	obstacle = r.obstacle(state, workload.ConnectStorage(ctx, cached, client.ObjectKeyFromObject(cluster)))
+
+	return obstacle, expiry.Age(read, time.Now())
 }
 
 // reset holds the objects of the management cluster that one reset depends on.

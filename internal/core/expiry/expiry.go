@@ -12,6 +12,9 @@ import (
 // ten seconds for a dead member, and for the write that records the call.
 const Limit = 20 * time.Second
 
+// Recent is the age up to which a fact is reused for a decision that disrupts. An older one is read again first, so that most of Limit remains.
+const Recent = 2 * time.Second
+
 // ErrExpired means that a call was not made, and that its caller must read the facts again.
 var ErrExpired = fmt.Errorf("the safety check was more than %s old when the call was due, so Ichor checks again", Limit)
 

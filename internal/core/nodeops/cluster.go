@@ -25,6 +25,9 @@ type Cluster struct {
 	// ControlPlaneChanging is true while control-plane Machines are being added, removed or replaced.
 	ControlPlaneChanging bool
 
+	// FailedChanges is the result of rolloutwatch.TrackFailures.
+	FailedChanges FailedChanges
+
 	Timing Timing
 	Vitals Vitals
 

@@ -59,6 +59,9 @@ type Record struct {
 	// Readmissions counts how often the kubelet was restarted to make it run a static pod again that it had ended.
 	Readmissions int `json:"readmissions,omitempty"`
 
+	// Registrations counts how often the kubelet was restarted before the drain, to make it register its deleted Node again.
+	Registrations int `json:"registrations,omitempty"`
+
 	// Cordoned is true if urgent work has replaced work that had cordoned the Node.
 	Cordoned bool `json:"cordoned,omitempty"`
 
@@ -344,6 +347,9 @@ type Failure struct {
 
 	// NewImages is true if the work upgraded Kubernetes components.
 	NewImages bool `json:"newImages,omitempty"`
+
+	// From names the deleted Machine on which the work failed, if this one has taken the failure over.
+	From string `json:"from,omitempty"`
 
 	// KeepsImages is true if the node's Talos cannot remove an image.
 	KeepsImages bool `json:"keepsImages,omitempty"`

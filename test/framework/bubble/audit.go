@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
@@ -328,7 +329,8 @@ func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
 	}
 
 	endedByUser := (before.Abort || !machine.DeletionTimestamp.IsZero()) && (to == nodeops.StepRestore || to == nodeops.StepEnd)
-	a.Never(!endedByUser && !slices.Contains(steps.RulesOf(from).Next, to), "the table of steps has no transition from %s to %q", from, to)
+	withdrawn := after.Record.Message == expiry.ErrExpired.Error() && slices.Contains(steps.RulesOf(to).Next, from)
+	a.Never(!endedByUser && !withdrawn && !slices.Contains(steps.RulesOf(from).Next, to), "the table of steps has no transition from %s to %q", from, to)
 }
 
 func (a *audit) checkStart(name string, before *nodeops.State, record *nodeops.Record) {

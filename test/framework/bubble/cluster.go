@@ -154,6 +154,9 @@ type Cluster struct {
 	// writes counts the manager's updates and patches.
 	writes atomic.Int64
 
+	// managementDelay runs before the manager's requests to the management API that no cache serves.
+	managementDelay atomic.Pointer[func(context.Context)]
+
 	// breakpoint is where the executor is to wait for the test.
 	breakpoint atomic.Pointer[breakpoint]
 }

@@ -28,7 +28,7 @@ func (c *Cluster) ProtectMachines(api client.Client) {
 
 	c.reconciler = func(ctx context.Context, mgr ctrl.Manager, pool *talos.Pool) error {
 		reconciler := &evacuation.Reconciler{
-			Client: api, APIReader: api, ClusterCache: c.Network, Recorder: c.Audit,
+			Client: api, APIReader: c.withDelayedReads(api), ClusterCache: c.Network, Recorder: c.Audit,
 			Clock: clock.RealClock{}, HealthInterval: healthInterval, PollInterval: pollInterval,
 		}
 

@@ -171,7 +171,7 @@ func (*informers) IsWatchListSemanticsUnSupported() bool { return true }
 func (c *Cluster) StartManager() {
 	ctx, cancel := context.WithCancel(workload.WithDialer(c.Ctx, c.Network.dialFromManager))
 	caches := &informers{api: c.API, ctx: ctx}
-	api := interceptor.NewClient(c.API, interceptor.Funcs{
+	audited := interceptor.NewClient(c.API, interceptor.Funcs{
 		Patch: c.patchFromManager,
 		Create: func(ctx context.Context, api client.WithWatch, object client.Object, options ...client.CreateOption) error {
 			c.Audit.checkWrite(object)
@@ -185,6 +185,8 @@ func (c *Cluster) StartManager() {
 			return api.Update(ctx, object, options...)
 		},
 	})
+
+	api := c.withDelayedWrites(audited)
 
 	// The priority queue can deadlock when a busy manager stops; see package graceful. In a bubble, that stops the clock or fails the test.
 	controllers := ctrlconfig.Controller{SkipNameValidation: new(true), UsePriorityQueue: new(false)}
@@ -218,7 +220,7 @@ func (c *Cluster) StartManager() {
 func (c *Cluster) nodeOperations(_ context.Context, mgr ctrl.Manager, pool *talos.Pool) error {
 	api := mgr.GetClient()
 	reconciler := &nodeoperations.Reconciler{
-		Client: api, APIReader: api, Metadata: mgr.GetCache(), Recorder: c.Audit, Secrets: c.Keeper(), ClusterCache: c.Network, Talos: pool,
+		Client: api, APIReader: c.withDelayedReads(api), Metadata: mgr.GetCache(), Recorder: c.Audit, Secrets: c.Keeper(), ClusterCache: c.Network, Talos: pool,
 		Clock: clock.RealClock{}, HealthInterval: healthInterval, PollInterval: pollInterval, OperationTiming: Timing,
 	}
 

@@ -53,10 +53,18 @@ func (s Shape) RunSeeds(t *testing.T, run func(*Cluster, *rand.Rand)) {
 // EachSeed runs a subtest for each seed.
 func EachSeed(t *testing.T, run func(*testing.T, *rand.Rand)) {
 	t.Helper()
+	EachSeedInTurn(t, run)
+}
+
+// EachSeedInTurn is EachSeed for several sequences, which the seeds take in turn. Each gets at least one.
+func EachSeedInTurn(t *testing.T, runs ...func(*testing.T, *rand.Rand)) {
+	t.Helper()
 	t.Parallel()
 
-	for seed := max(*oneSeed, 1); seed <= cmp.Or(*oneSeed, *seeds); seed++ {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { run(t, rand.New(rand.NewPCG(seed, 0))) }) //nolint:gosec // The runs must be reproducible.
+	count := uint64(len(runs))
+
+	for seed := max(*oneSeed, 1); seed <= cmp.Or(*oneSeed, max(*seeds, count)); seed++ {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { runs[(seed-1)%count](t, rand.New(rand.NewPCG(seed, 0))) }) //nolint:gosec // The runs must be reproducible.
 	}
 }
 

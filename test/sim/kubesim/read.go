@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -107,6 +108,12 @@ func (s *Server) watch(w http.ResponseWriter, r *request) {
 		_ = encoder.Encode(map[string]any{"type": event, "object": object}) //nolint:errchkjson // The request's context ends when the client has gone.
 	}
 
+	// The watches of informers stay open, because resuming them every few virtual minutes would only cost CPU time.
+	var timeout <-chan time.Time
+	if seconds, _ := strconv.Atoi(r.URL.Query().Get("timeoutSeconds")); seconds > 0 && seconds < 60 {
+		timeout = time.After(time.Duration(seconds) * time.Second)
+	}
+
 	for revision := s.sendInitialEvents(r, selected, send); ; delay(latency) {
 		changes, next, err := s.since(r.kind.resource, revision)
 		if err != nil {
@@ -132,6 +139,8 @@ func (s *Server) watch(w http.ResponseWriter, r *request) {
 
 		select {
 		case <-next:
+		case <-timeout:
+			return
 		case <-r.Context().Done():
 			return
 		}

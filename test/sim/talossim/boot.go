@@ -71,6 +71,8 @@ type boot struct {
 	confirmed bool
 	// droppedFallback is set if that has removed a fallback.
 	droppedFallback atomic.Bool
+	// startedUpgrade is set once LifecycleService has started an installer.
+	startedUpgrade atomic.Bool
 
 	// api is nil until the node has a certificate. issuing orders the changes to it.
 	api     atomic.Pointer[apiSecrets]

@@ -122,6 +122,10 @@ func (s *machineService) Logs(request *machine.LogsRequest, stream machine.Machi
 		return stream.Send(&common.Data{Bytes: []byte(b.controllerLog())})
 	}
 
+	if request.GetId() == "machined" {
+		return stream.Send(&common.Data{Bytes: []byte(b.machinedLog())})
+	}
+
 	if request.GetDriver() != common.ContainerDriver_CRI || request.GetTailLines() == 0 {
 		return notSimulated("service logs and empty tails")
 	}

@@ -50,6 +50,7 @@ func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeReque
 			Response: &machine.LifecycleServiceInstallProgress_Message{Message: fmt.Sprintf(format, args...)},
 		})
 	}
+	b.startedUpgrade.Store(true)
 	say("running Talos installer %s", image.version)
 	code, refused := n.installUpgrade(b.ctx, image, b)
 	switch {
@@ -63,4 +64,13 @@ func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeReque
 	remark(stream.Context()).say("exit=%d", code)
 	send(&machine.LifecycleServiceInstallProgress{Response: &machine.LifecycleServiceInstallProgress_ExitCode{ExitCode: code}})
 	return nil
+}
+
+// machinedLog returns the lines of machined's log that concern upgrades. Source: Talos, internal/app/lifecycle.
+func (b *boot) machinedLog() string {
+	if !b.startedUpgrade.Load() {
+		return ""
+	}
+
+	return `INFO starting upgrade {"component": "machined"}` + "\n"
 }

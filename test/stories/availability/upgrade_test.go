@@ -92,7 +92,7 @@ func TestMachineDeletedMidwayDoesNotBlockTheUpgrade(t *testing.T) {
 	})
 }
 
-func TestNodeThatNeverReturnsBlocksTheUpgradeUntilItIsDeleted(t *testing.T) {
+func TestNodeThatNeverReturnsStopsTheUpgradeUntilARetryEvenIfItIsDeleted(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		c.Node("w1").SetFaults(talossim.Faults{BootHangs: ":" + bubble.TalosNext})
 		c.SetTalos("w", bubble.TalosNext)
@@ -102,6 +102,8 @@ func TestNodeThatNeverReturnsBlocksTheUpgradeUntilItIsDeleted(t *testing.T) {
 		c.Expect(c.Order()).To(HaveExactElements("w1"))
 
 		c.DeleteMachine("w1")
+		c.Stops("Machine w2: on Machine w1, which has been deleted: ", "the operation was stuck at step Reboot")
+		c.Retry()
 		c.Upgraded("w2")
 	})
 }

@@ -96,7 +96,7 @@ func TestRolloutStaysStoppedWhenTheFailedMachineIsDeleted(t *testing.T) {
 		c.RunTo("w2", nodeops.StepEnd)
 		c.DeleteMachine("w1")
 		c.RunUntil("w1 is gone", func() bool { return len(c.Machines()) == 2 })
-		c.Stops("Machine w2: failed to", "Machine w1 is unhealthy")
+		c.Stops("Machine w2: on Machine w1, which has been deleted: failed to", "Machine w1 is unhealthy")
 		c.StaysPut()
 		c.Expect(bubble.Count(c.Nodes("w"), bubble.Runs(bubble.SysctlMark))).To(BeZero())
 		c.DeletePatch("sysctl")

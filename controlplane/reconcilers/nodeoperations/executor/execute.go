@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
@@ -88,6 +90,7 @@ func (o actor) inBackground(ctx context.Context, decision steps.Decision) {
 
 // act performs a decision's action, and stores the state that follows its result.
 func (o actor) act(ctx context.Context, decision steps.Decision) error {
+	decided := o.facts.State
 	err := o.perform(ctx, decision)
 
 	// The task was canceled, or storing the state before the call failed. Either way, this reconcile must not write the state.
@@ -97,17 +100,24 @@ func (o actor) act(ctx context.Context, decision steps.Decision) error {
 
 	var result steps.Result
 	if err != nil {
-		result = steps.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err)}
+		result = steps.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err), Expired: errors.Is(err, expiry.ErrExpired)}
 	}
 
 	o.facts.Now, result.RevertedObjects = o.scope.Clock.Now(), o.revertedObjects
 
-	if saveErr := o.store.save(ctx, steps.After(*o.facts, decision, result)); saveErr != nil {
+	facts := *o.facts
+	if result.Expired { // the call was not made, so its record is withdrawn
+		facts.State = decided
+
+		ctrl.LoggerFrom(ctx).Info("The safety check expired before its call; checking again", "step", decided.Record.Step)
+	}
+
+	if saveErr := o.store.save(ctx, steps.After(facts, decision, result)); saveErr != nil {
 		return saveErr
 	}
 
 	// steps.After has handled the error. A call to the node that failed without a rejection is also returned, to delay the next attempt.
-	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected {
+	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected && !errors.Is(err, talos.ErrAlreadyExists) {
 		return err
 	}
 
@@ -162,7 +172,7 @@ func (o actor) dispatch(ctx context.Context, decision steps.Decision) error {
 	case steps.Undo:
 		return o.scope.Talos.Apply(ctx, name, o.facts.Node.Persistent)
 	case steps.Revert:
-		return o.scope.Talos.Apply(ctx, name, o.facts.Assessment.Config)
+		return o.scope.Talos.Revert(ctx, name, o.facts.Assessment.Config, o.checked())
 	case steps.EvictReplicas:
 		return o.inWorkload(ctx, o.evictReplicas)
 	case steps.Drain:
@@ -201,7 +211,7 @@ func (o actor) moveVIP(ctx context.Context, action steps.MoveVIP) error {
 		o.forwardLeadership(ctx)
 	}
 
-	return o.scope.Talos.MoveVIP(ctx, o.machine.Name)
+	return o.scope.Talos.MoveVIP(ctx, o.machine.Name, o.checked())
 }
 
 func (o actor) try(ctx context.Context, next nodeops.State, timeout time.Duration) error {
@@ -239,6 +249,8 @@ func (o actor) evictPods(ctx context.Context, live client.Client) error {
 		return errors.New(o.facts.Undrained)
 	case o.facts.Uncordoned:
 		return workload.Cordon(ctx, live, o.drain.Node.Name)
+	case o.drain.Storage && o.pending.Evicts(): // this takes the node's replicas offline
+		return objects.UnlessExpired(ctx, o.scope.Clock, o.checked(), func(ctx context.Context) error { return o.drain.Evict(ctx, o.pending) })
 	default:
 		return o.drain.Evict(ctx, o.pending)
 	}

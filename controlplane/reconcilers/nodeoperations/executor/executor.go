@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
@@ -56,6 +57,9 @@ type operation struct {
 
 	// polled is when the poll of the node began.
 	polled time.Time
+
+	// hasTask is true if a call of this manager still runs in the background.
+	hasTask bool
 
 	// lastKnown is the value that the Machine's LastKnownNodeAnnotation is to get, if any.
 	lastKnown string
@@ -105,6 +109,8 @@ func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result
 	if o.scope.Connection == nil || o.scope.Paused() {
 		return ctrl.Result{RequeueAfter: o.scope.PollInterval}, nil
 	}
+
+	o.hasTask = cancelTask != nil
 
 	if o.hasLightWork() { // nothing interrupts the node's connections, so the calls of this reconcile can share one
 		shared := *o.scope.Connection
@@ -225,3 +231,12 @@ func (o *operation) controlPlaneSpec() *controlplanev1.TalosControlPlaneSpec {
 }
 
 func (o *operation) nodeName() string { return o.scope.NodeName(o.machine) }
+
+// checked returns the time of the oldest fact of the safety check. It is zero for work that no rule applies to.
+func (o *operation) checked() time.Time {
+	if len(safety.Needs(o.facts.Disruption.ControlPlane, &o.facts.State.Record.Work)) == 0 {
+		return time.Time{}
+	}
+
+	return o.safety.Readings.Oldest()
+}

@@ -154,6 +154,8 @@ func (o observer) observeEtcdVersions(ctx context.Context) {
 		return
 	}
 
+	o.facts.EtcdPeers = nil
+
 	for machine, node := range o.safety.ControlPlanes {
 		versions := steps.EtcdVersions{Server: node.EtcdServer, Storage: node.EtcdStorage}
 		if machine == o.machine.Name {

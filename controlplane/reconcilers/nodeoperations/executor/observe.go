@@ -14,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/client-go/kubernetes"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -23,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
@@ -102,12 +104,7 @@ func (o observer) nextLastKnownNode(ctx context.Context) string {
 }
 
 func (o observer) observeStep(ctx context.Context, reads steps.Reads) {
-	if reads.Has(steps.ReadsDrain) && !o.facts.Disruption.Unused {
-		if err := o.observeDrain(ctx); err != nil {
-			o.drain = nil
-			o.facts.Undrained = err.Error()
-		}
-	}
+	o.observeDrainIfNeeded(ctx, reads)
 
 	if reads.Has(steps.ReadsCanary) && o.facts.Settings.Canary.Image != "" {
 		if err := o.canary.observeCanary(ctx); err != nil {
@@ -128,12 +125,12 @@ func (o observer) observeStep(ctx context.Context, reads steps.Reads) {
 	}
 }
 
-// observeInstaller finds out whether the installer still runs. It assumes so after an error, and at the start of the step, when the query could take
-// the lock that the install is about to need.
+// observeInstaller finds out whether the installer still runs. It assumes so after an error. It also does at the start of the step and during
+// its own call, when the query could take the lock that the install is about to need.
 func (o observer) observeInstaller(ctx context.Context) {
 	o.facts.Installing = true
 
-	if o.facts.Now.Sub(o.facts.State.Record.Since) > o.facts.Timing.Grace {
+	if !o.hasTask && o.facts.Now.Sub(o.facts.State.Record.Since) > o.facts.Timing.Grace {
 		installing, err := o.scope.Talos.Installing(ctx, o.machine.Name)
 		o.facts.Installing = installing || err != nil
 	}
@@ -216,6 +213,19 @@ func (o observer) interruptsNothing(holder *clusterv1.Machine, id string) bool {
 	return err == nil && (ended || runsWithoutReboot)
 }
 
+func (o observer) observeDrainIfNeeded(ctx context.Context, reads steps.Reads) {
+	if !reads.Has(steps.ReadsDrain) || o.facts.Disruption.Unused {
+		return
+	}
+
+	o.facts.Undrained, o.facts.Uncordoned, o.facts.NodeMissing = "", false, false
+
+	if err := o.observeDrain(ctx); err != nil {
+		o.drain = nil
+		o.facts.Undrained = err.Error()
+	}
+}
+
 // observeDrain prepares the drain, and finds out what it still waits for.
 func (o observer) observeDrain(ctx context.Context) error {
 	// Which pods must stay depends on where the manager can run.
@@ -229,9 +239,13 @@ func (o observer) observeDrain(ctx context.Context) error {
 	}
 
 	node, err := clientset.CoreV1().Nodes().Get(ctx, o.nodeName(), metav1.GetOptions{})
-	if apierrors.IsNotFound(err) && !o.machine.Status.NodeRef.IsDefined() {
+
+	switch {
+	case apierrors.IsNotFound(err) && !o.machine.Status.NodeRef.IsDefined():
 		return nil // a node that has never joined runs no pods
-	} else if err != nil {
+	case apierrors.IsNotFound(err):
+		return o.observeMissingNode(ctx, clientset)
+	case err != nil:
 		return err
 	}
 
@@ -265,6 +279,18 @@ func (o observer) observeDrain(ctx context.Context) error {
 	return err
 }
 
+// observeMissingNode finds out whether pods are still bound to a Node that has been deleted.
+func (o observer) observeMissingNode(ctx context.Context, clientset kubernetes.Interface) error {
+	o.facts.NodeMissing = true
+
+	pods, err := clientset.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + o.nodeName()})
+	if err == nil && len(pods.Items) > 0 {
+		o.facts.Undrained = "its Node has been deleted; waiting for Kubernetes to remove its pods"
+	}
+
+	return err
+}
+
 // hasNoRoute reports whether the manager's host lacks a route to every IP address of the Machine. Connecting a UDP socket sends no packet.
 func hasNoRoute(machine *clusterv1.Machine) bool {
 	var routed []bool
@@ -283,15 +309,34 @@ func hasNoRoute(machine *clusterv1.Machine) bool {
 	return len(routed) > 0 && !slices.Contains(routed, true)
 }
 
-// decide returns the next decision. If that would advance the operation on a cached storage state, it reads the storage live and decides again.
+// decide returns the next decision. If that would disrupt the node or advance the operation on facts that are cached or no longer recent, it reads
+// those again, and decides once more.
 func (o observer) decide(ctx context.Context) (steps.Decision, error) {
 	decision := steps.Next(*o.facts)
-	if !o.facts.NeedsFreshStorage(decision, o.pending.Evicts()) {
+
+	if !o.facts.NeedsFreshStorage(decision, o.pending.Evicts()) && !o.facts.Disrupts(decision, o.pending.Evicts()) {
 		return decision, nil
 	}
 
+	// A list of all Nodes is large, so only the last check gets it.
 	o.safety.Live = sets.New(safety.FactLonghorn)
-	err := o.observe(ctx)
+	if _, reboots := decision.Action.(steps.Reboot); reboots {
+		o.safety.Live.Insert(safety.FactWorkers)
+	}
 
-	return steps.Next(*o.facts), err
+	reads := o.facts.Reads()
+	if !slices.ContainsFunc(o.facts.Needs(reads), func(fact safety.Fact) bool { return !o.safety.Current(o.scope, fact) }) {
+		return decision, nil
+	}
+
+	if err := o.observeDisruption(ctx, reads); err != nil {
+		return decision, err
+	}
+
+	if now := o.scope.Clock.Now(); expiry.Age(o.facts.Now, now) > expiry.Recent {
+		o.facts.Now = now
+		o.observeDrainIfNeeded(ctx, reads)
+	}
+
+	return steps.Next(*o.facts), nil
 }

@@ -169,7 +169,7 @@ func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
 		return err
 	}
 
-	return o.scope.Talos.Install(ctx, o.machine.Name, next.Record.Work.Installer, o.store.once(next))
+	return o.scope.Talos.InstallUpgrade(ctx, o.machine.Name, next.Record.Work.Installer, next.Record.Work.Target.Version, o.store.once(next))
 }
 
 // neededImages returns the images of the work and, for a Talos upgrade, what the node needs to rejoin the cluster on the new version.

@@ -76,9 +76,9 @@ func (o stateStore) write(ctx context.Context, next nodeops.State) error {
 	return nil
 }
 
-// once returns the guard for a call that must not be repeated: the call is made only after the next state has been stored.
+// once returns the guard for a call that must not be repeated: the call is made only after the next state has been stored, and before its verdict expires.
 func (o stateStore) once(next nodeops.State) talos.Once {
-	return talos.Once{BootID: o.facts.Node.BootID, Claim: func(ctx context.Context) error {
+	return talos.Once{BootID: o.facts.Node.BootID, Checked: o.checked(), Claim: func(ctx context.Context) error {
 		return o.claim(ctx, next.At(next.Record.Step, o.scope.Clock.Now()))
 	}}
 }

@@ -118,13 +118,17 @@ func (s deletions) releaseDeletion(ctx context.Context, v *clusterView, gates []
 		return nil
 	}
 
+	checked := s.Clock.Now()
+
 	blocker := nodeops.Blocked(controlplanev1.OperationQueuedReason, "Machine %s must finish first", awaited)
 	if awaited == "" {
 		blocker = checkGates(ctx, s.Scope, gates)
 	}
 
 	if !blocker.Blocks() {
-		return s.setDeletionHook(ctx, v.objects[next], controlplanev1.GatesHookAnnotation, false)
+		return objects.UnlessExpired(ctx, s.Clock, checked, func(ctx context.Context) error {
+			return s.setDeletionHook(ctx, v.objects[next], controlplanev1.GatesHookAnnotation, false)
+		})
 	}
 
 	for i := range v.Machines {

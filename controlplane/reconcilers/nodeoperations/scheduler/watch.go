@@ -14,6 +14,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -45,6 +46,11 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 	v.Timing = s.OperationTiming
 	v.Revision = s.Revision
 	v.Insist = s.TCP.Annotations[controlplanev1.InsistAnnotation]
+
+	if err := s.trackFailures(ctx, v); err != nil {
+		return err
+	}
+
 	v.Vitals = s.readVitals(ctx, v)
 	v.Now = s.Clock.Now()
 	v.Verdict = rolloutwatch.Watch(v.Cluster, before.Symptoms)
@@ -67,6 +73,16 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 	}
 
 	return s.storeFailure(ctx, v)
+}
+
+// trackFailures keeps a copy of each failure outside its Machine, which may be deleted at any time.
+func (s watcher) trackFailures(ctx context.Context, v *clusterView) error {
+	return disruption.UpdateFailedChanges(ctx, s.Client, s.Cluster, func(stored nodeops.FailedChanges) nodeops.FailedChanges {
+		v.FailedChanges = stored
+		v.FailedChanges = rolloutwatch.TrackFailures(&v.Cluster)
+
+		return v.FailedChanges
+	})
 }
 
 // watchInterval is when the next pass is due at the latest. It is shorter while a rollout is watched, or a symptom may yet turn out to last.

@@ -26,7 +26,7 @@ import (
 )
 
 // reader sets the value of one fact in Safety. An error leaves the fact unread, which blocks its rules. The Reading is that of a live read
-// that begins now: change it only if the fact is off, or comes from a cache.
+// that begins now: change it only if the fact is off, cached or more recent.
 type reader struct {
 	fact safety.Fact
 	read func(*Safety, context.Context, *Scope, *safety.Reading) error
@@ -56,7 +56,7 @@ func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Rea
 		r.Longhorn = s.storage().Cached(ctx, policy.Namespace)
 	}
 
-	reading.Cached = r.Longhorn.Cached()
+	reading.Time, reading.Cached = s.Clock.Now().Add(-r.Longhorn.Age()), r.Longhorn.Cached()
 
 	// The steps that wait for Longhorn report its state, so that state must not blame Longhorn either.
 	if reason, _ := r.Longhorn.Unavailable(); reason == storage.ReasonUnreadable && !s.workloadResponds(ctx) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -28,9 +27,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
-
-// Recent is how long a fact is reused within one reconcile.
-const Recent = 2 * time.Second
 
 var errUnreachable = errors.New("the workload cluster's API server is unreachable")
 
@@ -85,7 +81,7 @@ func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error
 func (r *Safety) Current(s *Scope, fact safety.Fact) bool {
 	reading, tried := r.Readings[fact]
 	needsLiveRead := reading.Cached && r.Live.Has(fact)
-	aged := reading.State == safety.Read && expiry.Age(reading.Time, s.Clock.Now()) > Recent
+	aged := reading.State == safety.Read && expiry.Age(reading.Time, s.Clock.Now()) > expiry.Recent
 
 	return tried && !needsLiveRead && !aged
 }

@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -53,6 +54,17 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 		retried, notes = append(retried, name), append(notes, whatRetryDoes(consent.HostOf(m), state)...)
 	}
 
+	if host == "" {
+		deleted, err := c.retryDeleted(ctx)
+		if err != nil {
+			return "", err
+		}
+
+		if len(retried) == 0 && len(deleted) > 0 {
+			return "Ended the failure of the deleted Machine " + prose.Names(deleted), nil
+		}
+	}
+
 	if len(retried) == 0 {
 		return "No failed or postponed operation is left to retry", nil
 	}
@@ -60,6 +72,26 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 	slices.Sort(notes)
 
 	return strings.Join(append([]string{"Requested a retry on " + prose.Names(retried)}, slices.Compact(notes)...), "\n"), nil
+}
+
+// retryDeleted removes the failures that deleted Machines have left behind, and returns their names.
+func (c *Cluster) retryDeleted(ctx context.Context) (deleted []string, _ error) {
+	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+		return disruption.UpdateFailedChanges(ctx, c.Client, c.Cluster, func(changes nodeops.FailedChanges) nodeops.FailedChanges {
+			deleted = nil
+
+			for machine, change := range changes {
+				if change.Departed {
+					deleted = append(deleted, machine)
+					delete(changes, machine)
+				}
+			}
+
+			return changes
+		})
+	})
+
+	return slices.Sorted(slices.Values(deleted)), err
 }
 
 func (c *Cluster) retry(ctx context.Context, m *clusterv1.Machine, reboots bool) error {

@@ -54,6 +54,9 @@ type Check struct {
 	// Ended is true for a static pod that the kubelet admits again only when it starts.
 	Ended bool
 
+	// Unregistered is true for a missing Node, which the kubelet also registers only when it starts.
+	Unregistered bool
+
 	// Skipped is why a check that applies could not run. Such a check has no Problem.
 	Skipped string
 

@@ -136,7 +136,7 @@ func (k Kubernetes) nodeCheck(bootID string) Check {
 
 	switch {
 	case k.Node == nil:
-		check.Problem = "its kubelet has not registered a Node"
+		check.Problem, check.Unregistered = "its kubelet has not registered a Node", true
 	case k.Node.Status.NodeInfo.BootID != bootID:
 		check.Problem = "its kubelet has not reported since the reboot"
 	case !NodeReady(k.Node):

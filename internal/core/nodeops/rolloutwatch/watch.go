@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
 // RolloutGap is how long a rollout can pause and still continue as one unit.
@@ -16,7 +15,7 @@ const RolloutGap = time.Hour
 
 // Verdict is what Watch has decided for a cluster. The zero value decides nothing.
 type Verdict struct {
-	// BlamedMachine names the Machine on which Failure is to be stored. That starts taking a rollout back.
+	// BlamedMachine names the Machine on which Failure is to be stored. That stops a rollout, and may start taking it back.
 	BlamedMachine string
 	Failure       nodeops.Failure
 
@@ -111,7 +110,7 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	w.EndpointFails = cluster.Vitals.Endpoint != ""
 	w.Vitals.APIServers = cluster.Vitals.APIServers.Given(w.EndpointFails)
 	w.Offline = cluster.Vitals.NoResponse && cluster.SoleControlPlane() == nil
-	w.Insisted = cluster.Insist != "" && cluster.Insist == cluster.Revision
+	w.Insisted = insisted(&cluster)
 
 	for i := range w.Machines {
 		w.indexRecent(&w.Machines[i].State.History.Trial)
@@ -125,8 +124,9 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 
 	w.observe(before)
 
+	w.inheritFailure()
+
 	if !w.Insisted {
-		w.inheritFailures()
 		w.evaluate()
 		w.evaluateInvestigations()
 	}
@@ -139,6 +139,9 @@ func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 
 	return w.Verdict
 }
+
+// insisted reports whether the user insists on the desired configs.
+func insisted(c *nodeops.Cluster) bool { return c.Insist != "" && c.Insist == c.Revision }
 
 // onTrial reports whether the Machine has a config change that the user has not edited or removed since.
 func onTrial(m *nodeops.Machine) bool {
@@ -215,31 +218,6 @@ func (w *watcher) indexFailure(m *nodeops.Machine) {
 
 	if trial.Reverts && len(trial.Failing) == 0 {
 		w.revertFailed = trial.Time
-	}
-}
-
-// inheritFailures moves the failure of a Machine that is being deleted to another one of its rollout, so that the rollout stays stopped.
-func (w *watcher) inheritFailures() {
-	for i := range w.Machines {
-		deleted := &w.Machines[i]
-		failure := deleted.State.Failure
-
-		if !deleted.Deleting || failure.Rollout == "" || w.FailedRollouts[failure.Rollout] {
-			continue
-		}
-
-		successor := slices.IndexFunc(w.Machines, func(m nodeops.Machine) bool { return onTrial(&m) && m.State.History.Trial.Rollout == failure.Rollout })
-		if successor < 0 {
-			continue
-		}
-
-		failure.Goal = w.Machines[successor].State.History.Trial.Goal
-		failure.Check, failure.Workload, failure.Retest = health.CheckTalos, nodeops.Workload{}, nodeops.Retest{}
-		w.BlamedMachine = w.Machines[successor].Name
-		w.Failure = failure
-		w.FailedRollouts[failure.Rollout] = true
-
-		return
 	}
 }
 

@@ -2,7 +2,11 @@
 
 package safety
 
-import "time"
+import (
+	"time"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+)
 
 // State is how much is known about a Fact.
 type State int
@@ -22,7 +26,7 @@ const (
 type Reading struct {
 	State State
 
-	// Time is when the read began. The value includes every change before it, unless Cached is true.
+	// The value includes every change before Time, unless Cached is true.
 	Time   time.Time
 	Cached bool
 
@@ -33,13 +37,13 @@ type Reading struct {
 // Readings holds the Reading of each Fact. A missing one is Unread.
 type Readings map[Fact]Reading
 
-// Oldest returns the time of the oldest fact that is read, or else the given time.
-func (r Readings) Oldest(latest time.Time) time.Time {
+// Oldest returns the time of the oldest fact that is read, or zero if none is.
+func (r Readings) Oldest() (oldest time.Time) {
 	for _, reading := range r {
-		if reading.State == Read && reading.Time.Before(latest) {
-			latest = reading.Time
+		if reading.State == Read {
+			oldest = nodeops.Earliest(oldest, reading.Time)
 		}
 	}
 
-	return latest
+	return oldest
 }

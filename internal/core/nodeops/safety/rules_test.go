@@ -105,5 +105,5 @@ func TestVerdictIsAsOldAsItsOldestFactThatIsRead(t *testing.T) {
 		safety.FactWorkers:      {Problem: "unreachable"},
 	}
 
-	NewWithT(t).Expect(readings.Oldest(now)).To(Equal(now.Add(-time.Minute)))
+	NewWithT(t).Expect(readings.Oldest()).To(Equal(now.Add(-time.Minute)))
 }

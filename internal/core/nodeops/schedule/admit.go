@@ -197,6 +197,11 @@ func newScheduler(input *Input) *scheduler {
 		m := &s.Machines[i]
 		m.Assessment.Work.SetUrgent(s.Verdict.Orders[m.Name].Urgent)
 
+		// The Machine does not show this failure yet.
+		if m.Name == s.Verdict.BlamedMachine && s.Verdict.Failure.From != "" {
+			m.State.Failure = s.Verdict.Failure
+		}
+
 		for _, signature := range m.State.History.Verified {
 			s.verified[signature] = true
 

@@ -347,7 +347,7 @@ func (p Plan) WithHealth(c *Input) Plan {
 		slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
 
 	p.WatchedUntil = c.Verdict.WatchEnds
-	p.Warnings = append(p.Warnings, revertedObjects(c).Sentences()...)
+	p.Warnings = slices.Concat(newMachineWarnings(c), p.Warnings, revertedObjects(c).Sentences())
 
 	var aftermath []string
 

@@ -29,7 +29,7 @@ type (
 	// runs in etcd and favors a leader that its peers cannot reach.
 	MoveVIP struct{ WithLeadership bool }
 
-	// RestartKubelet restarts the kubelet, so that it starts the static pods that it has rejected.
+	// RestartKubelet restarts the kubelet, so that it registers its Node again, and starts the static pods that it has rejected.
 	RestartKubelet struct{}
 
 	// DropFallback keeps Talos from booting the previous image by itself.

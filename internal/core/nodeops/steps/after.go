@@ -15,13 +15,16 @@ type Result struct {
 	// Permanent is true if the node would reject the call again.
 	Permanent bool
 
+	// Expired is true if the call was not made, because its facts were too old by then.
+	Expired bool
+
 	// RevertedObjects is what SyncManifests has done about an undone change, even if it failed afterwards.
 	RevertedObjects nodeops.RevertedObjects
 }
 
 // After returns the state to store once the executor has performed d.Action. o.State is the state that is stored on the Machine now, and d.State is
 // the state that Next proposed with the action. They differ unless the executor stored d.State before the call, as it does for an action that must
-// not be repeated.
+// not be repeated. If the result is Expired, o.State must be the state from before that.
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
 	manifests := &d.State.History.Trial.Manifests
@@ -31,13 +34,28 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 		return completeIfEnded(&o, &previous, afterSuccess(&o, d))
 	}
 
+	if result.Expired {
+		return completeIfEnded(&o, &previous, afterExpiry(&o, result.Error))
+	}
+
 	return completeIfEnded(&o, &previous, afterFailure(&o, d, result))
+}
+
+// afterExpiry stays at the step that decided on the call, which then checks again. The step's deadline ends a series of such attempts.
+func afterExpiry(o *Operation, problem string) nodeops.State {
+	waiting := o.wait("%s", problem)
+	if overdue := enforceDeadline(o, waiting); overdue.Action == nil {
+		return overdue.State
+	}
+
+	return waiting.State // the rollback that is due is decided again
 }
 
 // afterFailure handles the failures that a specific action treats in its own way, and leaves all others to retryUntilDeadline.
 func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	// MoveVIP and RestartKubelet may have restarted the kubelet although the call failed, so the attempt counts toward their limits.
 	o.State.Record.Handovers, o.State.Record.Readmissions = d.State.Record.Handovers, d.State.Record.Readmissions
+	o.State.Record.Registrations = d.State.Record.Registrations
 
 	switch {
 	case actionIs[SyncManifests](d.Action):

@@ -3,6 +3,8 @@
 package steps
 
 import (
+	"time"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -60,12 +62,33 @@ func evictStep(o *Operation) Decision {
 // drainStep cordons the Node and evicts its pods until none is left to wait for.
 func drainStep(o *Operation) Decision {
 	switch {
+	case o.NodeMissing:
+		return registerNode(o)
 	case o.Uncordoned:
 		return Decision{o.State.At(nodeops.StepDrain, o.Now), Drain{}} // the drain counts from the cordon
 	case podsRemain(o):
 		return evictPods(o)
 	default:
 		return store(o.State.At(nodeops.StepStopStorage, o.Now))
+	}
+}
+
+// registerNode restarts the kubelet of a node whose Node has been deleted, because a kubelet registers only when it starts. If that does not help,
+// the operation goes on once Kubernetes has removed the Node's pods, which leaves nothing to drain.
+func registerNode(o *Operation) Decision {
+	s := o.State.WithMessage("its Node has been deleted; restarting the kubelet, so that it registers again")
+
+	switch due := o.elapsed() >= time.Duration(s.Record.Registrations)*o.Timing.Stability; {
+	case !due:
+		return store(s)
+	case s.Record.Registrations < maxKubeletRestarts:
+		s.Record.Registrations++
+
+		return Decision{s, RestartKubelet{}}
+	case podsRemain(o):
+		return o.wait("%s", o.Undrained)
+	default:
+		return store(s.At(nodeops.StepStopStorage, o.Now))
 	}
 }
 
@@ -86,7 +109,7 @@ func evictPods(o *Operation) Decision {
 // stopStorageStep evicts Longhorn's pods as long as it is safe to take the node's replicas offline, and then starts the install or the reboot.
 func stopStorageStep(o *Operation) Decision {
 	switch {
-	case o.Uncordoned:
+	case o.Uncordoned, o.NodeMissing && podsRemain(o):
 		return store(o.State.At(nodeops.StepDrain, o.Now)) // workloads may have returned
 	case o.whyUnsafe() != "":
 		return awaitSafety(o)

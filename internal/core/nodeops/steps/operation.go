@@ -80,6 +80,9 @@ type Operation struct {
 	Undrained  string
 	Uncordoned bool
 
+	// NodeMissing is true if the Node has been deleted. Undrained then describes the pods that are still bound to it.
+	NodeMissing bool
+
 	// Installing is true until the installer is known to have ended.
 	Installing bool
 
@@ -180,6 +183,18 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	advances := decision.State.Record.Step != step
 
 	return advances || actionIs[Drain](decision.Action) && evictsPods
+}
+
+// Disrupts reports whether the decision's action rests on the safety rules, and so needs recent facts. evictsPods is as in NeedsFreshStorage.
+func (o *Operation) Disrupts(decision Decision, evictsPods bool) bool {
+	switch any(decision.Action).(type) {
+	case Install, Reboot, RebootAgain, Rollback, Try, MoveVIP, Revert:
+		return true
+	case Drain:
+		return evictsPods && o.State.Record.Step == nodeops.StepStopStorage
+	default:
+		return false
+	}
 }
 
 // whyUnknown returns why the node or its desired state could not be read, or "" if both are known.

@@ -49,6 +49,7 @@ type Rules struct {
 	Overdue  Consequence
 
 	// Next are the steps that may follow. Deleting the Machine or aborting the operation can also lead to StepRestore or StepEnd.
+	// If a call was recorded but not made, because its verdict had expired, the operation returns to the step before.
 	Next []nodeops.Step
 }
 
@@ -104,7 +105,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepDrain, nodeops.StepRestore},
 }, {
 	Step: nodeops.StepDrain, run: drainStep,
-	Purpose:    "Cordon the Node, evict its workloads, and wait until their volumes detach.",
+	Purpose:    "Cordon the Node, evict its workloads, and wait until their volumes detach. If the Node has been deleted, first restart the kubelet, which registers it again.",
 	Reads:      ReadsStorage | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainTimeout, Overdue: drainUndone,
@@ -333,6 +334,10 @@ var (
 		checksRules := o.State.Record.Step != nodeops.StepDrain
 		if o.whyUnknown() != "" || checksRules && o.whyUnsafe() != "" {
 			return o.postpone("the drain was canceled: %s", cause)
+		}
+
+		if o.NodeMissing {
+			return backOff(o, "its Node has been deleted, and its kubelet has not registered it again; check %s", prose.Talosctl(o.Node.Address, "logs", "kubelet"))
 		}
 
 		return backOff(o, "the drain timed out after %s and was canceled: %s. Fix the cause, or set drain.skipSelectors or drain.timeoutSeconds",

@@ -199,16 +199,21 @@ func recoverStep(o *Operation) Decision {
 	}
 }
 
-// maxKubeletRestarts is how often one operation restarts the kubelet for a static pod.
+// maxKubeletRestarts is how often one operation restarts the kubelet for one purpose.
 const maxKubeletRestarts = 3
 
 // restartKubeletIfPodEnded restarts the kubelet, a few times, if it has rejected a static pod. A starting kubelet admits pods by its Node's status,
-// which may still have the allocatable resources of the harmful config, and it never looks at a rejected pod again.
+// which may still have the allocatable resources of the harmful config, and it never looks at a rejected pod again. The same goes for a Node that was
+// deleted during the operation.
 func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 	attempt := s.Record.Readmissions + 1
 	due := attempt <= maxKubeletRestarts && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
 
-	if !due || !slices.ContainsFunc(o.Health, func(check health.Check) bool { return check.Ended }) {
+	needsRestart := func(check health.Check) bool {
+		return check.Ended || check.Unregistered && !slices.Contains(s.Record.Before.Failing, check.Name)
+	}
+
+	if !due || !slices.ContainsFunc(o.Health, needsRestart) {
 		return store(s)
 	}
 

@@ -24,6 +24,9 @@ type Objects struct {
 	// ReadAt is when a live read began. It is zero for a dump and for cached objects.
 	ReadAt time.Time
 
+	// Age is how far the objects may have lagged behind the cluster when a live read ended.
+	Age time.Duration
+
 	// CachedAt is when cached objects were taken from their watches.
 	CachedAt time.Time
 

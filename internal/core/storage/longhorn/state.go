@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -15,6 +16,8 @@ import (
 
 // State is an indexed snapshot of a cluster's Nodes and Longhorn objects. It is immutable and safe for concurrent use.
 type State struct {
+	age time.Duration
+
 	// reason and detail are set if there are no objects to evaluate.
 	reason storage.Reason
 	detail string
@@ -104,7 +107,7 @@ func UnknownVersion(found string) *State {
 // NewState indexes objects, which must not be modified afterwards.
 func NewState(objects *Objects) *State {
 	s := &State{
-		namespace: objects.Namespace, cached: objects.Cached, dump: objects.Dump,
+		namespace: objects.Namespace, cached: objects.Cached, age: objects.Age, dump: objects.Dump,
 		settings: newSettings(objects.Settings), kubernetesNodes: len(objects.KubernetesNodes),
 		hosts: map[string]*host{}, diskByID: map[string]*disk{}, lostDisks: map[string]*lostDisk{},
 		images: map[string]*BackingImage{}, cloneSources: map[string]bool{},
@@ -148,6 +151,9 @@ func (s *State) Unavailable() (reason storage.Reason, message string) { return s
 
 // Cached reports whether the state may lag behind the cluster. Such a state must not permit a disruption.
 func (s *State) Cached() bool { return s.cached }
+
+// Age is Objects.Age. It is zero unless Longhorn is installed, and was read live.
+func (s *State) Age() time.Duration { return s.age }
 
 // Namespace returns the namespace in which Longhorn was found.
 func (s *State) Namespace() string { return s.namespace }

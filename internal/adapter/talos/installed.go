@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// An install keeps the default boot entry, and deletes the other. So it deletes the running image if an earlier one has changed the default.
+// Talos has no call for that state, and does not reload its fallback tag after an install. It shows it in two places.
+
+// earlierInstall is what a node shows of an install that it has not booted.
+type earlierInstall struct {
+	// logged is true if an installer was started in this boot.
+	logged bool
+
+	// release is the version of sd-boot's default entry, if that differs from the running one.
+	release string
+}
+
+// readEarlierInstall ignores what the node does not have, such as the firmware's variables on a node with GRUB.
+func (s *session) readEarlierInstall(ctx context.Context) (found earlierInstall, _ error) {
+	var log strings.Builder
+
+	// Source: Talos, internal/app/lifecycle. The log is a ring buffer, so it loses the line after some hours.
+	err := s.query(ctx, func(ctx context.Context) error {
+		stream, err := s.conn.machine.Logs(ctx, &machineapi.LogsRequest{Namespace: constants.SystemContainerdNamespace, Id: "machined", TailLines: -1})
+		if err != nil {
+			return err
+		}
+
+		return receive(&log, stream)
+	})
+	if err != nil && !Rejected(err) {
+		return found, err
+	}
+
+	found.logged = strings.Contains(log.String(), "starting upgrade")
+
+	_, release, err := s.sdBootEntry(ctx)
+	if _, invalid := version.ParseTalos(release); invalid == nil && release != s.facts.version {
+		found.release = release
+	}
+
+	if Rejected(err) {
+		return found, nil
+	}
+
+	return found, err
+}
+
+// obstacle returns why the target version must not be installed now, or nil.
+func (e earlierInstall) obstacle(s *session, target string) error {
+	switch {
+	case e.release != "" && e.release != target:
+		return &nodeError{ErrPrecondition, fmt.Sprintf("the node's default boot entry is Talos %s, so an install would delete the running image. "+
+			"A retry first boots that entry; to keep the running image instead, first run %s", e.release, prose.Talosctl(s.route.host(), "rollback"))}
+	case e.release != "", e.logged:
+		return &nodeError{ErrAlreadyExists, "an image was already installed for the next boot, so Ichor does not install again before that"}
+	default:
+		return nil
+	}
+}

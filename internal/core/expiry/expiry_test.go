@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package expiry_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/expiry"
+)
+
+func TestVerdictHoldsUpToTheLimitAndNotWithoutATime(t *testing.T) {
+	g, read := NewWithT(t), time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
+
+	g.Expect(expiry.Check(read, read.Add(20*time.Second))).To(Succeed())
+	g.Expect(expiry.Check(read, read.Add(20*time.Second+time.Millisecond))).To(MatchError(expiry.ErrExpired))
+	g.Expect(expiry.Check(time.Time{}, read)).To(MatchError(expiry.ErrExpired))
+}

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rolloutwatch
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// A failure outlives its Machine. TrackFailures keeps a copy of it, and Watch stores that on the Machine that would get the change next. From
+// there, a retry or an edit ends it like any other.
+
+// TrackFailures returns the cluster's FailedChanges, brought up to date with its Machines.
+func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
+	tracked := nodeops.FailedChanges{}
+	gone := maps.Clone(c.FailedChanges)
+
+	for i := range c.Machines {
+		m := &c.Machines[i]
+
+		// A new Machine can have the name of one that is gone.
+		if m.Deleting || !gone[m.Name].Departed {
+			delete(gone, m.Name)
+		}
+
+		if change, failed := failedChangeOf(c, m); failed {
+			tracked[m.Name] = change
+		}
+	}
+
+	for name, change := range gone {
+		_, failedAgain := tracked[name]
+		if change = departed(c, change); !failedAgain && !ended(c, &change) {
+			tracked[name] = change
+		}
+	}
+
+	return tracked
+}
+
+// failedChangeOf returns the change that has failed on a Machine that exists.
+func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedChange, failed bool) {
+	known, wasKnown := c.FailedChanges[m.Name]
+	failure, stuck := failureOf(m)
+
+	switch {
+	case m.Deleting && wasKnown && (known.Stuck || failure.Kind != ""): // the deletion ends a stuck operation without a failure
+		return departed(c, known), true
+	case failure.Kind == "", m.Assessment.Supersedes(failure.Kind, failure.Goal) && !m.Deleting:
+		return known, false
+	}
+
+	// An unreachable node cannot tell whether its change is still desired, so the other Machines' goals may already be those of an edit.
+	sameChange := wasKnown && known.Failure.Kind == failure.Kind && known.Failure.Goal == failure.Goal
+	if !sameChange || m.Assessment.Goals[failure.Kind] == failure.Goal {
+		known = nodeops.FailedChange{Goals: goalsOf(c, failure), Revision: c.Revision}
+	}
+
+	known.Failure, known.Stuck = failure, stuck
+
+	if failure.Kind == nodeops.KindUpgrade {
+		known.Target = cmp.Or(known.Target, m.State.Record.Work.Target, m.Assessment.Target)
+	}
+
+	if m.Deleting {
+		return departed(c, known), true
+	}
+
+	return known, true
+}
+
+// stepsWithChange are those in which a node that is stuck has got the new image or config.
+var stepsWithChange = []nodeops.Step{
+	nodeops.StepReboot, nodeops.StepVerify, nodeops.StepRollback, nodeops.StepRebootAgain, nodeops.StepUndo, nodeops.StepRecover, nodeops.StepHeal, nodeops.StepCanaryAfter,
+}
+
+// failureOf returns the failure of an image or a config on a Machine, or the zero value. A failed reboot concerns only its own node,
+// and so may the loss of a worker that its provider can reclaim.
+func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
+	record := &m.State.Record
+	mayBeReclaimed := m.Interruptible || m.State.History.Trial.MayBeReclaimed()
+
+	switch {
+	case m.State.Failed() && m.State.Failure.Kind != nodeops.KindReboot:
+		return m.State.Failure, false
+	case record.Stuck && !mayBeReclaimed && record.Work.Kind != nodeops.KindReboot && slices.Contains(stepsWithChange, record.Step):
+		return m.State.WithFailure("failed to %s: the operation was stuck at step %s", record.Work.Summary, record.Step).Failure, true
+	default:
+		return nodeops.Failure{}, false
+	}
+}
+
+func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []string {
+	goals := []string{failure.Goal}
+
+	for i := range c.Machines {
+		if goal, known := c.Machines[i].Assessment.Goals[failure.Kind]; known {
+			goals = append(goals, goal)
+		}
+	}
+
+	return slices.Compact(slices.Sorted(slices.Values(goals)))
+}
+
+// departed updates the change of a Machine that is being deleted or gone. Once the user insists on it, nothing is left to hand over.
+func departed(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
+	change.Departed = true
+	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || insisted(c) && change.Failure.Rollout != ""
+
+	return change
+}
+
+// ended reports whether the user has retried or edited the change of a Machine that is gone.
+func ended(c *nodeops.Cluster, change *nodeops.FailedChange) bool {
+	if change.HandedOver {
+		return !change.HeldIn(c.Machines)
+	}
+
+	mayStillWantIt := func(m nodeops.Machine) bool {
+		goal, known := m.Assessment.Goals[change.Failure.Kind]
+
+		return !m.Deleting && (!known || goal == change.Failure.Goal)
+	}
+
+	return change.Revision != c.Revision && successorOf(c, change) == nil && !slices.ContainsFunc(c.Machines, mayStillWantIt)
+}
+
+// successorOf returns a Machine that has the change and must take it back, or else one that is waiting to get it, or nil.
+func successorOf(c *nodeops.Cluster, change *nodeops.FailedChange) *nodeops.Machine {
+	var waiting *nodeops.Machine
+
+	for i := range c.Machines {
+		m := &c.Machines[i]
+
+		switch {
+		case hasRolloutOf(m, change):
+			return m
+		case waiting == nil && !m.Deleting && !m.Leased && change.Covers(m.Work().Kind, m.Work().Goal):
+			waiting = m
+		}
+	}
+
+	return waiting
+}
+
+func hasRolloutOf(m *nodeops.Machine, change *nodeops.FailedChange) bool {
+	return onTrial(m) && m.State.History.Trial.Rollout == change.Failure.Rollout
+}
+
+// inheritFailure moves the failure of a Machine that is being deleted or gone to another one, so that the rollout stays stopped.
+func (w *watcher) inheritFailure() {
+	for _, name := range slices.Sorted(maps.Keys(w.FailedChanges)) {
+		change := w.FailedChanges[name]
+		if !change.Departed || change.HandedOver {
+			continue
+		}
+
+		successor := successorOf(w.Cluster, &change)
+		if successor == nil {
+			continue
+		}
+
+		w.BlamedMachine, w.Failure = successor.Name, inherited(name, &change, successor)
+
+		if w.Failure.Rollout != "" {
+			w.FailedRollouts[w.Failure.Rollout] = true
+		}
+
+		return
+	}
+}
+
+// inherited returns the failure of a change as the successor of its Machine stores it.
+func inherited(machine string, change *nodeops.FailedChange, successor *nodeops.Machine) nodeops.Failure {
+	failure := change.Failure
+	failure.Goal, failure.Check, failure.Workload, failure.Retest = successor.Work().Goal, "", nodeops.Workload{}, nodeops.Retest{}
+
+	if hasRolloutOf(successor, change) {
+		failure.Goal, failure.Check = successor.State.History.Trial.Goal, health.CheckTalos
+	}
+
+	if failure.From == "" {
+		failure.From, failure.Message = machine, prose.Shorten(fmt.Sprintf("on Machine %s, which has been deleted: %s", machine, failure.Message))
+	}
+
+	return failure
+}

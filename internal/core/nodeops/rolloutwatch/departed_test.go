@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package rolloutwatch_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+)
+
+// wanting returns a worker that is waiting for the config with a goal.
+func wanting(name, goal string) nodeops.Machine {
+	return nodeops.Machine{Name: name, Assessment: nodeops.Assessment{
+		Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: goal}, Goals: map[nodeops.Kind]string{nodeops.KindConfig: goal},
+	}}
+}
+
+// pass is one pass of the scheduler over some Machines. It returns the one that inherits a failure.
+func pass(c *nodeops.Cluster, machines ...nodeops.Machine) (successor string) {
+	c.Machines = machines
+	c.FailedChanges = rolloutwatch.TrackFailures(c)
+
+	return rolloutwatch.Watch(*c, nil).BlamedMachine
+}
+
+func TestOnlyAFailedImageOrConfigOutlivesItsMachine(t *testing.T) {
+	stuckAt := func(step nodeops.Step) nodeops.State {
+		return nodeops.State{Record: nodeops.Record{ID: "id", Work: wanting("", "a").Assessment.Work, Step: step, Stuck: true}}
+	}
+
+	for name, test := range map[string]struct {
+		state         nodeops.State
+		interruptible bool
+		successor     string
+	}{
+		"a failed config":          {state: nodeops.State{Failure: nodeops.Failure{Kind: nodeops.KindConfig, Goal: "a"}}, successor: "w2"},
+		"one that has been edited": {state: nodeops.State{Failure: nodeops.Failure{Kind: nodeops.KindConfig, Goal: "earlier"}}},
+		"a failed reboot":          {state: nodeops.State{Failure: nodeops.Failure{Kind: nodeops.KindReboot, Goal: "a"}}},
+		"stuck with the change":    {state: stuckAt(nodeops.StepReboot), successor: "w2"},
+		"stuck before the change":  {state: stuckAt(nodeops.StepEvict)},
+		"perhaps reclaimed":        {state: stuckAt(nodeops.StepReboot), interruptible: true},
+	} {
+		c, failed := &nodeops.Cluster{Now: now}, wanting("w1", "a")
+		failed.State, failed.Interruptible = test.state, test.interruptible
+
+		NewWithT(t).Expect(pass(c, failed, wanting("w2", "b"))).To(BeEmpty(), name)
+		NewWithT(t).Expect(pass(c, wanting("w2", "b"))).To(Equal(test.successor), name)
+	}
+}
+
+func TestFailureOfADeletedMachineEndsOnlyWithARetryOrAnEdit(t *testing.T) {
+	g, failed := NewWithT(t), wanting("w1", "a")
+	failed.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "a"}
+
+	afterFailure := func() *nodeops.Cluster {
+		c := &nodeops.Cluster{Now: now}
+		pass(c, failed, wanting("w2", "b"))
+
+		return c
+	}
+
+	c := afterFailure()
+	g.Expect(pass(c)).To(BeEmpty())
+	g.Expect(pass(c, wanting("w1", "a"))).To(Equal("w1"), "a later Machine, even of the same name, inherits it")
+
+	c = afterFailure()
+	c.Revision = "moved"
+	g.Expect(pass(c, wanting("w2", "b"))).To(Equal("w2"), "a new revision alone is no edit")
+	g.Expect(pass(c, wanting("w2", "edited"))).To(BeEmpty())
+	g.Expect(c.FailedChanges).To(BeEmpty())
+
+	c = afterFailure()
+	successor, deleted := wanting("w2", "b"), failed
+	successor.State.Failure, deleted.Deleting = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "b"}, true
+	g.Expect(pass(c, deleted, successor)).To(BeEmpty())
+	g.Expect(pass(c, deleted, wanting("w2", "b"))).To(BeEmpty(), "the retry on the successor counts, although the first Machine still exists")
+	g.Expect(pass(c, wanting("w2", "b"))).To(BeEmpty())
+	g.Expect(c.FailedChanges).To(BeEmpty())
+}
