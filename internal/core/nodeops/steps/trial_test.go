@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+// stillWatched gives the node an earlier change whose watch period has just begun. The user has edited the config since.
+func stillWatched(o *steps.Operation) {
+	o.State.History.Trial = nodeops.Trial{Rollout: "earlier", Goal: "earlier", Previous: "the config before", Time: now}
+	o.Verdict = rolloutwatch.Watch(nodeops.Cluster{Now: now, Timing: o.Timing, Machines: []nodeops.Machine{{State: o.State}}}, nil)
+}
+
+func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T) {
+	contained := func(o *steps.Operation) { o.Assessment.Work.Contained = true }
+	hadManifests := func(o *steps.Operation) { o.State.History.Trial.Manifests.Since = now }
+
+	for name, test := range map[string]struct {
+		given   event
+		watched bool
+	}{
+		"an ordinary change":          {watched: true},
+		"a revert":                    {given: grantedFor(nodeops.PurposeRevert)},
+		"a contained revert":          {given: all(contained, grantedFor(nodeops.PurposeRevert)), watched: true},
+		"the node is failing":         {given: func(o *steps.Operation) { o.Orders.Failing = true }},
+		"the cluster has a symptom":   {given: func(o *steps.Operation) { o.Verdict.Suspect = "etcd" }},
+		"it had manifests":            {given: hadManifests},
+		"and this one is contained":   {given: all(hadManifests, contained), watched: true},
+		"it is no longer on the node": {given: func(o *steps.Operation) { o.State.History.Trial.Previous = nodeops.Hash(o.Node.Active) }},
+	} {
+		trial := steps.Next(*changeAt(idle, stillWatched, test.given)).State.Record.Trial
+		NewWithT(t).Expect(len(trial.Earlier) > 0).To(Equal(test.watched), name)
+	}
+}
+
+func TestWatchedChangeAdoptsTheGoalOfAnEditUnlessItIsInDispute(t *testing.T) {
+	for name, test := range map[string]struct {
+		given   event
+		carried bool
+	}{
+		"an edit":             {carried: true},
+		"no edit":             {given: func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindConfig] = "earlier" }},
+		"its watch has ended": {given: func(o *steps.Operation) { o.Verdict = rolloutwatch.Verdict{} }},
+	} {
+		trial := steps.Next(*changeAt(idle, withoutLease, stillWatched, test.given)).State.History.Trial
+		NewWithT(t).Expect(trial.Carried).To(Equal(test.carried), name)
+	}
+}
+
+func TestChangeWaitsForItsOwnVolumesAndNamesThoseThatHoldThemUp(t *testing.T) {
+	adds := func(statuses ...volumes.Status) event {
+		return func(o *steps.Operation) { o.State.Record.Work.Volumes, o.Node.Volumes = []string{"u-new"}, statuses }
+	}
+	ready, waiting := volumes.Status{ID: "u-new", Phase: volumes.PhaseReady}, volumes.Status{ID: "u-new", Phase: "waiting"}
+	failed, unrelated := volumes.Status{ID: "u-old", Phase: volumes.PhaseFailed}, volumes.Status{ID: "u-slow", Phase: "waiting"}
+
+	next := func(statuses ...volumes.Status) nodeops.Record {
+		return steps.Next(*changeAt(nodeops.StepTry, changeInTryMode, adds(statuses...))).State.Record
+	}
+
+	g := NewWithT(t)
+	g.Expect(next(ready, failed).Message).To(HavePrefix("checking that the node stays healthy"))
+	g.Expect(next(waiting, unrelated).Message).To(Equal("volume u-new is in phase waiting"))
+	g.Expect(next(waiting).Harm.Probe).To(BeFalse(), "only a failed volume is conclusive")
+	g.Expect(next(waiting, failed)).To(And(HaveField("Message", ContainSubstring("u-old is in phase failed")), HaveField("Harm.Probe", true)))
+}
+
+func TestIdleMachineChecksAnAwaitedWorkloadOnceItHasHadTimeToStart(t *testing.T) {
+	awaits := func(isNew bool) event {
+		return func(o *steps.Operation) {
+			o.State.History.Awaited = []nodeops.Awaited{{Workload: nodeops.Workload{New: isNew, Seen: now.Unix()}}}
+		}
+	}
+	operationEnded := func(o *steps.Operation) { o.State.History.Last = o.Granted }
+
+	g := NewWithT(t)
+	g.Expect(upgradeAt(idle, operationEnded, awaits(false)).AwaitedWorkloads()).To(HaveLen(1))
+	g.Expect(upgradeAt(idle, operationEnded, awaits(true)).AwaitedWorkloads()).To(BeEmpty())
+	g.Expect(upgradeAt(idle, operationEnded, awaits(true), twoMinutesLater).AwaitedWorkloads()).To(HaveLen(1))
+}
