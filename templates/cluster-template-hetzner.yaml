@@ -109,11 +109,6 @@ spec:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: HCloudMachineTemplate
         name: ${CLUSTER_NAME}
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     hostname:
       # The cloud controller manager finds a server by the Node's name.

@@ -63,11 +63,6 @@ spec:
         apiGroup: infrastructure.ichor.maesh.dev
         kind: TalosHostMachineTemplate
         name: ${CLUSTER_NAME}-control-plane
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     install:
       disk: ${INSTALL_DISK}

@@ -95,11 +95,6 @@ spec:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: KubevirtMachineTemplate
         name: ${CLUSTER_NAME}
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     hostname:
       # The provider sets the provider ID on the Node of this name.

@@ -108,11 +108,6 @@ spec:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: ProxmoxMachineTemplate
         name: ${CLUSTER_NAME}-control-plane
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     hostname:
       source: MachineName

@@ -138,11 +138,6 @@ spec:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: TinkerbellMachineTemplate
         name: ${CLUSTER_NAME}
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     hostname:
       source: MachineName

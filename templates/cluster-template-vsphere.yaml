@@ -129,11 +129,6 @@ spec:
         apiGroup: infrastructure.cluster.x-k8s.io
         kind: VSphereMachineTemplate
         name: ${CLUSTER_NAME}-control-plane
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     hostname:
       source: MachineName

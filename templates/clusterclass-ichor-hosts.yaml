@@ -105,11 +105,6 @@ metadata:
 spec:
   template:
     spec:
-      # Wait instead of erasing a local volume or endangering Ceph.
-      nodeOperations:
-        storageChecks:
-          localVolumes: Enforce
-          ceph: Enforce
       talosConfigSpec:
         install:
           disk: /dev/set-by-the-class

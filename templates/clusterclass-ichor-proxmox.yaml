@@ -201,11 +201,6 @@ metadata:
 spec:
   template:
     spec:
-      # Wait instead of erasing a local volume or endangering Ceph.
-      nodeOperations:
-        storageChecks:
-          localVolumes: Enforce
-          ceph: Enforce
       talosConfigSpec:
         hostname:
           source: MachineName

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/webhook"
@@ -21,6 +22,8 @@ import (
 // SetupWithManager registers the webhooks of all kinds with the manager's webhook server.
 func SetupWithManager(mgr ctrl.Manager) error {
 	limiter, crossChecks := webhook.NewRequestLimiter(), crossObjectChecks{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
+
+	mgr.GetWebhookServer().Register(keepRecordsPath, &admission.Webhook{Handler: admission.HandlerFunc(keepRecords)})
 
 	return errors.Join(
 		webhook.Register(mgr, &controlplanev1.TalosControlPlane{}, webhook.Validator[*controlplanev1.TalosControlPlane]{

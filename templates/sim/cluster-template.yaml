@@ -55,11 +55,6 @@ spec:
         apiGroup: infrastructure.ichor.maesh.dev
         kind: SimMachineTemplate
         name: ${CLUSTER_NAME}-control-plane
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     hostname:
       source: MachineName

@@ -78,6 +78,10 @@ const (
 // become warnings. Talos' own validation and the protection of secrets cannot be overridden.
 const AllowAnnotation = "bootstrap.ichor.maesh.dev/allow"
 
+// ClusterConfigAnnotation on a Cluster names the TalosClusterConfig that has last targeted it. While none does, Ichor renders no config for
+// the Cluster. Remove it to accept Talos' defaults.
+const ClusterConfigAnnotation = "bootstrap.ichor.maesh.dev/cluster-config"
+
 // ValueAnnotationPrefix is the prefix of annotations whose values patches can use. The rest of the name is the KEY in $(machine.values.KEY).
 const ValueAnnotationPrefix = "values.ichor.maesh.dev/"
 

@@ -108,6 +108,9 @@ const (
 	// TalosConfigAmbiguousClusterConfigReason is the reason when more than one TalosClusterConfig targets the Cluster.
 	TalosConfigAmbiguousClusterConfigReason = "AmbiguousTalosClusterConfig"
 
+	// TalosConfigMissingClusterConfigReason is the reason when the Cluster has had a TalosClusterConfig, and none targets it any more.
+	TalosConfigMissingClusterConfigReason = "MissingTalosClusterConfig"
+
 	// TalosConfigReferenceInvalidReason is the reason when a Secret or patch that is referred to is missing or lacks a key, or
 	// when a patch uses a value that the machine does not have.
 	TalosConfigReferenceInvalidReason = "InvalidReference"

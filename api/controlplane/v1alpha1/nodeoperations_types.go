@@ -96,7 +96,7 @@ type NodeOperationsSpec struct {
 	// +optional
 	StorageSafety StorageSafety `json:"storageSafety,omitempty"`
 
-	// storageChecks selects the storage that is protected in addition to Longhorn, unless storageSafety is Off.
+	// storageChecks relaxes the protection of other storage than Longhorn. By default, every check is enforced.
 	// +optional
 	StorageChecks StorageChecks `json:"storageChecks,omitempty,omitzero"`
 
@@ -164,7 +164,7 @@ const (
 // StorageChecks configures the protection of local volumes and of Ceph.
 // +kubebuilder:validation:MinProperties=1
 type StorageChecks struct {
-	// localVolumes is Enforce, which blocks deleting or resetting a node that may store a PersistentVolume, Warn (default), which
+	// localVolumes is Enforce (default), which blocks deleting or resetting a node that may store a PersistentVolume, Warn, which
 	// only names the claims in the plan, or Ignore.
 	// +optional
 	LocalVolumes StorageCheckMode `json:"localVolumes,omitempty"`
@@ -178,11 +178,28 @@ type StorageChecks struct {
 	// +kubebuilder:validation:items:MaxLength=253
 	DisposableStorageClasses []string `json:"disposableStorageClasses,omitempty"`
 
-	// ceph is Enforce, which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn (default), which
+	// pooledReboots applies to storage whose replicas Ichor cannot see, such as Mayastor and LINSTOR. It is Block (default), which
+	// holds reboots until a gate or a hook is set, or Allow.
+	// +optional
+	PooledReboots PooledReboots `json:"pooledReboots,omitempty"`
+
+	// ceph is Enforce (default), which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn, which
 	// only names the claims in the plan, or Ignore.
 	// +optional
 	Ceph StorageCheckMode `json:"ceph,omitempty"`
 }
+
+// PooledReboots specifies whether nodes reboot while nothing waits for the rebuild of pooled volumes.
+// +kubebuilder:validation:Enum=Block;Allow
+type PooledReboots string
+
+const (
+	// BlockPooledReboots holds such reboots.
+	BlockPooledReboots PooledReboots = "Block"
+
+	// AllowPooledReboots accepts the risk.
+	AllowPooledReboots PooledReboots = "Allow"
+)
 
 // StorageCheckMode specifies the effect of a storage check.
 // +kubebuilder:validation:Enum=Enforce;Warn;Ignore

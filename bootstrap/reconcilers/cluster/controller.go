@@ -21,10 +21,14 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// The TalosConfig reconciler's RBAC markers cover this reconciler.
+// The TalosConfig reconciler's RBAC markers cover the rest.
+//
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=patch
 
 const (
 	// maxReported limits the number of clusters whose last reported error is remembered.
@@ -58,7 +62,7 @@ type Reconciler struct {
 	lastReported *lru.Cache[types.UID, string]
 }
 
-// Reconcile maintains the secrets of one Cluster.
+// Reconcile maintains the secrets of one Cluster, and the record of its TalosClusterConfig.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	cluster := &clusterv1.Cluster{}
 	if err := r.Client.Get(ctx, req.NamespacedName, cluster); err != nil {
@@ -74,9 +78,33 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, err
 	}
 
+	if err := r.recordClusterConfig(ctx, cluster); err != nil {
+		return ctrl.Result{}, err
+	}
+
 	next, err := r.Secrets.Keep(ctx, cluster)
 
 	return r.report(cluster, next, err)
+}
+
+// recordClusterConfig names the TalosClusterConfig on its Cluster, so that its loss is not taken for a request for Talos' defaults.
+func (r *Reconciler) recordClusterConfig(ctx context.Context, cluster *clusterv1.Cluster) error {
+	configs := &bootstrapv1.TalosClusterConfigList{}
+	if err := r.Client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return fmt.Errorf("list TalosClusterConfigs: %w", err)
+	}
+
+	config, _ := machineconfig.SelectClusterConfig(cluster, configs.Items) // The TalosConfigs report the error.
+	if config == nil || cluster.Annotations[bootstrapv1.ClusterConfigAnnotation] == config.Name {
+		return nil
+	}
+
+	err := objects.Annotate(ctx, r.Client, cluster.DeepCopy(), map[string]*string{bootstrapv1.ClusterConfigAnnotation: &config.Name})
+	if client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("record TalosClusterConfig %s on Cluster %s: %w", config.Name, cluster.Name, err)
+	}
+
+	return nil
 }
 
 // responsible reports whether the Cluster has a TalosConfig that this manager reconciles. The Secrets of other Talos

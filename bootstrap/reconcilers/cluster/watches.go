@@ -39,7 +39,7 @@ const bundleUserBatchDelay = time.Second
 
 // SetupWithManager adds the reconciler to the manager, with everything that it watches:
 //
-//	Cluster                            itself, when it is unpaused, moved or initialized
+//	Cluster                            itself, when it is unpaused, moved, initialized, labeled or annotated
 //	TalosConfig                        the Cluster of a new one
 //	Secret with cluster-name label     the Cluster that reserves its name for a bundle, CA or talosconfig
 //	any Secret, metadata only          the same, for those that lack the label; and the Cluster that copies its bundle from it
@@ -142,10 +142,11 @@ func clusterNamed() predicate.Predicate {
 	}
 }
 
-// clusterChanged accepts resyncs and Cluster updates that affect its secrets.
+// clusterChanged accepts resyncs and Cluster updates that affect its secrets or the record of its TalosClusterConfig.
 func clusterChanged() predicate.Predicate {
 	changed := reporting.Updated(func(before, now *clusterv1.Cluster) bool {
 		return before.ResourceVersion == now.ResourceVersion || before.UID != now.UID ||
+			!maps.Equal(before.Labels, now.Labels) || !maps.Equal(before.Annotations, now.Annotations) ||
 			annotations.IsPaused(before, before) != annotations.IsPaused(now, now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)
 	})
 	changed.DeleteFunc = func(event.DeleteEvent) bool { return false }

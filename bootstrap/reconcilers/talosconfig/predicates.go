@@ -6,11 +6,13 @@ import (
 	"maps"
 
 	"k8s.io/apimachinery/pkg/api/equality"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
@@ -24,7 +26,10 @@ func contentChanged() predicate.Predicate {
 // clusterChanged accepts Cluster updates that affect a render or its preconditions.
 func clusterChanged() predicate.Predicate {
 	return reporting.Updated(func(before, now *clusterv1.Cluster) bool {
-		return before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) ||
+		acceptsDefaults := metav1.HasAnnotation(before.ObjectMeta, bootstrapv1.ClusterConfigAnnotation) &&
+			!metav1.HasAnnotation(now.ObjectMeta, bootstrapv1.ClusterConfigAnnotation)
+
+		return before.Generation != now.Generation || !maps.Equal(before.Labels, now.Labels) || acceptsDefaults ||
 			provisioned(before) != provisioned(now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)
 	})
 }

@@ -69,6 +69,13 @@ rules:
   - cluster.x-k8s.io
   resources:
   - clusters
+  verbs:
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - cluster.x-k8s.io
+  resources:
   - machinepools
   - machines
   verbs:

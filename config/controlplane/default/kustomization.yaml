@@ -11,6 +11,7 @@ resources:
 - namespace.yaml
 - ../crd
 - ../rbac
+- ../policy
 - ../manager
 - ../webhook
 - ../certmanager
@@ -31,6 +32,13 @@ replacements:
     options:
       delimiter: /
       index: 0
+  - select:
+      kind: MutatingWebhookConfiguration
+    fieldPaths:
+    - metadata.annotations.[cert-manager.io/inject-ca-from]
+    options:
+      delimiter: /
+      index: 0
 - source:
     kind: Certificate
     group: cert-manager.io
@@ -39,6 +47,13 @@ replacements:
   targets:
   - select:
       kind: ValidatingWebhookConfiguration
+    fieldPaths:
+    - metadata.annotations.[cert-manager.io/inject-ca-from]
+    options:
+      delimiter: /
+      index: 1
+  - select:
+      kind: MutatingWebhookConfiguration
     fieldPaths:
     - metadata.annotations.[cert-manager.io/inject-ca-from]
     options:

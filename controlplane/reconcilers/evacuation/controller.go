@@ -51,9 +51,10 @@ type Reconciler struct {
 type memo struct {
 	cluster types.UID
 
-	// nextProbe applies while the TalosControlPlane has the generation probed.
-	nextProbe time.Time
-	probed    int64
+	// The next search for data is due at nextSearch, or once the TalosControlPlane has another generation than searched.
+	nextSearch time.Time
+	searched   int64
+	searchErr  error
 
 	hasDrainRule bool
 
@@ -95,7 +96,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	err = r.syncHooks(ctx, seen)
 	if cluster.DeletionTimestamp.IsZero() {
-		err = errors.Join(err, r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverStorage(ctx, seen))
+		err = errors.Join(err, r.reportUnchecked(ctx, seen), r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverStorage(ctx, seen))
 	}
 
 	switch {

@@ -8,8 +8,10 @@ import (
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/storagetest"
 )
@@ -30,7 +32,6 @@ func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T)
 		"the API stays down, as NodeReady Unknown shows": {remote: unreachableAPI(), nodeReady: metav1.ConditionUnknown, hooks: BeEmpty()},
 	} {
 		g, tcp, machine := NewWithT(t), &controlplanev1.TalosControlPlane{ObjectMeta: metaWatchedBy(unlabeled)}, newMachine()
-		tcp.Spec.NodeOperations.StorageChecks.LocalVolumes = controlplanev1.StorageCheckEnforce
 		machine.Finalizers = []string{"test"}
 		machine.Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineNodeReadyCondition, Status: test.nodeReady}}
 
@@ -45,5 +46,47 @@ func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T)
 
 		machine, _ = reconcileAndGetMachine(t, r)
 		g.Expect(machine.Annotations).To(test.hooks, name)
+	}
+}
+
+func TestDeletionWaitsForTheFirstSearch(t *testing.T) {
+	g, machine := NewWithT(t), newMachine()
+	machine.Finalizers = []string{"test"}
+
+	r := reconcilerForClusterWatchedBy(thisManager, machine)
+	r.ClusterCache = &connectedCache{remote: unreachableAPI()}
+
+	machine, _ = reconcileAndGetMachine(t, r)
+	g.Expect(r.Client.Delete(t.Context(), machine)).To(Succeed())
+
+	machine, _ = reconcileAndGetMachine(t, r)
+	g.Expect(machine.Annotations).To(Equal(map[string]string{preDrainHook: uncheckedValue}))
+	g.Expect(conditions.GetMessage(machine, controlplanev1.MachineStorageEvacuatedCondition)).To(And(
+		ContainSubstring(errUnreachable.Error()), HaveSuffix("kubectl annotate -n team machines.cluster.x-k8s.io c "+preDrainHook+"-")))
+
+	r.ClusterCache = &connectedCache{remote: newClient()}
+
+	machine, _ = reconcileAndGetMachine(t, r)
+	g.Expect(machine.Annotations).To(BeEmpty())
+}
+
+func TestWithAnotherControlPlaneOnlyIchorsMachinesGetHooks(t *testing.T) {
+	for group, protected := range map[string]bool{bootstrapv1.GroupVersion.Group: true, "bootstrap.cluster.x-k8s.io": false} {
+		t.Run(group, func(t *testing.T) {
+			g, machine, cluster := NewWithT(t), newMachine(), &clusterv1.Cluster{}
+			machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: "TalosConfig", Name: commonName}
+
+			r := reconcilerForClusterWatchedBy(thisManager, machine)
+			volume, claim := storagetest.LocalVolume("db", commonName)
+			r.ClusterCache = &connectedCache{remote: newClient(volume, claim)}
+
+			g.Expect(r.Client.Get(t.Context(), client.ObjectKeyFromObject(machine), cluster)).To(Succeed())
+			cluster.Spec.ControlPlaneRef.APIGroup = "controlplane.cluster.x-k8s.io"
+			g.Expect(r.Client.Update(t.Context(), cluster)).To(Succeed())
+
+			machine, _ = reconcileAndGetMachine(t, r)
+			g.Expect(hasFullHooks(machine)).To(Equal(protected))
+			g.Expect(hasAnyHook(machine)).To(Equal(protected))
+		})
 	}
 }

@@ -14,16 +14,15 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	"sigs.k8s.io/cluster-api/util/conditions"
-	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
@@ -43,8 +42,8 @@ type observation struct {
 	// standby Machines must have the standby hook. Data can appear right before a deletion, or while no manager runs.
 	standby []*clusterv1.Machine
 
-	// searchFailed is true if it is unknown whether the cluster has data.
-	searchFailed bool
+	// searchErr is why it is unknown whether the cluster has data.
+	searchErr error
 
 	// awaitsData is true if the cluster becomes protected once it has data.
 	awaitsData bool
@@ -75,15 +74,16 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	seen := &observation{cluster: cluster, key: client.ObjectKeyFromObject(cluster), storages: storages, memo: r.memoOf(cluster)}
 	seen.initialized = everInitialized(cluster, tcp)
 	seen.enforced = checks.Enforced(tcp)
-	protectAll := false
+	hasData := false
 
-	if cluster.DeletionTimestamp.IsZero() && (detectsLonghorn(tcp) || len(seen.enforced) > 0) {
-		protectAll, err = r.hasData(ctx, seen, tcp, machines)
-		seen.awaitsData, seen.searchFailed = !protectAll, err != nil
+	searches := slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return protectedByDefault(cluster, tcp, &m) })
+	if searches && cluster.DeletionTimestamp.IsZero() {
+		hasData, seen.searchErr = r.hasData(ctx, seen, tcp, machines)
+		seen.awaitsData = !hasData
 	}
 
 	for i := range machines {
-		seen.classify(&machines[i], tcp, protectAll)
+		seen.classify(&machines[i], tcp, hasData)
 	}
 
 	seen.awaitsRebuilds = len(seen.deleted) > 0 || waitsForStorage(tcp) || slices.ContainsFunc(seen.protected, heals)
@@ -148,16 +148,28 @@ func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosContro
 	return controlplane.BootstrapMarkOf(tcp.Annotations).MayBeDone() || ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.TalosControlPlane, protectAll bool) {
+// protectedByDefault reports whether a Machine is protected without a TalosStorage: it or its control plane is Ichor's, and the user has
+// not turned the protection off.
+func protectedByDefault(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) bool {
+	managed := cluster.Spec.ControlPlaneRef.APIGroup == controlplanev1.GroupVersion.Group || nodeops.Covers(machine)
+
+	return managed && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
+}
+
+func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.TalosControlPlane, hasData bool) {
 	// A TalosStorage with an invalid selector may be meant for this Machine, so an error counts as governed.
 	governing, err := storage.Select(o.cluster, o.storages, machine.Labels)
-	invalidSelector := err != nil
-	needsHooks := governing != nil || invalidSelector || protectAll
+	governed := governing != nil || err != nil
+	byDefault := protectedByDefault(o.cluster, tcp, machine)
+
+	// Hooks outlast the TalosStorage that has caused them.
+	keepsHooks := hasFullHooks(machine) && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
+	needsHooks := governed || keepsHooks || (byDefault && hasData)
 	tearingDown := !o.cluster.DeletionTimestamp.IsZero() || (!tcp.DeletionTimestamp.IsZero() && util.IsControlPlaneMachine(machine))
 
 	switch {
 	case annotations.HasPaused(machine):
-	case !tearingDown && !needsHooks && o.needsStandby(machine):
+	case !tearingDown && !needsHooks && byDefault && o.needsStandby(machine):
 		o.standby = append(o.standby, machine)
 	case tearingDown, !needsHooks:
 		o.unprotected = append(o.unprotected, machine)
@@ -168,11 +180,17 @@ func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.T
 	}
 }
 
-// needsStandby holds a deleted Machine after a failed search only while its Node counts as ready, which ends in a lasting outage.
+// needsStandby holds a deleted Machine after a failed search. If an earlier search has found no data, that verdict counts once the Node
+// is no longer ready, so that a cluster without data can be repaired while its API server is down.
 func (o *observation) needsStandby(machine *clusterv1.Machine) bool {
-	searchesAgain := o.searchFailed && onStandby(machine) && conditions.IsTrue(machine, clusterv1.MachineNodeReadyCondition)
+	if machine.DeletionTimestamp.IsZero() {
+		return true
+	}
 
-	return len(o.enforced) > 0 && (machine.DeletionTimestamp.IsZero() || searchesAgain)
+	neverSearched := machine.Annotations[preDrainHook] == uncheckedValue
+	needsSearch := neverSearched || conditions.IsTrue(machine, clusterv1.MachineNodeReadyCondition)
+
+	return o.searchErr != nil && onStandby(machine) && needsSearch
 }
 
 func listStorages(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) ([]bootstrapv1.TalosStorage, error) {
@@ -200,14 +218,8 @@ func isGone(machine *clusterv1.Machine) bool {
 	return infrastructureDeleted || remediated && nodeDeleted && conditions.IsFalse(machine, clusterv1.MachineInfrastructureReadyCondition)
 }
 
-// Blocker explains why the deletion of a protected Machine could not complete, or returns "". It changes nothing.
-func Blocker(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) string {
-	message, _ := Obstacle(ctx, c, clients, cluster, machine)
-
-	return message
-}
-
-// Obstacle is Blocker, and also reports whether only the user can remove the cause.
+// Obstacle explains why the deletion of a protected Machine could not complete, or returns "". It also reports whether only the user can
+// remove the cause. It changes nothing.
 func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (message string, needsUser bool) {
 	storages, err := listStorages(ctx, c, cluster)
 	if err != nil {
@@ -243,57 +255,4 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	}
 
 	return "", false
-}
-
-func detectsLonghorn(tcp *controlplanev1.TalosControlPlane) bool {
-	return tcp.NodeOperationsEnabled() && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
-}
-
-// hasData decides whether Machines without a TalosStorage need both hooks. A cluster that never had data to protect gets at most standby
-// hooks, so its Machines stay replaceable without its API server. Other hooks record that data was found, which keeps them during an outage.
-func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) (bool, error) {
-	if slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return hasAnyHook(&m) && !onStandby(&m) }) {
-		return true, nil
-	}
-
-	deletionWaits := slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return onStandby(&m) && !m.DeletionTimestamp.IsZero() })
-	if !deletionWaits && r.Clock.Now().Before(seen.memo.nextProbe) && seen.memo.probed == tcp.Generation {
-		return false, nil
-	}
-
-	c, err := r.ClusterCache.GetUncachedClient(ctx, seen.key)
-
-	// The ClusterCache applies the watch filter to the Cluster alone. It may also connect only after a manager's first deletion.
-	uncached := r.WatchFilter != "" && seen.cluster.Labels[clusterv1.WatchLabel] == ""
-	if seen.initialized && (uncached || len(seen.enforced) > 0) {
-		c, err = workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
-	}
-
-	if err != nil {
-		return false, err
-	}
-
-	found, err := r.probe(ctx, seen, tcp, c)
-	if err != nil {
-		ctrl.LoggerFrom(ctx).V(3).Info("Failed to check for data to protect", "err", err)
-	}
-
-	if !found {
-		seen.memo.nextProbe, seen.memo.probed = r.Clock.Now().Add(r.HealthInterval), tcp.Generation
-	}
-
-	return found, err
-}
-
-func (r *Reconciler) probe(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, remote client.Reader) (bool, error) {
-	if detectsLonghorn(tcp) {
-		if found, err := longhornapi.HasCRDs(ctx, remote); found || err != nil {
-			return found, err
-		}
-	}
-
-	reader := workload.Storage{Management: r.Client, Clients: r.ClusterCache, Cluster: seen.key}
-	atStake, err := seen.enforced.AtStake(reader.Source(ctx), r.Clock.Now())
-
-	return len(atStake) > 0, err
 }

@@ -27,6 +27,9 @@ const (
 	// standbyValue marks the pre-drain hook of a cluster in which no data was found yet. Such a hook holds a deletion for one more search.
 	standbyValue = "standby"
 
+	// uncheckedValue takes its place until a search has succeeded.
+	uncheckedValue = "unchecked"
+
 	// drainOrder places Longhorn's pods after all others, whose default order is 0.
 	drainOrder int32 = 10000
 )
@@ -36,8 +39,12 @@ func hasAnyHook(machine *clusterv1.Machine) bool {
 }
 
 func onStandby(machine *clusterv1.Machine) bool {
-	return machine.Annotations[preDrainHook] == standbyValue && !metav1.HasAnnotation(machine.ObjectMeta, preTerminateHook)
+	value := machine.Annotations[preDrainHook]
+
+	return (value == standbyValue || value == uncheckedValue) && !metav1.HasAnnotation(machine.ObjectMeta, preTerminateHook)
 }
+
+func hasFullHooks(machine *clusterv1.Machine) bool { return hasAnyHook(machine) && !onStandby(machine) }
 
 func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	var errs []error
@@ -47,8 +54,11 @@ func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	}
 
 	for _, machine := range seen.standby {
-		if !hasAnyHook(machine) {
+		switch {
+		case seen.searchErr == nil && machine.Annotations[preDrainHook] != standbyValue:
 			errs = append(errs, r.patchHooks(ctx, machine, map[string]*string{preDrainHook: new(standbyValue)}))
+		case !hasAnyHook(machine):
+			errs = append(errs, r.patchHooks(ctx, machine, map[string]*string{preDrainHook: new(uncheckedValue)}))
 		}
 	}
 

@@ -75,11 +75,13 @@ func TestDiskRecoveryEndsOnlyAfterAFreshReadOfLonghornConfirmsIt(t *testing.T) {
 
 func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: newClient()}
-	g.Expect(Blocker(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())).To(BeEmpty(), "a readable cluster without volumes blocks nothing")
-	g.Expect(cache.storageReads).To(Equal(1))
+	message, _ := Obstacle(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())
+	g.Expect(message).To(BeEmpty(), "a readable cluster without volumes blocks nothing")
+	g.Expect(cache.storageReads).To(Equal(2), "one read for Longhorn, and one for the other systems")
 
 	cache.remote = unreachableAPI()
-	g.Expect(Blocker(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())).To(ContainSubstring(errUnreachable.Error()))
+	message, _ = Obstacle(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())
+	g.Expect(message).To(ContainSubstring(errUnreachable.Error()))
 }
 
 func TestSearchForDegradedVolumesRepeatsWhileAnOperationAwaitsRebuildsAndOnceMore(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
@@ -49,15 +50,19 @@ func (r observer) observeNodeOperations(ctx context.Context, seen *observation) 
 		}
 	}
 
-	seen.snapshot.ControlPlane.JoinProblem = r.joinProblem(ctx, seen)
+	// The bootstrap provider reports invalid settings.
+	config, configErr := talos.ClusterConfig(ctx, r.Client, seen.cluster)
+	seen.snapshot.ControlPlane.JoinProblem = joinProblem(seen, config)
+
+	if lost := machineconfig.LostClusterConfig(seen.cluster, config); lost != nil && configErr == nil {
+		seen.snapshot.ControlPlane.ClusterConfigProblem = lost.Error()
+	}
 
 	return nil
 }
 
 // joinProblem reports a bootVersion whose etcd is too old for the cluster's data.
-func (r observer) joinProblem(ctx context.Context, seen *observation) string {
-	// The bootstrap provider reports invalid settings.
-	config, _ := talos.ClusterConfig(ctx, r.Client, seen.cluster)
+func joinProblem(seen *observation, config *bootstrapv1.TalosClusterConfig) string {
 	settings, _ := machineconfig.TalosFor(config, labelsFor(seen.controlPlane, seen.clusterName))
 
 	boot, err := version.ParseTalos(settings.BootVersion)

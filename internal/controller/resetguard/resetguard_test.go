@@ -40,8 +40,11 @@ func TestStorageCheckBeforeAResetIsWaivedByPolicyOrForADiscardedControlPlaneMach
 		machine, controlPlane, storage string
 		waived                         bool
 	}{
-		"defaults":                     {},
-		"strategy None":                {storage: "spec: {delete: {strategy: None}}", waived: true},
+		"defaults":      {},
+		"strategy None": {storage: "spec: {delete: {strategy: None}}"},
+		"and no other check": {
+			storage: "spec: {delete: {strategy: None}}", controlPlane: "spec: {nodeOperations: {storageChecks: {ceph: Warn, localVolumes: Ignore}}}", waived: true,
+		},
 		"storage safety is off":        {controlPlane: off, waived: true},
 		"but a TalosStorage governs":   {controlPlane: off, storage: "spec: {}"},
 		"an etcd restore":              {machine: member, controlPlane: restoring, waived: true},
@@ -78,16 +81,14 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 		"without Longhorn":               {state: longhorn.NotInstalled(), machine: protected, cluster: initialized, holds: false},
 	} {
 		r := reset{machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
-		NewWithT(t).Expect(r.obstacle(test.state, nil) != "").To(Equal(test.holds), name)
+		NewWithT(t).Expect(r.obstacle(test.state, &storagetest.Source{}) != "").To(Equal(test.holds), name)
 	}
 
 	governed := reset{machine: &clusterv1.Machine{}, cluster: parse[clusterv1.Cluster](t, initialized), governing: &bootstrapv1.TalosStorage{}}
-	NewWithT(t).Expect(governed.obstacle(unreadable, nil)).NotTo(BeEmpty())
+	NewWithT(t).Expect(governed.obstacle(unreadable, &storagetest.Source{})).NotTo(BeEmpty())
 }
 
-func TestEnforcedLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
-	const enforced = "storageChecks: {localVolumes: Enforce}"
-
+func TestLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
 	volume, claim := storagetest.LocalVolume("db", "w1")
 	source := &storagetest.Source{Objects: []storagetest.Object{storagetest.Node("w1"), volume, claim}}
 
@@ -95,10 +96,10 @@ func TestEnforcedLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
 		settings, accepted string
 		holds              bool
 	}{
-		"by default":            {},
-		"enforced":              {settings: enforced, holds: true},
-		"the loss is accepted":  {settings: enforced, accepted: "pv-db"},
-		"storage safety is off": {settings: enforced + `, storageSafety: "Off"`},
+		"by default":            {holds: true},
+		"the check only warns":  {settings: "storageChecks: {localVolumes: Warn}"},
+		"the loss is accepted":  {accepted: "pv-db"},
+		"storage safety is off": {settings: `storageSafety: "Off"`},
 	} {
 		machine := parse[clusterv1.Machine](t, "metadata: {name: w1}")
 		machine.Annotations = map[string]string{bootstrapv1.AcceptDataLossAnnotation: test.accepted}

@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/meta"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -28,6 +29,7 @@ var creation = []gate{
 	{"A machine needs the cluster's network and load balancer.", infrastructureProvisioned},
 	{"The machine config contains the endpoint.", endpointSet},
 	{"The machine config contains the cluster's secrets.", secretsUsable},
+	{"The machine config contains the settings of the cluster's TalosClusterConfig, if it has had one.", clusterConfigPresent},
 	{"The infrastructure machine is cloned from the template.", templateUsable},
 	{"A pending topology version change would make the new Machine outdated immediately.", topologySettled},
 	{"No Machine is created during a deletion, except to replace the last one.", noMachineDeleting},
@@ -37,7 +39,7 @@ var creation = []gate{
 }
 
 // first gates the first Machine, when there is no health to check.
-var first = creation[:5]
+var first = creation[:6]
 
 // removal gates deletions for scale-down and rollouts.
 var removal = []gate{
@@ -115,6 +117,14 @@ func endpointSet(p *planner, _ *Machine) *Decision {
 func secretsUsable(p *planner, _ *Machine) *Decision {
 	if problem := p.ControlPlane.SecretsProblem; problem != "" {
 		return wait(controlplanev1.PlanWaitingForSecretsReason, "The cluster's secrets cannot be used: %s", problem)
+	}
+
+	return nil
+}
+
+func clusterConfigPresent(p *planner, _ *Machine) *Decision {
+	if problem := p.ControlPlane.ClusterConfigProblem; problem != "" {
+		return wait(bootstrapv1.TalosConfigMissingClusterConfigReason, "Cannot create a Machine: %s", problem)
 	}
 
 	return nil

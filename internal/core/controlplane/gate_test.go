@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
@@ -57,6 +58,10 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 		"The machine config contains the endpoint.":                {{change: func(s *controlplane.Snapshot) { s.Cluster.Endpoint = false }, blocksWith: controlplanev1.PlanWaitingForEndpointReason}},
 		"The machine config contains the cluster's secrets.":       {{change: noSecrets, blocksWith: controlplanev1.PlanWaitingForSecretsReason}},
 		"The infrastructure machine is cloned from the template.":  {{change: noTemplate, blocksWith: controlplanev1.PlanWaitingForTemplateReason}},
+		"The machine config contains the settings of the cluster's TalosClusterConfig, if it has had one.": {{
+			change:     func(s *controlplane.Snapshot) { s.ControlPlane.ClusterConfigProblem = "it is gone" },
+			blocksWith: bootstrapv1.TalosConfigMissingClusterConfigReason,
+		}},
 	}
 
 	// gateCases holds the cases of each safety gate, keyed by the gate's list in controlplane.Gates and then by its description.

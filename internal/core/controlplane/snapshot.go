@@ -89,6 +89,9 @@ type ControlPlane struct {
 	// HeldForRestore is true while that command deletes the Machines.
 	HeldForRestore bool
 
+	// ClusterConfigProblem explains that the Cluster has lost its TalosClusterConfig, or is empty.
+	ClusterConfigProblem string
+
 	// JoinProblem is why a new Machine's etcd could not join, or empty.
 	JoinProblem string
 

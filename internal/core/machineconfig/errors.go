@@ -23,6 +23,9 @@ const (
 	// ReasonAmbiguousClusterConfig means that more than one TalosClusterConfig targets the Cluster.
 	ReasonAmbiguousClusterConfig Reason = bootstrapv1.TalosConfigAmbiguousClusterConfigReason
 
+	// ReasonMissingClusterConfig means that the Cluster has lost its TalosClusterConfig.
+	ReasonMissingClusterConfig Reason = bootstrapv1.TalosConfigMissingClusterConfigReason
+
 	// ReasonInvalidReference means that a referenced Secret, key, patch or value is missing.
 	ReasonInvalidReference Reason = bootstrapv1.TalosConfigReferenceInvalidReason
 

@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// SelectClusterConfig returns the TalosClusterConfig that targets the Cluster, or nil if none does. If several do, it
-// returns an Error that names them all, which blocks rendering.
+// SelectClusterConfig returns the TalosClusterConfig that targets the Cluster, or nil if none does. If several do, or the Cluster has lost
+// the one that it had, it returns an Error, which blocks rendering.
 func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.TalosClusterConfig) (*bootstrapv1.TalosClusterConfig, error) {
 	var (
 		selected []*bootstrapv1.TalosClusterConfig
@@ -50,7 +50,7 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 
 	switch len(selected) {
 	case 0:
-		return nil, nil
+		return nil, LostClusterConfig(cluster, nil)
 	case 1:
 		return selected[0], nil
 	}
@@ -67,6 +67,23 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 		Source: Source{Layer: LayerSystem, Kind: KindCluster, Name: cluster.Name},
 		Err: fmt.Errorf("%d TalosClusterConfigs target the cluster: %s; at most one may, so change or delete the others",
 			len(names), strings.Join(names, ", ")),
+	}
+}
+
+// LostClusterConfig returns an Error if a Cluster has had a TalosClusterConfig, and its current one is nil. Talos' defaults would bring
+// back Flannel and kube-proxy, and remove the registry mirrors.
+func LostClusterConfig(cluster *clusterv1.Cluster, current *bootstrapv1.TalosClusterConfig) error {
+	name, had := cluster.Annotations[bootstrapv1.ClusterConfigAnnotation]
+	if !had || current != nil {
+		return nil
+	}
+
+	return &Error{
+		Reason: ReasonMissingClusterConfig,
+		Source: Source{Layer: LayerSystem, Kind: KindCluster, Name: cluster.Name},
+		Err: fmt.Errorf("its TalosClusterConfig %s is gone or no longer selects it, so no node is changed or created; restore that, or to give "+
+			"the nodes Talos' defaults, run in the management cluster: kubectl annotate -n %s clusters.cluster.x-k8s.io %s %s-",
+			name, cluster.Namespace, cluster.Name, bootstrapv1.ClusterConfigAnnotation),
 	}
 }
 

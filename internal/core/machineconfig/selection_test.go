@@ -118,6 +118,7 @@ func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 
 	cases := map[string]struct {
 		configs []bootstrapv1.TalosClusterConfig
+		had     bool
 		want    string
 		reason  machineconfig.Reason
 		tells   []string
@@ -128,6 +129,8 @@ func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 		"of another cluster":                  {configs: []bootstrapv1.TalosClusterConfig{config("a", namespace, "c2", nil), config("b", namespace, "", map[string]string{"site": "x"})}},
 		"of another namespace":                {configs: []bootstrapv1.TalosClusterConfig{config("a", "other", "c1", nil), config("b", "other", "", lab)}},
 		"one of this and one of that cluster": {configs: []bootstrapv1.TalosClusterConfig{config("a", namespace, "c2", nil), config("b", namespace, "c1", nil)}, want: "b"},
+		"it was pruned":                       {had: true, reason: machineconfig.ReasonMissingClusterConfig, tells: []string{"TalosClusterConfig old", "kubectl annotate"}},
+		"it was renamed":                      {had: true, configs: []bootstrapv1.TalosClusterConfig{config("a", namespace, "c1", nil)}, want: "a"},
 		"two": {
 			configs: []bootstrapv1.TalosClusterConfig{config("b", namespace, "c1", nil), config("a", namespace, "", lab)},
 			reason:  machineconfig.ReasonAmbiguousClusterConfig, tells: []string{"a, b"},
@@ -142,7 +145,12 @@ func TestClusterConfigIsSelectedByNameOrLabel(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			selected, err := machineconfig.SelectClusterConfig(input(t, "v1.14", false).Cluster, tc.configs)
+			cluster := input(t, "v1.14", false).Cluster.DeepCopy()
+			if tc.had {
+				cluster.Annotations = map[string]string{bootstrapv1.ClusterConfigAnnotation: "old"}
+			}
+
+			selected, err := machineconfig.SelectClusterConfig(cluster, tc.configs)
 
 			got := ""
 			if selected != nil {

@@ -33,6 +33,7 @@ var table = map[string]Row{
 	bootstrapv1.SecretsBundleMismatchReason:                      {Class: NeedsUser},
 	bootstrapv1.TalosConfigContractUnknownReason:                 {Class: NeedsUser},
 	bootstrapv1.TalosConfigAmbiguousClusterConfigReason:          {Class: NeedsUser},
+	bootstrapv1.TalosConfigMissingClusterConfigReason:            {Class: NeedsUser},
 	bootstrapv1.TalosConfigReferenceInvalidReason:                {Class: NeedsUser},
 	bootstrapv1.TalosConfigRenderFailedReason:                    {Class: NeedsUser},
 	bootstrapv1.TalosConfigValidationFailedReason:                {Class: NeedsUser},

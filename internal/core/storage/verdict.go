@@ -83,6 +83,7 @@ const (
 // Reasons about other systems than Longhorn.
 const (
 	ReasonLocalVolume       Reason = "LocalVolume"
+	ReasonReplicasHidden    Reason = "ReplicasHidden"
 	ReasonVolumesUnreadable Reason = "VolumesUnreadable"
 	ReasonCephUnknown       Reason = "CephUnknown"
 	ReasonCephDaemonDown    Reason = "CephDaemonDown"

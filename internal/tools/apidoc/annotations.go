@@ -32,6 +32,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "RotateTalosCAAnnotation", "TalosControlPlane"},
 	{"controlplane", "RotateKubernetesCAAnnotation", "TalosControlPlane"},
 	{"controlplane", "TakeOverAnnotation", "Cluster"},
+	{"bootstrap", "ClusterConfigAnnotation", "Cluster"},
 	{"controlplane", "EtcdLostAnnotation", "TalosControlPlane"},
 	{"controlplane", "ServedElsewhereAnnotation", "TalosControlPlane"},
 	{"controlplane", "InPlaceUpdatesLabel", "Namespace, as a label"},

@@ -51,6 +51,9 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 				upgradeWithPendingChanges(c)
 			}
 
+			// The cluster has no storageChecks, and the standby hook makes each deletion wait for a search for data.
+			c.Eventually(c.machines).Should(HaveEach(HaveField("Annotations", HaveKeyWithValue(controlplanev1.StoragePreDrainHookAnnotation, "standby"))))
+
 			t.Log("Change the config of all nodes with the new release")
 
 			before := c.nodes(c)

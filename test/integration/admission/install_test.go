@@ -32,7 +32,8 @@ func TestComponentsFollowTheClusterctlContract(t *testing.T) {
 			switch component.GetKind() {
 			case "Namespace":
 				namespaces = append(namespaces, component.GetName())
-			case "CustomResourceDefinition", "ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration":
+			case "CustomResourceDefinition", "ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration", "MutatingWebhookConfiguration",
+				"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding":
 				g.Expect(component.GetNamespace()).To(BeEmpty(), "%s %s", component.GetKind(), component.GetName())
 			default:
 				g.Expect(component.GetNamespace()).To(Equal(p.Namespace), "%s %s", component.GetKind(), component.GetName())
@@ -83,19 +84,27 @@ func TestWebhookCertificateWiringIsConsistent(t *testing.T) {
 
 		g.Expect(configuration.Annotations).To(HaveKeyWithValue("cert-manager.io/inject-ca-from", certificate.GetNamespace()+"/"+certificate.GetName()))
 
+		for _, mutating := range p.all("MutatingWebhookConfiguration") {
+			g.Expect(mutating.GetAnnotations()).To(Equal(configuration.Annotations))
+			configuration.Webhooks = append(configuration.Webhooks, convert[admissionregistrationv1.ValidatingWebhookConfiguration](t, mutating).Webhooks...)
+		}
+
 		for _, webhook := range configuration.Webhooks {
 			g.Expect(webhook.ClientConfig.Service).To(And(HaveField("Name", service.Name), HaveField("Namespace", service.Namespace)))
 		}
 	})
 }
 
-func TestEveryKindHasAValidatingAndNoMutatingWebhook(t *testing.T) {
+func TestEveryKindHasAValidatingWebhookAndOnlyReplacementsAreMutated(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
 
 		var kinds, checked []string
 
-		g.Expect(p.all("MutatingWebhookConfiguration")).To(BeEmpty())
+		for _, mutating := range p.all("MutatingWebhookConfiguration") {
+			g.Expect(convert[admissionregistrationv1.MutatingWebhookConfiguration](t, mutating).Webhooks).To(HaveEach(
+				HaveField("MatchConditions", ContainElement(HaveField("Expression", "!has(object.metadata.uid)")))))
+		}
 
 		for _, crd := range p.all("CustomResourceDefinition") {
 			kinds = append(kinds, strings.TrimSuffix(crd.GetName(), "."+p.group))

@@ -129,7 +129,9 @@ func (f fixture) testCache(t *testing.T) {
 	blocker := func() string {
 		machine := &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: request.Node}}}
 
-		return evacuation.Blocker(f.ctx, noStorages{}, clusters, &clusterv1.Cluster{}, machine)
+		message, _ := evacuation.Obstacle(f.ctx, noStorages{}, clusters, &clusterv1.Cluster{}, machine)
+
+		return message
 	}
 
 	var (

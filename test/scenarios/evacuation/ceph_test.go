@@ -19,7 +19,7 @@ import (
 // withCeph creates a cluster whose nodes get an OSD and a monitor each: the workers, or else the control plane. Ceph does not respond,
 // so it would hold all of them. A MachineHealthCheck replaces those that fail.
 func (e *env) withCeph(controlPlanes, workerCount int) (nodes []string) {
-	check, tcp := builder.HealthCheck(cluster, "ceph"), &controlplanev1.TalosControlPlane{}
+	check := builder.HealthCheck(cluster, "ceph")
 
 	e.Create(withControlPlane(int32(controlPlanes)), builder.Workers(cluster, "md", int32(workerCount)))
 	e.Settled(controlPlanes)
@@ -33,7 +33,6 @@ func (e *env) withCeph(controlPlanes, workerCount int) (nodes []string) {
 		e.must(e.Workload().Create(e.Ctx, storagetest.OSD(i, node)[0]), e.Workload().Create(e.Ctx, storagetest.Monitor(storagetest.Monitors[i], node)[0]))
 	}
 
-	e.Patch(tcp, "cp", func() { tcp.Spec.NodeOperations.StorageChecks.Ceph = controlplanev1.StorageCheckEnforce })
 	e.Eventually(e.machine).WithArguments(nodes[0]).Should(HaveField("Annotations", HaveKey(controlplanev1.StoragePreTerminateHookAnnotation)))
 	e.NodesAreReady(controlPlanes + workerCount)
 	e.Create(check)

@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/cel-go/cel"
@@ -37,7 +38,7 @@ const (
 	webhookTimeout = 10 * time.Second
 )
 
-// webhook is an admission webhook. Its selectors are ignored, and one that names a Service is unreachable.
+// webhook is an admission webhook, or a validating admission policy. Its selectors are ignored, and one that names a Service is unreachable.
 type webhook struct {
 	registrationv1.ValidatingWebhook
 
@@ -45,7 +46,10 @@ type webhook struct {
 	client     *http.Client
 	conditions []cel.Program
 
-	// invalid is the error with which a match condition failed to compile.
+	// validations are those of a policy.
+	validations []policyCheck
+
+	// invalid is the error with which an expression failed to compile.
 	invalid error
 }
 
@@ -60,36 +64,59 @@ func (s *Server) readWebhooks() []*webhook {
 
 				transport := &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute}
 				w := &webhook{ValidatingWebhook: configured, phase: p, client: &http.Client{Transport: transport, Timeout: webhookTimeout}}
-				w.invalid = w.compileConditions()
+				w.compileConditions()
 				all = append(all, w)
 			}
 		}
 	}
 
-	return all
+	return append(s.readAdmissionPolicies(), all...)
 }
 
-func (w *webhook) compileConditions() error {
+func (w *webhook) compileConditions() {
 	for _, condition := range w.MatchConditions {
-		env, err := cel.NewEnv(cel.Variable("object", cel.DynType), cel.Variable("oldObject", cel.DynType), cel.Variable("request", cel.DynType))
-		if err != nil {
-			return err
-		}
+		w.conditions = append(w.conditions, w.compile(condition.Expression))
+	}
+}
 
-		ast, issues := env.Compile(condition.Expression)
-		if issues.Err() != nil {
-			return issues.Err()
-		}
+var celEnv = sync.OnceValues(func() (*cel.Env, error) {
+	return cel.NewEnv(cel.OptionalTypes(), cel.Variable("object", cel.DynType), cel.Variable("oldObject", cel.DynType), cel.Variable("request", cel.DynType))
+})
 
-		program, err := env.Program(ast)
-		if err != nil {
-			return err
-		}
+// compile returns nil and sets invalid if it fails.
+func (w *webhook) compile(expression string) cel.Program {
+	env, err := celEnv()
+	if err != nil {
+		w.invalid = err
 
-		w.conditions = append(w.conditions, program)
+		return nil
 	}
 
-	return nil
+	ast, issues := env.Compile(expression)
+	if issues.Err() != nil {
+		w.invalid = issues.Err()
+
+		return nil
+	}
+
+	program, err := env.Program(ast)
+	w.invalid = cmp.Or(w.invalid, err)
+
+	return program
+}
+
+// evaluatesTo reports whether an expression has the value for a request.
+func evaluatesTo(value bool, program cel.Program, r *request, object, old *unstructured.Unstructured) bool {
+	if program == nil {
+		return false
+	}
+
+	result, _, err := program.Eval(map[string]any{
+		"object": ptr.Deref(object, unstructured.Unstructured{}).Object, "oldObject": ptr.Deref(old, unstructured.Unstructured{}).Object,
+		"request": map[string]any{"userInfo": map[string]any{"username": r.user.Username}, "dryRun": r.dryRun(), "options": r.options},
+	})
+
+	return err == nil && result.Value() == value
 }
 
 func (w *webhook) matches(r *request, operation admissionv1.Operation, object, old *unstructured.Unstructured) bool {
@@ -102,14 +129,7 @@ func (w *webhook) matches(r *request, operation admissionv1.Operation, object, o
 			slices.Contains(rule.Resources, path.Join(r.Resource, r.Subresource))
 	})
 
-	return ruled && !slices.ContainsFunc(w.conditions, func(condition cel.Program) bool {
-		result, _, err := condition.Eval(map[string]any{
-			"object": ptr.Deref(object, unstructured.Unstructured{}).Object, "oldObject": ptr.Deref(old, unstructured.Unstructured{}).Object,
-			"request": map[string]any{"userInfo": map[string]any{"username": r.user.Username}},
-		})
-
-		return err == nil && result.Value() == false
-	})
+	return ruled && !slices.ContainsFunc(w.conditions, func(condition cel.Program) bool { return evaluatesTo(false, condition, r, object, old) })
 }
 
 // admit calls the webhooks of a phase, and applies their patches to object.
@@ -120,6 +140,14 @@ func (s *Server) admit(r *request, p phase, operation admissionv1.Operation, obj
 
 	for _, w := range webhooks() {
 		if w.phase != p || !w.matches(r, operation, object, old) {
+			continue
+		}
+
+		if w.validations != nil {
+			if err := w.validate(r, object, old); err != nil {
+				return err
+			}
+
 			continue
 		}
 

@@ -34,6 +34,8 @@ func (s *Server) serveDelete(r *request) (*stored, error) {
 			return nil, err
 		}
 
+		r.options = body.Object
+
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(body.Object, options); err != nil {
 			return nil, err
 		}

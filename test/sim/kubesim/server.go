@@ -90,6 +90,9 @@ type request struct {
 	kind *kind
 	user authenticationv1.UserInfo
 	body []byte
+
+	// options are the DeleteOptions of a deletion.
+	options map[string]any
 }
 
 func (r *request) key() types.NamespacedName {

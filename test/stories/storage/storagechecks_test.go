@@ -10,6 +10,7 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -29,11 +30,12 @@ func TestLocalVolumesWarnAndThenHoldDeletionsUntilTheirLossIsAccepted(t *testing
 			bubble.Must(errors.Join(c.Kubernetes.Create(c.Ctx, volume), c.Kubernetes.Create(c.Ctx, claim)))
 		}
 
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.StorageChecks.LocalVolumes = controlplanev1.StorageCheckWarn
+		})
 		warns(c, "default/db-w1, default/db-w2.*storageChecks.localVolumes to Enforce")
 
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.StorageChecks.LocalVolumes = controlplanev1.StorageCheckEnforce
-		})
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.StorageChecks.LocalVolumes = "" })
 		c.ProtectMachines(c.API)
 
 		for _, node := range []string{"w1", "w2"} {
@@ -66,9 +68,6 @@ func TestCephThatCannotBeAskedHoldsItsNodesOnlyIfEnforced(t *testing.T) {
 			bubble.Must(c.Kubernetes.Create(c.Ctx, storagetest.OSD(i, node)[0]))
 		}
 
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.StorageChecks.Ceph = controlplanev1.StorageCheckEnforce
-		})
 		c.ProtectMachines(c.API)
 
 		c.SetTalos("w1", bubble.TalosNext)
@@ -77,9 +76,29 @@ func TestCephThatCannotBeAskedHoldsItsNodesOnlyIfEnforced(t *testing.T) {
 		reportsEvacuation(c, "w2", "Unknown StorageUnknown: The state of Ceph")
 		c.Expect(c.Cordoned("w1")).To(BeFalse())
 
-		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) { spec.StorageChecks.Ceph = "" })
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.StorageChecks.Ceph = controlplanev1.StorageCheckWarn
+		})
 		c.RunUntil("w2 is gone", func() bool { return !exists(c, "w2") })
 		c.Upgraded("w1")
 		warns(c, "Ceph in namespace rook-ceph.*storageChecks.ceph to Enforce")
+	})
+}
+
+func TestPooledVolumeHoldsAnUpgradeUntilTheRiskIsAccepted(t *testing.T) {
+	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
+		volume, claim := storagetest.LocalVolume("orders", "w2")
+		volume.Spec.PersistentVolumeSource = corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{Driver: "io.openebs.csi-mayastor"}}
+		bubble.Must(errors.Join(c.Kubernetes.Create(c.Ctx, volume), c.Kubernetes.Create(c.Ctx, claim)))
+
+		c.SetTalos("w1", bubble.TalosNext)
+		c.Reports(controlplanev1.StorageBlockedReason, "claim default/orders", "docs/how-to/pooled-storage.md", "pooledReboots to Allow")
+		c.RunFor(time.Minute)
+		c.Expect(c.Cordoned("w1")).To(BeFalse())
+
+		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
+			spec.StorageChecks.PooledReboots = controlplanev1.AllowPooledReboots
+		})
+		c.Upgraded("w1")
 	})
 }

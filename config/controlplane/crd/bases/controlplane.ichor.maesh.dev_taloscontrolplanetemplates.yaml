@@ -939,14 +939,13 @@ spec:
                             - PowerCycle
                             type: string
                           storageChecks:
-                            description: storageChecks selects the storage that is
-                              protected in addition to Longhorn, unless storageSafety
-                              is Off.
+                            description: storageChecks relaxes the protection of other
+                              storage than Longhorn. By default, every check is enforced.
                             minProperties: 1
                             properties:
                               ceph:
                                 description: |-
-                                  ceph is Enforce, which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn (default), which
+                                  ceph is Enforce (default), which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn, which
                                   only names the claims in the plan, or Ignore.
                                 enum:
                                 - Enforce
@@ -966,12 +965,20 @@ spec:
                                 x-kubernetes-list-type: set
                               localVolumes:
                                 description: |-
-                                  localVolumes is Enforce, which blocks deleting or resetting a node that may store a PersistentVolume, Warn (default), which
+                                  localVolumes is Enforce (default), which blocks deleting or resetting a node that may store a PersistentVolume, Warn, which
                                   only names the claims in the plan, or Ignore.
                                 enum:
                                 - Enforce
                                 - Warn
                                 - Ignore
+                                type: string
+                              pooledReboots:
+                                description: |-
+                                  pooledReboots applies to storage whose replicas Ichor cannot see, such as Mayastor and LINSTOR. It is Block (default), which
+                                  holds reboots until a gate or a hook is set, or Allow.
+                                enum:
+                                - Block
+                                - Allow
                                 type: string
                             type: object
                           storageSafety:

@@ -25,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
@@ -306,19 +307,6 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	return assessment
 }
 
-func (s *pass) readUpgradePath(ctx context.Context, machines []clusterv1.Machine) (upgradepath.Path, error) {
-	if !s.TCP.Spec.NodeOperations.UpgradePath.Enabled() {
-		return upgradepath.Path{}, nil
-	}
-
-	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
-	if err != nil {
-		return upgradepath.Path{}, err
-	}
-
-	return upgradepath.Of(s.TCP, config, machines), nil
-}
-
 // withValues mixes the Machines' value annotations into a revision, so that editing a value counts as a new change, and is checked as one.
 func withValues(revision string, machines []clusterv1.Machine) string {
 	var edited []string
@@ -367,9 +355,18 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 
 	c.Revision = nodeops.Digest(c.SettingsRevision, fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(state.Bundle)))
 
-	c.Path, err = s.readUpgradePath(ctx, machines)
+	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
 	if err != nil {
 		return nil, err
+	}
+
+	// Accepting Talos' defaults changes no generation.
+	if lost := machineconfig.LostClusterConfig(s.Cluster, config); lost != nil {
+		c.Revision = nodeops.Digest(c.Revision, lost.Error())
+	}
+
+	if s.TCP.Spec.NodeOperations.UpgradePath.Enabled() {
+		c.Path = upgradepath.Of(s.TCP, config, machines)
 	}
 
 	c.Revision = withValues(c.Path.Revise(c.Revision), machines)

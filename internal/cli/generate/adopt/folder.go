@@ -138,7 +138,6 @@ func (model *Model) ControlPlane(name string, template clusterv1.ContractVersion
 	spec.MachineTemplate.Spec.InfrastructureRef = template
 	spec.TalosConfigSpec.Platform = Platform(nodes)
 	spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
-	spec.NodeOperations.StorageChecks = controlplanev1.StorageChecks{LocalVolumes: controlplanev1.StorageCheckEnforce, Ceph: controlplanev1.StorageCheckEnforce}
 
 	return controlPlane
 }

@@ -191,11 +191,6 @@ spec:
         apiGroup: infrastructure.ichor.maesh.dev
         kind: TalosHostMachineTemplate
         name: {{.Name}}-control-plane
-  # Wait instead of erasing a local volume or endangering Ceph.
-  nodeOperations:
-    storageChecks:
-      localVolumes: Enforce
-      ceph: Enforce
   talosConfigSpec:
     platform: {{template "platform" .}}
   # Needs no spare host.

@@ -44,14 +44,12 @@ type List []Check
 // All is the registry.
 func All(settings controlplanev1.StorageChecks) List {
 	return List{
-		{"localVolumes", settings.LocalVolumes, func(s storage.Source, _ time.Time) System {
-			return localvolume.New(s, settings.DisposableStorageClasses)
-		}},
+		{"localVolumes", settings.LocalVolumes, func(s storage.Source, _ time.Time) System { return localvolume.New(s, settings) }},
 		{"ceph", settings.Ceph, func(s storage.Source, now time.Time) System { return ceph.New(s, now) }},
 	}
 }
 
-// Enforced returns the checks that block disruptions.
+// Enforced returns the checks that block disruptions, which are all that the user has not relaxed.
 func Enforced(tcp *controlplanev1.TalosControlPlane) List {
 	return inMode(tcp, controlplanev1.StorageCheckEnforce)
 }
@@ -67,7 +65,14 @@ func inMode(tcp *controlplanev1.TalosControlPlane, mode controlplanev1.StorageCh
 		return nil
 	}
 
-	return slices.DeleteFunc(All(spec.StorageChecks), func(c Check) bool { return cmp.Or(c.Mode, controlplanev1.StorageCheckWarn) != mode })
+	settings := spec.StorageChecks
+
+	// With a gate or a hook, the user decides when pooled volumes are rebuilt.
+	if len(spec.Gates) > 0 || spec.Hooks.BeforeDrain.IsDefined() || spec.Hooks.AfterReboot.IsDefined() {
+		settings.PooledReboots = controlplanev1.AllowPooledReboots
+	}
+
+	return slices.DeleteFunc(All(settings), func(c Check) bool { return cmp.Or(c.Mode, controlplanev1.StorageCheckEnforce) != mode })
 }
 
 // Open returns the systems for one decision. They read the cluster when they are first asked.

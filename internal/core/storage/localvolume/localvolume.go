@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package localvolume keeps a node from being erased while its disks may have the data of a PersistentVolume.
+// Package localvolume keeps a node from being erased while its disks may have the data of a PersistentVolume, and from being rebooted
+// while nothing waits for the replicas of a pooling driver.
 //
 // It reads through a storage.Source, once, when a verdict first needs the volumes.
 package localvolume
@@ -12,6 +13,7 @@ import (
 	"sync"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -19,11 +21,16 @@ import (
 // System is the storage.System of local volumes.
 type System struct {
 	read func() (inventory, error)
+
+	allowsPooledReboots bool
 }
 
 // New returns the local volumes of a cluster, except those of the disposable StorageClasses.
-func New(source storage.Source, disposable []string) *System {
-	return &System{read: sync.OnceValues(func() (inventory, error) { return read(source, disposable) })}
+func New(source storage.Source, settings controlplanev1.StorageChecks) *System {
+	return &System{
+		read:                sync.OnceValues(func() (inventory, error) { return read(source, settings.DisposableStorageClasses) }),
+		allowsPooledReboots: settings.PooledReboots == controlplanev1.AllowPooledReboots,
+	}
 }
 
 // AtStake describes the claims that the check protects, or returns "" if there are none.
@@ -48,11 +55,45 @@ func (s *System) HoldsData(node string) bool {
 	return err != nil || len(found.on(node)) > 0
 }
 
-// Reboot is always ok, because a local volume survives it.
-func (*System) Reboot(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
+// Reboot blocks only for pooled volumes, whose last current replica the node may have. Any other local volume survives a reboot.
+func (s *System) Reboot(request storage.Request) storage.Verdict {
+	verdict := storage.Permit(request.Node)
+	if s.allowsPooledReboots {
+		return verdict
+	}
 
-// Repair implements storage.System.
-func (s *System) Repair(request storage.Request) storage.Verdict { return s.Reboot(request) }
+	found, err := s.read()
+	if err != nil {
+		return unreadable(request.Node, err)
+	}
+
+	if request.AllowDowntime && len(found.nodes) == 1 {
+		return verdict
+	}
+
+	for _, v := range found.volumes {
+		if pools(v.driver) {
+			verdict.Add(storage.VolumeVerdict{
+				Name: v.name, Namespace: v.claim.Namespace, PVC: v.claim.Name, NeedsUser: true,
+				Result: storage.ResultBlocked, Reason: storage.ReasonReplicasHidden, Detail: "has replicas of " + v.driver + " that Ichor cannot see",
+			})
+			verdict.Detail = pooledRemedy
+		}
+	}
+
+	return verdict
+}
+
+const pooledRemedy = "Add a gate or a hook that waits for their rebuild; docs/how-to/pooled-storage.md has gates for Mayastor and LINSTOR. " +
+	"To accept the risk instead, set spec.nodeOperations.storageChecks.pooledReboots to Allow on the TalosControlPlane"
+
+// Repair is always ok, as a gate holds no repair either.
+func (*System) Repair(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
+
+func unreadable(node string, err error) storage.Verdict {
+	return storage.NodeVerdict(node, storage.ResultUnknown, storage.ReasonVolumesUnreadable,
+		"Cannot check for local volumes; restore access to the workload cluster: "+prose.RootCause(err.Error()))
+}
 
 // Delete implements storage.System.
 func (s *System) Delete(request storage.Request) storage.Verdict {
@@ -63,8 +104,7 @@ func (s *System) Delete(request storage.Request) storage.Verdict {
 func (s *System) Erase(request storage.Request) storage.Verdict {
 	found, err := s.read()
 	if err != nil {
-		return storage.NodeVerdict(request.Node, storage.ResultUnknown, storage.ReasonVolumesUnreadable,
-			"Cannot check for local volumes; restore access to the workload cluster: "+prose.RootCause(err.Error()))
+		return unreadable(request.Node, err)
 	}
 
 	verdict := storage.Permit(request.Node)

@@ -9,6 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/localvolume"
 	"github.com/maesh-dev/ichor/test/framework/check"
@@ -59,7 +60,7 @@ func (f *fixture) ownedBy(kind string) {
 }
 
 // Unless a case says otherwise, node a is deleted, and has the local volume pv-db of the claim db.
-func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotItsReboot(t *testing.T) {
+func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotAnAllowedReboot(t *testing.T) {
 	for want, changes := range map[storage.Result]map[string]func(*fixture){
 		storage.ResultBlocked: {
 			"a local volume": func(*fixture) {},
@@ -113,7 +114,8 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotItsReboot(t *testing.T)
 			f := newFixture()
 			change(f)
 
-			system := storage.Systems{localvolume.New(f, []string{"scratch"})} // the disposable StorageClasses
+			settings := controlplanev1.StorageChecks{DisposableStorageClasses: []string{"scratch"}, PooledReboots: controlplanev1.AllowPooledReboots}
+			system := storage.Systems{localvolume.New(f, settings)}
 			check.EqualIn(t, name, want, system.Delete(f.request).Result)
 			check.EqualIn(t, name, storage.ResultOK, system.Reboot(f.request).Result)
 		}
@@ -129,6 +131,6 @@ func TestBlockedErasureNamesTheRemedyForItsKindOfVolume(t *testing.T) {
 		f := newFixture()
 		change(f)
 
-		check.Contains(t, localvolume.New(f, nil).Erase(f.request).Message(), want)
+		check.Contains(t, localvolume.New(f, controlplanev1.StorageChecks{}).Erase(f.request).Message(), want)
 	}
 }

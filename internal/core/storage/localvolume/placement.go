@@ -53,7 +53,7 @@ func placementOf(spec *corev1.PersistentVolumeSpec) placement {
 	switch {
 	case driver == storage.LonghornCSIDriver:
 		return elsewhere
-	case slices.ContainsFunc(poolingDrivers, isDriver):
+	case pools(driver):
 		return hidden
 	case affinity != nil && (directory || len(hostsOf(affinity)) > 0):
 		return pinned
@@ -64,6 +64,10 @@ func placementOf(spec *corev1.PersistentVolumeSpec) placement {
 	default:
 		return elsewhere
 	}
+}
+
+func pools(driver string) bool {
+	return slices.ContainsFunc(poolingDrivers, func(part string) bool { return strings.Contains(driver, part) })
 }
 
 func driverOf(spec *corev1.PersistentVolumeSpec) string {

@@ -37,7 +37,7 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 		volume, claim := storagetest.LocalVolume("db", "a")
 		source := &storagetest.Source{Objects: []storagetest.Object{volume, claim}, Err: test.localVolumesErr}
 
-		both := c.state().Cluster().With(storage.Systems{localvolume.New(source, nil)}, source)
+		both := c.state().Cluster().With(storage.Systems{localvolume.New(source, controlplanev1.StorageChecks{})}, source)
 		step := both.PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
 		check.EqualIn(t, name, test.action, step.Action)
 		check.Contains(t, step.Message, test.message)

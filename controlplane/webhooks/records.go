@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package webhooks
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	"github.com/maesh-dev/ichor/internal/core/records"
+)
+
+// keepRecordsPath must match config/controlplane/webhook/keep_records.yaml, which selects the replacements among the updates.
+const keepRecordsPath = "/keep-records"
+
+// keepRecords restores in a replacement what Ichor has recorded on the stored object.
+func keepRecords(_ context.Context, request admission.Request) admission.Response {
+	stored, replacement := &unstructured.Unstructured{}, &unstructured.Unstructured{}
+
+	// The error of a decoder may quote a Secret.
+	if stored.UnmarshalJSON(request.OldObject.Raw) != nil || replacement.UnmarshalJSON(request.Object.Raw) != nil {
+		return admission.Errored(http.StatusBadRequest, errors.New("the request is not the update of an object"))
+	}
+
+	records.Keep(stored, replacement)
+
+	kept, err := replacement.MarshalJSON()
+	if err != nil {
+		return admission.Errored(http.StatusInternalServerError, err)
+	}
+
+	return admission.PatchResponseFromRaw(request.Object.Raw, kept)
+}

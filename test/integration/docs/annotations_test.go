@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package docs_test
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/records"
+)
+
+// A key that only users write must end when they replace the object without it. Ichor also writes those that are listed here.
+func TestDocumentedRequestsAreNotKeptInAReplacement(t *testing.T) {
+	var kept []string
+
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\S+)` ").FindAllStringSubmatch(page(t, "annotations.md"), -1) {
+		if _, name, _ := strings.Cut(row[1], "/"); records.IsRecord(row[1]) {
+			kept = append(kept, name)
+		}
+	}
+
+	NewWithT(t).Expect(kept).To(ConsistOf(
+		"cluster-config", "etcd-lost", "last-known-node", "node-operations", "operation-failed", "served-elsewhere", "survivor"))
+}
