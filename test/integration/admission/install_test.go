@@ -32,8 +32,7 @@ func TestComponentsFollowTheClusterctlContract(t *testing.T) {
 			switch component.GetKind() {
 			case "Namespace":
 				namespaces = append(namespaces, component.GetName())
-			case "CustomResourceDefinition", "ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration", "MutatingWebhookConfiguration",
-				"ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding":
+			case "CustomResourceDefinition", "ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration", "MutatingWebhookConfiguration":
 				g.Expect(component.GetNamespace()).To(BeEmpty(), "%s %s", component.GetKind(), component.GetName())
 			default:
 				g.Expect(component.GetNamespace()).To(Equal(p.Namespace), "%s %s", component.GetKind(), component.GetName())
