@@ -132,7 +132,7 @@ func TestStockInstallerImageSurvivesConvertAndRender(t *testing.T) {
 			bundle, err := secrets.New(machinerysecrets.NewClock(), contract, secrets.WithECDSAServiceAccountKey())
 			g.Expect(err).NotTo(HaveOccurred())
 
-			image := "factory.example.com/nocloud-installer-secureboot/" + strings.Repeat("ab", 32) + ":" + contract.WithBackports().String()
+			image := "factory.example.com/nocloud-installer-secureboot/" + strings.Repeat("ab", 32) + ":" + contract.Talos().WithBackports().String()
 			original := generatedConfig(g, bundle, contract, machine.TypeControlPlane, image)
 
 			converted := run(original, "convert", "-f", "-", "--name", "controlplane", "--secrets-file", filepath.Join(dir, "secrets.yaml")).exits(g, cli.ExitFine)

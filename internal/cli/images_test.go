@@ -96,3 +96,35 @@ func TestImagesCheckTrustsTheConfiguredRootCAs(t *testing.T) {
 	_, out, _ = runCLI("images", "--check", "-f", tempFile(t, cluster+fmt.Sprintf(roots, ca)))
 	g.Expect(out).To(And(ContainSubstring("3 images checked, 2 unavailable"), Not(ContainSubstring("kubelet"))))
 }
+
+func TestImagesOfAnUnknownReleaseAreCheckedOnlyWithTheUsersList(t *testing.T) {
+	g := NewWithT(t)
+	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if strings.HasSuffix(request.URL.Path, "/etcd/manifests/v3.7.98") {
+			w.WriteHeader(http.StatusNotFound)
+		}
+	}))
+	t.Cleanup(mirror.Close)
+
+	cluster := edited(t, plainCluster, "  talos:\n    version: v1.13.9", `  registries: [{host: "*", endpoints: [{url: "`+mirror.URL+`"}]}]`+"\n  talos:\n    version: v1.15.99")
+	check := func(exit int, etcd string) string {
+		list := tempFile(t, "ghcr.io/siderolabs/flannel:v0.29.0\nregistry.k8s.io/coredns/coredns:v1.15.0\nregistry.k8s.io/pause:3.11\n"+etcd)
+		out, _ := exits(g, exit, "images", "--check", "-f", cluster, "--release-images", "v1.15.99="+list)
+
+		return out
+	}
+
+	listed, warnings := exits(g, 0, "images", "-f", cluster)
+	g.Expect(listed).To(And(ContainSubstring("kubelet"), Not(MatchRegexp("etcd|pause|coredns|flannel"))))
+	g.Expect(warnings).To(MatchRegexp(`etcd, .*pause are left out.* --release-images v1.15.99=FILE`))
+
+	unchecked, _ := exits(g, ExitFindings, "images", "--check", "-f", cluster)
+	g.Expect(unchecked).To(And(ContainSubstring("registry.k8s.io/etcd: not checked"), HaveSuffix("0 unavailable; 4 not checked\n")))
+
+	g.Expect(check(ExitFindings, "")).To(HaveSuffix("0 unavailable; 1 not checked\n"))
+	g.Expect(check(ExitFindings, "registry.k8s.io/etcd:v3.7.98")).To(MatchRegexp("etcd:v3.7.98: .* lacks it"))
+	g.Expect(check(0, "registry.k8s.io/etcd:v3.7.99")).To(HaveSuffix("checked, 0 unavailable\n"))
+
+	g.Expect(outputOf("images", "-f", cluster, "--release-images", cluster)).To(ContainSubstring("must be a Talos version and a file"))
+	g.Expect(outputOf("images", "-f", cluster, "--release-images", "v1.15.99="+cluster)).To(ContainSubstring("names none of Talos' default images"))
+}

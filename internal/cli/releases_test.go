@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -12,7 +13,7 @@ import (
 const plainCluster = diffCases + "add-module/before.yaml"
 
 func TestReleaseThatBreaksISCSIIsReportedOnlyToItsUsers(t *testing.T) {
-	const warning = "no longer attach; use a later release (https://github.com/siderolabs/extensions/issues/1182)"
+	const warning = "no longer attach; use a later release, such as v1.13.12 (https://github.com/siderolabs/extensions/issues/1182)"
 
 	g := NewWithT(t)
 	on := func(talos, extension string) string {
@@ -54,7 +55,7 @@ func TestSettingsThatFailWithAReleaseGetAWarning(t *testing.T) {
 	const vip = "{kind: Layer2VIPConfig, layer2VIPConfig: {name: 192.0.2.10, link: eth0}}"
 
 	on := func(release, config string) []string {
-		return pairs("v1.14.1", release, vip, "{kind: Config, config: "+config+"}")
+		return pairs("v1.14.7", release, vip, "{kind: Config, config: "+config+"}")
 	}
 	scheduler := func(fields string) string {
 		return "{cluster: {scheduler: {config: {apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration, " + fields + "}}}}"
@@ -65,12 +66,97 @@ func TestSettingsThatFailWithAReleaseGetAWarning(t *testing.T) {
 
 	runCAPICases(t, textOf(t, proxmoxCluster), map[string]capiCase{
 		"a number":              {command: "validate --strict", before: on("v1.13.3", number), exit: 1, want: "starts no API server"},
-		"a number in a diff":    {before: on("v1.13.0", number), after: pairs("v1.13.0", "v1.13.3"), want: "starts no API server"},
+		"a number in a diff":    {before: on("v1.13.0", number), after: pairs("v1.13.0", "v1.13.3"), exit: 1, want: "starts no API server"},
 		"no number":             {command: "validate --strict", before: on("v1.13.3", plugins), want: "0 warnings"},
 		"the fixed release":     {command: "validate --strict", before: on("v1.13.4", number), want: "0 warnings"},
 		"plugins":               {command: "validate --strict", before: on("v1.13.2", plugins), exit: 1, want: "kube-scheduler does not start"},
 		"a published installer": {command: "validate --strict", before: installer, want: "0 warnings"},
 		"a raised tag":          {command: "validate --strict", before: installer, after: pairs("v1.13.9", "v1.14.1"), exit: 1, want: "default/extra.*not published"},
 		"the tag in a diff":     {before: installer, after: pairs("v1.13.9", "v1.14.1"), want: "not published"},
+	})
+}
+
+// withDocuments makes the patch of plainCluster one for the control plane, with these documents, on a release of Talos.
+func withDocuments(talos string, documents ...string) []string {
+	return pairs("v1.13.9", talos, "  layer: Cluster\n", "  layer: Role\n  role: ControlPlane\n",
+		"  documents:\n  - kind: Config\n    config:\n      machine:\n        kernel:\n          modules:\n          - name: nbd\n",
+		"  documents: ["+strings.Join(documents, ", ")+"]\n")
+}
+
+func TestSettingsAreCheckedAgainstThePatchRelease(t *testing.T) {
+	const (
+		directory = "{kind: UserVolumeConfig, userVolumeConfig: {name: cache, volumeType: directory}}"
+		runnable  = "{kind: UserVolumeConfig, userVolumeConfig: {name: cache, volumeType: directory, mount: {secure: false}}}"
+		group     = `{kind: LVMVolumeGroupConfig, lvmVolumeGroupConfig: {name: data, provisioning: {volumeSelector: {match: 'volume_id == "r-data"'}}}}`
+		clock     = "{kind: TimeSyncConfig, timeSyncConfig: {ptp: {devices: [/dev/clock0]}}}"
+		oldClock  = "{kind: Config, config: {machine: {time: {servers: [/dev/clock0]}}}}"
+		syncs     = `{kind: Config, config: {cluster: {controllerManager: {extraArgs: {concurrent-service-syncs: ["2"]}}}}}`
+	)
+
+	runCAPICases(t, textOf(t, plainCluster), map[string]capiCase{
+		"a directory becomes noexec": {before: withDocuments("v1.13.9", directory), after: pairs("v1.13.9", "v1.14.7"), want: "noexec"},
+		"the remedy with the upgrade": {
+			before: withDocuments("v1.13.9", directory), after: pairs("v1.13.9", "v1.14.7", directory, runnable), want: ": Upgrade", not: "noexec",
+		},
+		"the remedy too early": {command: "validate", before: withDocuments("v1.13.12", runnable), exit: 1, want: "/mount: needs Talos v1.14.0.*talos-version"},
+		"volume_id too early":  {command: "validate", before: withDocuments("v1.14.0", group), exit: 1, want: "volume_id needs Talos v1.14.1"},
+		"volume_id":            {command: "validate", before: withDocuments("v1.14.1", group), want: "0 errors"},
+		"any clock":            {command: "validate", before: withDocuments("v1.14.2", clock), want: "0 errors"},
+		"a rejected clock":     {before: withDocuments("v1.14.2", clock), after: pairs("v1.14.2", "v1.14.3"), exit: 1, want: "starts with ptp"},
+		"a backported check":   {command: "validate", before: withDocuments("v1.13.11", oldClock), exit: 1, want: "starts with ptp"},
+		"a flag removed in 1.37": {
+			before: append(withDocuments("v1.14.7\n    configContract: v1.13", syncs), "v1.35.2", "v1.36.3"), after: pairs("v1.36.3", "v1.37.1"),
+			exit: 1, want: "1.37 has removed the flag concurrent-service-syncs",
+		},
+	})
+}
+
+func TestTalos115AndKubernetes138RunOnContract114(t *testing.T) {
+	const (
+		gate       = `{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {feature-gates: [NewIn138=true], new-in-138: ["1"]}}}`
+		token      = `{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {authentication-token-webhook-cache-ttl: [5m]}}}`
+		authorizer = "{kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {name: policy, type: Webhook, webhook: {timeout: 3s, subjectAccessReviewVersion: v1, " +
+			"failurePolicy: Deny, connectionInfo: {type: KubeConfigFile, kubeConfigFile: /etc/policy.yaml}}}}"
+		metrics = `{kind: CRICustomizationConfig, criCustomizationConfig: {name: metrics, content: "[metrics]\n  address = \"0.0.0.0:11234\""}}`
+	)
+
+	to115 := pairs("v1.14.7", "v1.15.0")
+
+	runCAPICases(t, textOf(t, plainCluster), map[string]capiCase{
+		"a new cluster":     {command: "validate --strict", before: append(withDocuments("v1.15.0", gate), "v1.35.2", "v1.38.0"), want: "0 warnings"},
+		"1.38 on 1.14":      {command: "validate", before: append(withDocuments("v1.14.7", gate), "v1.35.2", "v1.38.0"), exit: 1, want: "1.32 to 1.37"},
+		"its own contract":  {command: "validate", before: withDocuments("v1.15.0\n    configContract: v1.15", gate), exit: 1, want: "from v1.0 to v1.14"},
+		"an upgrade":        {before: withDocuments("v1.14.7", metrics), after: to115, want: ": Upgrade.*which etcd and pause images.*version 4.*75%"},
+		"a webhook flag":    {before: withDocuments("v1.14.7", token), after: to115, exit: 1, want: "flag that Talos v1.15.0 rejects: remove it"},
+		"an authorizer":     {before: withDocuments("v1.14.7", authorizer), after: to115, exit: 1, want: "KubeConfigFile, which Talos v1.15.0 rejects: remove"},
+		"a file in no pod":  {command: "validate", before: withDocuments("v1.14.7", authorizer), want: "mounts no file of yours"},
+		"the next minor":    {before: withDocuments("v1.15.0", gate), after: pairs("v1.15.0", "v1.16.0"), exit: 1, want: "allowUnknownMinor .* to v1.16"},
+		"the allowed minor": {before: withDocuments("v1.15.0", gate), after: pairs("v1.15.0", "v1.16.0\n    allowUnknownMinor: v1.16"), want: ": Upgrade.*has not checked"},
+		"too far":           {command: "validate", before: withDocuments("v1.15.0\n    allowUnknownMinor: v1.17", gate), want: "can allow only v1.16"},
+	})
+}
+
+func TestKnownHarmFailsTheDiffUnlessItIsAccepted(t *testing.T) {
+	const (
+		verify   = `{kind: ImageVerificationConfig, imageVerificationConfig: {rules: [{image: "*", keyless: {issuer: "https://a.example", subject: b}}]}}`
+		ipvs     = "{kind: KubeProxyConfig, kubeProxyConfig: {mode: ipvs}}"
+		module   = "{kind: KernelModuleConfig, kernelModuleConfig: {name: ip_vs}}"
+		manifest = `{kind: Config, config: {cluster: {inlineManifests: [{name: flows, contents: ` +
+			`"{apiVersion: flowcontrol.apiserver.k8s.io/v1beta3, kind: FlowSchema, metadata: {name: a}}"}]}}}`
+		strategy = "  rollout:\n"
+	)
+
+	on131 := append(withDocuments("v1.13.9", manifest), "v1.35.2", "v1.31.14")
+
+	runCAPICases(t, textOf(t, plainCluster), map[string]capiCase{
+		"a setting":          {before: withDocuments("v1.13.1", verify), after: pairs("v1.13.1", "v1.13.2"), exit: 1, want: "Impossible.*add image-verification to"},
+		"accepted":           {before: withDocuments("v1.13.1", verify), after: pairs("v1.13.1", "v1.13.2\n    acceptedDefects: [image-verification]"), want: "fails to verify"},
+		"another ID":         {before: withDocuments("v1.13.1", verify), after: pairs("v1.13.1", "v1.13.2\n    acceptedDefects: [images]"), exit: 1, want: "not the ID of a known"},
+		"a whole minor":      {before: withDocuments("v1.14.7", ipvs), after: pairs("v1.14.7", "v1.15.0"), exit: 1, want: "does not load IPVS"},
+		"its remedy":         {before: withDocuments("v1.14.7", ipvs), after: pairs("v1.14.7", "v1.15.0", ipvs, ipvs+", "+module), want: ": Upgrade", not: "IPVS"},
+		"a nuisance":         {command: "validate --strict", before: withDocuments("v1.14.1", module), want: "note: Talos v1.14.1 restarts its CRI.*such as v1.14.7"},
+		"a removed API":      {before: on131, after: pairs("v1.31.14", "v1.32.11"), exit: 1, want: "no longer serves flowcontrol.apiserver.k8s.io/v1beta3/FlowSchema"},
+		"an accepted API":    {before: on131, after: pairs("v1.31.14", "v1.32.11", strategy, "  nodeOperations: {acceptRemovedAPIsOf: v1.32}\n"+strategy), not: "no longer serves"},
+		"a patch of its own": {before: on131, after: pairs("v1.31.14", "v1.31.15"), not: "no longer serves"},
 	})
 }

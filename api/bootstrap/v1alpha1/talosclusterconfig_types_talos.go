@@ -9,7 +9,7 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +kubebuilder:validation:XValidation:rule="has(self.version) || !has(self.pools) || !self.pools.exists(pool, has(pool.version))",message="a pool version requires spec.talos.version, which determines the config contract"
 // +kubebuilder:validation:XValidation:rule="!has(self.schematic) || !has(self.schematicID)",message="schematic and schematicID exclude each other"
 type TalosSpec struct {
-	// version is the Talos version that every node of the cluster should run, for example "v1.14.1".
+	// version is the Talos version that every node of the cluster should run, for example "v1.14.7".
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$`
 	// +kubebuilder:validation:MinLength=6
@@ -23,6 +23,23 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MinLength=6
 	// +kubebuilder:validation:MaxLength=10
 	AllowDowngradeTo string `json:"allowDowngradeTo,omitempty"`
+
+	// allowUnknownMinor lets nodes run this minor version, for example "v1.16", if it is the one after the newest that Ichor knows.
+	// Ichor has no facts about it, and reports what it cannot check.
+	// +optional
+	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}$`
+	// +kubebuilder:validation:MinLength=4
+	// +kubebuilder:validation:MaxLength=6
+	AllowUnknownMinor string `json:"allowUnknownMinor,omitempty"`
+
+	// acceptedDefects lets upgrades proceed to a release with these known defects. The plan and diff name the ID of each.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=63
+	AcceptedDefects []string `json:"acceptedDefects,omitempty"`
 
 	// bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap data is
 	// validated for it, and they are upgraded after they join. Defaults to version.

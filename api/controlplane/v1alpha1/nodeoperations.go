@@ -87,6 +87,9 @@ const (
 	// UpgradeUnsupportedReason means that the node cannot be upgraded directly to the desired version or image.
 	UpgradeUnsupportedReason = "UpgradeUnsupported"
 
+	// KnownDefectReason means that the desired Talos release is known to break something that the node uses.
+	KnownDefectReason = "KnownDefect"
+
 	// ConfigInvalidReason means that the desired machine config cannot be rendered.
 	ConfigInvalidReason = "ConfigInvalid"
 

@@ -82,6 +82,14 @@ type NodeOperationsSpec struct {
 	// +optional
 	AllowDowntime *bool `json:"allowDowntime,omitempty"`
 
+	// acceptRemovedAPIsOf lets the control plane go to this Kubernetes minor version, for example "v1.38", although it removes APIs
+	// that clients have used.
+	// +optional
+	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}$`
+	// +kubebuilder:validation:MinLength=4
+	// +kubebuilder:validation:MaxLength=6
+	AcceptRemovedAPIsOf string `json:"acceptRemovedAPIsOf,omitempty"`
+
 	// configChanges is Apply (default), which applies config changes to running nodes, or Report, which only reports them.
 	// +optional
 	ConfigChanges ConfigChanges `json:"configChanges,omitempty"`

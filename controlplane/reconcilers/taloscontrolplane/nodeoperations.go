@@ -52,7 +52,7 @@ func (r observer) observeNodeOperations(ctx context.Context, seen *observation) 
 
 	// The bootstrap provider reports invalid settings.
 	config, configErr := talos.ClusterConfig(ctx, r.Client, seen.cluster)
-	seen.snapshot.ControlPlane.JoinProblem = joinProblem(seen, config)
+	seen.snapshot.ControlPlane.JoinProblem = cmp.Or(joinProblem(seen, config), r.removedAPIsProblem(ctx, seen))
 
 	if lost := machineconfig.LostClusterConfig(seen.cluster, config); lost != nil && configErr == nil {
 		seen.snapshot.ControlPlane.ClusterConfigProblem = lost.Error()
@@ -71,7 +71,7 @@ func joinProblem(seen *observation, config *bootstrapv1.TalosClusterConfig) stri
 	}
 
 	for _, m := range seen.machines {
-		if stored := seen.plane.views[m.object.UID].node.EtcdStorage; !version.EtcdReads(boot, stored) {
+		if stored := seen.plane.views[m.object.UID].node.EtcdStorage; !version.EtcdReads(version.EtcdOf(boot), stored) {
 			return fmt.Sprintf("bootVersion %s has etcd %s, which cannot join a cluster with storage version %s; use a newer boot image and update bootVersion in TalosClusterConfig %s",
 				boot, version.EtcdOf(boot), stored, config.Name)
 		}

@@ -37,6 +37,7 @@ func (s *scope) observeInstall(ctx context.Context) (err error) {
 	// Rendering reports invalid settings.
 	settings, _ := machineconfig.TalosFor(clusterConfig, s.machine.Labels)
 	s.Install.SchematicID, s.Install.Schematic = settings.SchematicID, settings.Schematic
+	s.Install.AllowUnknownMinor = settings.AllowUnknownMinor
 
 	if clusterConfig != nil {
 		s.Install.Schematics = schematic.IDs(&clusterConfig.Spec.Talos)

@@ -5,6 +5,7 @@ package talos
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -163,7 +164,7 @@ func podProblem(reported *corev1.PodStatus) string {
 func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	node.APIServerPort = constants.DefaultControlPlanePort
 
-	pods, err := readAll[*k8s.StaticPod](ctx, s)
+	pods, err := s.staticPodSpecs(ctx)
 	if err != nil {
 		return err
 	}
@@ -188,6 +189,22 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	}
 
 	return nil
+}
+
+// staticPodSpecs uses the admin role if the node denies the session's, as Talos does from 1.15 on. Its redacted form lacks the flags.
+func (s *session) staticPodSpecs(ctx context.Context) ([]*k8s.StaticPod, error) {
+	pods, err := readAll[*k8s.StaticPod](ctx, s)
+	if s.role == admin || !errors.Is(err, ErrRefused) {
+		return pods, err
+	}
+
+	elevated, err := s.nodes.try(ctx, s.m, s.route, admin)
+	if err != nil {
+		return nil, err
+	}
+	defer elevated.close()
+
+	return readAll[*k8s.StaticPod](ctx, elevated)
 }
 
 func securePort(command []string) (port int) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
@@ -16,6 +17,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
@@ -51,6 +53,19 @@ func Heartbeat(ctx context.Context, reader client.Reader, node string) string {
 	}
 
 	return lease.Spec.RenewTime.UTC().Format(metav1.RFC3339Micro)
+}
+
+// RemovedAPIsAt is RemovedAPIs with a client of its own, and a timeout.
+func RemovedAPIsAt(ctx context.Context, config *rest.Config, release string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+
+	clientset, err := kubernetes.NewForConfig(config)
+	if err != nil {
+		return nil, err
+	}
+
+	return RemovedAPIs(ctx, clientset, release)
 }
 
 // RemovedAPIs returns the APIs that a release such as "1.36" removes and that clients have requested since the API server started.

@@ -11,6 +11,8 @@ import (
 	"slices"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // legacyKind is the name that Ichor gives Talos' v1alpha1 document, which has no kind.
@@ -56,15 +58,16 @@ func (c Config) InstallerImage() string {
 func (c Config) HasKernelArgs() bool {
 	arguments, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install", "extraKernelArgs"}).([]any)
 
-	return len(arguments) > 0 && !c.GRUBUsesImageArgs()
+	return len(arguments) > 0 && !c.GRUBUsesImageArgs(version.Talos{}) // With an install section, all releases agree.
 }
 
-// GRUBUsesImageArgs reports whether the installer gives GRUB the kernel arguments of its image, and so those of the schematic. Otherwise
+// GRUBUsesImageArgs reports whether the installer of a release gives GRUB the kernel arguments of its image, and so those of the schematic. Otherwise
 // it uses only those of the config. Source: Talos, cmd/installer/cmd/installer/install.go.
-func (c Config) GRUBUsesImageArgs() bool {
+func (c Config) GRUBUsesImageArgs(talos version.Talos) bool {
 	fromImage, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install", "grubUseUKICmdline"}).(bool)
+	noInstallSection := lookup(c.fields(legacyKind, ""), []string{"machine", "install"}) == nil
 
-	return fromImage || c.index("UnattendedInstallConfig", "") >= 0
+	return fromImage || c.index("UnattendedInstallConfig", "") >= 0 || noInstallSection && talos.Since("v1.14.0")
 }
 
 // StaticPods returns the user's static pods as NAMESPACE/NAME.

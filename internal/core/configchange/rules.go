@@ -207,13 +207,13 @@ func (c *comparison) inNewDocument(change Change) bool {
 func (c *comparison) bootsUKI(Change) bool { return c.node.UKI }
 
 func (c *comparison) keepsImageArguments(Change) bool {
-	return c.running.GRUBUsesImageArgs() && c.desired.GRUBUsesImageArgs()
+	return c.running.GRUBUsesImageArgs(c.talos) && c.desired.GRUBUsesImageArgs(c.talos)
 }
 
 func (c *comparison) addsArgumentsToUKI(change Change) bool { return c.node.UKI && c.addsItem(change) }
 
 func (c *comparison) addsArgumentsToImage(change Change) bool {
-	return c.desired.GRUBUsesImageArgs() && c.addsItem(change)
+	return c.desired.GRUBUsesImageArgs(c.talos) && c.addsItem(change)
 }
 
 func (c *comparison) addsItem(change Change) bool {

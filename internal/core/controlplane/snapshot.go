@@ -92,7 +92,7 @@ type ControlPlane struct {
 	// ClusterConfigProblem explains that the Cluster has lost its TalosClusterConfig, or is empty.
 	ClusterConfigProblem string
 
-	// JoinProblem is why a new Machine's etcd could not join, or empty.
+	// JoinProblem is why a new Machine must not join with its versions of Talos and Kubernetes, or empty.
 	JoinProblem string
 
 	// Bootstrap and BundleBootstrap are the records of the bootstrap on the TalosControlPlane and on the Secret with the bundle.

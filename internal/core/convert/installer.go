@@ -43,9 +43,9 @@ func (c *converter) extractInstaller(s *source) {
 
 	advice := "talosctl upgrade does not update this image, so check that the nodes run this version"
 
-	if _, err := version.ParseTalos(talos.Version); err != nil {
+	if _, err := version.ParseKnownTalos(talos.Version); err != nil {
 		advice = fmt.Sprintf("Ichor supports Talos %s to %s, not %s: set version to the supported release that the nodes run, and upgrade older nodes with talosctl first",
-			version.Supported()[0], version.Newest(), talos.Version)
+			version.Supported()[0], version.NewestKnown(), talos.Version)
 		talos.Version = ""
 	}
 

@@ -38,7 +38,7 @@ func contractOf(provider machineryconfig.Provider) version.Contract {
 
 var minorTag = regexp.MustCompile(`:(v1\.\d+)\.\d+[^/]*$`)
 
-// installedMinor returns the Talos minor version in the tag of the installer image, or zero if it is unknown.
+// installedMinor returns the newest contract that the Talos in the tag of the installer image reads, or zero if it is unknown.
 func installedMinor(provider machineryconfig.Provider) version.Contract {
 	image := provider.Machine().Install().Image()
 	if install, ok := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](provider.Documents()); ok {
@@ -48,6 +48,10 @@ func installedMinor(provider machineryconfig.Provider) version.Contract {
 	match := minorTag.FindStringSubmatch(image)
 	if match == nil {
 		return version.Contract{}
+	}
+
+	if talos, err := version.ParseTalos(match[1] + ".0"); err == nil {
+		return talos.Contract()
 	}
 
 	minor, _ := version.ParseContract(match[1]) // zero on error
@@ -64,11 +68,11 @@ func (w *Whole) chooseVersions(provider machineryconfig.Provider, legacy *source
 		return errors.New("cannot determine the Kubernetes version: set the kubelet image with a version tag")
 	}
 
-	contracts := xslices.Filter(version.Supported(), func(each version.Contract) bool {
-		return !each.Less(w.Contract) && version.CheckKubernetes(each.WithBackports(), w.Kubernetes) == nil
+	readers := xslices.Filter(version.Minors(), func(talos version.Talos) bool {
+		return !talos.Contract().Less(w.Contract) && version.CheckKubernetes(talos, w.Kubernetes) == nil
 	})
 
-	candidates := xslices.Map(contracts, version.Contract.WithBackports)
+	candidates := xslices.Map(readers, version.Talos.WithBackports)
 	if len(candidates) == 0 {
 		return errorf(kubeletImage(legacy, file), "%v; change the cluster to a supported version with talosctl upgrade-k8s, and convert its new config",
 			version.CheckKubernetesOfAny(w.Contract, w.Kubernetes))

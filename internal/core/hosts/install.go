@@ -38,6 +38,9 @@ type Install struct {
 	// SchematicID is the one that spec.talos specifies for the Machine, or empty. Schematic is its content, if that is specified too.
 	SchematicID string
 	Schematic   *bootstrapv1.Schematic
+
+	// AllowUnknownMinor is that of spec.talos.
+	AllowUnknownMinor string
 }
 
 // Data is the state of a Machine's bootstrap data.

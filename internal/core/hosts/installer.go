@@ -17,9 +17,9 @@ import (
 // unsuitableImage compares the installer with the image that the host booted, which is known to work on it. Of a custom installer, only
 // the version is known.
 func (s Snapshot) unsuitableImage() Status {
-	if version.TooNew(s.Node.Version) {
+	if version.TooNew(s.Node.Version, s.Install.AllowUnknownMinor) {
 		return s.status(infrastructurev1.TalosTooNewReason, "runs Talos %s, but this release of Ichor knows only versions up to %s; "+
-			"boot an image of %[2]s or older, or upgrade Ichor", s.Node.Version, version.Newest())
+			"boot an image of %[2]s or older, or %s", s.Node.Version, version.NewestKnown(), version.TooNewRemedy(s.Node.Version))
 	}
 
 	if s.Node.hasTalos() {
@@ -29,9 +29,9 @@ func (s Snapshot) unsuitableImage() Status {
 	content, known := installer.Content(s.installerImage())
 
 	switch {
-	case version.TooNew(content.Version):
-		return s.unsuitable("would install Talos %s, but this release of Ichor knows only versions up to %s; upgrade Ichor, or use an older installer",
-			content.Version, version.Newest())
+	case version.TooNew(content.Version, s.Install.AllowUnknownMinor):
+		return s.unsuitable("would install Talos %s, but this release of Ichor knows only versions up to %s; %s, or use an older installer",
+			content.Version, version.NewestKnown(), version.TooNewRemedy(content.Version))
 	case !known:
 		return Status{}
 	default:

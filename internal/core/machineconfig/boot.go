@@ -4,7 +4,6 @@ package machineconfig
 
 import (
 	"cmp"
-	"errors"
 	"regexp"
 	"strings"
 
@@ -20,27 +19,29 @@ type BootNeeds struct {
 	// SystemImages are those of Talos' services, and PodImages those that the CRI runs.
 	SystemImages, PodImages []string
 
+	// Unknown are the images that the config leaves to Talos, and whose tags are not known.
+	Unknown []version.Image
+
 	// TimeServer is true if etcd and the kubelet wait for the time without a limit. DefaultTimeServer is true if the config also names
 	// no server.
 	TimeServer, DefaultTimeServer bool
 }
 
-// BootNeedsOf returns what a node with a machine config needs on a Talos version. The objects of Talos' manifests are not part of it,
-// because Talos leaves existing ones alone.
-func BootNeedsOf(machineConfig []byte, talos string) (BootNeeds, error) {
+// BootNeedsOf returns what a node with a machine config needs on a Talos release with these default images. The objects of Talos' manifests
+// are not part of it, because Talos leaves existing ones alone.
+func BootNeedsOf(machineConfig []byte, defaults version.Images) (BootNeeds, error) {
 	c, err := configloader.NewFromBytes(machineConfig)
 	if err != nil || c.RawV1Alpha1() == nil {
-		return BootNeeds{}, errors.New("the machine config cannot be loaded") // The loader's error may quote secrets.
+		return BootNeeds{}, errUnloadable
 	}
 
-	tags, _ := version.ImageTagsOf(talos)
 	timeSync := c.NetworkTimeSyncConfig()
 
 	needs := BootNeeds{
 		SystemImages: ComponentImages(c.K8sKubeletConfig()),
-		PodImages:    []string{cmp.Or(sandboxImage(c), "registry.k8s.io/pause:"+tags.Pause)},
 		TimeServer:   timeSync == nil || !timeSync.Disabled() && timeSync.BootTimeout() == 0,
 	}
+	needs.PodImages = needs.choose(sandboxImage(c), defaults, version.PauseImage)
 	needs.DefaultTimeServer = needs.TimeServer && (timeSync == nil || len(timeSync.Servers()) == 0)
 
 	if !c.Machine().Type().IsControlPlane() {
@@ -49,12 +50,23 @@ func BootNeedsOf(machineConfig []byte, talos string) (BootNeeds, error) {
 
 	// Machinery's accessor would fill in the default of its own version, not the node's.
 	if cluster := c.RawV1Alpha1().ClusterConfig; cluster != nil && cluster.EtcdConfig != nil {
-		needs.SystemImages = append(needs.SystemImages, cmp.Or(cluster.EtcdConfig.ContainerImage, constants.EtcdImage+":"+tags.Etcd))
+		needs.SystemImages = append(needs.SystemImages, needs.choose(cluster.EtcdConfig.ContainerImage, defaults, version.EtcdImage)...)
 	}
 
 	needs.PodImages = append(needs.PodImages, ComponentImages(c.K8sAPIServerConfig(), c.K8sControllerManagerConfig(), c.K8sSchedulerConfig())...)
 
 	return needs, nil
+}
+
+// choose returns the configured image, or else the default. If there is neither, it records the image as unknown.
+func (n *BootNeeds) choose(configured string, defaults version.Images, image version.Image) []string {
+	if reference := cmp.Or(configured, defaults[image]); reference != "" {
+		return []string{reference}
+	}
+
+	n.Unknown = append(n.Unknown, image)
+
+	return nil
 }
 
 // ComponentImages returns the images of the components that are configured and not disabled.

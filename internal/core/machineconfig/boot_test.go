@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -28,7 +29,7 @@ func TestBootNeedsFollowTheTalosVersionAndTheConfig(t *testing.T) {
 			SystemImages: kubelet, PodImages: []string{"own"},
 		},
 	} {
-		got, err := machineconfig.BootNeedsOf([]byte("version: v1alpha1\nmachine: {kubelet: {image: kubelet}, "+machine+"}\n"+cluster), "v1.13.9")
+		got, err := machineconfig.BootNeedsOf([]byte("version: v1alpha1\nmachine: {kubelet: {image: kubelet}, "+machine+"}\n"+cluster), version.ImagesOf("v1.13.9"))
 		if err != nil {
 			t.Fatal(err)
 		}

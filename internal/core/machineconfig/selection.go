@@ -178,7 +178,10 @@ func settingsFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[strin
 
 	spec := &config.Spec.Talos
 	settings := talosSettings{
-		Talos:  Talos{Version: spec.Version, BootVersion: spec.BootVersion, Installer: spec.Installer},
+		Talos: Talos{
+			Version: spec.Version, BootVersion: spec.BootVersion, Installer: spec.Installer,
+			AllowDowngradeTo: spec.AllowDowngradeTo, AllowUnknownMinor: spec.AllowUnknownMinor, AcceptedDefects: spec.AcceptedDefects,
+		},
 		source: clusterConfigSource(LayerSystem, config, "spec.talos"),
 	}
 

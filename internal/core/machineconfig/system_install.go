@@ -178,7 +178,7 @@ func installerImage(install bootstrapv1.InstallSpec, settings talosSettings) (st
 		return "", errors.New("the installer platform is not specified: set spec.talos.installer.platform in the TalosClusterConfig (for example metal or nocloud), or image")
 	}
 
-	if _, err := version.ParseTalos(settings.Version); err != nil {
+	if _, err := version.ParseAllowedTalos(settings.Version, settings.AllowUnknownMinor); err != nil {
 		return "", fmt.Errorf("%s.version: %w", settings.source.Path, err)
 	}
 

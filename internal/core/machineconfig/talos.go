@@ -13,8 +13,9 @@ type Talos struct {
 	Version, BootVersion, SchematicID string
 	Installer                         bootstrapv1.InstallerSpec
 
-	// AllowDowngradeTo is the same for all machines.
-	AllowDowngradeTo string
+	// These are the same for all machines.
+	AllowDowngradeTo, AllowUnknownMinor string
+	AcceptedDefects                     []string
 
 	// Schematic is nil unless SchematicID was computed from it.
 	Schematic *bootstrapv1.Schematic
@@ -23,9 +24,6 @@ type Talos struct {
 // TalosFor returns the settings for a machine with the given labels. The config may be nil.
 func TalosFor(config *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) (Talos, error) {
 	s, err := settingsFor(config, machineLabels)
-	if config != nil {
-		s.AllowDowngradeTo = config.Spec.Talos.AllowDowngradeTo
-	}
 
 	return s.Talos, err
 }

@@ -39,7 +39,7 @@ func (r *render) talos() (version.Talos, error) {
 		return r.in.Contract.Talos(), nil
 	}
 
-	talos, err := version.ParseTalos(r.talosVersion())
+	talos, err := version.ParseAllowedTalos(r.talosVersion(), r.settings.AllowUnknownMinor)
 	if err != nil {
 		return version.Talos{}, renderError(r.settings.source, "version", err)
 	}

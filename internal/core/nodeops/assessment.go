@@ -32,7 +32,7 @@ type Node struct {
 	Volumes        volumes.Statuses
 	VolumesUnknown bool
 
-	// Extensions are the names of the image's system extensions, such as ISCSIExtension.
+	// Extensions are the names of the image's system extensions, such as iscsi-tools.
 	Extensions []string
 
 	BootID string
@@ -91,8 +91,8 @@ type Assessment struct {
 	TakenBack    bool
 	Irreversible string
 
-	// UsesISCSI is true if the node has, or is to get, an iSCSI initiator.
-	UsesISCSI bool
+	// Warnings report the defects of the Talos releases ahead that affect the node, and what Ichor cannot check for them.
+	Warnings []string
 
 	// Placement is what all remaining stages do to the labels and taints of the Node.
 	Placement configchange.PlacementChange
@@ -113,6 +113,3 @@ func (a Assessment) Supersedes(kind Kind, goal string) bool {
 
 	return known && current != goal
 }
-
-// ISCSIExtension is the name of the system extension with the iSCSI initiator.
-const ISCSIExtension = "iscsi-tools"

@@ -46,6 +46,9 @@ type Record struct {
 	// FallbackDropped is true once Talos' automatic fallback to the previous image is off, because the older etcd may not read the data.
 	FallbackDropped bool `json:"fallbackDropped,omitempty"`
 
+	// FallbackKept is set if the last attempt to turn that fallback off has failed.
+	FallbackKept FallbackKept `json:"fallbackKept,omitzero"`
+
 	// Aborted is true if the user has aborted the operation. Cleanup is true if the record is all that remains of one that has ended.
 	Aborted bool `json:"aborted,omitempty"`
 	Cleanup bool `json:"cleanup,omitempty"`
@@ -194,6 +197,9 @@ type Before struct {
 	System System `json:"system"`
 	BootID string `json:"bootID"`
 	Ready  bool   `json:"ready,omitempty"`
+
+	// EtcdServer is the version of the node's etcd. It is set only for an upgrade from an unknown minor version of Talos.
+	EtcdServer string `json:"etcdServer,omitempty"`
 
 	// EtcdStorage is set only by earlier releases.
 	EtcdStorage string `json:"etcdStorage,omitempty"`

@@ -120,6 +120,7 @@ var table = map[string]Row{
 	controlplanev1.OutsideWindowReason:          {Class: Wait, Expected: true, Scheduled: true},
 	controlplanev1.GateClosedReason:             {Class: Wait},
 	controlplanev1.UpgradeUnsupportedReason:     {Class: NeedsUser},
+	controlplanev1.KnownDefectReason:            {Class: NeedsUser},
 	controlplanev1.ConfigInvalidReason:          {Class: NeedsUser},
 	controlplanev1.ConfigNotApplicableReason:    {Class: NeedsUser},
 	controlplanev1.DiskHoldsDataReason:          {Class: NeedsUser, AdvisesEdit: true},

@@ -198,14 +198,14 @@ func (c *cluster) chooseVersions(found []Host) error {
 
 	for i, h := range found {
 		var err error
-		if running[i], err = version.ParseTalos(h.Version); err != nil {
+		if running[i], err = version.ParseKnownTalos(h.Version); err != nil {
 			return fmt.Errorf("host %s: %w", h.Address, err)
 		}
 	}
 
 	oldest, newest := slices.MinFunc(running, version.Talos.Compare), slices.MaxFunc(running, version.Talos.Compare)
 
-	target, err := version.ParseTalos(cmp.Or(c.TalosVersion, newest.String()))
+	target, err := version.ParseKnownTalos(cmp.Or(c.TalosVersion, newest.String()))
 	if err != nil {
 		return fmt.Errorf("--talos-version: %w", err)
 	}

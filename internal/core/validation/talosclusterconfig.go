@@ -56,7 +56,7 @@ func TalosClusterConfig(object *bootstrapv1.TalosClusterConfig) Report {
 // talosSpec checks that the versions are supported and compatible. Talos reads older config contracts, but not newer ones.
 func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	path := field.NewPath("spec", "talos")
-	talos := parseOptional(r, path.Child("version"), spec.Version, version.ParseTalos)
+	talos := r.talosVersion(path.Child("version"), spec.Version, spec)
 	contract := parseOptional(r, path.Child("configContract"), spec.ConfigContract, version.ParseContract)
 
 	if !talos.IsZero() && !contract.IsZero() {
@@ -71,28 +71,29 @@ func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	}
 
 	r.imageRegistry(path.Child("installer"), spec.Installer)
-	r.bootVersion(path.Child("bootVersion"), spec.BootVersion, spec.Version)
+	r.bootVersion(path.Child("bootVersion"), spec.BootVersion, spec.Version, spec)
+	r.exemptions(path, spec)
 
 	for i := range spec.Pools {
-		r.pool(path.Child("pools").Key(spec.Pools[i].Name), &spec.Pools[i], talos, contract)
-		r.bootVersion(path.Child("pools").Key(spec.Pools[i].Name).Child("bootVersion"), spec.Pools[i].BootVersion, cmp.Or(spec.Pools[i].Version, spec.Version))
+		r.pool(path.Child("pools").Key(spec.Pools[i].Name), &spec.Pools[i], spec, talos, contract)
+		r.bootVersion(path.Child("pools").Key(spec.Pools[i].Name).Child("bootVersion"), spec.Pools[i].BootVersion, cmp.Or(spec.Pools[i].Version, spec.Version), spec)
 	}
 }
 
 // bootVersion warns if new Machines could not be upgraded to the desired version. That must not block the upgrade of existing ones.
-func (r *Report) bootVersion(path *field.Path, bootVersion, desired string) {
-	boot := parseOptional(r, path, bootVersion, version.ParseTalos)
+func (r *Report) bootVersion(path *field.Path, bootVersion, desired string, spec *bootstrapv1.TalosSpec) {
+	boot := r.talosVersion(path, bootVersion, spec)
 
 	if target, err := version.ParseTalos(desired); err == nil && !boot.IsZero() && version.CheckTalosUpgrade(boot, target) != nil {
 		r.warn(path, fmt.Sprintf("new Machines cannot be upgraded directly from %s to %s; use an image of the same or the previous minor version", boot, target))
 	}
 }
 
-func (r *Report) pool(path *field.Path, pool *bootstrapv1.TalosPool, clusterTalos version.Talos, contract version.Contract) {
+func (r *Report) pool(path *field.Path, pool *bootstrapv1.TalosPool, spec *bootstrapv1.TalosSpec, clusterTalos version.Talos, contract version.Contract) {
 	r.selector(path.Child("machineSelector"), pool.MachineSelector)
 	r.imageRegistry(path.Child("installer"), pool.Installer)
 
-	talos := parseOptional(r, path.Child("version"), pool.Version, version.ParseTalos)
+	talos := r.talosVersion(path.Child("version"), pool.Version, spec)
 	if talos.IsZero() {
 		return
 	}

@@ -94,7 +94,7 @@ func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 				`spec.talos.configContract: Invalid value: config contract "v1.99": not known to this release; must be from v1.0 to v1.14`,
 				`spec.talos.pools[p].machineSelector.matchLabels: Invalid value: name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')`,
 				`spec.talos.pools[p].version: Invalid value: talos version "v1.11.0": older than v1.12.0, the oldest supported version`,
-				`spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.14`,
+				`spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.15; upgrade Ichor`,
 				`spec.talosAPI.cidrs[0]: Invalid value: must be a network, for example "10.0.0.0/8" or "fd00::/8"`,
 				`spec.talosAPI.endpoints[0]: Invalid value: must be a host or host:port, for example "lb.example.com:50000"`,
 			},

@@ -28,15 +28,13 @@ func backport(talos Talos, kind, pointer string) (release Talos, included bool) 
 	return Talos{}, false
 }
 
-// WithBackports returns the first release of the contract's minor version that has every known backport.
-func (c Contract) WithBackports() Talos {
-	talos := c.Talos()
-
-	for _, row := range talos.facts().backports {
-		if row.release.Contract() == c && row.release.Compare(talos) > 0 {
-			talos = row.release
+// WithBackports returns the first release from this one on that has every known backport to its minor version.
+func (t Talos) WithBackports() Talos {
+	for _, row := range t.facts().backports {
+		if row.release.Compare(t) > 0 {
+			t = row.release
 		}
 	}
 
-	return talos
+	return t
 }

@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/blang/semver/v4"
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/gendata"
 )
@@ -23,6 +22,9 @@ const (
 
 	// oldestNodeMinor is the oldest supported Talos version, and therefore the oldest contract for new clusters.
 	oldestNodeMinor = 12
+
+	// newestKnownMinor is the newest Talos version that nodes may run without the user's consent. It may be newer than the newest contract.
+	newestKnownMinor = 15
 )
 
 var (
@@ -84,10 +86,6 @@ func oldestContract() Contract {
 	return Contract{major: talosMajor, minor: oldestContractMinor}
 }
 
-func oldestNode() Contract {
-	return Contract{major: talosMajor, minor: oldestNodeMinor}
-}
-
 // String returns the form that ParseContract accepts, or "" for the zero value.
 func (c Contract) String() string {
 	if c.IsZero() {
@@ -119,7 +117,7 @@ func (c Contract) Talos() Talos {
 		return Talos{}
 	}
 
-	return Talos{version: semver.Version{Major: uint64(talosMajor), Minor: uint64(max(c.minor, oldestNodeMinor))}} //nolint:gosec // never negative
+	return firstOf(uint64(max(c.minor, oldestNodeMinor))) //nolint:gosec // never negative
 }
 
 // AtLeast reports whether the contract is that of Talos 1.<minor> or newer.

@@ -16,13 +16,13 @@ type etcdFacts struct {
 	starts           func(minor int) bool
 }
 
-// EtcdOf returns the default etcd minor version of a Talos release, such as "3.6". It returns "" for the zero value.
+// EtcdOf returns the default etcd minor version of a Talos release, such as "3.6". It returns "" for the zero value and an unknown minor.
 func EtcdOf(talos Talos) string { return talos.facts().etcd.version }
 
 // CheckEtcd returns an error if etcd 3.<minor> would not start with the flags that Talos sets.
 func CheckEtcd(talos Talos, minor int) error {
 	etcd := talos.facts().etcd
-	if talos.IsZero() || etcd.starts(minor) {
+	if etcd.starts == nil || etcd.starts(minor) {
 		return nil
 	}
 
@@ -32,13 +32,22 @@ func CheckEtcd(talos Talos, minor int) error {
 // CheckEtcdUpgrade returns an error if the etcd of one Talos release must not be upgraded to that of the next minor version.
 func CheckEtcdUpgrade(from, to Talos) error {
 	next, known := minors[from.Minor()+1]
-	tags, _ := ImageTagsOf(from.String())
-	running, _ := semver.ParseTolerant(tags.Etcd) // An invalid tag counts as too old.
 
-	if !known || to.Minor() <= from.Minor() || running.GE(semver.MustParse(next.etcdUpgrade)) {
+	if !known || to.Minor() <= from.Minor() || oldestEtcdOf(from).GE(semver.MustParse(next.etcdUpgrade)) {
 		return nil
 	}
 
 	return fmt.Errorf("the etcd of Talos %s is older than %s, which the etcd %s of Talos %s requires of all members; "+
-		"first upgrade the control plane to a later patch release of %s", from, next.etcdUpgrade, next.etcd.version, to, from.Contract())
+		"first upgrade the control plane to a later patch release of %s", from, next.etcdUpgrade, next.etcd.version, to, from.MinorName())
+}
+
+// oldestEtcdOf returns the etcd of the last known release up to this one. Talos does not go back to an older etcd, so that is a lower bound.
+func oldestEtcdOf(talos Talos) (etcd semver.Version) {
+	for _, row := range releases {
+		if tag, err := semver.ParseTolerant(row.tags.etcd); err == nil && mustTalos(row.name).Minor() == talos.Minor() && talos.Since(row.name) {
+			etcd = tag
+		}
+	}
+
+	return etcd
 }

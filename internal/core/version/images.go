@@ -3,37 +3,71 @@
 package version
 
 import (
-	"fmt"
+	"maps"
+	"path"
+	"strings"
 
-	"github.com/blang/semver/v4"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
 
-// ImageTags holds the image tags that are compiled into a range of Talos patch releases.
-type ImageTags struct {
-	minor, firstPatch, lastPatch uint64
+// Image is the repository of an image whose tag is compiled into Talos.
+type Image string
 
-	Pause, CoreDNS, Etcd, Flannel, NetworkPolicies string
+// The images that a Talos release chooses, unless the machine config does.
+const (
+	CoreDNSImage         Image = constants.CoreDNSImage
+	EtcdImage            Image = constants.EtcdImage
+	FlannelImage         Image = "ghcr.io/siderolabs/flannel"
+	NetworkPoliciesImage Image = "registry.k8s.io/networking/kube-network-policies"
+	PauseImage           Image = "registry.k8s.io/pause"
+)
+
+// Images holds the full references of the default images of one release. An image without an entry is unknown.
+type Images map[Image]string
+
+// Name returns the last element of the repository, such as "etcd".
+func (i Image) Name() string { return path.Base(string(i)) }
+
+func (t tags) byImage() map[Image]string {
+	return map[Image]string{PauseImage: t.pause, CoreDNSImage: t.coreDNS, EtcdImage: t.etcd, FlannelImage: t.flannel, NetworkPoliciesImage: t.networkPolicies}
 }
 
-// ImageTagsOf returns the tags of a Talos version. For an unknown one it returns the newest of its minor, or else the newest of all.
-func ImageTagsOf(talos string) (nearest ImageTags, exact bool) {
-	parsed, _ := semver.ParseTolerant(talos) // An invalid version is unknown.
+// ImagesOf returns the default images of a Talos release. It guesses nothing, so the result is empty for an unknown release.
+func ImagesOf(talos string) Images {
+	images := Images{}
 
-	row, known := minors[parsed.Minor]
-	if !known {
-		row = Newest().Talos().facts()
-	}
-
-	for _, nearest = range row.images {
-		if known && nearest.firstPatch <= parsed.Patch && parsed.Patch <= nearest.lastPatch {
-			return nearest, len(parsed.Pre) == 0
+	for image, tag := range rowOf(talos).tags.byImage() {
+		if tag != "" {
+			images[image] = string(image) + ":" + tag
 		}
 	}
 
-	return nearest, false
+	return images
 }
 
-// Release returns the last known Talos release with these tags.
-func (t ImageTags) Release() string {
-	return fmt.Sprintf("v%d.%d.%d", talosMajor, t.minor, t.lastPatch)
+// ImagesIn picks the default images from references such as those that talosctl image k8s-bundle prints. It compares only the names,
+// because a release may move an image to another registry.
+func ImagesIn(references []string) Images {
+	images := Images{}
+
+	for _, reference := range references {
+		name, _, tagged := strings.Cut(path.Base(reference), ":")
+
+		for image := range (tags{}).byImage() {
+			if tagged && name == image.Name() {
+				images[image] = reference
+			}
+		}
+	}
+
+	return images
+}
+
+// Or returns the images, completed with those of another source.
+func (i Images) Or(other Images) Images {
+	all := Images{}
+	maps.Copy(all, other)
+	maps.Copy(all, i)
+
+	return all
 }

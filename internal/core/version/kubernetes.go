@@ -9,12 +9,7 @@ import (
 	"strings"
 
 	"github.com/blang/semver/v4"
-	"github.com/siderolabs/talos/pkg/machinery/compatibility"
 )
-
-// maxProbedKubernetesMinor bounds the search for a Talos release's supported range. Machinery can test one Kubernetes
-// version but does not expose the range.
-const maxProbedKubernetesMinor = 100
 
 // Kubernetes is a release of Kubernetes, such as v1.36.1. The zero value is no release.
 type Kubernetes struct {
@@ -76,104 +71,54 @@ func (k Kubernetes) Equal(other Kubernetes) bool {
 	return k.Compare(other) == 0
 }
 
-// CheckKubernetes checks the two releases against machinery's compatibility tables. The error names both and the supported
-// range.
+// kubernetesRange holds the oldest and the newest minor version of Kubernetes that a Talos minor runs.
+type kubernetesRange struct{ oldest, newest uint64 }
+
+func (r kubernetesRange) has(k Kubernetes) bool {
+	return r.oldest <= k.Minor() && k.Minor() <= r.newest
+}
+
+// CheckKubernetes checks that a Talos release runs a Kubernetes release. The error names both and the supported range. An unknown Talos
+// minor passes, and checks the version itself.
 func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 	if talos.IsZero() || kubernetes.IsZero() {
 		return errors.New("neither the Talos version nor the Kubernetes version may be unset")
 	}
 
-	supported, err := supports(talos, kubernetes.Number())
-	if err != nil || supported {
-		return err
+	runs := talos.facts().runs
+	if talos.UnknownMinor() || runs.has(kubernetes) {
+		return nil
 	}
 
-	oldest, newest, err := kubernetesRange(talos)
-	if err != nil {
-		return err
-	}
-
-	return fmt.Errorf("kubernetes version %s: Talos %s only supports Kubernetes 1.%d to 1.%d", kubernetes, talos, oldest, newest)
+	return fmt.Errorf("kubernetes version %s: Talos %s only supports Kubernetes 1.%d to 1.%d", kubernetes, talos, runs.oldest, runs.newest)
 }
 
-// kubernetesRange returns the oldest and newest Kubernetes minor versions that the Talos release supports.
-func kubernetesRange(talos Talos) (oldest, newest int, err error) {
-	var minors []int
-
-	for minor := range maxProbedKubernetesMinor {
-		supported, err := supports(talos, fmt.Sprintf("1.%d.0", minor))
-		if err != nil {
-			return 0, 0, err
-		}
-
-		if supported {
-			minors = append(minors, minor)
-		}
-	}
-
-	if len(minors) == 0 {
-		return 0, 0, fmt.Errorf("talos version %s: machinery's tables name no Kubernetes for it", talos)
-	}
-
-	return slices.Min(minors), slices.Max(minors), nil
-}
-
-// NewestKubernetes returns the newest Kubernetes minor release that the Talos release supports, according to machinery.
+// NewestKubernetes returns the newest Kubernetes minor release that a Talos release of a known minor version supports.
 func NewestKubernetes(talos Talos) (Kubernetes, error) {
-	_, newest, err := kubernetesRange(talos)
-	if err != nil {
-		return Kubernetes{}, err
+	if talos.IsZero() || talos.UnknownMinor() {
+		return Kubernetes{}, fmt.Errorf("talos version %q: the Kubernetes versions that it supports are unknown", talos)
 	}
 
-	return ParseKubernetes(fmt.Sprintf("v1.%d.0", newest))
+	return Kubernetes{version: semver.Version{Major: 1, Minor: talos.facts().runs.newest}}, nil
 }
 
-// supports looks up one Kubernetes version in machinery's tables. The version is already parsed, so any error from
-// SupportedWith means that it is unsupported.
-func supports(talos Talos, number string) (bool, error) {
-	release, err := talos.machinery()
-	if err != nil {
-		return false, fmt.Errorf("talos version %s: %w", talos, err)
-	}
-
-	kubernetes, err := compatibility.ParseKubernetesVersion(number)
-	if err != nil {
-		return false, fmt.Errorf("kubernetes version %s: %w", number, err)
-	}
-
-	return kubernetes.SupportedWith(release) == nil, nil
-}
-
-// CheckKubernetesOfAny checks that at least one supported Talos release can both read the contract and run the Kubernetes
+// CheckKubernetesOfAny checks that at least one known Talos release can both read the contract and run the Kubernetes
 // release. The zero contract matches every Talos release.
 func CheckKubernetesOfAny(format Contract, kubernetes Kubernetes) error {
 	if kubernetes.IsZero() {
 		return errors.New("the Kubernetes version may not be unset")
 	}
 
-	readers := slices.DeleteFunc(Supported(), func(c Contract) bool { return c.Less(format) })
-	oldest, newest := -1, -1
+	readers := slices.DeleteFunc(Minors(), func(talos Talos) bool { return talos.Contract().Less(format) })
+	first, last := readers[0], readers[len(readers)-1]
 
-	for _, reader := range readers {
-		supported, err := supports(reader.Talos(), kubernetes.Number())
-		if err != nil || supported {
-			return err
-		}
-
-		from, to, err := kubernetesRange(reader.Talos())
-		if err != nil {
-			return err
-		}
-
-		if oldest < 0 || from < oldest {
-			oldest = from
-		}
-
-		newest = max(newest, to)
+	runs := kubernetesRange{first.facts().runs.oldest, last.facts().runs.newest}
+	if runs.has(kubernetes) {
+		return nil
 	}
 
-	reason := fmt.Sprintf("Talos %s to %s run Kubernetes 1.%d to 1.%d", readers[0], readers[len(readers)-1], oldest, newest)
-	if len(readers) < len(Supported()) {
+	reason := fmt.Sprintf("Talos %s to %s run Kubernetes 1.%d to 1.%d", first.MinorName(), last.MinorName(), runs.oldest, runs.newest)
+	if len(readers) < len(Minors()) {
 		reason += fmt.Sprintf(", and no older Talos reads config contract %s", format)
 	}
 

@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	"github.com/blang/semver/v4"
+	"github.com/siderolabs/talos/pkg/machinery/api/machine"
+	"github.com/siderolabs/talos/pkg/machinery/compatibility"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/gendata"
 
@@ -26,11 +29,11 @@ func missingFacts(row facts) (missing []string) {
 }
 
 func TestEveryTalosMinorStatesEveryFact(t *testing.T) {
-	check.EqualIn(t, "rows in minors.go", len(Supported()), len(minors))
+	check.EqualIn(t, "rows in minors.go", len(Minors()), len(minors))
 
-	for _, contract := range Supported() {
-		for _, fact := range missingFacts(contract.Talos().facts()) {
-			t.Errorf("Talos %s in minors.go lacks %s", contract, fact)
+	for _, talos := range Minors() {
+		for _, fact := range missingFacts(talos.facts()) {
+			t.Errorf("Talos %s in minors.go lacks %s", talos.MinorName(), fact)
 		}
 	}
 }
@@ -43,30 +46,24 @@ func TestEmptyRowLacksEveryFact(t *testing.T) {
 
 func TestNewestRowMatchesMachinery(t *testing.T) {
 	g, newest := NewWithT(t), Newest().Talos()
-	tags, _ := ImageTagsOf("")
+	tags := rowOf(gendata.VersionTag).tags
 
 	g.Expect(gendata.VersionTag).To(HavePrefix("%s.", Newest()))
 	g.Expect(strings.TrimPrefix(constants.DefaultEtcdVersion, "v")).To(HavePrefix(EtcdOf(newest)+"."), "review etcd and its flags in minors.go")
-	g.Expect([]string{tags.CoreDNS, tags.Etcd, tags.Flannel, tags.NetworkPolicies}).To(Equal([]string{
+	g.Expect([]string{tags.coreDNS, tags.etcd, tags.flannel, tags.networkPolicies}).To(Equal([]string{
 		constants.DefaultCoreDNSVersion, constants.DefaultEtcdVersion, constants.FlannelVersion, constants.KubeNetworkPoliciesVersion,
-	}), "add the images of Talos %s to minors.go", gendata.VersionTag)
+	}), "add the images of Talos %s to releases.go", gendata.VersionTag)
 }
 
 func TestEveryMinorVersionOnTheWayHasAnIntermediateRelease(t *testing.T) {
-	g, supported := NewWithT(t), Supported()
-	first, last := supported[0].Talos(), supported[len(supported)-1].Talos()
+	g, known := NewWithT(t), Minors()
+	first, last := known[0], known[len(known)-1]
 
 	for minor := first.Minor() + 1; minor < last.Minor(); minor++ {
-		g.Expect(IntermediateTalos(minor, nil)).To(WithTransform(Talos.Minor, Equal(minor)), "viaTalos in minors.go")
+		g.Expect(IntermediateTalos(minor, nil)).To(WithTransform(Talos.Minor, Equal(minor)), "a release without defects in releases.go")
 	}
 
-	oldest, _, err := kubernetesRange(first)
-	g.Expect(err).NotTo(HaveOccurred())
-
-	newest, err := NewestKubernetes(last)
-	g.Expect(err).NotTo(HaveOccurred())
-
-	for minor := newest.Minor() - 1; int(minor) > oldest; minor-- { //nolint:gosec // A minor version is small.
+	for minor := first.facts().runs.oldest + 1; minor < last.facts().runs.newest; minor++ {
 		g.Expect(IntermediateKubernetes(minor, nil)).To(WithTransform(Kubernetes.Minor, Equal(minor)), "viaKubernetes in minors.go")
 	}
 }
@@ -83,4 +80,66 @@ func TestBackportedFieldNeedsTheTalosPatchReleaseThatAddedIt(t *testing.T) {
 			t.Errorf("list of arguments on %s: got %v", talos, err)
 		}
 	}
+}
+
+func TestKubernetesRangesMatchMachinery(t *testing.T) {
+	g := NewWithT(t)
+
+	for _, contract := range Supported() {
+		talos, err := compatibility.ParseTalosVersion(&machine.VersionInfo{Tag: contract.Talos().String()})
+		g.Expect(err).NotTo(HaveOccurred())
+
+		for minor := uint64(25); minor < 45; minor++ {
+			kubernetes := Kubernetes{version: semver.Version{Major: 1, Minor: minor}}
+
+			theirs, err := compatibility.ParseKubernetesVersion(kubernetes.Number())
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(contract.Talos().facts().runs.has(kubernetes)).To(Equal(theirs.SupportedWith(talos) == nil), "%s on %s", kubernetes, contract)
+		}
+	}
+}
+
+func TestReleasesAreInOrderAndTheirEtcdIsThatOfTheirMinor(t *testing.T) {
+	g := NewWithT(t)
+
+	for i, row := range releases {
+		talos := mustTalos(row.name)
+		g.Expect(i == 0 || mustTalos(releases[i-1].name).Compare(talos) < 0).To(BeTrue(), row.name)
+		g.Expect(strings.TrimPrefix(row.tags.etcd, "v")).To(Or(BeEmpty(), HavePrefix(EtcdOf(talos)+".")), row.name)
+	}
+}
+
+func TestImagesOfAnUnknownReleaseAreNotGuessed(t *testing.T) {
+	g := NewWithT(t)
+
+	g.Expect(ImagesOf("v1.14.7")).To(And(HaveKeyWithValue(EtcdImage, "registry.k8s.io/etcd:v3.7.4"), HaveLen(5)))
+	g.Expect(ImagesOf("v1.14.2")).To(HaveKeyWithValue(EtcdImage, "registry.k8s.io/etcd:3.7.1"))
+	g.Expect([]Images{ImagesOf("v1.14.99"), ImagesOf("v1.14.7-rc.1"), ImagesOf("v1.15.99"), ImagesOf("")}).To(HaveEach(BeEmpty()))
+
+	listed := []string{"ghcr.io/siderolabs/kubelet:v1.38.0", "gcr.io/etcd-development/etcd:v3.8.0", "registry.k8s.io/pause"}
+	g.Expect(ImagesIn(listed)).To(Equal(Images{EtcdImage: listed[1]}))
+}
+
+func TestNodeMayBeNewerThanEveryContract(t *testing.T) {
+	g := NewWithT(t)
+
+	g.Expect(mustTalos("v1.15.0").Contract()).To(Equal(Newest()))
+	g.Expect(CheckContract(Newest(), mustTalos("v1.15.0"))).To(Succeed())
+	g.Expect(CheckEtcdUpgrade(mustTalos("v1.14.0-rc.1"), mustTalos("v1.15.0-alpha.0"))).To(Succeed())
+}
+
+func TestOnlyTheNextMinorCanBeAllowedAndNothingIsAssumedAboutIt(t *testing.T) {
+	g, next := NewWithT(t), NextMinor()+".0"
+	afterNext := firstOf(newestKnownMinor + 2)
+
+	g.Expect(ParseAllowedTalos(next, "")).Error().To(MatchError(HaveSuffix("allowUnknownMinor of the TalosClusterConfig to " + NextMinor())))
+	g.Expect(ParseAllowedTalos(next, afterNext.MinorName())).Error().To(HaveOccurred())
+	g.Expect(ParseAllowedTalos(afterNext.String(), afterNext.MinorName())).Error().To(MatchError(HaveSuffix("; upgrade Ichor")))
+
+	talos, err := ParseAllowedTalos(next, NextMinor())
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(EtcdOf(talos)).To(BeEmpty())
+	g.Expect(talos.Defects()).To(BeEmpty())
+	g.Expect(CheckEtcd(talos, 5)).To(Succeed())
+	g.Expect(CheckKubernetes(talos, Kubernetes{version: semver.Version{Major: 1, Minor: 33}})).To(Succeed())
 }

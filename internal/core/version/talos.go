@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"github.com/blang/semver/v4"
-	"github.com/siderolabs/talos/pkg/machinery/compatibility"
-	machineryversion "github.com/siderolabs/talos/pkg/machinery/version"
 )
 
 // Talos is a release of Talos that a node runs, such as v1.14.1. The zero value is no release.
@@ -17,8 +15,28 @@ type Talos struct {
 	version semver.Version
 }
 
-// ParseTalos parses a full Talos version with a leading v and an optional pre-release, such as "v1.14.1" or "v1.14.0-rc.1".
-// It accepts releases from 1.12.0 through the newest minor version known to this build. Others are untested and rejected.
+func firstOf(minor uint64) Talos {
+	return Talos{version: semver.Version{Major: talosMajor, Minor: minor}}
+}
+
+// Minors returns the first release of each known minor version, from the oldest supported one to NewestKnown.
+func Minors() []Talos {
+	var all []Talos
+	for minor := uint64(oldestNodeMinor); minor <= newestKnownMinor; minor++ {
+		all = append(all, firstOf(minor))
+	}
+
+	return all
+}
+
+// NewestKnown returns the newest minor version that this build has facts about, such as "v1.15".
+func NewestKnown() string { return firstOf(newestKnownMinor).MinorName() }
+
+// NextMinor returns the minor version after NewestKnown, which a user can allow.
+func NextMinor() string { return firstOf(newestKnownMinor + 1).MinorName() }
+
+// ParseTalos parses a full Talos version with a leading v and an optional pre-release, such as "v1.14.7" or "v1.14.0-rc.1".
+// It accepts releases from 1.12.0 through NextMinor. Use ParseKnownTalos or ParseAllowedTalos where a version enters Ichor.
 func ParseTalos(s string) (Talos, error) {
 	parsed, err := parseRelease(s)
 	if err != nil {
@@ -29,24 +47,58 @@ func ParseTalos(s string) (Talos, error) {
 		return Talos{}, fmt.Errorf("talos version %q: must not have build metadata (+...), which no image tag can carry", s)
 	}
 
-	oldest := semver.Version{Major: talosMajor, Minor: oldestNodeMinor}
-	if parsed.LT(oldest) {
-		return Talos{}, fmt.Errorf("talos version %q: older than v%s, the oldest supported version", s, oldest)
+	if oldest := firstOf(oldestNodeMinor); parsed.LT(oldest.version) {
+		return Talos{}, fmt.Errorf("talos version %q: older than %s, the oldest supported version", s, oldest)
 	}
 
-	if parsed.Major != talosMajor || parsed.Minor > uint64(newestMinor) { //nolint:gosec // the minor of a build constant is never negative
-		return Talos{}, fmt.Errorf("talos version %q: not known to this release, which knows Talos %s to %s", s, oldestNode(), Newest())
+	if TooNew(s, NextMinor()) {
+		return Talos{}, errUnknown(s)
 	}
 
 	return Talos{version: parsed}, nil
 }
 
-// TooNew reports whether a version is a release of a minor that is newer than this build knows.
-func TooNew(s string) bool {
-	parsed, err := parseRelease(s)
-	newerMinor := parsed.Major == talosMajor && parsed.Minor > Newest().Talos().Minor()
+// ParseKnownTalos is ParseTalos without NextMinor.
+func ParseKnownTalos(s string) (Talos, error) {
+	if TooNew(s, "") {
+		return Talos{}, errUnknown(s)
+	}
 
-	return err == nil && (newerMinor || parsed.Major > talosMajor)
+	return ParseTalos(s)
+}
+
+// ParseAllowedTalos is ParseTalos for a cluster with this spec.talos.allowUnknownMinor.
+func ParseAllowedTalos(s, allowedMinor string) (Talos, error) {
+	if TooNew(s, allowedMinor) {
+		return Talos{}, fmt.Errorf("%w; %s", errUnknown(s), TooNewRemedy(s))
+	}
+
+	return ParseTalos(s)
+}
+
+func errUnknown(s string) error {
+	return fmt.Errorf("talos version %q: not known to this release, which knows Talos %s to %s", s, Minors()[0].MinorName(), NewestKnown())
+}
+
+// TooNew reports whether a version is a release of a minor that this build does not know. allowedMinor exempts NextMinor if it names that.
+func TooNew(s, allowedMinor string) bool {
+	newest := uint64(newestKnownMinor)
+	if allowedMinor == NextMinor() {
+		newest++
+	}
+
+	parsed, err := parseRelease(s)
+
+	return err == nil && (parsed.Major == talosMajor && parsed.Minor > newest || parsed.Major > talosMajor)
+}
+
+// TooNewRemedy returns how to use a version that is TooNew.
+func TooNewRemedy(s string) string {
+	if TooNew(s, NextMinor()) {
+		return "upgrade Ichor"
+	}
+
+	return "upgrade Ichor, or set spec.talos.allowUnknownMinor of the TalosClusterConfig to " + NextMinor()
 }
 
 // PredatesContract reports whether a version is a release that cannot read a contract. It need not be a supported one.
@@ -56,13 +108,14 @@ func PredatesContract(s string, contract Contract) bool {
 	return err == nil && parsed.Major == talosMajor && contract.AtLeast(int(parsed.Minor)+1) //nolint:gosec // A minor version is small.
 }
 
-// Contract returns the newest contract that the release can read, which is that of its minor version.
+// Contract returns the newest contract that the release can read and that this build can generate. For a release that is newer than
+// the linked machinery, that is not the contract of its own minor version.
 func (t Talos) Contract() Contract {
 	if t.IsZero() {
 		return Contract{}
 	}
 
-	return Contract{major: talosMajor, minor: int(t.version.Minor)} //nolint:gosec // ParseTalos bounds it
+	return Contract{major: talosMajor, minor: min(int(t.version.Minor), newestMinor)} //nolint:gosec // ParseTalos bounds it
 }
 
 // String returns the form that ParseTalos accepts, or "" for the zero value.
@@ -92,13 +145,21 @@ func (t Talos) Equal(other Talos) bool {
 	return t.Compare(other) == 0
 }
 
-// machinery converts the release for machinery's compatibility tables, which expect a node's version report but read only
-// its tag.
-func (t Talos) machinery() (*compatibility.TalosVersion, error) {
-	report := machineryversion.NewVersion()
-	report.Tag = t.String()
+// MinorName returns the minor version in the form "v1.14".
+func (t Talos) MinorName() string { return fmt.Sprintf("v%d.%d", t.version.Major, t.version.Minor) }
 
-	return compatibility.ParseTalosVersion(report)
+// UnknownMinor reports whether the release is newer than NewestKnown, so that Ichor has no facts about it.
+func (t Talos) UnknownMinor() bool { return t.Minor() > newestKnownMinor }
+
+// Since reports whether the release has a change that came with the release first, and with some backports to older minor versions.
+func (t Talos) Since(first string, backports ...string) bool {
+	for _, name := range backports {
+		if backport := mustTalos(name); backport.Minor() == t.Minor() {
+			return t.Compare(backport) >= 0
+		}
+	}
+
+	return t.Compare(mustTalos(first)) >= 0
 }
 
 // parseRelease parses a full version with a leading v. It avoids semver.ParseTolerant, which reads "v1" as 1.0.0.

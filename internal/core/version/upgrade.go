@@ -58,10 +58,9 @@ func CheckSkew(apiServer, kubelet Kubernetes) error {
 	}
 }
 
-// EtcdReads reports whether the etcd of a Talos release can read data of a storage version such as "3.7.0". An unknown version is
-// assumed to be readable.
-func EtcdReads(talos Talos, storageVersion string) bool {
-	own, ownErr := semver.ParseTolerant(EtcdOf(talos))
+// EtcdReads reports whether a version of etcd can read data of a storage version such as "3.7.0". If either is unknown, it assumes so.
+func EtcdReads(etcd, storageVersion string) bool {
+	own, ownErr := semver.ParseTolerant(etcd)
 	stored, storedErr := semver.ParseTolerant(storageVersion)
 
 	return ownErr != nil || storedErr != nil || stored.Minor <= own.Minor
@@ -72,7 +71,11 @@ func DefaultsToNTS(talos Talos) bool { return talos.Minor() >= 14 }
 
 // IntermediateTalos returns the release of a minor version that an upgrade passes through. An explicit one overrides the built-in one.
 func IntermediateTalos(minor uint64, explicit []string) (Talos, error) {
-	return firstOfMinor(minor, slices.Concat(explicit, minors[minor+1].viaTalos), ParseTalos)
+	if builtIn := Recommended(minor); !builtIn.IsZero() {
+		explicit = append(slices.Clone(explicit), builtIn.String())
+	}
+
+	return firstOfMinor(minor, explicit, ParseTalos)
 }
 
 // IntermediateKubernetes is IntermediateTalos for Kubernetes.

@@ -24,6 +24,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
+	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 // longestStep bounds how long a step may make no progress without becoming stuck.
@@ -220,6 +222,10 @@ func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, ca
 	}
 
 	switch {
+	case call == "Install" && record.Step == nodeops.StepVerify:
+		previous := version.EtcdOf(nodeopstest.Must(version.ParseTalos(record.Before.System.Version)))
+		a.Never(!node.ControlPlane() || previous != "" && version.EtcdReads(previous, node.EtcdStorageVersion()), "an install on %s deletes a usable rollback image", name)
+		a.Add(name, earlierInstalls, 1)
 	case strings.HasPrefix(call, "Reboot"), call == "Upgrade", call == "Install":
 		a.checkReboot(node, machine, call)
 	case call == "Rollback":

@@ -49,7 +49,7 @@ func TestInvalidControlPlanesAreRejectedOnCreate(t *testing.T) {
 	}{
 		"minimal spec": {"", controlPlane(""), ""},
 		"Kubernetes that no Talos runs": {"", "{version: v1.99.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version " +
-			"v1.99.0: not supported by any Talos version that the machines may run: Talos v1.12 to v1.14 run Kubernetes 1."},
+			"v1.99.0: not supported by any Talos version that the machines may run: Talos v1.12 to v1.15 run Kubernetes 1."},
 		"Kubernetes that is too old":               {"", "{version: v1.20.0, " + machines("") + "}", "spec.version: Invalid value: kubernetes version v1.20.0: not supported by any Talos"},
 		"Kubernetes of another distribution":       {"", "{version: v1.36.1+k3s1, " + machines("") + "}", "spec.version: Invalid value: kubernetes version \"v1.36.1+k3s1\": must not have build metadata"},
 		"Kubernetes too old for the contract":      {"", "{version: v1.30.0, talosConfigSpec: {configContract: v1.14}, " + machines("") + "}", "and no older Talos reads config contract v1.14"},

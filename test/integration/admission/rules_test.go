@@ -14,7 +14,7 @@ import (
 // Each case creates an object. The API server must accept the cases that have no expected error, and no error may quote a secret value.
 func TestInvalidObjectsAreRejectedOnCreate(t *testing.T) {
 	tests := map[string]struct{ kind, spec, want string }{
-		"unknown Talos":                                 {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.99.0}}", `spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.14`},
+		"unknown Talos":                                 {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.99.0}}", `spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.15`},
 		"Talos that is too old":                         {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.11.3}}", "older than v1.12.0, the oldest supported version"},
 		"Talos that is known":                           {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.14.1}}", ""},
 		"unknown contract":                              {"TalosConfig", "{configContract: v1.99}", `spec.configContract: Invalid value: config contract "v1.99": not known to this release; must be from v1.0 to v1.14`},

@@ -150,6 +150,9 @@ func TestQuorumAndLonghornVolumesSurviveAnUpgradePath(t *testing.T) {
 	c.intact(sim)
 }
 
+// hop113 is the built-in release of Talos 1.13.
+const hop113 = "v1.13.12"
+
 // followPath upgrades Talos and Kubernetes by two minor versions with one edit, and restarts the manager on the way.
 func (c *cluster) followPath() {
 	hops := c.recordHops()
@@ -160,14 +163,14 @@ func (c *cluster) followPath() {
 	c.Step("one edit shows the whole path", func() {
 		c.editAllVersions()
 		c.eventually(func(g Gomega) {
-			g.Expect(c.run("plan")).To(ContainSubstring("Upgrade path: Talos v1.13.9 -> Talos v1.14.1 -> Kubernetes v1.36.3 -> Kubernetes v1.37.0\n"))
+			g.Expect(c.run("plan")).To(ContainSubstring("Upgrade path: Talos v1.13.12 -> Talos v1.14.1 -> Kubernetes v1.36.3 -> Kubernetes v1.37.0\n"))
 			g.Expect(conditions.GetReason(c.machine(c.controlPlanes[0]), clusterv1.MachineUpToDateCondition)).
 				To(Equal(controlplanev1.MachineWaitingForUpgradePathReason))
 		})
 		c.Expect(c.run("images")).To(And(MatchRegexp(`kube-apiserver:v1.36.3\n`), MatchRegexp(`kubelet:v1.37.0\n`)))
 	})
 
-	for _, version := range []string{talos113, talos114, kubernetes136} {
+	for _, version := range []string{hop113, talos114, kubernetes136} {
 		c.Step("reach the hop to "+version, func() {
 			c.afterHop(func(g Gomega) { g.Expect(hops()).To(ContainElement(version)) })
 		})
@@ -185,7 +188,7 @@ func (c *cluster) followPath() {
 		c.Settled(len(c.controlPlanes))
 		c.Machines(len(c.all()))
 
-		c.Expect(hops()).To(Equal([]string{talos113, talos114, kubernetes136, kubernetes137}))
+		c.Expect(hops()).To(Equal([]string{hop113, talos114, kubernetes136, kubernetes137}))
 		c.Expect(c.plan().Path).To(BeZero())
 
 		for _, name := range c.controlPlanes {

@@ -59,6 +59,9 @@ type Server struct {
 	tables   map[schema.GroupResource]*table
 	policy   func() []grant
 	webhooks func() []*webhook
+
+	// deprecated has a line of the metrics for each deprecated API that was requested.
+	deprecated []string
 }
 
 // New returns an API with only the default namespaces. The caller must close it.
@@ -136,6 +139,8 @@ func (s *Server) describe(path string) (any, error) {
 	switch path {
 	case "", "/healthz", "/livez", "/readyz":
 		return "ok", nil
+	case "/metrics":
+		return json.RawMessage(s.metrics()), nil // It is written as it is.
 	case "/version":
 		return version.Info{Major: "1", Minor: "36", GitVersion: "v1.36.3"}, nil
 	}

@@ -148,13 +148,15 @@ func (b *boot) controllerLog() string {
 	return `INFO removing fallback entry {"component": "controller-runtime", "controller": "runtime.DropUpgradeFallbackController"}` + "\n"
 }
 
-// MetaDelete deletes the fallback tag.
+// MetaDelete deletes the fallback tag, which no stable release of Talos 1.14 allows.
 func (s *machineService) MetaDelete(_ context.Context, request *machine.MetaDeleteRequest) (*machine.MetaDeleteResponse, error) {
 	switch {
 	case s.boot.node.options.Container:
 		return nil, errInContainer
 	case request.GetKey() != meta.Upgrade:
 		return nil, notSimulated("other tags of META")
+	case s.boot.image.version.Since("v1.14.0") && !meta.IsAPIWriteable(meta.Upgrade):
+		return nil, status.Error(codes.PermissionDenied, "meta key is not writeable via the API")
 	case !s.boot.node.dropFallback():
 		return nil, status.Error(codes.NotFound, "meta key not found")
 	}

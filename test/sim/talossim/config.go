@@ -130,6 +130,9 @@ func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*no
 			return nil, warnings, fmt.Errorf("configuration validation failed: %w", err)
 		}
 	}
+	if err := validateForRelease(image.version, provider); err != nil {
+		return nil, warnings, fmt.Errorf("configuration validation failed: %w", err)
+	}
 	loaded := &nodeConfig{Provider: provider, raw: bytes.Clone(raw)}
 	if !image.version.Contract().AtLeast(14) {
 		return loaded, warnings, nil

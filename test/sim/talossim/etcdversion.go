@@ -10,15 +10,13 @@ import (
 	"time"
 
 	"github.com/blang/semver/v4"
-	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // etcdImage returns the image of this boot's etcd.
 func (b *boot) etcdImage() string {
-	tags, _ := version.ImageTagsOf(b.image.version.Contract().String() + ".999") // An unknown patch has the newest tags of its minor.
-	return cmp.Or(b.initial.RawV1Alpha1().ClusterConfig.EtcdConfig.ContainerImage, constants.EtcdImage+":"+tags.Etcd)
+	return cmp.Or(b.initial.RawV1Alpha1().ClusterConfig.EtcdConfig.ContainerImage, b.image.defaults()[version.EtcdImage])
 }
 
 // etcdRelease returns the version that the member reports in this boot; a real member's binary does not change. It fails if that version
@@ -52,6 +50,9 @@ func (n *Node) etcdModified() time.Time {
 	defer n.mu.Unlock()
 	return n.etcdOpened
 }
+
+// EtcdStorageVersion returns the storage version of the node's etcd cluster, such as "3.7".
+func (n *Node) EtcdStorageVersion() string { return fmt.Sprint("3.", n.etcdStorageVersion()) }
 
 // etcdStorageVersion returns the minor storage version of the node's etcd cluster, or zero if no member has data. It rises once all members
 // run a newer release, and never falls.

@@ -13,6 +13,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 	timeapi "github.com/siderolabs/talos/pkg/machinery/api/time"
+	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
@@ -105,7 +106,10 @@ type timeService struct {
 	boot *boot
 }
 
-func (s *timeService) TimeCheck(_ context.Context, request *timeapi.TimeRequest) (*timeapi.TimeResponse, error) {
+func (s *timeService) TimeCheck(ctx context.Context, request *timeapi.TimeRequest) (*timeapi.TimeResponse, error) {
+	if s.boot.image.version.Since("v1.14.3", "v1.13.11") && !rolesOf(ctx).IncludesAny(role.MakeSet(role.Admin, role.Operator)) {
+		return nil, status.Error(codes.PermissionDenied, "not authorized")
+	}
 	if err := s.boot.node.dial(s.boot.config(), request.GetServer()); err != nil {
 		return nil, fmt.Errorf("error querying NTP server %q: %w", request.GetServer(), err)
 	}

@@ -41,7 +41,7 @@ func (m *memory) close() {
 }
 
 // handler returns a cluster's API, creating it on first use.
-func (m *memory) handler(cluster string) http.Handler {
+func (m *memory) handler(cluster string) *kubesim.Server {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
@@ -114,7 +114,7 @@ func (p *controlPlane) etcdServes(ctx context.Context) error {
 
 // memoryHandler serves the API while etcd is available.
 func (p *controlPlane) memoryHandler() http.Handler {
-	handler := p.node.world.memory.handler(p.node.etcdKey)
+	var handler http.Handler = p.node.MemoryAPI()
 	if wrap := p.node.world.options.WrapAPI; wrap != nil {
 		handler = wrap(p.node, handler)
 	}
@@ -147,3 +147,6 @@ func (p *controlPlane) memoryTLS() (*tls.Config, error) {
 		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2", "http/1.1"},
 	}, nil
 }
+
+// MemoryAPI returns the in-memory Kubernetes API of a control-plane node's cluster.
+func (n *Node) MemoryAPI() *kubesim.Server { return n.world.memory.handler(n.etcdKey) }

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // imageStore is one namespace of one of a node's two containerd instances.
@@ -93,12 +95,15 @@ func (n *Node) isBroken(ref string) bool {
 	return broken == true
 }
 
-// pullForPod pulls through the CRI, which before Talos 1.14 reads registry settings only at boot.
+// pullForPod pulls the pause image and an image through the CRI, which before Talos 1.14 reads registry settings only at boot.
 // Source: Talos, v1alpha1 runtime, CanApplyImmediate; internal/app/machined/pkg/controllers/cri/service.go.
 func (b *boot) pullForPod(ref string) error {
 	config := b.initial
 	if b.image.version.Contract().AtLeast(14) {
 		config = b.config()
+	}
+	if err := b.node.pull(podImages, b.image.defaults()[version.PauseImage], config); err != nil {
+		return err
 	}
 	return b.node.pull(podImages, ref, config)
 }

@@ -70,6 +70,7 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	}
 	all = append(all, b.nodeResources(c)...)
 	all = append(all, c.settingResources()...)
+	all = append(all, b.imageResources(c)...)
 	all = append(all, b.vipResources(c)...)
 	for _, manifest := range c.manifests(n.world) {
 		all = append(all, manifest)

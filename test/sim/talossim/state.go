@@ -49,7 +49,9 @@ func (b *boot) accessRule(ctx context.Context, access state.Access) error {
 	if !access.Verb.Readonly() {
 		return status.Error(codes.PermissionDenied, "no access is permitted: the resources of a node are not for writing")
 	}
-	if slices.Contains(sensitiveKinds, access.ResourceType) && !roles.Includes(role.Admin) {
+	// Source: the release notes of Talos 1.15. The simulator serves no redacted form.
+	since115 := b.image.version.Minor() >= 15 && slices.Contains([]resource.Type{k8s.StaticPodType, k8s.ManifestType, runtime.MetaKeyType}, access.ResourceType)
+	if (since115 || slices.Contains(sensitiveKinds, access.ResourceType)) && !roles.Includes(role.Admin) {
 		return status.Error(codes.PermissionDenied, "no access is permitted: the resource is sensitive")
 	}
 	return nil

@@ -261,7 +261,7 @@ func (p *controlPlane) print(one component) string {
 	return fmt.Sprint(one.id, one.annotations(), one.id == k8s.ControllerManagerID && p.leads.Load())
 }
 
-// sharedVersions returns the versions of the config files and of the secrets that Talos renders for all static pods. A change to the
+// sharedVersions returns the versions of the config files and of the secrets that Talos renders for all static pods. Before v1.14.0, a change to the
 // scheduler's config raises the files' version, and so also restarts the API server. Source: Talos,
 // internal/app/machined/pkg/controllers/k8s, RenderConfigsStaticPodController and RenderSecretsStaticPodController.
 func (b *boot) sharedVersions(c *nodeConfig) (files, secrets string) {
@@ -283,7 +283,7 @@ func (b *boot) sharedVersions(c *nodeConfig) (files, secrets string) {
 		fileInputs = append(fileInputs, authentication.Configuration())
 	}
 
-	if scheduler := c.K8sSchedulerConfig(); scheduler != nil {
+	if scheduler := c.K8sSchedulerConfig(); scheduler != nil && !b.image.version.Since("v1.14.0") {
 		fileInputs = append(fileInputs, scheduler.Image(), scheduler.ExtraArgs(), scheduler.Env(), scheduler.Config())
 	}
 

@@ -20,6 +20,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // drainTimeout is how long a node waits for evicted pods before it continues regardless. Source: Talos, pkg/kubernetes, Drain.
@@ -70,22 +72,30 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 // preflight runs the installer's checks before it touches the disk: the upgrade path from the running Talos, and the active config.
 // Source: Talos, cmd/installer/pkg/install, PreflightChecks.
 func (n *Node) preflight(ctx context.Context, image osImage, from *boot) error {
-	host, err := compatibility.ParseTalosVersion(&machine.VersionInfo{Tag: from.image.version.String()})
-	if err != nil {
-		return err
-	}
-	target, err := compatibility.ParseTalosVersion(&machine.VersionInfo{Tag: image.version.String()})
-	if err != nil {
-		return err
-	}
-	if err := target.UpgradeableFrom(host); err != nil {
+	if err := checkUpgradePath(from.image.version, image.version); err != nil {
 		return err
 	}
 	if from.config() == nil {
 		return nil
 	}
-	_, _, err = validate(ctx, image, n.options.Metal, from.config().raw)
+	_, _, err := validate(ctx, image, n.options.Metal, from.config().raw)
 	return err
+}
+
+// checkUpgradePath uses machinery's tables. For a newer release, it follows Talos 1.15, which upgrades from two minor versions before.
+func checkUpgradePath(from, to version.Talos) error {
+	if to.Minor() > version.Newest().Talos().Minor() {
+		if from.Minor()+2 < to.Minor() {
+			return fmt.Errorf("host version %s is too old to upgrade to Talos %s", from, to)
+		}
+		return nil
+	}
+	host, hostErr := compatibility.ParseTalosVersion(&machine.VersionInfo{Tag: from.String()})
+	target, targetErr := compatibility.ParseTalosVersion(&machine.VersionInfo{Tag: to.String()})
+	if err := errors.Join(hostErr, targetErr); err != nil {
+		return err
+	}
+	return target.UpgradeableFrom(host)
 }
 
 // installUpgrade runs the installer and returns its exit code, with the reason if it rejected the upgrade.
@@ -97,6 +107,9 @@ func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (c
 		return 1, err
 	}
 	n.mu.Lock()
+	if n.options.UKI && image.version.Since("v1.14.0") {
+		n.disk.next = n.entry // sd-boot's installer keeps the booted entry instead of the default.
+	}
 	n.disk.slots[1-n.disk.next], n.disk.fallback = osImage{}, -1
 	n.mu.Unlock()
 	select {

@@ -95,14 +95,31 @@ func TestTalosOwnFallbackLeavesTheDefaultEntryAlone(t *testing.T) {
 }
 
 func TestTalosCannotFallBackOnceEtcdHasConvertedItsData(t *testing.T) {
-	bubble.Shape{Talos: previousMinor}.Run(t, func(c *bubble.Cluster) {
-		node := c.Node("cp1")
-		node.SetFaults(bubble.NeverReady)
-		startUpgrade(c)
-		c.Reports(bubble.Stuck, "storage version")
-		c.RunUntil("the fallback is gone", func() bool { return !node.HasFallback() })
-		c.Repair()
-	})
+	t.Parallel()
+
+	// The release candidate lets a client remove the fallback. A stable release denies that, and is installed over the previous image.
+	for release, otherEntry := range map[string]string{"v1.14.0-rc.1": previousMinor, "v1.14.7": "v1.14.7"} {
+		t.Run(release, func(t *testing.T) {
+			bubble.Shape{Talos: previousMinor}.Run(t, func(c *bubble.Cluster) {
+				node := c.Node("cp1")
+				node.SetFaults(talossim.Faults{NeverReady: release})
+				c.SetTalos("cp1", release)
+				c.Reports(bubble.Stuck, "storage version")
+				c.RunUntil("no fallback leads to the previous image", func() bool {
+					_, other := node.BootEntries()
+
+					return !node.HasFallback() || other == release
+				})
+				c.RunFor(bubble.Timing.Backoff)
+				expectBootEntries(c, node, release, otherEntry)
+				c.Expect(c.Plan().Message).NotTo(ContainSubstring("by itself"))
+
+				c.Repair()
+				c.Converge()
+				c.Expect(node.Boots()).To(Equal(2))
+			})
+		})
+	}
 }
 
 func TestRetryEndsAPostponement(t *testing.T) {

@@ -35,6 +35,7 @@ func abortWhileDown(c *bubble.Cluster) {
 var repairStories = map[string]bubble.Story{
 	"outage-ends-with-retry": soleMember.Story(func(c *bubble.Cluster) {
 		staysDown(c, talossim.Faults{EtcdFails: onTarget})
+		c.RunUntil("the previous image is overwritten", func() bool { return c.Installs("cp1") == 2 })
 		c.Repair()
 		c.StaysPut()
 		run(c, "retry", "cp1")

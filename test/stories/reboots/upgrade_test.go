@@ -185,15 +185,6 @@ func TestRevertedSchematicRollsBackANodeThatNeverBecameReady(t *testing.T) {
 	})
 }
 
-func TestFailedPullSaysThatTheImagesOfAnUnknownReleaseAreAssumed(t *testing.T) {
-	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
-		c.Node("w1").SetFaults(talossim.Faults{ImageMissing: "pause"})
-		c.SetTalos("w1", "v1.14.99")
-		c.Reports(bubble.Postponed, "failed to pull registry.k8s.io/pause", "and assumes the images of Talos v1.14.")
-		c.SetTalos("w1", bubble.TalosFirst)
-	})
-}
-
 func TestNodesAreTaintedOnlyWhileARunningRolloutHasYetToDrainThem(t *testing.T) {
 	bubble.Shape{Workers: 3}.Run(t, func(c *bubble.Cluster) {
 		tainted := func() []string {

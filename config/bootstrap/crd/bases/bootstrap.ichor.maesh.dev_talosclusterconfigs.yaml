@@ -396,6 +396,17 @@ spec:
                   config format of new machines.
                 minProperties: 1
                 properties:
+                  acceptedDefects:
+                    description: acceptedDefects lets upgrades proceed to a release
+                      with these known defects. The plan and diff name the ID of each.
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                    maxItems: 32
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: set
                   allowDowngradeTo:
                     description: |-
                       allowDowngradeTo lets nodes go back to this earlier patch release of their minor version, if it is also their version here
@@ -403,6 +414,14 @@ spec:
                     maxLength: 10
                     minLength: 6
                     pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}$
+                    type: string
+                  allowUnknownMinor:
+                    description: |-
+                      allowUnknownMinor lets nodes run this minor version, for example "v1.16", if it is the one after the newest that Ichor knows.
+                      Ichor has no facts about it, and reports what it cannot check.
+                    maxLength: 6
+                    minLength: 4
+                    pattern: ^v1\.[0-9]{1,3}$
                     type: string
                   bootVersion:
                     description: |-
@@ -725,7 +744,7 @@ spec:
                     type: string
                   version:
                     description: version is the Talos version that every node of the
-                      cluster should run, for example "v1.14.1".
+                      cluster should run, for example "v1.14.7".
                     maxLength: 64
                     minLength: 6
                     pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$

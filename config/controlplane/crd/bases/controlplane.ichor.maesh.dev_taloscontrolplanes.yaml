@@ -321,6 +321,14 @@ spec:
                   reboots of all the Cluster's nodes, including workers.
                 minProperties: 1
                 properties:
+                  acceptRemovedAPIsOf:
+                    description: |-
+                      acceptRemovedAPIsOf lets the control plane go to this Kubernetes minor version, for example "v1.38", although it removes APIs
+                      that clients have used.
+                    maxLength: 6
+                    minLength: 4
+                    pattern: ^v1\.[0-9]{1,3}$
+                    type: string
                   allowDowntime:
                     description: |-
                       allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster

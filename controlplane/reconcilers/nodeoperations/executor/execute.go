@@ -53,7 +53,7 @@ func (o actor) execute(ctx context.Context, decision steps.Decision) error {
 		}
 
 		return errors.Join(o.store.completeUpdate(ctx), o.uncordonLeftover(ctx))
-	case steps.Pull, steps.Install, steps.Reboot:
+	case steps.Pull, steps.Install, steps.Reboot, steps.DropFallback:
 		o.inBackground(ctx, decision)
 
 		return nil
@@ -65,7 +65,7 @@ func (o actor) execute(ctx context.Context, decision steps.Decision) error {
 		o.assessor.evaluate(ctx, nil)
 
 		return o.execute(ctx, steps.Next(*o.facts))
-	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.DropFallback, steps.Try, steps.Undo, steps.Revert,
+	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
 		steps.StartCanary, steps.StopCanary:
 	}
@@ -100,7 +100,10 @@ func (o actor) act(ctx context.Context, decision steps.Decision) error {
 
 	var result steps.Result
 	if err != nil {
-		result = steps.Result{Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err), Expired: errors.Is(err, expiry.ErrExpired)}
+		result = steps.Result{
+			Error: talos.Message(err), Rejected: talos.Rejected(err), Permanent: talos.Permanent(err),
+			Expired: errors.Is(err, expiry.ErrExpired), Temporary: !errors.Is(err, talos.ErrRefused),
+		}
 	}
 
 	o.facts.Now, result.RevertedObjects = o.scope.Clock.Now(), o.revertedObjects
@@ -164,7 +167,7 @@ func (o actor) dispatch(ctx context.Context, decision steps.Decision) error {
 	case steps.RestartKubelet:
 		return o.scope.Talos.RestartKubelet(ctx, name)
 	case steps.DropFallback:
-		return o.scope.Talos.DropFallback(ctx, name)
+		return o.dropFallback(ctx)
 	case steps.Try:
 		return o.try(ctx, next, action.Timeout)
 	case steps.Confirm:

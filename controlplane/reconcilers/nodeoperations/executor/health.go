@@ -150,7 +150,7 @@ func (o observer) holdsVIP(ctx context.Context) bool {
 
 // observeEtcdVersions reads what decides whether the previous Talos can still read etcd's data.
 func (o observer) observeEtcdVersions(ctx context.Context) {
-	if !o.facts.VerifiesEtcdUpgrade() {
+	if !o.facts.VerifiesEtcdUpgrade() && !o.facts.RecordsEtcd() {
 		return
 	}
 

@@ -20,9 +20,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -30,7 +30,11 @@ type imagePuller struct{ *operation }
 
 // pull pulls the images of the work and tests the time servers, before the node is disrupted. afresh first removes the images of a failed attempt.
 func (o imagePuller) pull(ctx context.Context, afresh bool) error {
-	needs, err := o.neededImages()
+	if err := o.requireServedAPIs(ctx); err != nil {
+		return err
+	}
+
+	needs, err := o.neededImages(ctx)
 	if err != nil {
 		return err
 	}
@@ -43,12 +47,6 @@ func (o imagePuller) pull(ctx context.Context, afresh bool) error {
 		return o.requireTimeServer(ctx)
 	}
 
-	if o.facts.State.Record.Work.Component == configchange.APIServer.String() {
-		if err := o.reportRemovedAPIs(ctx); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to check whether clients use APIs that the new Kubernetes version removes; continuing")
-		}
-	}
-
 	return nil
 }
 
@@ -56,9 +54,8 @@ func (o imagePuller) pull(ctx context.Context, afresh bool) error {
 // theirs at the same time, so that a missing image cannot stop the upgrade midway.
 func (o imagePuller) pullWithPeers(ctx context.Context, own machineconfig.BootNeeds, afresh bool) (err error) {
 	all := map[string]machineconfig.BootNeeds{}
-	isFirst := o.facts.State.Record.Work.Component == configchange.APIServer.String() && !o.facts.Proven
 
-	if isFirst || afresh && o.facts.Disruption.ControlPlane {
+	if o.beginsKubernetesUpgrade() || afresh && o.facts.Disruption.ControlPlane {
 		if all, err = o.otherUpgrades(ctx); err != nil {
 			return err
 		}
@@ -90,8 +87,8 @@ func (o imagePuller) pullFor(ctx context.Context, machine string, needs machinec
 	}
 
 	if image, err := o.pullImages(ctx, machine, needs); err != nil {
-		return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s%s",
-			image, machine, shortPullError(talos.Message(err)), o.guessedImageNote(image))
+		return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s",
+			image, machine, shortPullError(talos.Message(err)))
 	}
 
 	return nil
@@ -106,19 +103,23 @@ func shortPullError(message string) string {
 	return strings.Join(chain[max(len(chain)-parts, 0):], ": ")
 }
 
-// removeUnused removes the given images from a node, except those that its active config uses.
+// removeUnused removes the given images from a node, except those that it uses or may use.
 func (o imagePuller) removeUnused(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
 	node, err := o.scope.Talos.Probe(ctx, machine)
 	if err != nil {
 		return err
 	}
 
-	used, err := machineconfig.BootNeedsOf(node.Active, node.Version)
+	used, err := machineconfig.BootNeedsOf(node.Active, version.ImagesOf(node.Version))
 	if err != nil {
 		return err
 	}
 
 	for _, image := range nodeops.Without(slices.Concat(needs.SystemImages, needs.PodImages), slices.Concat(used.SystemImages, used.PodImages)) {
+		if mayBeUsed := func(unknown version.Image) bool { return strings.HasPrefix(image, string(unknown)+":") }; slices.ContainsFunc(used.Unknown, mayBeUsed) {
+			continue
+		}
+
 		if err := o.scope.Talos.RemoveImage(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
 			return err
 		}
@@ -146,21 +147,9 @@ func (o imagePuller) otherUpgrades(ctx context.Context) (map[string]machineconfi
 	return others, err
 }
 
-// guessedImageNote returns a sentence for a failed pull if Ichor has guessed the image, because it does not know the Talos release, or "".
-func (o imagePuller) guessedImageNote(image string) string {
-	work := &o.facts.State.Record.Work
-
-	tags, known := version.ImageTagsOf(work.Target.Version)
-	if known || work.Kind != nodeops.KindUpgrade || image == work.Installer {
-		return ""
-	}
-
-	return ". Ichor does not know this release, and assumes the images of Talos " + tags.Release() + ", so a mirror needs those too"
-}
-
 // install installs the new Talos image. It pulls the images again first, because Talos deletes unused ones after an hour, and a drain can take longer.
 func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
-	needs, err := o.neededImages()
+	needs, err := o.neededImages(ctx)
 	if err != nil {
 		return err
 	}
@@ -173,7 +162,7 @@ func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
 }
 
 // neededImages returns the images of the work and, for a Talos upgrade, what the node needs to rejoin the cluster on the new version.
-func (o imagePuller) neededImages() (needs machineconfig.BootNeeds, err error) {
+func (o imagePuller) neededImages(ctx context.Context) (needs machineconfig.BootNeeds, err error) {
 	work := &o.facts.State.Record.Work
 
 	if work.Kind == nodeops.KindUpgrade {
@@ -181,7 +170,7 @@ func (o imagePuller) neededImages() (needs machineconfig.BootNeeds, err error) {
 			return needs, errors.New(o.facts.Unreachable)
 		}
 
-		needs, err = machineconfig.BootNeedsOf(o.facts.Node.Active, work.Target.Version)
+		needs, err = o.bootNeeds(ctx, work.Target.Version)
 	}
 
 	if work.Installer != "" && !o.facts.State.History.InstalledUpgrade.AwaitsReboot(o.facts.Node.BootID) {
@@ -189,6 +178,52 @@ func (o imagePuller) neededImages() (needs machineconfig.BootNeeds, err error) {
 	}
 
 	return withComponents(needs, work.Images), err
+}
+
+// bootNeeds returns what the node needs on a release. It asks the nodes that already run an unknown release for its images, and leaves
+// out those that none shows. If such an image is missing, the node does not become ready, and is rolled back.
+func (o imagePuller) bootNeeds(ctx context.Context, release string) (machineconfig.BootNeeds, error) {
+	const maxAsked = 3
+
+	images := version.ImagesOf(release)
+
+	needs, err := machineconfig.BootNeedsOf(o.facts.Node.Active, images)
+	if err != nil || len(needs.Unknown) == 0 {
+		return needs, err
+	}
+
+	peers, err := o.readyOn(ctx, release)
+
+	for i := 0; err == nil && len(needs.Unknown) > 0 && i < min(len(peers), maxAsked); i++ {
+		shown, readErr := o.scope.Talos.DefaultImages(ctx, peers[i], release)
+		if readErr != nil {
+			ctrl.LoggerFrom(ctx).Error(readErr, "Failed to read the default images of a Talos release; continuing", "release", release, "peer", peers[i])
+		}
+
+		images = images.Or(shown)
+		needs, err = machineconfig.BootNeedsOf(o.facts.Node.Active, images)
+	}
+
+	return needs, err
+}
+
+// readyOn returns the Machines whose node was last seen ready on a release. The control plane, which shows more images, comes first.
+func (o imagePuller) readyOn(ctx context.Context, release string) ([]string, error) {
+	var controlPlane, workers []string
+
+	machines, err := o.scope.Machines(ctx)
+
+	for i := range machines {
+		switch m, result := &machines[i], o.scope.Memory.Result(machines[i].Name); {
+		case !result.Ready || result.Current.Version != release:
+		case util.IsControlPlaneMachine(m):
+			controlPlane = append(controlPlane, m.Name)
+		default:
+			workers = append(workers, m.Name)
+		}
+	}
+
+	return slices.Concat(controlPlane, workers), err
 }
 
 func withComponents(needs machineconfig.BootNeeds, images map[string]string) machineconfig.BootNeeds {
@@ -228,20 +263,33 @@ func (o imagePuller) requireTimeServer(ctx context.Context) error {
 	}
 }
 
-// reportRemovedAPIs emits a warning event if clients have requested APIs that the new Kubernetes version removes.
-func (o imagePuller) reportRemovedAPIs(ctx context.Context) error {
-	target, versionErr := version.ParseKubernetes(o.scope.ControlPlaneVersion())
+// beginsKubernetesUpgrade reports whether the work upgrades the cluster's first API server.
+func (o imagePuller) beginsKubernetesUpgrade() bool {
+	return o.facts.State.Record.Work.Component == configchange.APIServer.String() && !o.facts.Proven
+}
+
+// requireServedAPIs keeps a Kubernetes upgrade from beginning while it would remove APIs that clients use.
+func (o imagePuller) requireServedAPIs(ctx context.Context) error {
+	removal := controlplane.APIRemovalOf(&o.scope.TCP.Spec, o.machine.Spec.Version, o.scope.ControlPlaneVersion())
+	if !o.beginsKubernetesUpgrade() || !removal.NeedsCheck() {
+		return nil
+	}
+
+	var apis []string
+
 	clientset, err := o.scope.Clientset(ctx)
-
-	if err := errors.Join(versionErr, err); err != nil {
-		return err
+	if err == nil {
+		apis, err = workload.RemovedAPIs(ctx, clientset, removal.Release())
 	}
 
-	apis, err := workload.RemovedAPIs(ctx, clientset, fmt.Sprintf("1.%d", target.Minor()))
+	problem := removal.Requested(apis, err)
+	if problem == "" {
+		return nil
+	}
+
 	if len(apis) > 0 {
-		o.scope.Recorder.Eventf(o.scope.TCP, nil, corev1.EventTypeWarning, "RemovedAPIsInUse", "Upgrade",
-			"Kubernetes %s removes APIs that clients have requested; migrate those clients: %s", target, prose.Names(apis))
+		o.scope.Recorder.Eventf(o.scope.TCP, nil, corev1.EventTypeWarning, "RemovedAPIsInUse", "Upgrade", "%s", problem)
 	}
 
-	return err
+	return errors.New(problem)
 }

@@ -44,7 +44,7 @@ func (o *AdoptOptions) validate() error {
 	o.Directory = cmp.Or(o.Directory, o.Name)
 
 	live := o.Talosconfig != "" || o.TalosContext != "" || len(o.Nodes) > 0
-	_, versionErr := version.ParseTalos(o.TalosVersion)
+	_, versionErr := version.ParseKnownTalos(o.TalosVersion)
 
 	switch {
 	case o.Name == "":

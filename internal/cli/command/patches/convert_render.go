@@ -150,7 +150,7 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 		TalosConfigPatches: []*bootstrapv1.TalosConfigPatch{patch},
 	}
 
-	talos := contract.WithBackports()
+	talos := contract.Talos().WithBackports()
 	if result.Whole != nil {
 		talos = result.Whole.Talos
 	}

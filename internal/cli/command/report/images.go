@@ -3,8 +3,11 @@
 package report
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
@@ -30,6 +33,9 @@ type ImagesResult struct {
 	// Warnings name what the list may lack.
 	Warnings []string `json:"warnings,omitempty"`
 
+	// Unknown lists the images that are neither listed nor checked, because their tags are not known.
+	Unknown []images.Unknown `json:"unknown,omitempty"`
+
 	// Unavailable lists the images that no mirror serves. It is set only with --check.
 	Unavailable []images.Unavailable `json:"unavailable,omitempty"`
 }
@@ -45,6 +51,9 @@ type ImagesOptions struct {
 
 	// From are the files at the beginning of an upgrade path.
 	From []string
+
+	// ReleaseImages name files with the default images of Talos releases, as VERSION=FILE.
+	ReleaseImages []string
 }
 
 // Run prints the images that the machines need, or those that their mirrors lack.
@@ -59,7 +68,12 @@ func (o *ImagesOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	list, checker, renderer := images.NewList(), &images.Checker{}, inventory.NewRenderer(found.Set())
+	defaults, err := o.defaultImages(ctx, found.Set())
+	if err != nil {
+		return err
+	}
+
+	list, checker, renderer := images.NewList(defaults), &images.Checker{}, inventory.NewRenderer(found.Set())
 	renderer.AllowMissing = true
 
 	for _, subject := range subjects {
@@ -87,7 +101,34 @@ func (o *ImagesOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	return o.print(ImagesResult{Images: sets.List(list.Images), Warnings: sets.List(list.Warnings), Unavailable: checker.Run(ctx)})
+	unknown := slices.SortedFunc(maps.Keys(list.Unknown), func(a, b images.Unknown) int {
+		return cmp.Or(cmp.Compare(a.Talos, b.Talos), cmp.Compare(a.Image, b.Image))
+	})
+	list.Warnings.Insert(unknownWarnings(unknown)...)
+
+	return o.print(ImagesResult{Images: sets.List(list.Images), Warnings: sets.List(list.Warnings), Unknown: unknown, Unavailable: checker.Run(ctx)})
+}
+
+// unknownWarnings returns a warning with the remedy for each release.
+func unknownWarnings(unknown []images.Unknown) []string {
+	names := map[string][]string{}
+	for _, each := range unknown {
+		names[each.Talos] = append(names[each.Talos], each.Image.Name())
+	}
+
+	var warnings []string
+
+	for release, left := range names {
+		cause := fmt.Sprintf("their tags in Talos %s are unknown: write the output of 'talosctl image k8s-bundle' of that version to a file, "+
+			"and add --release-images %[1]s=FILE", release)
+		if release == "" {
+			cause = "they depend on the Talos version: set spec.talos.version of the TalosClusterConfig"
+		}
+
+		warnings = append(warnings, fmt.Sprintf("the images %s are left out, because %s", strings.Join(left, ", "), cause))
+	}
+
+	return warnings
 }
 
 // paths returns the upgrade paths from the files of --from, or else from what the Machines report.
@@ -106,7 +147,9 @@ func (o *ImagesOptions) paths(ctx context.Context, found *analysis.Findings) (an
 
 // add adds the images of one machine to the list and, with --check, to the checker.
 func (o *ImagesOptions) add(list images.List, checker *images.Checker, subject *inventory.Subject, rendered inventory.Result, stops []upgradepath.Versions) error {
-	own := images.List{Images: sets.New[string](), Warnings: list.Warnings}
+	own := list
+	own.Images = sets.New[string]()
+
 	if err := own.Add(rendered.Bytes, rendered.ClusterConfig, subject.Machine.Labels); err != nil {
 		return err
 	}
@@ -147,11 +190,21 @@ func (o *ImagesOptions) print(result ImagesResult) error {
 
 	if o.Check {
 		lines = xslices.Map(result.Unavailable, func(each images.Unavailable) string { return each.Image + ": " + each.Problem })
-		lines = append(lines, fmt.Sprintf("%s checked, %d unavailable", prose.Plural(len(result.Images), "image"), len(result.Unavailable)))
+		summary := fmt.Sprintf("%s checked, %d unavailable", prose.Plural(len(result.Images), "image"), len(result.Unavailable))
+
+		for _, each := range result.Unknown {
+			lines = append(lines, fmt.Sprintf("%s: not checked, because its tag in Talos %s is unknown", each.Image, cmp.Or(each.Talos, "of an unspecified version")))
+		}
+
+		if len(result.Unknown) > 0 {
+			summary += fmt.Sprintf("; %d not checked", len(result.Unknown))
+		}
+
+		lines = append(lines, summary)
 	}
 
 	err := o.Output.Write(o.Out, result, strings.Join(lines, "\n")+"\n")
-	if err == nil && len(result.Unavailable) > 0 {
+	if err == nil && o.Check && len(result.Unavailable)+len(result.Unknown) > 0 {
 		return console.ErrFindings
 	}
 

@@ -138,16 +138,16 @@ func (m *Member) explainInvalid(options Options) error {
 
 func (m *Member) findTalos(given string) (err error) {
 	if m.Reported.Version != "" {
-		if m.talos, err = version.ParseTalos(m.Reported.Version); err != nil {
+		if m.talos, err = version.ParseKnownTalos(m.Reported.Version); err != nil {
 			return m.errorf("runs an unsupported Talos version: %w; upgrade it with talosctl first", err)
 		}
 
 		return nil
 	}
 
-	if m.talos, err = version.ParseTalos(cmp.Or(given, m.installer.Version)); err != nil {
+	if m.talos, err = version.ParseKnownTalos(cmp.Or(given, m.installer.Version)); err != nil {
 		return m.errorf("the installer image names no supported Talos version (%s to %s): set --talos-version to the one that the nodes run, "+
-			"and upgrade older nodes with talosctl first", version.Supported()[0], version.Newest())
+			"and upgrade older nodes with talosctl first", version.Supported()[0], version.NewestKnown())
 	}
 
 	return nil

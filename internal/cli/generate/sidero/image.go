@@ -76,7 +76,7 @@ func (t *translation) imageOf(o *object) (bootstrapv1.TalosSpec, error) {
 		return talos, errors.New("the installer is a custom image")
 	}
 
-	_, err := version.ParseTalos(talos.Version)
+	_, err := version.ParseKnownTalos(talos.Version)
 
 	return talos, err
 }
@@ -90,9 +90,9 @@ func factoryImage(factory *yaml.Node, release string) (bootstrapv1.TalosSpec, er
 			"remove the rest, or replace imageFactory with a patch that sets the installer image of your schematic")
 	}
 
-	if _, err := version.ParseTalos(talos.Version); err != nil {
+	if _, err := version.ParseKnownTalos(talos.Version); err != nil {
 		return talos, fmt.Errorf("imageFactory: spec.talos.schematic needs an exact release of Talos %s to %s: write it in talosVersion, with its patch number",
-			version.Supported()[0], version.Newest())
+			version.Supported()[0], version.NewestKnown())
 	}
 
 	talos.Schematic.Extensions = slices.Compact(slices.Sorted(slices.Values(talos.Schematic.Extensions)))

@@ -5,10 +5,11 @@ package analysis
 import (
 	"regexp"
 
-	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/defects"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -18,7 +19,7 @@ var releasedInstaller = regexp.MustCompile(`image: (ghcr\.io/siderolabs/installe
 
 const lastWithInstaller = 13
 
-// checkReleases warns of the settings that are known to fail with a release of Talos.
+// checkReleases warns of the settings that are known to fail with a machine's Talos release, or with a hop that its upgrade path names.
 func (fs *Findings) checkReleases(subject *inventory.Subject, rendered inventory.Result) {
 	if match := releasedInstaller.FindSubmatch(rendered.Bytes); match != nil {
 		if talos, err := version.ParseTalos(string(match[2])); err == nil && talos.Contract().AtLeast(lastWithInstaller+1) {
@@ -28,16 +29,29 @@ func (fs *Findings) checkReleases(subject *inventory.Subject, rendered inventory
 		}
 	}
 
-	if !subject.Machine.ControlPlane {
-		return
+	settings, _ := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels) // rendering has checked both
+	kubernetes, _ := version.ParseKubernetes(subject.Machine.KubernetesVersion)
+	machine := &defects.Machine{Config: rendered.Bytes, Settings: settings, Kubernetes: kubernetes}
+
+	report := func(kind, name, path, release string) {
+		talos, _ := version.ParseTalos(release) // admission reports an invalid version
+
+		for _, defect := range machine.Of(talos) {
+			if defect.Severity == defects.Nuisance || defect.Accepted {
+				fs.remarks = append(fs.remarks, defect.Message)
+			} else {
+				fs.warn(manifest.Ref{Kind: kind, Namespace: subject.Ref.Namespace, Name: name}, path, subject.Machine.Name, "%s", defect.Message)
+			}
+		}
 	}
 
-	// A config with placeholders for missing Secrets may not load.
-	if config, err := configloader.NewFromBytes(rendered.Bytes); err == nil && config.K8sSchedulerConfig() != nil {
-		kubernetes, _ := version.ParseKubernetes(subject.Machine.KubernetesVersion) // rendering has checked it
+	if config := rendered.ClusterConfig; config != nil {
+		report(machineconfig.KindTalosClusterConfig, config.Name, "spec.talos", settings.Version)
+	}
 
-		fs.warnOfReleases(subject, rendered, func(talos version.Talos) string {
-			return version.SchedulerProblem(talos, kubernetes, config.K8sSchedulerConfig().Config())
-		})
+	if tcp := subject.ControlPlane; tcp != nil {
+		for _, release := range tcp.Spec.NodeOperations.UpgradePath.TalosVersions {
+			report("TalosControlPlane", tcp.Name, "spec.nodeOperations.upgradePath.talosVersions", release)
+		}
 	}
 }

@@ -38,10 +38,6 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 		fs.warn(ref, "spec.talos", subject.Machine.Name, "cannot upgrade Talos: %v", err)
 	}
 
-	if assess.UsesISCSI(settings, rendered.Bytes) {
-		fs.warnOfReleases(subject, rendered, version.ISCSIProblem)
-	}
-
 	if subject.ControlPlane == nil {
 		return
 	}
@@ -49,27 +45,6 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 	if err := checkWorkerSkew(subject, subject.ControlPlane.Spec.Version); err != nil {
 		ref, path := subject.Object(machineconfig.Source{Kind: subject.Machine.Kind, Name: subject.Machine.Name, Path: "spec.version"})
 		fs.warn(ref, path, subject.Machine.Name, "%v", err)
-	}
-}
-
-// warnOfReleases warns about the releases that have a problem, among a machine's target and the hops that its upgrade path names.
-func (fs *Findings) warnOfReleases(subject *inventory.Subject, rendered inventory.Result, problemOf func(version.Talos) string) {
-	warn := func(kind, name, path, release string) {
-		talos, _ := version.ParseTalos(release) // admission reports an invalid version
-		if problem := problemOf(talos); problem != "" {
-			fs.warn(manifest.Ref{Kind: kind, Namespace: subject.Ref.Namespace, Name: name}, path, subject.Machine.Name, "%s", problem)
-		}
-	}
-
-	if config := rendered.ClusterConfig; config != nil {
-		settings, _ := machineconfig.TalosFor(config, subject.Machine.Labels) // rendering has checked it
-		warn(machineconfig.KindTalosClusterConfig, config.Name, "spec.talos", settings.Version)
-	}
-
-	if tcp := subject.ControlPlane; tcp != nil {
-		for _, release := range tcp.Spec.NodeOperations.UpgradePath.TalosVersions {
-			warn("TalosControlPlane", tcp.Name, "spec.nodeOperations.upgradePath.talosVersions", release)
-		}
 	}
 }
 

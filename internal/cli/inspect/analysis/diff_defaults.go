@@ -4,17 +4,20 @@ package analysis
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
+	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // changedDefaults are the changes of a Talos minor version that reach a node although its config stays. Source: Talos' release notes.
 var changedDefaults = []struct {
-	minor   int
+	minor   uint64
 	affects func(config.Config) bool
 	text    string
 }{
@@ -22,9 +25,13 @@ var changedDefaults = []struct {
 	{14, takesSearchDomainsFromDHCP, "applies the search domains of DHCP, which pods inherit, so a wildcard record can capture their lookups: " +
 		"to keep them out, set searchDomains.domains of a ResolverConfig, which may be empty"},
 	{14, hasSecureDataMount, "mounts user, existing and external volumes noexec, so that no program on them runs: " +
-		"where one must, set mount.secure: false; Longhorn's disks hold none"},
+		"where one must, set mount.secure: false, for a directory together with the upgrade; Longhorn's disks hold none"},
 	{14, isControlPlane, "requires TLS 1.3 from the clients of the API server and etcd"},
 	{14, servesEtcdMetricsOnClientPort, "moves etcd's metrics and health endpoints from port 2379 to 2383: update what scrapes them, and any firewall"},
+	{15, hasContainerdServerSection, "reads containerd's config as version 4, which ignores the addresses in the sections metrics, grpc, ttrpc and debug: " +
+		"move them to the plugins io.containerd.server.v1.*"},
+	{15, hasDefaultImageCollection, "makes the kubelet delete unused images from 75% of disk usage instead of 85%: " +
+		"to keep them, set imageGCHighThresholdPercent"},
 }
 
 // noteChangedDefaults names the defaults that the Talos upgrade changes for a config.
@@ -32,7 +39,7 @@ func (m *MachineDiff) noteChangedDefaults(rendered []byte) {
 	current, currentErr := version.ParseTalos(m.Current.Version)
 	target, targetErr := version.ParseTalos(m.Target.Version)
 
-	if currentErr != nil || targetErr != nil || !current.Contract().Less(target.Contract()) {
+	if currentErr != nil || targetErr != nil || target.Minor() <= current.Minor() {
 		return
 	}
 
@@ -42,7 +49,7 @@ func (m *MachineDiff) noteChangedDefaults(rendered []byte) {
 	}
 
 	for _, each := range changedDefaults {
-		isAhead := !current.Contract().AtLeast(each.minor) && target.Contract().AtLeast(each.minor)
+		isAhead := current.Minor() < each.minor && each.minor <= target.Minor()
 
 		if isAhead && each.affects(loaded) {
 			m.Notes = append(m.Notes, fmt.Sprintf("Talos 1.%d %s", each.minor, each.text))
@@ -76,11 +83,8 @@ func takesSearchDomainsFromDHCP(c config.Config) bool {
 	return usesDHCP && !c.NetworkResolverConfig().SearchDomains().IsPresent()
 }
 
-// hasSecureDataMount leaves out directories, which have the options of EPHEMERAL.
 func hasSecureDataMount(c config.Config) bool {
-	user := func(v config.UserVolumeConfig) bool {
-		return v.Type().ValueOrZero().String() != "directory" && v.Mount().Secure()
-	}
+	user := func(v config.UserVolumeConfig) bool { return v.Mount().Secure() }
 	existing := func(v config.ExistingVolumeConfig) bool { return v.Mount().Secure() }
 	external := func(v config.ExternalVolumeConfig) bool { return v.Mount().Secure() }
 
@@ -90,4 +94,23 @@ func hasSecureDataMount(c config.Config) bool {
 
 func servesEtcdMetricsOnClientPort(c config.Config) bool {
 	return isControlPlane(c) && len(c.Cluster().Etcd().ExtraArgs()["listen-metrics-urls"]) == 0
+}
+
+// serverSection matches a section of containerd's config that sets the address of a server. Version 4 has moved those.
+var serverSection = regexp.MustCompile(`(?m)^\s*\[(metrics|grpc|ttrpc|debug)\][^\[]*address\s*=`)
+
+func hasContainerdServerSection(c config.Config) bool {
+	files, _ := c.Machine().Files() // The config is valid.
+
+	inFile := slices.ContainsFunc(files, func(file config.File) bool {
+		return strings.HasSuffix(file.Path(), constants.CRICustomizationConfigPart) && serverSection.MatchString(file.Content())
+	})
+
+	return inFile || slices.ContainsFunc(c.CRICustomizationConfigs(), func(part config.CRICustomizationConfig) bool { return serverSection.MatchString(part.Content()) })
+}
+
+func hasDefaultImageCollection(c config.Config) bool {
+	kubelet := c.K8sKubeletConfig()
+
+	return kubelet != nil && kubelet.ExtraConfig()["imageGCHighThresholdPercent"] == nil && kubelet.ExtraConfig()["imageGCLowThresholdPercent"] == nil
 }

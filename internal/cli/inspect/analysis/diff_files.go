@@ -197,6 +197,7 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 	}
 
 	diff.addKubernetesStep(old, subject, all)
+	diff.checkManifestAPIs(apiRemovalOf(subject, old.Machine.KubernetesVersion), after.config)
 	c.paths.describe(&diff, subject)
 	c.addRollout(&diff, r, old, subject)
 

@@ -74,6 +74,11 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 		diff := desired.diffFromNode(subject.Ref, running)
 		diff.storage = storage
 		paths.describe(&diff, subject)
+
+		removal := apiRemovalOf(subject, machine.Spec.Version)
+		diff.checkManifestAPIs(removal, desired.config)
+		diff.checkRequestedAPIs(ctx, c, subject.Cluster, removal)
+
 		diffs = append(diffs, diff)
 	}
 

@@ -91,6 +91,9 @@ func (f *Finding) String() string {
 type Findings struct {
 	set *manifest.Set
 	all []*Finding
+
+	// remarks are worth knowing, but are no problem in the input. They may repeat.
+	remarks []string
 }
 
 // NewFindings returns an empty collection for findings about the objects of a set.

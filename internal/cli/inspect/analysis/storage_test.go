@@ -43,7 +43,7 @@ func TestUpgradeThatMountsAVolumeNoexecIsNoted(t *testing.T) {
 		"kind: UserVolumeConfig":                         true,
 		"kind: ExistingVolumeConfig":                     true,
 		"kind: UserVolumeConfig, mount: {secure: false}": false,
-		"kind: UserVolumeConfig, volumeType: directory":  false,
+		"kind: UserVolumeConfig, volumeType: directory":  true,
 	} {
 		diff := MachineDiff{Current: nodeops.System{Version: "v1.13.9"}, Target: nodeops.System{Version: "v1.14.1"}}
 		diff.noteChangedDefaults([]byte("machine: {type: worker}\n---\n{apiVersion: v1alpha1, name: a, " + document + "}"))

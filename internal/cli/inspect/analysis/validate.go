@@ -32,7 +32,7 @@ type ValidateResult struct {
 
 // Notes receives remarks that are not findings.
 type Notes struct {
-	// Important explains why a result is incomplete. Verbose reports what was ignored.
+	// Important explains why a result is incomplete, or what else to know. Verbose reports what was ignored.
 	Important, Verbose func(message string)
 }
 
@@ -69,6 +69,10 @@ func Validate(set *manifest.Set, notes Notes) ValidateResult {
 
 	found.checkCopiedHosts()
 	found.sort()
+
+	for _, remark := range slices.Compact(slices.Sorted(slices.Values(found.remarks))) {
+		notes.Important(remark)
+	}
 
 	result.Findings = slices.Concat([]*Finding{}, found.all)
 	result.Errors, result.Warnings = found.Count(SeverityError), found.Count(SeverityWarning)

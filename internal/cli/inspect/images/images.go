@@ -10,8 +10,6 @@ import (
 
 	"github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
-	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
-	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"k8s.io/apimachinery/pkg/util/sets"
 	utilyaml "sigs.k8s.io/cluster-api/util/yaml"
 
@@ -24,10 +22,26 @@ import (
 // List accumulates the images of machines, and warnings about what may be missing.
 type List struct {
 	Images, Warnings sets.Set[string]
+
+	// Unknown holds the images whose tags no source gives.
+	Unknown sets.Set[Unknown]
+
+	// Defaults returns the default images of a Talos release.
+	Defaults func(release string) version.Images
+}
+
+// Unknown is an image that a Talos release chooses, and whose tag is not known.
+type Unknown struct {
+	Image version.Image `json:"image"`
+
+	// Talos is empty if the machine's version is not specified.
+	Talos string `json:"talos"`
 }
 
 // NewList returns an empty list.
-func NewList() List { return List{sets.New[string](), sets.New[string]()} }
+func NewList(defaults func(release string) version.Images) List {
+	return List{sets.New[string](), sets.New[string](), sets.New[Unknown](), defaults}
+}
 
 // Add adds the images of a rendered config, for the Talos version that the machine boots and the one that it should run.
 func (l List) Add(rendered []byte, cluster *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) error {
@@ -49,24 +63,20 @@ func (l List) Add(rendered []byte, cluster *bootstrapv1.TalosClusterConfig, mach
 	l.Images.Insert(installer, c.Machine().Install().Image())
 	l.addNode(c)
 
-	for _, release := range []string{talos.Version, cmp.Or(talos.BootVersion, talos.Version)} {
-		defaults, exact := version.ImageTagsOf(release)
-		if !exact {
-			l.Warnings.Insert(fmt.Sprintf("the default images of Talos version %q are unknown, so those of %s are listed: "+
-				"compare with 'talosctl image k8s-bundle' of your version", release, defaults.Release()))
-		}
+	needs, needsErr := machineconfig.BootNeedsOf(rendered, nil)
 
-		needs, err := machineconfig.BootNeedsOf(rendered, release)
-		if err != nil {
-			return err
-		}
+	left, err := machineconfig.ImagesLeftToTalos(rendered)
+	if err := cmp.Or(needsErr, err); err != nil {
+		return err
+	}
 
-		l.Images.Insert(needs.SystemImages...).Insert(needs.PodImages...)
+	l.Images.Insert(needs.SystemImages...).Insert(needs.PodImages...)
+	l.addDefaults(left, talos.Version)
+	l.addDefaults(left, cmp.Or(talos.BootVersion, talos.Version))
 
-		if c.Machine().Type().IsControlPlane() {
-			l.addControlPlane(c, defaults)
-			l.addManifests(c)
-		}
+	if c.Machine().Type().IsControlPlane() {
+		l.addControlPlane(c)
+		l.addManifests(c)
 	}
 
 	l.Images.Delete("")
@@ -97,32 +107,24 @@ func (l List) addNode(c config.Provider) {
 	}
 }
 
-func (l List) addControlPlane(c config.Provider, defaults version.ImageTags) {
-	l.Images.Insert(machineconfig.ComponentImages(c.K8sProxyConfig())...)
+func (l List) addDefaults(images []version.Image, release string) {
+	defaults := l.Defaults(release)
 
-	if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
-		l.Images.Insert(cmp.Or(explicitCoreDNSImage(c), constants.CoreDNSImage+":"+defaults.CoreDNS))
-	}
-
-	if flannel := c.K8sFlannelCNIConfig(); flannel != nil {
-		l.Images.Insert("ghcr.io/siderolabs/flannel:" + defaults.Flannel)
-
-		if flannel.KubeNetworkPoliciesEnabled() {
-			l.Images.Insert("registry.k8s.io/networking/kube-network-policies:" + defaults.NetworkPolicies)
+	for _, image := range images {
+		if reference, known := defaults[image]; known {
+			l.Images.Insert(reference)
+		} else {
+			l.Unknown.Insert(Unknown{image, release})
 		}
 	}
 }
 
-func explicitCoreDNSImage(c config.Provider) string {
-	if document, ok := c.K8sCoreDNSConfig().(*k8s.KubeCoreDNSConfigV1Alpha1); ok {
-		return document.PodImage
-	}
+func (l List) addControlPlane(c config.Provider) {
+	l.Images.Insert(machineconfig.ComponentImages(c.K8sProxyConfig())...)
 
-	if legacy := c.RawV1Alpha1().ClusterConfig.CoreDNSConfig; legacy != nil { //nolint:staticcheck // Contracts before v1.14 use it.
-		return legacy.CoreDNSImage
+	if dns := c.K8sCoreDNSConfig(); dns != nil && dns.Enabled() {
+		l.Images.Insert(machineconfig.CoreDNSImage(c))
 	}
-
-	return ""
 }
 
 func (l List) addManifests(c config.Provider) {

@@ -8,6 +8,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 const controlPlane = `
@@ -26,15 +27,16 @@ cluster:
 `
 
 func TestImagesOfAMachineConfigAreCollected(t *testing.T) {
-	g, list := NewWithT(t), NewList()
+	g, list := NewWithT(t), NewList(version.ImagesOf)
 	cluster := &bootstrapv1.TalosClusterConfig{}
 	cluster.Spec.Talos.Version, cluster.Spec.Talos.BootVersion, cluster.Spec.Talos.Installer.Platform = "v1.13.99", "v1.12.5", "metal"
 
 	g.Expect(list.Add([]byte(controlPlane), cluster, nil)).To(Succeed())
 	g.Expect(list.Images.UnsortedList()).To(ContainElements(
-		"registry.k8s.io/etcd:v3.6.8", "registry.k8s.io/etcd:v3.6.12", "registry.k8s.io/coredns/coredns:v1.13.2", "ghcr.io/siderolabs/flannel:0.28.8",
+		"registry.k8s.io/etcd:v3.6.8", "registry.k8s.io/coredns/coredns:v1.13.2", "ghcr.io/siderolabs/flannel:v0.27.4",
 		"example.com/static:v1", "example.com/init:v1", MatchRegexp(`metal-installer/.*:v1.13.99`),
 	))
 	g.Expect(list.Images).NotTo(HaveKey(Or(ContainSubstring("kube-proxy"), Equal("other"), BeEmpty())))
-	g.Expect(list.Warnings.UnsortedList()).To(ConsistOf(ContainSubstring("those of v1.13.9 are listed"), ContainSubstring("downloads from URLs")))
+	g.Expect(list.Warnings.UnsortedList()).To(ConsistOf(ContainSubstring("downloads from URLs")))
+	g.Expect(list.Unknown.UnsortedList()).To(And(HaveLen(4), HaveEach(HaveField("Talos", "v1.13.99"))))
 }

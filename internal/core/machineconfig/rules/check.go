@@ -154,6 +154,8 @@ func (m *Machine) configRules(documents []config.Document) []Finding {
 		m.outages(documents),
 		m.UpgradeFindings(documents),
 		m.InstallFindings(documents),
+		tag(TalosVersion, m.rejectedByRelease(documents)),
+		tag(IneffectiveValue, m.hiddenKubeconfigs(documents)),
 		tag(FlagTypo, flagTypos(documents)),
 		tag(EtcdUpgrade, m.etcdNotices(documents)),
 	)

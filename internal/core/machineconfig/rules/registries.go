@@ -253,13 +253,16 @@ func (c *registryChecker) values() {
 // release finds the documents that a release of Talos cannot apply. Without a client certificate, its registry controller crashes, and
 // without a CA, it trusts none.
 func (c *registryChecker) release(talos version.Talos) {
-	problem := version.RegistryTLSProblem(talos)
+	if !talos.Has(version.BrokenRegistryTLS) {
+		return
+	}
 
 	for _, document := range merge.FindAll[*cri.RegistryTLSConfigV1Alpha1](c.documents) {
 		crashes := document.TLSClientIdentity == nil
 
-		if problem != "" && (crashes || document.TLSCA == "") {
-			c.add(address{id: merge.IDOf(document)}, crashes, "%s", problem)
+		if crashes || document.TLSCA == "" {
+			c.add(address{id: merge.IDOf(document)}, crashes, "Talos %s cannot pull with a RegistryTLSConfig that lacks a client certificate or a CA: "+
+				"use v1.12.2 or later, or set machine.registries.config in a patch (https://github.com/siderolabs/talos/issues/12571)", talos)
 		}
 	}
 }

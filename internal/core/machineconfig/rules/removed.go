@@ -32,6 +32,7 @@ var (
 	controllerManagerRemoved = removals{
 		31: "horizontal-pod-autoscaler-downscale-delay horizontal-pod-autoscaler-upscale-delay volume-host-allow-local-loopback " +
 			"volume-host-cidr-denylist",
+		37: "concurrent-service-syncs",
 	}
 )
 

@@ -75,9 +75,11 @@ type assessor struct {
 func newAssessor(subject Subject) *assessor {
 	a := &assessor{Subject: subject, Assessment: nodeops.Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[nodeops.Kind]string{}}}
 
-	if version.TooNew(a.Node.Version) {
+	settings, _ := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels) // the upgrade reports invalid settings
+
+	if version.TooNew(a.Node.Version, settings.AllowUnknownMinor) {
 		a.Problem = nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the node runs Talos %s, but this release of Ichor knows only versions up to %s; "+
-			"upgrade Ichor, and until then, boot new machines from an image of %[2]s or older", a.Node.Version, version.Newest())
+			"%s, and until then, boot new machines from an image of %[2]s or older", a.Node.Version, version.NewestKnown(), version.TooNewRemedy(a.Node.Version))
 
 		return a
 	}

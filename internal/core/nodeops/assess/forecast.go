@@ -5,13 +5,13 @@ package assess
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -58,7 +58,7 @@ func ForecastOf(subject Subject) Forecast {
 
 	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect(), Remarks: a.remarks}
 	f.Reboot = upgrade.Pending() || config.Pending() && f.Effect >= configchange.Reboot
-	f.InterruptsAPIServer = a.Input.Machine.ControlPlane && (f.Reboot || health.RestartsAPIServer(f.Changes))
+	f.InterruptsAPIServer = a.Input.Machine.ControlPlane && (f.Reboot || health.RestartsAPIServer(f.Changes, a.running))
 	f.Problems = slices.DeleteFunc([]nodeops.Blocker{upgradeProblem, configProblem, a.checkStops()}, func(b nodeops.Blocker) bool { return !b.Blocks() })
 
 	if a.Outdated() {
@@ -66,14 +66,15 @@ func ForecastOf(subject Subject) Forecast {
 		f.Effect = configchange.Reinstall
 	}
 
-	f.Remarks = append(f.Remarks, a.iscsiRemarks(f.Target)...)
+	f.Remarks = append(f.Remarks, unlessIn(f.Problems, a.Warnings)...)
+	f.Remarks = append(f.Remarks, a.reassurances(f.Target)...)
 	f.Remarks = append(f.Remarks, a.timeRemarks(f.Target)...)
 
 	if config.Pending() {
 		f.Remarks = append(f.Remarks, a.volumeRemarks()...)
 	}
 
-	if a.Input.Machine.ControlPlane && health.RestartsAPIServerToo(f.Changes) {
+	if a.Input.Machine.ControlPlane && health.RestartsAPIServerToo(f.Changes, a.running) {
 		f.Remarks = append(f.Remarks, "Talos also restarts the API server, which interrupts the Kubernetes API if this is the only control-plane node")
 	}
 
@@ -84,27 +85,24 @@ func ForecastOf(subject Subject) Forecast {
 	return f
 }
 
-// iscsiRemarks reports what is known about iSCSI in the releases up to the target, if the node uses it.
-func (a *assessor) iscsiRemarks(target nodeops.System) []string {
-	var remarks []string
-
-	for _, release := range upgradepath.ReleasesAhead(a.Current, target, a.Stops) {
-		if remark := cmp.Or(version.ISCSIProblem(release), version.ISCSIRemark(release)); remark != "" && a.UsesISCSI {
-			remarks = append(remarks, remark)
-		}
-	}
-
-	return remarks
+// unlessIn returns the warnings that no problem repeats.
+func unlessIn(problems []nodeops.Blocker, warnings []string) []string {
+	return slices.DeleteFunc(slices.Clone(warnings), func(warning string) bool {
+		return slices.ContainsFunc(problems, func(problem nodeops.Blocker) bool { return strings.Contains(problem.Message, warning) })
+	})
 }
 
-// checkStops checks that the node's config and installer are valid at each intermediate version of its upgrade path, and returns the first problem.
+// checkStops checks that the node's config and installer suit each intermediate version of its upgrade path, and returns the first problem.
 func (a *assessor) checkStops() nodeops.Blocker {
 	if a.InputErr != nil || len(a.Stops) == 0 {
 		return nodeops.Blocker{}
 	}
 
+	settings, _ := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels) // the upgrade reports invalid settings
+
 	for _, stop := range a.Stops[:len(a.Stops)-1] {
 		at := *a
+		at.running, _ = version.ParseTalos(a.Current.Version)
 		at.Input.Machine.KubernetesVersion = cmp.Or(stop.Kubernetes.String(), a.Input.Machine.KubernetesVersion)
 
 		rendered, err := at.render(stop.Talos)
@@ -114,6 +112,10 @@ func (a *assessor) checkStops() nodeops.Blocker {
 
 		if err != nil {
 			return nodeops.Blocked(controlplanev1.ConfigInvalidReason, "the upgrade path stops before Talos %s with Kubernetes %s: %v", stop.Talos, stop.Kubernetes, err)
+		}
+
+		if harm := at.knownHarm(settings, stop.Talos); harm.Blocks() && stop.Talos.String() != a.Target.Version {
+			return harm
 		}
 	}
 
@@ -129,7 +131,7 @@ func (a *assessor) timeRemarks(target nodeops.System) []string {
 		return nil
 	}
 
-	if needs, _ := machineconfig.BootNeedsOf(a.Node.Active, target.Version); !needs.DefaultTimeServer {
+	if needs, _ := machineconfig.BootNeedsOf(a.Node.Active, nil); !needs.DefaultTimeServer {
 		return nil
 	}
 

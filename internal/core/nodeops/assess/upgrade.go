@@ -3,7 +3,6 @@
 package assess
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -27,7 +26,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "%v", err)
 	}
 
-	a.UsesISCSI = slices.Contains(a.Node.Extensions, nodeops.ISCSIExtension) || UsesISCSI(settings, a.Node.Active)
+	a.Warnings = a.releaseWarnings(settings)
 
 	// While the node waits for a later hop, a.Goals gets no upgrade entry. A different entry would cancel its operation and clear its failure.
 	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
@@ -46,7 +45,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocker{}
 	}
 
-	target, err := a.checkPath(settings.AllowDowngradeTo)
+	target, err := a.checkPath(settings)
 	if err != nil {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "cannot upgrade Talos: %v", err)
 	}
@@ -65,7 +64,11 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocker{} // the Machine's own installer image overrides the schematic
 	}
 
-	ignored, only := a.ignoredArguments(settings, rendered.Bytes)
+	if harm := a.knownHarm(settings, target); harm.Blocks() {
+		return nodeops.Work{}, harm
+	}
+
+	ignored, only := a.ignoredArguments(settings, rendered.Bytes, target)
 	if only && !a.FromFiles {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.UpgradeUnsupportedReason, "the upgrade would have no effect: %s", argumentsIgnoredByGRUB)
 	}
@@ -104,8 +107,8 @@ func describeUpgrade(from, to nodeops.System, earlier bool) string {
 }
 
 // checkPath parses the desired Talos version, and checks that the node can go there directly. Installers before Talos 1.14 do not check that.
-func (a *assessor) checkPath(allowDowngradeTo string) (version.Talos, error) {
-	target, err := version.ParseTalos(a.Target.Version)
+func (a *assessor) checkPath(settings machineconfig.Talos) (version.Talos, error) {
+	target, err := version.ParseAllowedTalos(a.Target.Version, settings.AllowUnknownMinor)
 	if err != nil {
 		return target, err
 	}
@@ -114,7 +117,7 @@ func (a *assessor) checkPath(allowDowngradeTo string) (version.Talos, error) {
 		return target, nil // the upgrade path has already checked each of its upgrades
 	}
 
-	if err := version.CheckTalosChange(a.running, target, allowDowngradeTo); err != nil {
+	if err := version.CheckTalosChange(a.running, target, settings.AllowDowngradeTo); err != nil {
 		return target, err
 	}
 
@@ -200,12 +203,6 @@ func listsExtension(schematic *bootstrapv1.Schematic, name string) bool {
 	return schematic != nil && slices.ContainsFunc(schematic.Extensions, func(extension string) bool { return strings.HasSuffix(extension, name) })
 }
 
-// UsesISCSI reports whether a machine's schematic has the iSCSI initiator, or its config prepares for Longhorn. A schematic ID alone does
-// not show its extensions.
-func UsesISCSI(settings machineconfig.Talos, config []byte) bool {
-	return listsExtension(settings.Schematic, nodeops.ISCSIExtension) || bytes.Contains(config, []byte("/longhorn"))
-}
-
 // installerReference extracts the schematic, if there is one, and the Talos version from an installer image.
 var installerReference = regexp.MustCompile(`(?:/([0-9a-f]{64}))?:(v\d+\.\d+\.\d+(?:-(?:alpha|beta|rc)\.\d+)?)[^/]*$`)
 
@@ -247,9 +244,9 @@ const argumentsIgnoredByGRUB = "a node that boots with GRUB ignores extraKernelA
 
 // ignoredArguments reports whether the target's schematic changes kernel arguments that the node's boot loader will not use, and whether
 // the upgrade changes nothing else. Both are false unless the content of both schematics is known.
-func (a *assessor) ignoredArguments(settings machineconfig.Talos, config []byte) (ignored, only bool) {
+func (a *assessor) ignoredArguments(settings machineconfig.Talos, config []byte, target version.Talos) (ignored, only bool) {
 	desired, err := configchange.Parse(config)
-	if err != nil || a.Node.UKI || desired.GRUBUsesImageArgs() {
+	if err != nil || a.Node.UKI || desired.GRUBUsesImageArgs(target) {
 		return false, false
 	}
 

@@ -38,17 +38,17 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 	}
 
 	first := assessOn("v1.12.11")
-	g.Expect(first.Work.Installer).To(HaveSuffix(":v1.13.9"))
+	g.Expect(first.Work.Installer).To(HaveSuffix(":v1.13.12"))
 
-	waiting := assessOn("v1.13.9")
+	waiting := assessOn("v1.13.12")
 	g.Expect(waiting.Work.Pending()).To(BeFalse())
 	g.Expect(waiting.Supersedes(nodeops.KindUpgrade, first.Work.Goal)).To(BeFalse(), "waiting must not clear a failure")
 
-	j.ControlPlane.Runs, j.Worker.Runs = nodeopstest.Versions("v1.13.9", "v1.35.4"), nodeopstest.Versions("v1.13.9", "v1.35.4")
-	g.Expect(assessOn("v1.13.9").Work.Installer).To(HaveSuffix(":v1.14.1"))
+	j.ControlPlane.Runs, j.Worker.Runs = nodeopstest.Versions("v1.13.12", "v1.35.4"), nodeopstest.Versions("v1.13.12", "v1.35.4")
+	g.Expect(assessOn("v1.13.12").Work.Installer).To(HaveSuffix(":v1.14.1"))
 
 	j.ControlPlane.TalosUnverified = true
-	g.Expect(assessOn("v1.13.9").Work.Pending()).To(BeFalse(), "another node has not passed its checks")
+	g.Expect(assessOn("v1.13.12").Work.Pending()).To(BeFalse(), "another node has not passed its checks")
 }
 
 func TestConfigChangeThatOnlyUpdatesTheInstallerImageIsNotRecordedForATakeBack(t *testing.T) {

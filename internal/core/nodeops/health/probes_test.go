@@ -9,7 +9,9 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
 const onControlPlane = true
@@ -84,7 +86,8 @@ func TestChangeNamesTheLeaderElectedComponentsThatItAffects(t *testing.T) {
 func TestSchedulerChangeRestartsTheAPIServerAndProxyChangeSparesIt(t *testing.T) {
 	for kind, restarts := range map[string]bool{"KubeSchedulerConfig": true, "KubeProxyConfig": false} {
 		changes := configchange.Changes{{Kind: kind, Effect: configchange.Restart}}
-		check.EqualIn(t, kind, restarts, health.RestartsAPIServerToo(changes))
+		check.EqualIn(t, kind, restarts, health.RestartsAPIServerToo(changes, nodeopstest.Must(version.ParseTalos("v1.14.0-rc.1"))))
+		check.EqualIn(t, kind, false, health.RestartsAPIServerToo(changes, nodeopstest.Must(version.ParseTalos("v1.14.0"))))
 		check.EqualIn(t, kind, !restarts, health.SparesAPIServer(changes))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // Risk is what a config change can harm, and so how it is checked. The zero value gets the canary pod, the check of the node's workloads
@@ -155,15 +156,17 @@ func risksOf(change configchange.Change) []Risk {
 	return found
 }
 
-// RestartsAPIServerToo reports whether some changes restart the API server although they configure only the scheduler. Talos annotates the API server's pod
-// with a version that covers the scheduler's config file. Source: Talos' k8s.RenderConfigsStaticPodController.
-func RestartsAPIServerToo(changes configchange.Changes) bool {
-	return changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
+// RestartsAPIServerToo reports whether some changes restart the API server although they configure only the scheduler. Before v1.14.0, Talos
+// annotates the API server's pod with a version that covers the scheduler's config file. Source: Talos' k8s.RenderConfigsStaticPodController.
+func RestartsAPIServerToo(changes configchange.Changes, talos version.Talos) bool {
+	onlyScheduler := changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
+
+	return onlyScheduler && !talos.Since("v1.14.0")
 }
 
 // RestartsAPIServer reports whether some changes are certain to restart the API server.
-func RestartsAPIServer(changes configchange.Changes) bool {
-	return changes.Touch(slices.Concat(apiServerSettings, requestSettings)...) || RestartsAPIServerToo(changes)
+func RestartsAPIServer(changes configchange.Changes, talos version.Talos) bool {
+	return changes.Touch(slices.Concat(apiServerSettings, requestSettings)...) || RestartsAPIServerToo(changes, talos)
 }
 
 // SparesAPIServer reports whether some changes leave the API server running, because they restart nothing but the controller manager or kube-proxy.

@@ -318,18 +318,11 @@ func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan 
 			lost = append(lost, m.Name)
 		}
 
-		if !m.Assessment.UsesISCSI || !m.Assessment.Outdated() && len(path.Hops) == 0 {
-			continue
-		}
-
-		for _, release := range upgradepath.ReleasesAhead(m.Assessment.Current, m.Assessment.Target, path.Stops(m.Name)) {
-			if problem := version.ISCSIProblem(release); problem != "" && !slices.Contains(problems, problem) {
-				problems = append(problems, problem)
-			}
-		}
+		problems = append(problems, m.Assessment.Warnings...)
 	}
 
 	slices.Sort(problems)
+	problems = slices.Compact(problems)
 
 	if warning := path.LostWorkersWarning(lost); warning != "" {
 		problems = append(problems, warning)

@@ -44,32 +44,20 @@ func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 	}
 }
 
-// The path leads through Talos 1.13. Its release v1.13.8 breaks iSCSI, which the worker uses.
 func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
-	worker := nodeops.Machine{Name: "w", Assessment: nodeops.Assessment{Current: nodeops.System{Version: "v1.12.11"}, UsesISCSI: true}}
-	warnings := func(m nodeops.Machine) []string {
-		return schedule.Plan{}.WithPath(j.Path(), []nodeops.Machine{m}).Warnings
+	worker := nodeops.Machine{Name: "w", Assessment: nodeops.Assessment{Warnings: []string{"Talos v1.13.8 is bad"}}}
+	warnings := func(machines ...nodeops.Machine) []string {
+		return schedule.Plan{}.WithPath(j.Path(), machines).Warnings
 	}
 
-	g.Expect(warnings(worker)).To(BeEmpty(), "no built-in hop is known to be bad")
+	g.Expect(warnings(worker, worker)).To(ConsistOf("Talos v1.13.8 is bad"))
 
-	j.Spec.NodeOperations.UpgradePath.TalosVersions = []string{"v1.13.8"}
-	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`^Talos v1.13.8 .*no longer attach.*extensions/issues/1182`)))
-
-	waiting := worker
-	waiting.Assessment.Target = waiting.Assessment.Current
-	g.Expect(warnings(waiting)).To(ConsistOf(HavePrefix("Talos v1.13.8")), "a node that has reached its hop")
-
-	worker.Assessment.UsesISCSI, worker.Unavailable = false, true
+	worker.Assessment.Warnings, worker.Unavailable = nil, true
 	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)), "a lost worker whose replacement would be too new")
 
 	j.Spec.Version = "v1.35.4"
 	g.Expect(warnings(worker)).To(BeEmpty(), "the control plane is to stay at its version")
-
-	j.Spec.NodeOperations.UpgradePath.Mode = ""
-	worker.Assessment.UsesISCSI, worker.Assessment.Target.Version = true, "v1.13.8"
-	g.Expect(warnings(worker)).To(ConsistOf(HavePrefix("Talos v1.13.8")), "a direct upgrade to the bad release")
 }
 
 func TestPlanOmitsTheWarningsOfDeletedMachines(t *testing.T) {

@@ -32,7 +32,7 @@ type (
 	// RestartKubelet restarts the kubelet, so that it registers its Node again, and starts the static pods that it has rejected.
 	RestartKubelet struct{}
 
-	// DropFallback keeps Talos from booting the previous image by itself.
+	// DropFallback keeps Talos from booting the previous image by itself, if need be by installing the new image over it.
 	DropFallback struct{}
 
 	// Confirm persists the config that the node is trying.

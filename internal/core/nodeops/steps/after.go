@@ -18,6 +18,9 @@ type Result struct {
 	// Expired is true if the call was not made, because its facts were too old by then.
 	Expired bool
 
+	// Temporary is true if the call is known to have failed for another reason than the node's denial.
+	Temporary bool
+
 	// RevertedObjects is what SyncManifests has done about an undone change, even if it failed afterwards.
 	RevertedObjects nodeops.RevertedObjects
 }
@@ -63,6 +66,8 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 		if o.State.Record.Step != nodeops.StepSync {
 			return o.State // afterFailedSync has scheduled the next attempt
 		}
+	case actionIs[DropFallback](d.Action):
+		o.State.Record.FallbackKept = keptFallback(o, result)
 	case actionIs[Pull](d.Action):
 		return o.postpone("%s", result.Error)
 	case actionIs[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore:

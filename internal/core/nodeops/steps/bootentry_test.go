@@ -50,6 +50,7 @@ func TestTalosDoesNotFallBackToAnImageThatCannotReadEtcd(t *testing.T) {
 	})
 	dropped := func(o *steps.Operation) { o.State.Record.FallbackDropped = true }
 	oldPeer := func(o *steps.Operation) { o.EtcdPeers = []steps.EtcdVersions{{Server: "3.6.12", Storage: "3.6.0"}} }
+	noMemberResponds := func(o *steps.Operation) { o.Etcd, o.EtcdPeers = steps.EtcdVersions{}, []steps.EtcdVersions{{}} }
 	wentBack := all(ownAndPeerEtcd(down), nodeNotReady, pastDeadline, func(o *steps.Operation) { o.State.Record.EtcdWritten = true })
 
 	transitions{
@@ -57,6 +58,7 @@ func TestTalosDoesNotFallBackToAnImageThatCannotReadEtcd(t *testing.T) {
 		"the boot lingers":    {from: "Verify", given: all(converted, twoMinutesLater), to: "Verify", calls: steps.DropFallback{}},
 		"only once":           {from: "Verify", given: all(converted, twoMinutesLater, dropped), to: "Verify"},
 		"the data is old":     {from: "Verify", given: all(converted, twoMinutesLater, oldPeer), to: "Verify"},
+		"etcd shows nothing":  {from: "Verify", given: all(converted, twoMinutesLater, noMemberResponds), to: "Verify", message: "goes back by itself"},
 		"Talos was the first": {from: "Recover", given: wentBack, to: "Recover", stuck: true, message: "'talosctl rollback --nodes 192.0.2.1'"},
 	}.check(t, upgradeAt)
 }

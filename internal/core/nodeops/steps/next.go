@@ -88,6 +88,10 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 func decide(o *Operation) Decision {
 	rules := RulesOf(o.State.Record.Step)
 
+	if o.RecordsEtcd() {
+		o.State.Record.Before.EtcdServer = o.Etcd.Server
+	}
+
 	switch {
 	case !o.State.Running():
 		return decideWhileIdle(o)

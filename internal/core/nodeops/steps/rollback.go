@@ -3,6 +3,7 @@
 package steps
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/maesh-dev/ichor/internal/core/etcd"
@@ -45,8 +46,9 @@ func rollbackObstacle(o *Operation) string {
 	switch {
 	case !upgraded, !record.Before.Ready, !knownUnhealthy:
 		return o.repairHint()
-	case o.Disruption.ControlPlane && !previousImageReadsEtcd(o):
-		return "It is not rolled back, because etcd's storage version may have risen above what the previous Talos can read. " + o.repairHint()
+	case o.Disruption.ControlPlane && (!previousImageReadsEtcd(o) || record.FallbackDropped || record.FallbackKept.Problem != ""):
+		return "It is not rolled back, because etcd's storage version may have risen above what the previous Talos can read" +
+			fallbackWarning(o) + ". " + o.repairHint()
 	case o.Disruption.CheckEtcd().Blocks():
 		return "It is not rolled back, because " + o.Disruption.CheckEtcd().Message
 	default:
@@ -58,9 +60,11 @@ func rollbackObstacle(o *Operation) string {
 // seconds after the last of them has run a newer minor version. Source: etcd, server/etcdserver/version.
 func previousImageReadsEtcd(o *Operation) bool {
 	record := &o.State.Record
-	previous, _ := version.ParseTalos(record.Before.System.Version)
+	previous := previousEtcd(o)
 
-	readable := func(etcdVersion string) bool { return etcdVersion != "" && version.EtcdReads(previous, etcdVersion) }
+	readable := func(etcdVersion string) bool {
+		return previous != "" && etcdVersion != "" && version.EtcdReads(previous, etcdVersion)
+	}
 	runsOldServer := func(member EtcdVersions) bool { return readable(member.Server) }
 	hasOldData := func(member EtcdVersions) bool { return readable(member.Storage) }
 	hasNewData := func(member EtcdVersions) bool { return member.Storage != "" && !hasOldData(member) }
@@ -78,12 +82,26 @@ func previousImageReadsEtcd(o *Operation) bool {
 	}
 }
 
-// sameEtcdMinor reports whether the previous Talos and the target have the same minor version of etcd.
+// sameEtcdMinor reports whether the previous Talos and the target are known to have the same minor version of etcd.
 func sameEtcdMinor(o *Operation) bool {
-	previous, _ := version.ParseTalos(o.State.Record.Before.System.Version)
 	target, _ := version.ParseTalos(o.State.Record.Work.Target.Version)
 
-	return version.EtcdOf(previous) == version.EtcdOf(target)
+	return version.EtcdOf(target) != "" && version.EtcdOf(target) == previousEtcd(o)
+}
+
+// previousEtcd returns the etcd version of the previous Talos, or "" if that is unknown.
+func previousEtcd(o *Operation) string {
+	before := &o.State.Record.Before
+	previous, _ := version.ParseTalos(before.System.Version)
+
+	return cmp.Or(version.EtcdOf(previous), before.EtcdServer)
+}
+
+// RecordsEtcd reports whether the node's etcd version is yet to be recorded, because it is upgraded from a Talos that Ichor has no facts about.
+func (o *Operation) RecordsEtcd() bool {
+	record := &o.State.Record
+
+	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && o.Node.BootID == record.Before.BootID && previousEtcd(o) == ""
 }
 
 // A node has two boot entries. An install keeps the default one, whichever runs, and Talos' Rollback call swaps the default. Choosing an
@@ -188,22 +206,6 @@ func consoleHint(o *Operation) string {
 	}
 
 	return powerCycle + ". If the new image does not boot, choose the previous entry in the boot menu, " + entry + ", which Ichor then makes the default again"
-}
-
-// mustDropFallback reports whether Talos must be kept from falling back to an image that may not read etcd's data. Talos falls back by itself if a
-// boot fails, after at most 70 minutes. It removes the fallback once the node is ready, so only a node that stays unready needs this.
-func mustDropFallback(o *Operation) bool {
-	record := &o.State.Record
-	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
-
-	return o.VerifiesEtcdUpgrade() && lingers && !record.FallbackDropped && !previousImageReadsEtcd(o)
-}
-
-// dropFallback keeps Talos from booting the previous image by itself. It also forgets that image, so that Ichor never makes it the default.
-func dropFallback(s nodeops.State) Decision {
-	s.Record.FallbackDropped, s.History.Replaced = true, nodeops.Replaced{}
-
-	return Decision{s, DropFallback{}}
 }
 
 // etcdConvertedHint returns how to boot the new image again, if the node is back on one that may not read etcd's data.

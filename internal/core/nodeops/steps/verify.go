@@ -164,7 +164,7 @@ func verifyStep(o *Operation) Decision {
 	case problem != "" && !wrongVersion && mustDropFallback(o):
 		return dropFallback(whileUnhealthy(o, "waiting for the node to become ready: %s", problem))
 	case problem != "" && !wrongVersion:
-		return restartKubeletIfPodEnded(o, whileUnhealthy(o, "waiting for the node to become ready: %s", problem))
+		return restartKubeletIfPodEnded(o, whileUnhealthy(o, "waiting for the node to become ready: %s%s", problem, fallbackWarning(o)))
 	case upgrade && !o.Node.Meets(record.Work.Target):
 		return handleWrongImage(o)
 	case record.Work.Kind == nodeops.KindConfig && !o.keepsNewConfig() && !o.Assessment.InSync:

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloscontrolplane
+
+import (
+	"context"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+)
+
+// removedAPIsProblem keeps a rollout from creating the first Machine of a Kubernetes version that removes APIs that clients use. The
+// executor checks the same for an upgrade in place.
+func (r observer) removedAPIsProblem(ctx context.Context, seen *observation) string {
+	spec := seen.path.ControlPlaneSpec(&seen.controlPlane.Spec, "")
+	if controlplane.StrategyOf(spec) == controlplanev1.InPlaceRollout || len(seen.machines) == 0 {
+		return ""
+	}
+
+	var removal controlplane.APIRemoval
+
+	for _, m := range seen.machines {
+		if removal = controlplane.APIRemovalOf(spec, m.object.Spec.Version, spec.Version); !removal.NeedsCheck() {
+			return ""
+		}
+	}
+
+	// Without a connection, the health gates hold the rollout, and a repair must not wait for the API server.
+	config, err := r.ClusterCache.GetRESTConfig(ctx, client.ObjectKeyFromObject(seen.cluster))
+	if err != nil {
+		return ""
+	}
+
+	return removal.Requested(workload.RemovedAPIsAt(ctx, config, removal.Release()))
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package talos
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+
+	"github.com/blang/semver/v4"
+	"github.com/siderolabs/talos/pkg/machinery/api/common"
+	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
+	etcdres "github.com/siderolabs/talos/pkg/machinery/resources/etcd"
+	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// DefaultImages returns the default images of a Talos release, as far as a node shows them. It is empty unless the node is ready and runs
+// that release. A worker shows only the pause image, and no node shows the default for an image that its config sets.
+func (n *Nodes) DefaultImages(ctx context.Context, machine, release string) (version.Images, error) {
+	node, err := n.Probe(ctx, machine)
+	if err != nil || node.Version != release || node.NotReady != "" {
+		return nil, err
+	}
+
+	left, err := machineconfig.ImagesLeftToTalos(node.Active)
+	if err != nil {
+		return nil, err
+	}
+
+	var used version.Images
+
+	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
+		used, err = s.usedImages(ctx)
+
+		return err
+	})
+
+	defaults := version.Images{}
+
+	for _, image := range left {
+		if used[image] != "" {
+			defaults[image] = used[image]
+		}
+	}
+
+	return defaults, err
+}
+
+func (s *session) usedImages(ctx context.Context) (version.Images, error) {
+	pause, pauseErr := s.newestPauseImage(ctx)
+	used := version.Images{version.PauseImage: pause}
+
+	etcdErr := read(ctx, s, etcdres.NewSpec(etcdres.NamespaceName, etcdres.SpecID), func(r *etcdres.Spec) { used[version.EtcdImage] = r.TypedSpec().Image })
+	manifestsErr := read(ctx, s, k8s.NewBootstrapManifestsConfig(), func(r *k8s.BootstrapManifestsConfig) {
+		spec := r.TypedSpec()
+		used[version.CoreDNSImage], used[version.FlannelImage] = spec.CoreDNSImage, spec.FlannelImage
+		used[version.NetworkPoliciesImage] = spec.FlannelKubeNetworkPoliciesImage
+	})
+
+	return used, errors.Join(pauseErr, etcdErr, manifestsErr)
+}
+
+// newestPauseImage reads the CRI's images, because no resource names the pause image. Those of earlier releases stay on the node.
+func (s *session) newestPauseImage(ctx context.Context) (reference string, _ error) {
+	var newest semver.Version
+
+	err := s.query(ctx, func(ctx context.Context) error {
+		//nolint:staticcheck // It is the only list of Talos 1.12.
+		stream, err := s.conn.machine.ImageList(ctx, &machineapi.ImageListRequest{Namespace: common.ContainerdNamespace_NS_CRI})
+
+		for err == nil {
+			var image *machineapi.ImageListResponse
+
+			image, err = stream.Recv()
+
+			tag, isPause := strings.CutPrefix(image.GetName(), string(version.PauseImage)+":")
+			if parsed, tagErr := semver.ParseTolerant(tag); isPause && tagErr == nil && parsed.GT(newest) {
+				newest, reference = parsed, image.GetName()
+			}
+		}
+
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+
+		return err
+	})
+
+	return reference, err
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// Talos falls back to the previous image by itself if a boot fails, after at most 70 minutes. It removes that fallback once the node is ready.
+
+// fallbackEndangersEtcd reports whether the node stays unready, and Talos would fall back to an image that may not read etcd's data.
+func fallbackEndangersEtcd(o *Operation) bool {
+	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
+
+	return o.VerifiesEtcdUpgrade() && lingers && !o.State.Record.FallbackDropped && !previousImageReadsEtcd(o)
+}
+
+// mustDropFallback reports whether to remove the fallback now. That may overwrite the previous image, so it needs a sign that etcd has converted
+// its data: a member responds, or the only one has written.
+func mustDropFallback(o *Operation) bool {
+	record := &o.State.Record
+	responds := func(member EtcdVersions) bool { return member.Server != "" }
+	converted := responds(o.Etcd) || slices.ContainsFunc(o.EtcdPeers, responds) || len(o.EtcdPeers) == 0 && record.EtcdWritten
+
+	kept := record.FallbackKept
+	due := kept.Problem == "" || !kept.Retry.IsZero() && o.Now.After(kept.Retry)
+
+	return fallbackEndangersEtcd(o) && converted && due
+}
+
+// dropFallback keeps Talos from booting the previous image by itself. It also forgets that image, so that Ichor never makes it the default.
+func dropFallback(s nodeops.State) Decision {
+	s.Record.FallbackDropped, s.Record.FallbackKept, s.History.Replaced = true, nodeops.FallbackKept{}, nodeops.Replaced{}
+
+	return Decision{s, DropFallback{}}
+}
+
+// keptFallback records a failed DropFallback. Only a temporary failure is retried.
+func keptFallback(o *Operation, result Result) nodeops.FallbackKept {
+	const maxLength = 120
+
+	kept := nodeops.FallbackKept{Problem: prose.ShortenTo(result.Error, maxLength)}
+	if result.Temporary {
+		kept.Retry = nodeops.Stamp(o.Now.Add(o.Timing.Backoff))
+	}
+
+	return kept
+}
+
+// fallbackWarning returns sentences to append while the fallback remains a danger, or "".
+func fallbackWarning(o *Operation) string {
+	if !fallbackEndangersEtcd(o) {
+		return ""
+	}
+
+	warning := fmt.Sprintf(". If its boot has not ended after 70 minutes, Talos goes back by itself to an image that may not read etcd's data. "+
+		"A reboot restarts that time, and afterwards %s returns to the new image", prose.Talosctl(o.Node.Address, "rollback"))
+
+	if problem := o.State.Record.FallbackKept.Problem; problem != "" {
+		warning += ". Ichor failed to prevent that: " + problem
+	}
+
+	return warning
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
+)
+
+func TestFallbackThatRemainsIsReportedAndRetriedOnlyIfThatCanHelp(t *testing.T) {
+	for name, test := range map[string]struct {
+		result steps.Result
+		calls  OmegaMatcher
+	}{
+		"denied":            {steps.Result{Error: "denied the call"}, Equal(1)},
+		"the install fails": {steps.Result{Error: "failed to pull", Rejected: true, Temporary: true}, BeNumerically("~", 10, 5)},
+	} {
+		g, calls := NewWithT(t), 0
+		o := upgradeAt(nodeops.StepVerify, upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
+			o.Node.NotReady, o.Timing.Backoff = "Talos is in stage booting", 5*time.Minute
+			o.Etcd, o.EtcdWrites = steps.EtcdVersions{Server: "3.7.1", Storage: "3.7.0"}, etcd.Written
+		})
+
+		for minute := range 66 {
+			o.Now = now.Add(time.Duration(minute) * time.Minute)
+
+			if d := steps.Next(*o); d.Action == (steps.DropFallback{}) {
+				calls++
+				o.State = steps.After(*o, d, test.result)
+			} else {
+				o.State = d.State
+			}
+		}
+
+		g.Expect(calls).To(test.calls, name)
+		g.Expect(o.State.Record.Message).To(MatchRegexp("70 minutes.*'talosctl rollback --nodes 192.0.2.1'.*"+test.result.Error), name)
+	}
+}
