@@ -67,7 +67,7 @@ metadata:
 spec:
   clusterName: ${CLUSTER_NAME}
   talos:
-    version: ${TALOS_VERSION:=v1.14.1}
+    version: ${TALOS_VERSION:=v1.14.7}
     installer:
       platform: hcloud
     cloudProvider: External

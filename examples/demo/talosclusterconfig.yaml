@@ -7,7 +7,7 @@ metadata:
 spec:
   clusterName: demo
   talos:
-    version: v1.14.1
+    version: v1.14.7
     installer:
       platform: metal
     pools:

@@ -47,8 +47,8 @@ func TestDiffComparesTwoSetsOfManifestFiles(t *testing.T) {
 	tests := map[string]struct{ from, to, extra, want string }{
 		"nothing":   {want: `0 of \d change, 0 with a reboot`},
 		"password":  {from: "correct-horse", to: "wrong-horse", want: `Modified RegistryAuthConfig/\S+:/password \(Restart\)`},
-		"Talos":     {from: "v1.14.1", to: "v1.14.2", want: `(?s)Talos v1.14.1.* -> v1.14.2.*[1-9] with a reboot`},
-		"downgrade": {from: "v1.14.1", to: "v1.14.0", want: `(?s): Impossible\s+Talos v1.14.1.* -> v1.14.0.*Note: cannot upgrade Talos: .* is a downgrade.* 0 with a reboot`},
+		"Talos":     {from: "v1.14.7", to: "v1.14.8", want: `(?s)Talos v1.14.7.* -> v1.14.8.*[1-9] with a reboot`},
+		"downgrade": {from: "v1.14.7", to: "v1.14.6", want: `(?s): Impossible\s+Talos v1.14.7.* -> v1.14.6.*Note: cannot upgrade Talos: .* is a downgrade.* 0 with a reboot`},
 		"patch":     {extra: "../../examples/first-patch", want: `(?s): Unchanged.*Added SysctlConfig\S* \(Immediate\)\s+\+ [^\n]*"10".* 0 with a reboot`},
 	}
 

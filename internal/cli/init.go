@@ -45,7 +45,7 @@ The boot medium is never a choice. Each address must be static or reserved in DH
 	flags.StringVar(&o.Endpoint, "endpoint", "", "name or address of your load balancer for port 6443, instead of --vip")
 	flags.StringVar(&o.Directory, "output-dir", "", "folder to create (default NAME)")
 	flags.StringVarP(&o.Namespace, "namespace", "n", metav1.NamespaceDefault, "namespace of the manifests")
-	flags.StringVar(&o.TalosVersion, "talos-version", "", "Talos version to run (default: the newest that a host booted)")
+	flags.StringVar(&o.TalosVersion, "talos-version", "", "Talos version to run (default: the newest good release of the hosts' minor version; with Talos installed, the newest that a host runs)")
 	flags.StringVar(&o.KubernetesVersion, "kubernetes-version", "", "Kubernetes version to run (default: that of the Talos release)")
 	flags.StringSliceVar(&o.Extensions, "extension", nil, "official system extensions (default: those that the hosts booted)")
 	flags.StringVar(&o.ImageFactory, "image-factory", "", "URL of your own Image Factory")

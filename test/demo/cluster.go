@@ -23,8 +23,8 @@ const (
 	workers      = 3
 
 	kubernetes = "v1.36.1"
-	oldTalos   = "v1.14.0"
-	newTalos   = "v1.14.1"
+	oldTalos   = "v1.14.6"
+	newTalos   = "v1.14.7"
 
 	manifests = ".demo/cluster.yaml"
 )

@@ -6,6 +6,6 @@ metadata:
 spec:
   clusterName: edge
   talos:
-    version: v1.14.1
+    version: v1.14.7
     installer:
       platform: metal

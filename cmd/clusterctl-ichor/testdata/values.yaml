@@ -10,7 +10,7 @@ kind: TalosClusterConfig
 metadata: {name: edge}
 spec:
   clusterName: edge
-  talos: {version: v1.14.1, installer: {platform: metal}}
+  talos: {version: v1.14.7, installer: {platform: metal}}
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch

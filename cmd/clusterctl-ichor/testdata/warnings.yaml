@@ -53,7 +53,7 @@ metadata:
 spec:
   clusterName: edge
   talos:
-    version: v1.14.1
+    version: v1.14.7
   registries:
     - host: docker.io
       endpoints:

@@ -205,7 +205,7 @@ func (c *cluster) chooseVersions(found []Host) error {
 
 	oldest, newest := slices.MinFunc(running, version.Talos.Compare), slices.MaxFunc(running, version.Talos.Compare)
 
-	target, err := version.ParseKnownTalos(cmp.Or(c.TalosVersion, newest.String()))
+	target, err := version.ParseKnownTalos(cmp.Or(c.TalosVersion, defaultTalos(found, newest).String()))
 	if err != nil {
 		return fmt.Errorf("--talos-version: %w", err)
 	}
@@ -234,12 +234,24 @@ func (c *cluster) chooseVersions(found []Host) error {
 	return nil
 }
 
+// defaultTalos returns the newest good patch release, if all hosts install it anyway. A pre-release is taken for a deliberate choice.
+func defaultTalos(found []Host, booted version.Talos) version.Talos {
+	good := version.Recommended(booted.Minor())
+	if slices.ContainsFunc(found, keepsItsTalos) || booted.PreRelease() || good.Compare(booted) < 0 {
+		return booted
+	}
+
+	return good
+}
+
+func keepsItsTalos(h Host) bool { return h.InContainer() || slices.ContainsFunc(h.Disks, isSystemDisk) }
+
 // chooseBootVersion considers only the hosts that keep their version. The others install the target directly.
 func (c *cluster) chooseBootVersion(found []Host, running []version.Talos, target version.Talos) error {
 	oldest := target
 
 	for i, h := range found {
-		if (h.InContainer() || slices.ContainsFunc(h.Disks, isSystemDisk)) && running[i].Compare(oldest) < 0 {
+		if keepsItsTalos(h) && running[i].Compare(oldest) < 0 {
 			oldest = running[i]
 		}
 	}

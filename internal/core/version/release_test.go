@@ -38,7 +38,7 @@ func TestParseTalosAcceptsOnlySupportedReleases(t *testing.T) {
 	}{
 		"current":               {in: "v1.14.1", contract: "v1.14"},
 		"later patch":           {in: "v1.14.9", contract: "v1.14"},
-		"newer than machinery": {in: "v1.15.0", contract: "v1.14"},
+		"newer than machinery":  {in: "v1.15.0", contract: "v1.14"},
 		"oldest":                {in: "v1.12.0", contract: "v1.12"},
 		"pre-release":           {in: "v1.14.0-rc.1", contract: "v1.14"},
 		"pre-release of oldest": {in: "v1.12.0-alpha.1", want: `talos version "v1.12.0-alpha.1"` + tooOld},
@@ -137,8 +137,8 @@ func TestKubernetesVersionMustSuitTheTalosVersion(t *testing.T) {
 		"1.14 newest":            {talos: "v1.14.1", kubernetes: "v1.37.2"},
 		"1.14 too old":           {talos: "v1.14.1", kubernetes: "v1.31.1", want: "kubernetes version v1.31.1: Talos v1.14.1 only supports Kubernetes 1.32 to 1.37"},
 		"1.14 too new":           {talos: "v1.14.1", kubernetes: "v1.38.0", want: "kubernetes version v1.38.0: Talos v1.14.1 only supports Kubernetes 1.32 to 1.37"},
-		"1.15 newest": {talos: "v1.15.0", kubernetes: "v1.38.1"},
-		"1.15 too old": {talos: "v1.15.0", kubernetes: "v1.32.9", want: "kubernetes version v1.32.9: Talos v1.15.0 only supports Kubernetes 1.33 to 1.38"},
+		"1.15 newest":            {talos: "v1.15.0", kubernetes: "v1.38.1"},
+		"1.15 too old":           {talos: "v1.15.0", kubernetes: "v1.32.9", want: "kubernetes version v1.32.9: Talos v1.15.0 only supports Kubernetes 1.33 to 1.38"},
 		"pre-release of a Talos": {talos: "v1.14.0-rc.1", kubernetes: "v1.37.0"},
 	}
 

@@ -67,7 +67,7 @@ func rowOf(name string) release {
 // Recommended returns the newest known stable release of a minor version that has no defect of its own, or the zero value.
 func Recommended(minor uint64) Talos {
 	for _, row := range slices.Backward(releases) {
-		if talos := mustTalos(row.name); talos.Minor() == minor && len(talos.version.Pre) == 0 && len(row.defects) == 0 {
+		if talos := mustTalos(row.name); talos.Minor() == minor && !talos.PreRelease() && len(row.defects) == 0 {
 			return talos
 		}
 	}

@@ -148,6 +148,9 @@ func (t Talos) Equal(other Talos) bool {
 // MinorName returns the minor version in the form "v1.14".
 func (t Talos) MinorName() string { return fmt.Sprintf("v%d.%d", t.version.Major, t.version.Minor) }
 
+// PreRelease reports whether the release is an alpha, a beta or a release candidate.
+func (t Talos) PreRelease() bool { return len(t.version.Pre) > 0 }
+
 // UnknownMinor reports whether the release is newer than NewestKnown, so that Ichor has no facts about it.
 func (t Talos) UnknownMinor() bool { return t.Minor() > newestKnownMinor }
 

@@ -36,7 +36,7 @@ func CheckTalosUpgrade(from, to Talos) error {
 func CheckTalosChange(from, to Talos, allowDowngradeTo string) error {
 	err := CheckTalosUpgrade(from, to)
 
-	switch earlierPatch := to.Minor() == from.Minor() && len(to.version.Pre) == 0; {
+	switch earlierPatch := to.Minor() == from.Minor() && !to.PreRelease(); {
 	case err == nil || !earlierPatch:
 		return err
 	case to.String() == allowDowngradeTo:

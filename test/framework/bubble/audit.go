@@ -23,9 +23,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
 // longestStep bounds how long a step may make no progress without becoming stuck.

@@ -56,11 +56,13 @@ func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
 
 			wanted := slices.DeleteFunc(slices.Clone(settings), func(setting string) bool { return !strings.Contains(template, setting) })
 
-			for _, minor := range version.Supported() {
+			for _, first := range version.Minors() {
 				var configs string
 
-				for _, machine := range render(t, generate(t, template, minor.String()+".1")) {
-					g.Expect(validate(t, minor, mode, machine.Config)).To(Succeed(), "%s on Talos %s", machine.Name, minor)
+				minor := first.MinorName()
+
+				for _, machine := range render(t, generate(t, template, minor+".1")) {
+					g.Expect(validate(t, first.Contract(), mode, machine.Config)).To(Succeed(), "%s on Talos %s", machine.Name, minor)
 					configs += machine.Config
 				}
 
@@ -69,6 +71,17 @@ func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestTemplatesDefaultToTheNewestGoodTalosRelease(t *testing.T) {
+	g := NewWithT(t)
+
+	files, err := filepath.Glob(folder + "cluster-template-*.yaml")
+	g.Expect(files, err).NotTo(BeEmpty())
+
+	for _, file := range files {
+		g.Expect(read(t, file)).To(ContainSubstring("${TALOS_VERSION:=%s}", version.DefaultTalos()), file)
 	}
 }
 

@@ -8,7 +8,7 @@ spec:
     matchLabels:
       region: north
   talos:
-    version: v1.14.1
+    version: v1.14.7
     installer:
       platform: metal
     pools:

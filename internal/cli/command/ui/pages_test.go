@@ -101,7 +101,7 @@ func TestOverviewPageListsClustersAndHosts(t *testing.T) {
 	s := start(t, "-f", "testdata/hosts.yaml")
 	page := s.page("/")
 
-	s.Expect(page.Panel("clusters")).To(ContainSubstring("demo default v1.14.1"))
+	s.Expect(page.Panel("clusters")).To(ContainSubstring("demo default v1.14.7"))
 	s.Expect(page.Panel("hosts")).To(MatchRegexp(
 		`Available 2 Provisioned 1 .* rack2-a default Available 192.0.2.21 Not ready The host does not respond rack1-a default Provisioned \S+ v1.14.1 demo-storage-1`))
 

@@ -10,7 +10,7 @@ kind: TalosClusterConfig
 metadata: {name: lab}
 spec:
   clusterName: lab
-  talos: {version: v1.14.1}
+  talos: {version: v1.14.7}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlane

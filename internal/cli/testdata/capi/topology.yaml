@@ -13,4 +13,4 @@ spec:
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosClusterConfig
 metadata: {name: lab}
-spec: {clusterName: lab, talos: {version: v1.14.1}}
+spec: {clusterName: lab, talos: {version: v1.14.7}}
