@@ -117,6 +117,9 @@ func TestTalosCannotFallBackOnceEtcdHasConvertedItsData(t *testing.T) {
 				c.Repair()
 				c.Converge()
 				c.Expect(node.Boots()).To(Equal(2))
+
+				c.SetTalos("cp1", "v1.14.8")
+				c.RunUntil("a further upgrade has succeeded", func() bool { return node.Version() == "v1.14.8" })
 			})
 		})
 	}

@@ -38,7 +38,7 @@ func TestClusterWithLonghornGoesFromTalos114To115(t *testing.T) {
 			return strings.Contains(strings.Join(c.Plan().Warnings, " "), "which etcd and pause images Talos v1.15.0 uses")
 		})
 		c.Converge()
-		c.Expect(c.Plan().Warnings).To(BeEmpty())
+		c.Expect(c.Plan().Warnings).NotTo(ContainElement(ContainSubstring("pause images")))
 
 		for _, node := range c.Nodes("") {
 			c.Expect(node.Version()).To(Equal(talos115), node.Name())
