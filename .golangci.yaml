@@ -153,6 +153,7 @@ linters:
             - "${base-path}/internal/core/**"
             - "!${base-path}/internal/core/configchange/**"
             - "!${base-path}/internal/core/convert/**"
+            - "!${base-path}/internal/core/defects/**"
             - "!${base-path}/internal/core/expression/**"
             - "!${base-path}/internal/core/machineconfig/**"
             - "!${base-path}/internal/core/secrets/**"

@@ -50,7 +50,7 @@ func CoreDNSImage(c config.Provider) string {
 		return document.PodImage
 	}
 
-	if legacy := c.RawV1Alpha1().ClusterConfig.CoreDNSConfig; legacy != nil { //nolint:staticcheck // Contracts before v1.14 use it.
+	if legacy := c.RawV1Alpha1().ClusterConfig.CoreDNSConfig; legacy != nil {
 		return legacy.CoreDNSImage
 	}
 

@@ -102,8 +102,11 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 
 	created.Create(builder.Cluster(scenario.Cluster).Topology(clusterv1.Topology{
 		ClassRef: clusterv1.ClusterClassRef{Name: "ichor"}, Version: kubernetesVersion, ControlPlane: clusterv1.ControlPlaneTopology{Replicas: new(int32(3))},
-		Workers:   clusterv1.WorkersTopology{MachineDeployments: []clusterv1.MachineDeploymentTopology{workers}},
-		Variables: []clusterv1.ClusterVariable{{Name: "rolloutStrategy", Value: apiextensionsv1.JSON{Raw: []byte(`"InPlace"`)}}},
+		Workers: clusterv1.WorkersTopology{MachineDeployments: []clusterv1.MachineDeploymentTopology{workers}},
+		Variables: []clusterv1.ClusterVariable{
+			{Name: "rolloutStrategy", Value: apiextensionsv1.JSON{Raw: []byte(`"InPlace"`)}},
+			{Name: "talosVersion", Value: apiextensionsv1.JSON{Raw: []byte(`"` + builder.TalosVersion + `"`)}},
+		},
 	}))
 
 	c := await(t, created, shape{controlPlanes: 3, workers: replicas})

@@ -3,8 +3,8 @@
 package assess
 
 import (
-	"slices"
 	"fmt"
+	"slices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/defects"
