@@ -17,7 +17,7 @@ import (
 // releases each have an archive in testdata/releases, oldest first. It holds the documented examples and the test cases that the release
 // added or changed: lines of "STATUS ARGUMENTS", then the files, which the arguments name as $/FILE. The files replace those of earlier
 // releases. They are copies, so that adapting an example to a stricter rule cannot hide that users' files now fail.
-var releases = []string{"0cd6985", "be2f60d", "8162c0b", "8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e"}
+var releases = []string{"0cd6985", "be2f60d", "8162c0b", "8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9"}
 
 func TestExamplesAndCasesOfEachReleaseKeepTheirExitStatus(t *testing.T) {
 	t.Parallel()

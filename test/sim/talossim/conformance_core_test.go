@@ -279,6 +279,7 @@ var conformance = map[string][]claim{
 	"encryption":         encryptionCases,
 	"static pods":        staticPodCases,
 	"etcd data":          etcdDataCases,
+	"releases":           releaseCases,
 	"Reboot": {
 		{
 			behavior: "gives a new boot ID and keeps version and configuration", source: sourceUpgrade,

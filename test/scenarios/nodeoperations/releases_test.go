@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeoperations_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestImagesOfAnUnknownReleaseAreReadFromANodeThatRunsIt(t *testing.T) {
+	c := parallel(t, shape{talos: "v1.15.0"})
+
+	c.eventually(func(g Gomega) {
+		g.Expect(c.run("images")).To(And(ContainSubstring(talossim.Etcd115), ContainSubstring(talossim.Pause115), ContainSubstring("coredns:"), Not(ContainSubstring("left out"))))
+	})
+}
