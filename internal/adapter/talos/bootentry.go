@@ -90,18 +90,8 @@ func (s *session) grubDefault(ctx context.Context) (nodeops.DefaultEntry, error)
 		return nodeops.DefaultIsOther, err
 	}
 
-	var log strings.Builder
-
-	err := s.query(ctx, func(ctx context.Context) error {
-		stream, err := s.conn.machine.Logs(ctx, &machineapi.LogsRequest{Namespace: constants.SystemContainerdNamespace, Id: "controller-runtime", TailLines: -1})
-		if err != nil {
-			return err
-		}
-
-		return receive(&log, stream)
-	})
-
-	if strings.Contains(log.String(), "removing fallback entry") {
+	log, err := s.serviceLog(ctx, "controller-runtime")
+	if strings.Contains(log, "removing fallback entry") {
 		return nodeops.DefaultIsOther, nil
 	}
 

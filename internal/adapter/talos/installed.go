@@ -28,22 +28,13 @@ type earlierInstall struct {
 
 // readEarlierInstall ignores what the node does not have, such as the firmware's variables on a node with GRUB.
 func (s *session) readEarlierInstall(ctx context.Context) (found earlierInstall, _ error) {
-	var log strings.Builder
-
-	// Source: Talos, internal/app/lifecycle. The log is a ring buffer, so it loses the line after some hours.
-	err := s.query(ctx, func(ctx context.Context) error {
-		stream, err := s.conn.machine.Logs(ctx, &machineapi.LogsRequest{Namespace: constants.SystemContainerdNamespace, Id: "machined", TailLines: -1})
-		if err != nil {
-			return err
-		}
-
-		return receive(&log, stream)
-	})
+	// Source: Talos, internal/app/lifecycle. The log is a ring buffer, so it loses the line eventually.
+	log, err := s.serviceLog(ctx, "machined")
 	if err != nil && !Rejected(err) {
 		return found, err
 	}
 
-	found.logged = strings.Contains(log.String(), "starting upgrade")
+	found.logged = strings.Contains(log, "starting upgrade")
 
 	_, release, err := s.sdBootEntry(ctx)
 	if _, invalid := version.ParseTalos(release); invalid == nil && release != s.facts.version {
@@ -68,4 +59,20 @@ func (e earlierInstall) obstacle(s *session, target string) error {
 	default:
 		return nil
 	}
+}
+
+// serviceLog returns what a service of Talos has logged in this boot.
+func (s *session) serviceLog(ctx context.Context, service string) (string, error) {
+	var log strings.Builder
+
+	err := s.query(ctx, func(ctx context.Context) error {
+		stream, err := s.conn.machine.Logs(ctx, &machineapi.LogsRequest{Namespace: constants.SystemContainerdNamespace, Id: service, TailLines: -1})
+		if err != nil {
+			return err
+		}
+
+		return receive(&log, stream)
+	})
+
+	return log.String(), err
 }

@@ -131,34 +131,39 @@ func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Read
 	r.Workers, r.unavailable = safety.Workers{}, map[string]bool{}
 
 	for i := range machines {
-		m := &machines[i]
-		state, _ := s.Memory.StateOf(m) // the scheduler reports an invalid annotation
-		entry, leased := r.Lease.Entries[m.Name]
-		deleted := !m.DeletionTimestamp.IsZero()
-
-		if util.IsControlPlaneMachine(m) || !nodeops.Covers(m) && !leased {
-			continue
+		if m := &machines[i]; !util.IsControlPlaneMachine(m) {
+			r.countWorker(s, m, connected && !available[s.NodeName(m)])
 		}
-
-		polled := s.Memory.Result(m.Name)
-		work := &polled.Work
-
-		if state.Running() {
-			work = &state.Record.Work
-		}
-
-		pool := nodeops.SettingsFor(s.TCP, m).Pool
-		leased = leased && entry.Operation != state.History.Last
-		r.unavailable[m.Name] = polled.Unhealthy != "" && !deleted || connected && !available[s.NodeName(m)]
-
-		if leased && (deleted || safety.CountsAgainstBudget(work)) {
-			r.Workers.Hold(pool, m.Name, state.Record.Stuck)
-		}
-
-		r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased)
 	}
 
 	return nil
+}
+
+// countWorker adds a Machine to Workers, unless node operations ignore it.
+func (r *Safety) countWorker(s *Scope, m *clusterv1.Machine, nodeUnavailable bool) {
+	entry, leased := r.Lease.Entries[m.Name]
+	if !nodeops.Covers(m) && !leased {
+		return
+	}
+
+	state, _ := s.Memory.StateOf(m) // the scheduler reports an invalid annotation
+	polled := s.Memory.Result(m.Name)
+
+	work := &polled.Work
+	if state.Running() {
+		work = &state.Record.Work
+	}
+
+	pool := nodeops.SettingsFor(s.TCP, m).Pool
+	deleted := !m.DeletionTimestamp.IsZero()
+	leased = leased && entry.Operation != state.History.Last
+	r.unavailable[m.Name] = nodeUnavailable || polled.Unhealthy != "" && !deleted
+
+	if leased && (deleted || safety.CountsAgainstBudget(work)) {
+		r.Workers.Hold(pool, m.Name, state.Record.Stuck)
+	}
+
+	r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased)
 }
 
 func (r *Safety) readControlPlane(ctx context.Context, s *Scope, _ *safety.Reading) error {
