@@ -14,6 +14,5 @@ spec:
     type: Partition
     diskSelector: disk.transport == "nvme" && !system_disk
     minSize: 100GiB
-    maxSize: 90%
   nodeTags: [storage]
   diskTags: [nvme]

@@ -56,6 +56,9 @@ type Options struct {
 	HealthInterval, PollInterval time.Duration
 
 	Timing hosts.Timing
+
+	// ConfirmedAtAdmission is as in taloshost.Reconciler.
+	ConfirmedAtAdmission bool
 }
 
 // NewOptions returns the defaults.
@@ -75,6 +78,8 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 		"Interval between polls of a host that is not ready, and between attempts to link a Node.")
 	set.DurationVar(&o.Timing.ReleaseTimeout, "release-timeout", o.Timing.ReleaseTimeout,
 		"How long the deletion of a Machine waits for its host to return to maintenance mode. The host is then retained.")
+	set.BoolVar(&o.ConfirmedAtAdmission, "confirmed-at-admission", false,
+		"Do not wait for the annotation overwrite-disks before an install. The up command sets this, because its webhook asks for every disk.")
 }
 
 // Validate reports invalid settings by flag name.
@@ -127,6 +132,7 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 	hostReconciler := &taloshost.Reconciler{
 		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Recorder: mgr.GetEventRecorder(managerName), Talos: nodes, Clock: clock.RealClock{},
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval, Timing: options.Timing,
+		ConfirmedAtAdmission: options.ConfirmedAtAdmission,
 	}
 	machineReconciler := &taloshostmachine.Reconciler{
 		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), WatchFilter: options.WatchFilter, PollInterval: options.PollInterval,

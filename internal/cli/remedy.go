@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"context"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -40,6 +41,11 @@ var remedyCommands = []remedyCommand{
 		use: "insist ID", short: "Keep a config change that Ichor would take back; its failure names the ID", args: cobra.ExactArgs(1),
 		run: (*remedy.Cluster).Insist,
 	},
+	{
+		use: "accept-disks HOST", short: "Give up the lost volumes of a host, and keep their empty replacements", args: cobra.ExactArgs(1),
+		warning: "Longhorn then drops the host's replicas on the lost disks, and rebuilds them from other nodes.",
+		bind:    bindAcceptDisks,
+	},
 	{use: "enable-operations", short: "Allow Ichor to upgrade, reconfigure and reboot the nodes", args: cobra.NoArgs, run: (*remedy.Cluster).Enable},
 	{
 		use: "reboot HOST", short: "Drain and reboot a host, once that is safe", args: cobra.ExactArgs(1),
@@ -57,6 +63,12 @@ var remedyCommands = []remedyCommand{
 		bind:    bindRotation,
 	},
 	{use: "delete-cluster", short: "Delete the Cluster and all its Machines", args: cobra.NoArgs, asks: true, run: (*remedy.Cluster).Delete},
+}
+
+func bindAcceptDisks(command *cobra.Command) (run, cancel remedy.Request) {
+	erase := command.Flags().StringSlice("erase", nil, "instead, let a config change erase the volumes with these UUIDs, so that they can move; the plan names them")
+
+	return func(c *remedy.Cluster, ctx context.Context, host string) (string, error) { return c.AcceptDisks(ctx, host, *erase) }, nil
 }
 
 func bindRotation(command *cobra.Command) (run, cancel remedy.Request) {

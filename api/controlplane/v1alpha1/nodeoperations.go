@@ -39,9 +39,19 @@ const (
 	// DropExtensionAnnotation names a system extension that an upgrade may remove although the infrastructure provider needs it.
 	DropExtensionAnnotation = "controlplane.ichor.maesh.dev/drop-extension"
 
-	// OverwriteDisksAnnotation lists the disks whose data a new volume may overwrite, separated by commas, as the plan names them. The
-	// controller removes it once the node has the volume.
+	// OverwriteDisksAnnotation lists the disks that a new volume may get although that overwrites data or is unsafe, separated by commas, as the plan names them.
+	// The controller removes it once the node has the volume.
 	OverwriteDisksAnnotation = "controlplane.ichor.maesh.dev/overwrite-disks"
+
+	// AcceptDisksAnnotation gives up each lost volume of the node for which Talos has created a replacement. The controller removes it.
+	AcceptDisksAnnotation = "controlplane.ichor.maesh.dev/accept-disks"
+
+	// EraseVolumesAnnotation lists the UUIDs of volumes, separated by commas, that may be erased if a config change cannot be applied to them.
+	// The controller removes it once the node has its desired config.
+	EraseVolumesAnnotation = "controlplane.ichor.maesh.dev/erase-volumes"
+
+	// VolumesAnnotation identifies the volumes that the node has had ready, as JSON. Do not edit it.
+	VolumesAnnotation = "controlplane.ichor.maesh.dev/volumes"
 
 	// LastKnownNodeAnnotation holds the node's identity and addresses, as JSON, for when the infrastructure provider reports no IP address.
 	// Remove it to have it recorded again from the Machine's Node.
@@ -101,6 +111,12 @@ const (
 
 	// VolumeFailedReason means that Talos has failed to create or open a volume of the node's config.
 	VolumeFailedReason = "VolumeFailed"
+
+	// VolumeLostReason means that a volume which the node has had is missing, has been replaced by an empty one, or exists twice.
+	VolumeLostReason = "VolumeLost"
+
+	// PlacementUnsafeReason means that a new volume could be lost or doubled with a disk, and waits for the overwrite-disks annotation.
+	PlacementUnsafeReason = "PlacementUnsafe"
 
 	// VolumePendingReason means that a volume of the node's config is not yet ready and mounted.
 	VolumePendingReason = "VolumePending"

@@ -61,6 +61,9 @@ type memo struct {
 	// checked are the joined Machines at the last search for same-name replacements.
 	checked []types.UID
 
+	// volumes is the last result of knownVolumes.
+	volumes string
+
 	// recovering is true until such a replacement is back in service, and the degraded volumes are rebuilt.
 	recovering bool
 

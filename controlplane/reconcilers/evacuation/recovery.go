@@ -28,6 +28,13 @@ func (r *Reconciler) recoverStorage(ctx context.Context, seen *observation) erro
 		seen.memo.checked = nil
 	}
 
+	// The executor changes a Machine's record of its volumes right after it has given up a Longhorn disk.
+	if volumes := seen.knownVolumes(); volumes != seen.memo.volumes {
+		seen.memo.recovering = seen.memo.recovering || seen.memo.volumes != ""
+		seen.memo.volumes = volumes
+		seen.memo.checked = nil
+	}
+
 	joined := seen.joined()
 	if len(joined) == 0 || slices.Equal(joined, seen.memo.checked) {
 		return nil
@@ -72,6 +79,25 @@ func heals(machine *clusterv1.Machine) bool {
 	state, err := nodeops.StateOf(machine)
 
 	return err == nil && state.Record.Step == nodeops.StepHeal
+}
+
+// knownVolumes returns a digest of the Machines' records of their volumes, or "" if none has one.
+func (o *observation) knownVolumes() string {
+	var records []string
+
+	for _, machine := range o.protected {
+		if record := machine.Annotations[controlplanev1.VolumesAnnotation]; record != "" {
+			records = append(records, record)
+		}
+	}
+
+	if len(records) == 0 {
+		return ""
+	}
+
+	slices.Sort(records)
+
+	return nodeops.Digest(records...)
 }
 
 func (o *observation) joined() []types.UID {

@@ -51,6 +51,9 @@ type Reconciler struct {
 
 	Timing hosts.Timing
 
+	// ConfirmedAtAdmission is true if a webhook admits the record of an install only once the user has accepted its disks.
+	ConfirmedAtAdmission bool
+
 	// bundles caches the decoded secrets bundles by the version of their Secret.
 	bundles *lru.Cache[string, *secrets.Bundle]
 

@@ -214,8 +214,8 @@ func (s *scope) probeMember(ctx context.Context) hosts.Node {
 
 	node := s.nodes.InspectHost(ctx, machine.Name)
 
-	// A reset records which disks it is to wipe.
-	if node.Mode == hosts.Member && s.Claimant.HostMachine != hosts.Present && len(s.Spec.Release.WipeDisks) > 0 {
+	// A release records what its reset is to wipe.
+	if node.Mode == hosts.Member && s.Claimant.HostMachine != hosts.Present && !node.InContainer() {
 		if err := s.nodes.ReadDisks(ctx, machine.Name, &node); err != nil {
 			return hosts.Node{Problem: talos.Message(err)}
 		}

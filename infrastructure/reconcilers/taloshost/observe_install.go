@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
@@ -13,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/schematic"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
 // observeInstall reads what the first config of a claimed host depends on.
@@ -32,7 +34,14 @@ func (s *scope) observeInstall(ctx context.Context) (err error) {
 	}
 
 	s.Install.Cluster, s.Install.SchematicProblem = s.cluster, schedule.CheckSchematics(clusterConfig).Message
-	s.Install.Config, s.Install.Disks = talos.DescribeConfig(s.config()), talos.SelectedDisks(s.config(), s.Node)
+	s.Install.Config = talos.DescribeConfig(s.config())
+
+	var consent volumes.Consent
+
+	s.Install.Disks, consent = talos.SelectedDisks(s.config(), s.Node)
+	if !s.ConfirmedAtAdmission {
+		s.Install.Unconfirmed.Reason, s.Install.Unconfirmed.Message = consent.Missing(s.machine.Annotations[controlplanev1.OverwriteDisksAnnotation])
+	}
 
 	// Rendering reports invalid settings.
 	settings, _ := machineconfig.TalosFor(clusterConfig, s.machine.Labels)

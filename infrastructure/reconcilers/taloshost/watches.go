@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
@@ -50,6 +51,7 @@ func machineChanged(e event.UpdateEvent) bool {
 	after, _ := e.ObjectNew.(*clusterv1.Machine)
 
 	return before.Labels[infrastructurev1.HostLabel] != after.Labels[infrastructurev1.HostLabel] ||
+		before.Annotations[controlplanev1.OverwriteDisksAnnotation] != after.Annotations[controlplanev1.OverwriteDisksAnnotation] ||
 		!ptr.Equal(before.Spec.Bootstrap.DataSecretName, after.Spec.Bootstrap.DataSecretName) || drained(before) != drained(after)
 }
 

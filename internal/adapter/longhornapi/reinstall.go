@@ -46,6 +46,21 @@ func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error)
 	return found, err
 }
 
+// GiveUpChangedDisks starts the recovery of a node as after a reinstall, which concerns only those of its disks that have changed.
+func GiveUpChangedDisks(ctx context.Context, c client.Client, node string) error {
+	if installed, err := HasCRDs(ctx, c); !installed {
+		return err
+	}
+
+	return forEach(ctx, c, nodeKind, func(object *unstructured.Unstructured) error {
+		if object.GetName() != node {
+			return nil
+		}
+
+		return recordPreviousDisks(ctx, c, object)
+	})
+}
+
 // recordPreviousDisks relies on Longhorn to keep the UUID of a disk in the status after the disk has changed.
 func recordPreviousDisks(ctx context.Context, c client.Client, object *unstructured.Unstructured) error {
 	var node longhorn.Node

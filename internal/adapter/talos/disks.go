@@ -5,6 +5,7 @@ package talos
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
@@ -19,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// SelectedDisks returns the disks of a host in maintenance mode that a config writes to.
-func SelectedDisks(config []byte, node hosts.Node) hosts.Disks {
+// SelectedDisks returns the disks of a host in maintenance mode that a config writes to, and the placements that need consent.
+func SelectedDisks(config []byte, node hosts.Node) (hosts.Disks, volumes.Consent) {
 	system, placements := volumes.ForInstall(config, disksOf(node))
 
 	lines := make([]string, len(placements))
@@ -28,7 +29,7 @@ func SelectedDisks(config []byte, node hosts.Node) hosts.Disks {
 		lines[i] = placement.String()
 	}
 
-	return hosts.Disks{System: system.Description, Installed: system.System, Volumes: strings.Join(lines, "\n")}
+	return hosts.Disks{System: system.Description, Installed: system.System, Volumes: strings.Join(lines, "\n")}, volumes.ConsentFor(placements)
 }
 
 // Disks returns the disks of a running node.
@@ -94,11 +95,16 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 			node.Volumes = append(node.Volumes, volumes.Status{
 				ID: id, Phase: spec.Phase.String(), Error: prose.Shorten(prose.InLine(spec.ErrorMessage)),
 				Disk: cmp.Or(spec.ParentLocation, spec.Location), Size: spec.Size, Unmounted: strings.HasPrefix(id, constants.UserVolumePrefix),
+				UUID: reportable(spec.PartitionUUID), Partition: spec.PartitionIndex > 0,
 			})
 		}
 	}
 
 	if err != nil || len(node.Volumes) == 0 {
+		return err
+	}
+
+	if err := s.identifyVolumes(ctx, node.Volumes); err != nil {
 		return err
 	}
 
@@ -113,4 +119,49 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 	}
 
 	return err
+}
+
+// identifyVolumes names the disk of each volume, and those with a copy. It also adds the UUID of a whole-disk volume, which its status
+// lacks in the boot that formats it. Source: Talos, controllers/block/internal/volumes/locate.go.
+func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses) error {
+	if !slices.ContainsFunc(statuses, func(status volumes.Status) bool { return status.Disk != "" }) {
+		return nil
+	}
+
+	disks, disksErr := readAll[*block.Disk](ctx, s)
+	discovered, discoveredErr := readAll[*block.DiscoveredVolume](ctx, s)
+	names := map[string]string{}
+
+	for _, disk := range disks {
+		spec := disk.TypedSpec()
+
+		// A virtual machine's own volumes can be attached to the node.
+		if volumes.IsAttached(spec.DevPath, spec.Transport, spec.Model) {
+			continue
+		}
+
+		names[spec.DevPath] = reportable(spec.DevPath)
+		if id := cmp.Or(spec.Serial, spec.WWID); id != "" {
+			names[spec.DevPath] = "disk " + reportable(id)
+		}
+	}
+
+	for i := range statuses {
+		status := &statuses[i]
+		status.DiskName = cmp.Or(names[status.Disk], reportable(status.Disk))
+
+		for _, volume := range discovered {
+			found := volume.TypedSpec()
+			otherDisk := names[found.ParentDevPath]
+
+			// Each path of a multipath device shows the same partition.
+			if status.UUID != "" && found.PartitionLabel == status.ID && found.PartitionUUID != status.UUID && otherDisk != "" {
+				status.Copies = append(status.Copies, otherDisk)
+			} else if status.UUID == "" && found.DevPath == status.Disk && found.Name != "gpt" {
+				status.UUID = reportable(found.UUID)
+			}
+		}
+	}
+
+	return cmp.Or(disksErr, discoveredErr)
 }

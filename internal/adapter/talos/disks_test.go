@@ -179,7 +179,7 @@ func TestDisksThatAFirstConfigWritesToAreNamed(t *testing.T) {
 		system + fmt.Sprintf(member, "LVMVolumeGroupConfig", `volume.dev_path == "/dev/vdd"`): "^volume group data selects the blank disk /dev/vdd",
 		"machine: {install: {disk: /dev/vda}, disks: [{device: /dev/vdd}]}":                   "^machine.disks selects the blank disk /dev/vdd",
 	} {
-		w.Expect(talos.SelectedDisks([]byte(config), host)).To(And(
+		w.Expect(selectedDisks([]byte(config), host)).To(And(
 			HaveField("System", HavePrefix("/dev/vda, 20 GB")), HaveField("Installed", false), HaveField("Volumes", MatchRegexp(want))), config)
 	}
 }
@@ -198,7 +198,7 @@ func TestWhatAFailedResetLeavesCanBeSeenAndWiped(t *testing.T) {
 
 	host := inspect(w.ctx)
 	w.Expect(host.DiskDetails["/dev/vda"].Table).To(ContainElement(And(HaveField("Device", "vda4"), HaveField("Label", "EPHEMERAL"))))
-	w.Expect(talos.SelectedDisks(config, host)).To(And(HaveField("Installed", true), HaveField("Volumes", HavePrefix("u-a reuses its partition, with the data in it"))))
+	w.Expect(selectedDisks(config, host)).To(And(HaveField("Installed", true), HaveField("Volumes", HavePrefix("u-a reuses its partition, with the data in it"))))
 
 	devices := []string{"vda4", "vdd"}
 	w.Expect(talos.WipeInMaintenance(w.ctx, n.Address(), host.Boot, devices)).To(MatchError(ContainSubstring(`"vda4" is mounted or in use`)))
@@ -209,5 +209,11 @@ func TestWhatAFailedResetLeavesCanBeSeenAndWiped(t *testing.T) {
 
 	host = inspect(w.ctx)
 	w.Expect(host.DiskDetails["/dev/vda"].Table).NotTo(ContainElement(HaveField("Label", "EPHEMERAL")))
-	w.Expect(talos.SelectedDisks(config, host).Volumes).To(HavePrefix("u-a gets 1.0 GB of the blank disk"))
+	w.Expect(selectedDisks(config, host).Volumes).To(HavePrefix("u-a gets 1.0 GB of the blank disk"))
+}
+
+func selectedDisks(config []byte, host hosts.Node) hosts.Disks {
+	disks, _ := talos.SelectedDisks(config, host)
+
+	return disks
 }

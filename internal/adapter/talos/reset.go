@@ -179,3 +179,14 @@ func (s *session) devicePaths(ctx context.Context, names []string) ([]string, er
 
 	return paths, nil
 }
+
+// erasePartitions reboots through a reset that is limited to some volumes. Talos accepts the ID of any volume as a system partition.
+// Without an ID, it would erase the system disk. Source: Talos, Server.Reset.
+func (s *session) erasePartitions(ctx context.Context, ids []string) error {
+	request := &machineapi.ResetRequest{Reboot: true, Mode: machineapi.ResetRequest_SYSTEM_DISK}
+	for _, id := range ids {
+		request.SystemPartitionsToWipe = append(request.SystemPartitionsToWipe, &machineapi.ResetPartitionSpec{Label: id, Wipe: true})
+	}
+
+	return send(ctx, s, operationTimeout, s.conn.machine.Reset, request)
+}

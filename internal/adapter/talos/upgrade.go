@@ -255,6 +255,9 @@ type RebootOptions struct {
 
 	// Installer, if set, is installed through Talos' legacy Upgrade call.
 	Installer string
+
+	// Erase are the IDs of the data partitions that Talos drops before the reboot.
+	Erase []string
 }
 
 // Reboot reboots a node. It does not drain it.
@@ -282,6 +285,10 @@ func (n *Nodes) Reboot(ctx context.Context, machine string, options RebootOption
 
 		if options.Installer != "" {
 			return s.legacyUpgrade(ctx, options)
+		}
+
+		if len(options.Erase) > 0 {
+			return s.erasePartitions(ctx, options.Erase)
 		}
 
 		request := &machineapi.RebootRequest{}

@@ -45,6 +45,9 @@ type Change struct {
 	// obstacle is the cause and the remedy of an Impossible change, and note names the Kubernetes objects that a change leaves alone.
 	obstacle, note string
 
+	// erases is as in rule.
+	erases bool
+
 	// unusedImage is true for the image of a component that is disabled or does not run on the node.
 	unusedImage bool
 
@@ -135,6 +138,9 @@ type Node struct {
 	// Volumes are the node's data volumes. Settled is true if Talos has had the time to find all that exist.
 	Volumes volumes.Statuses
 	Settled bool
+
+	// GivenUp are the volumes that the user allows to be erased.
+	GivenUp volumes.Known
 
 	// Disks reads the node's disks. It may be nil, or return nil.
 	Disks func() []volumes.Disk

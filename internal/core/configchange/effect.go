@@ -46,6 +46,7 @@ func (c *comparison) classify(change Change) Change {
 	for _, part := range c.partsOf(change) {
 		if r := c.ruleFor(part); r.effect > change.Effect && c.matters(part, r.effect) {
 			change.Effect, change.nominal, change.obstacle = r.effect, r.effect, r.obstacle
+			change.erases = r.erases
 		}
 	}
 

@@ -18,6 +18,9 @@ type rule struct {
 
 	// obstacle completes a sentence that begins with the location of an Impossible change.
 	obstacle string
+
+	// erases is true if the change needs its volume to be created again.
+	erases bool
 }
 
 const (
@@ -114,6 +117,7 @@ var volumeRules = []rule{
 	{effect: Reboot, at: slices.Concat(foreignVolumes, inVolumes("/encryption/options", "/encryption/allowDiscards"), []string{
 		"/machine/systemDiskEncryption/*/options", "UserVolumeConfig/filesystem/projectQuotaSupport",
 	})},
+	{effect: Reboot, erases: true, at: createdVolumes, when: (*comparison).givenUp},
 	{effect: Impossible, obstacle: fixedAtInstall, at: append([]string{
 		"VolumeConfig/provisioning", "VolumeConfig/filesystem", "VolumeConfig/encryption", "/machine/disks", "/machine/systemDiskEncryption",
 	}, dataVolumes...)},

@@ -184,6 +184,11 @@ func (c *comparison) lacksVolume(change Change) bool {
 	return !status.Exists() && (status.Failed() || c.node.Settled)
 }
 
+// givenUp holds if the user allows the volume to be erased, and the desired config still has it.
+func (c *comparison) givenUp(change Change) bool {
+	return c.node.GivenUp.Has(volumeID(change)) && c.desired.index(change.Kind, change.Name) >= 0
+}
+
 func (c *comparison) removesUnformatted(change Change) bool {
 	return c.desired.index(change.Kind, change.Name) < 0 && c.neverFormatted(change)
 }
@@ -242,6 +247,11 @@ func (c Changes) Volumes() []string {
 	}
 
 	return ids
+}
+
+// Erasing returns the changes for which a volume is created again.
+func (c Changes) Erasing() Changes {
+	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return !change.erases })
 }
 
 // TouchDisks reports whether a change is to a data volume, an array or a volume group.

@@ -21,7 +21,7 @@ var SeparateVolumes = []string{"ETCD", "CRI", "KUBELET", "LOG"}
 // wipeCommand erases devices of a host in maintenance mode.
 const wipeCommand = "talosctl wipe disk --insecure --nodes %s --drop-partition %s"
 
-// Erasure records a reset.
+// Erasure records what a reset is to erase.
 type Erasure struct {
 	// Sent is true once Ichor has sent one.
 	Sent bool `json:"sent,omitempty"`
@@ -29,6 +29,9 @@ type Erasure struct {
 	// Disks has a line for each entry of spec.release.wipeDisks, followed by a space and the disk's HardwareID, or else the link of its
 	// port. Device paths can change at the boot after the reset.
 	Disks string `json:"disks,omitempty"`
+
+	// Separate lists the SeparateVolumes that have a partition, each after a comma. Talos rejects a reset that names any other.
+	Separate string `json:"separate,omitempty"`
 }
 
 // HardwareID returns a disk's serial number or WWID, or "" if neither tells it from the host's other disks.
@@ -67,33 +70,61 @@ func (n Node) findDisk(name string) (infrastructurev1.HostDisk, bool) {
 	return infrastructurev1.HostDisk{}, false
 }
 
-// erasure returns the record of a reset that is sent now.
+// erasure returns what a reset would erase now.
 func (s Snapshot) erasure() Erasure {
-	var lines []string
+	var (
+		erasure Erasure
+		lines   []string
+	)
 
 	for _, name := range s.Spec.Release.WipeDisks {
 		disk, _ := s.Node.findDisk(name) // Talos is not called if the disk is missing.
 		lines = append(lines, name+" "+cmp.Or(s.Node.HardwareID(disk), s.Node.portLink(disk)))
 	}
 
-	return Erasure{Sent: true, Disks: strings.Join(lines, "\n")}
+	erasure.Disks = strings.Join(lines, "\n")
+
+	for _, disk := range s.Node.Disks {
+		for _, p := range s.Node.DiskDetails[disk.Path].Table {
+			if slices.Contains(SeparateVolumes, p.Label) {
+				erasure.Separate += "," + p.Label
+			}
+		}
+	}
+
+	return erasure
+}
+
+// resetCommand returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
+// address, the default nodes of the user's talosconfig. Talos accepts no link, so such a disk is left to wipeCommand.
+func (s Snapshot) resetCommand() string {
+	command := fmt.Sprintf("talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL%[2]s",
+		s.Spec.Address, s.Record.Erasure.Separate)
+
+	for _, name := range s.Spec.Release.WipeDisks {
+		if !strings.HasPrefix(name, "/dev/disk/") {
+			command += " --user-disks-to-wipe " + prose.ShellWord(name)
+		}
+	}
+
+	return command
 }
 
 // leftovers are what a reset should have erased, and has not.
 type leftovers struct {
-	// findings describe all of them. devices are those that Ichor can tell from other disks, and so may erase.
-	findings, devices []string
+	// findings describe all of them. devices are those that Ichor can tell from other disks, and so may erase. The user decides on the suspects.
+	findings, devices, suspects []string
 }
 
 func (l *leftovers) add(format string, args ...any) {
 	l.findings = append(l.findings, fmt.Sprintf(format, args...))
 }
 
-// leftovers inspects a host in maintenance mode.
+// leftovers inspects a host in maintenance mode that has been a node, whoever has reset it.
 func (s Snapshot) leftovers() leftovers {
 	var left leftovers
 
-	if s.Record.Erasure.Sent {
+	if s.Record.Erasure.Sent || s.Record.NodeName != "" || s.Record.Phase == infrastructurev1.HostRetained {
 		s.checkSystemVolumes(&left)
 		s.checkWipeDisks(&left)
 	}
@@ -127,19 +158,24 @@ func (s Snapshot) checkSystemVolumes(left *leftovers) {
 			// On another disk, it may belong to another installation.
 			if disk.Use == infrastructurev1.DiskSystem && systems == 1 {
 				left.devices = append(left.devices, p.Device)
+			} else {
+				left.suspects = append(left.suspects, p.Device)
 			}
 		}
 	}
 }
 
-// checkWipeDisks skips a disk that the user has since removed from the list.
+// checkWipeDisks finds each disk by the identity that it had at the release, or else by its name.
 func (s Snapshot) checkWipeDisks(left *leftovers) {
+	ids := map[string]string{}
+
 	for line := range strings.SplitSeq(s.Record.Erasure.Disks, "\n") {
 		name, id, _ := strings.Cut(line, " ")
+		ids[name] = id
+	}
 
-		if !slices.Contains(s.Spec.Release.WipeDisks, name) {
-			continue
-		}
+	for _, name := range s.Spec.Release.WipeDisks {
+		id := ids[name]
 
 		switch disk, found := s.Node.findDisk(cmp.Or(id, name)); {
 		case !found:
@@ -148,7 +184,11 @@ func (s Snapshot) checkWipeDisks(left *leftovers) {
 			left.add("Talos has not read %s", disk.Path)
 		case disk.Use == "":
 		case id == "" || id != s.Node.HardwareID(disk) || disk.Use == infrastructurev1.DiskSystem:
-			left.add("%s holds data, but has no serial number that shows whether it is still the same disk", disk.Path)
+			left.add("%s holds data, and no recorded serial number shows that it is the disk that %s meant", DescribeDisk(disk), name)
+
+			if disk.Use != infrastructurev1.DiskSystem {
+				left.suspects = append(left.suspects, path.Base(disk.Path))
+			}
 		default:
 			left.add("%s (%s) holds data", disk.Path, id)
 			left.devices = append(left.devices, path.Base(disk.Path))
@@ -161,6 +201,10 @@ func (s Snapshot) finishReset() Decision {
 	left := s.leftovers()
 	status := s.status(infrastructurev1.ReleasingReason, "is in maintenance mode, but its reset is incomplete: %s",
 		prose.JoinNonEmpty("; ", prose.InOrder(left.findings), s.Record.Problem))
+
+	if !s.Record.Erasure.Sent {
+		return s.retain("it has lost its config without a reset by Ichor")
+	}
 
 	if s.releaseTimedOut() {
 		return s.retain(prose.WithCause("its reset is incomplete", s.Record.Problem))
@@ -180,5 +224,5 @@ func (s Snapshot) finishReset() Decision {
 func (s Snapshot) retainedWith(left leftovers, why string) Status {
 	return s.status(infrastructurev1.RetainedReason, "is retained, because %s. Now %s. To reuse it, check each device, and erase it with: %s. "+
 		"If a disk is gone or is to keep its data, remove it from spec.release.wipeDisks", why, prose.InOrder(left.findings),
-		fmt.Sprintf(wipeCommand, s.Spec.AddressInMaintenance(), cmp.Or(strings.Join(left.devices, " "), "DEVICE")))
+		fmt.Sprintf(wipeCommand, s.Spec.AddressInMaintenance(), cmp.Or(strings.Join(slices.Concat(left.devices, left.suspects), " "), "DEVICE")))
 }

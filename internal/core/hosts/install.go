@@ -23,6 +23,9 @@ type Install struct {
 	// Disks are those of the host that the config writes to.
 	Disks Disks
 
+	// Unconfirmed is set while a volume waits for the user to name its disk.
+	Unconfirmed Status
+
 	// SameHostname names another host of the Cluster whose record has the config's hostname, or is empty.
 	SameHostname string
 
@@ -121,6 +124,14 @@ func (s Snapshot) doomed() Status {
 	default:
 		return Status{}
 	}
+}
+
+func (s Snapshot) unconfirmed() Status {
+	if !s.Install.Unconfirmed.isSet() {
+		return Status{}
+	}
+
+	return s.status(s.Install.Unconfirmed.Reason, "gets no config for Machine %s, because %s", s.Record.Claim.MachineName, s.Install.Unconfirmed.Message)
 }
 
 // awaitedSchematic returns the ID of the config's schematic while that may be unregistered. Correcting it does not change the config.

@@ -121,6 +121,10 @@ func (s Snapshot) install() Decision {
 		return Decision{Record: s.Record, Call: DiscardData, Status: waiting}
 	}
 
+	if problem := s.unconfirmed(); problem.isSet() {
+		return s.stay(problem)
+	}
+
 	s.Record.Phase, s.Record.SystemUUID = infrastructurev1.HostProvisioning, s.Node.SystemUUID
 	s.Record.Container, s.Record.Disks = s.Node.InContainer(), s.Install.Disks
 	s.Record.Attempts.Boot = s.Node.Boot

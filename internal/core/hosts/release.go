@@ -10,10 +10,6 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
-// resetCommand returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
-// address, the default nodes of the user's talosconfig.
-const resetCommand = "talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL"
-
 // release handles a host that may be a node, and whose TalosHostMachine is being deleted or is gone.
 func (s Snapshot) release() Decision {
 	claim := s.Record.Claim
@@ -115,6 +111,7 @@ func (s Snapshot) reset(status Status) Decision {
 	}
 
 	s.Record.Erasure = s.erasure()
+	s.Record.Erasure.Sent = true
 
 	return s.call(Reset, status)
 }
@@ -149,6 +146,10 @@ func (s Snapshot) retain(why string) Decision {
 	s.Record.Phase, s.Record.Problem = infrastructurev1.HostRetained, why
 	s.Record.Container = s.Record.Container || s.Node.InContainer()
 
+	if s.Node.Mode == Member && !s.Record.Erasure.Sent {
+		s.Record.Erasure = s.erasure()
+	}
+
 	return s.stay(s.retainedBecause(why))
 }
 
@@ -171,7 +172,7 @@ func (s Snapshot) retainedBecause(why string) Status {
 	}
 
 	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, save what you need, "+
-		"and erase the rest with: %s", why, fmt.Sprintf(resetCommand, s.Spec.Address))
+		"and erase the rest with: %s", why, s.resetCommand())
 }
 
 // wiped reports whether the host is unconfigured, and has nothing left that a reset was to erase.

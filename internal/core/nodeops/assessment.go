@@ -91,7 +91,7 @@ type Assessment struct {
 	TakenBack    bool
 	Irreversible string
 
-	// Warnings report the defects of the Talos releases ahead that affect the node, and what Ichor cannot check for them.
+	// Warnings report the defects of the Talos releases ahead that affect the node, what Ichor cannot check for them, and its unsafe volumes.
 	Warnings []string
 
 	// Placement is what all remaining stages do to the labels and taints of the Node.

@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -394,6 +395,10 @@ type State struct {
 
 	// Abort is true from the user's request to abort the operation until Next has acted on it.
 	Abort bool
+
+	// Volumes are those that the node has had ready. AcceptDisks is true from the user's request until Next has acted on it.
+	Volumes     volumes.Known
+	AcceptDisks bool
 }
 
 // Running reports whether an operation is running.
@@ -417,6 +422,7 @@ func (s *State) fieldsByAnnotation() map[string]any {
 		controlplanev1.OperationAnnotation:        &s.Record,
 		controlplanev1.OperationHistoryAnnotation: &s.History,
 		controlplanev1.OperationFailedAnnotation:  &s.Failure,
+		controlplanev1.VolumesAnnotation:          &s.Volumes,
 	}
 }
 
@@ -425,6 +431,7 @@ func StateOf(machine *clusterv1.Machine) (State, error) {
 	var state State
 
 	_, state.Abort = machine.Annotations[controlplanev1.AbortOperationAnnotation]
+	_, state.AcceptDisks = machine.Annotations[controlplanev1.AcceptDisksAnnotation]
 
 	for name, part := range state.fieldsByAnnotation() {
 		if value, ok := machine.Annotations[name]; ok {
@@ -459,6 +466,10 @@ func (s State) Store(annotations map[string]string) error {
 
 	if !s.Abort {
 		delete(annotations, controlplanev1.AbortOperationAnnotation)
+	}
+
+	if !s.AcceptDisks {
+		delete(annotations, controlplanev1.AcceptDisksAnnotation)
 	}
 
 	delete(annotations, controlplanev1.AfterRebootHookAnnotation)

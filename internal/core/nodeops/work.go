@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
 // Kind is the kind of an operation.
@@ -122,6 +123,9 @@ type Work struct {
 	// of the node had failed before.
 	Volumes        []string `json:"volumes,omitempty"`
 	CorrectsVolume bool     `json:"correctsVolume,omitempty"`
+
+	// Erases are the volumes that the reboot erases, so that Talos creates them from their new settings.
+	Erases volumes.Known `json:"erases,omitempty"`
 
 	// Installer is the image that installs Target.
 	Installer string `json:"installer,omitempty"`

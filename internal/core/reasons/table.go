@@ -123,6 +123,8 @@ var table = map[string]Row{
 	controlplanev1.KnownDefectReason:            {Class: NeedsUser},
 	controlplanev1.ConfigInvalidReason:          {Class: NeedsUser},
 	controlplanev1.ConfigNotApplicableReason:    {Class: NeedsUser},
+	controlplanev1.VolumeLostReason:             {Class: NeedsUser},
+	controlplanev1.PlacementUnsafeReason:        {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.DiskHoldsDataReason:          {Class: NeedsUser, AdvisesEdit: true},
 	controlplanev1.VolumeFailedReason:           {Class: NeedsUser},
 	controlplanev1.VolumePendingReason:          {Class: Wait},

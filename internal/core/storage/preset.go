@@ -3,6 +3,7 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -58,11 +59,17 @@ func longhorn(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pr
 
 	var (
 		errs    []error
-		entries []longhornDisk
+		entries = []longhornDisk{}
 	)
 
 	for _, disk := range Disks(spec) {
 		errs = append(errs, within(disk.field, preparation.addVolume(disk)))
+
+		// DisksReady gives the command that adds the other disks.
+		if secondBlockDisk := disk.Type == LonghornBlockDisk && len(entries) > 0; secondBlockDisk || !disk.MayBeAnnotated() {
+			continue
+		}
+
 		entries = append(entries, longhornDisk{
 			Name: disk.Name, Path: disk.Path, DiskType: disk.Type, AllowScheduling: true,
 			StorageReserved: disk.Reserved(), Tags: slices.Sorted(slices.Values(disk.DiskTags)),
@@ -72,6 +79,8 @@ func longhorn(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pr
 	if err := errors.Join(errors.Join(errs...), checkAdditionalDisks(spec), checkNodeSettings(spec)); err != nil {
 		return Preparation{}, err
 	}
+
+	preparation.Warnings = append(preparation.Warnings, sharedDiskWarnings(spec)...)
 
 	if spec.Preset == bootstrapv1.StoragePresetLonghornV2 {
 		preparation.Documents = append(preparation.Documents, kernel(contract)...)
@@ -174,6 +183,26 @@ func checkAdditionalDisks(spec *bootstrapv1.TalosStorageSpec) error {
 	}
 
 	return errors.Join(errs...)
+}
+
+// sharedDiskWarnings names the partitions that leave room on a disk for another with the same selector.
+func sharedDiskWarnings(spec *bootstrapv1.TalosStorageSpec) []string {
+	var warnings []string
+
+	disks := Disks(spec)
+	for _, disk := range disks {
+		leavesRoom := disk.Volume.Type == bootstrapv1.StorageVolumePartition && cmp.Or(disk.Volume.MaxSize, wholeDisk) != wholeDisk
+		shared := slices.ContainsFunc(disks, func(other Disk) bool {
+			return other.Name != disk.Name && other.Volume.DiskSelector == disk.Volume.DiskSelector
+		})
+
+		if leavesRoom && shared {
+			warnings = append(warnings, disk.field+".volume.maxSize leaves room for another volume with the same diskSelector, so Talos can put both on one "+
+				"disk, or create an empty copy there when a disk is missing: remove maxSize, or select each disk by its disk.bus_path")
+		}
+	}
+
+	return warnings
 }
 
 func checkNodeSettings(spec *bootstrapv1.TalosStorageSpec) error {

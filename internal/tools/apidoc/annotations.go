@@ -42,6 +42,8 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "OperationFailedAnnotation", "Machine"},
 	{"controlplane", "DropExtensionAnnotation", "Machine"},
 	{"controlplane", "OverwriteDisksAnnotation", "Machine"},
+	{"controlplane", "AcceptDisksAnnotation", "Machine"},
+	{"controlplane", "EraseVolumesAnnotation", "Machine"},
 	{"controlplane", "LastKnownNodeAnnotation", "Machine"},
 	{"bootstrap", "ValueAnnotationPrefix", "Machine"},
 	{"bootstrap", "AcceptDataLossAnnotation", "Machine"},

@@ -124,6 +124,9 @@ type Shape struct {
 type Cluster struct {
 	*WithT
 
+	// LonghornSettings are those of a later InstallLonghorn.
+	LonghornSettings map[string]string
+
 	T   *testing.T
 	Ctx context.Context //nolint:containedctx // It is the test's.
 

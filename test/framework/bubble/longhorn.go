@@ -58,6 +58,7 @@ func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) Longho
 
 	sim := nodeopstest.Must(longhornsim.Start(c.Ctx, longhornsim.Options{
 		Config: c.Network.adminConfig(), Machines: c.World, Manual: true, Workloads: true, NoWebhook: true, ExistingCRDs: true,
+		Settings: c.LonghornSettings,
 	}))
 
 	for i, nodes := range volumes {

@@ -134,6 +134,7 @@ func (n *Node) tryBoots(ctx context.Context) error {
 	for range bootFailures {
 		n.mu.Lock()
 		n.boots++
+		n.detectDisks()
 		image, faults := n.chooseEntry(), n.faults
 		if imageMatches(image, faults.BootHangs) {
 			n.mu.Unlock()

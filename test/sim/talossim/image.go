@@ -96,5 +96,5 @@ func (d *disk) wipe(all bool, labels map[string]bool, system string) {
 	if all {
 		d.installed = false
 	}
-	d.drop(func(p partition) bool { return p.disk == system && (all || labels[p.volume]) })
+	d.drop(func(p partition) bool { return labels[p.volume] || all && p.disk == system })
 }

@@ -70,6 +70,10 @@ type Node struct {
 	// speedup is the factor by which UseDelays shortens the delays of a real node. Zero means that the node has no delays.
 	speedup atomic.Int64
 
+	// pulled is the disk that the machine lacks, and toPull names one that it will lack from its next boot on.
+	pulled atomic.Pointer[pulledDisk]
+	toPull atomic.Pointer[string]
+
 	// kubeletPull is the duration that DelayNextKubelet has set.
 	kubeletPull atomic.Int64
 	// kubeletCA has signed the kubelet's client certificate, which outlasts a boot.

@@ -65,6 +65,9 @@ func (b *boot) systemTargets(request *machine.ResetRequest) (map[string]bool, er
 	if b.config().dedicatedEtcd() {
 		known = append(known, constants.EtcdDataVolumeID)
 	}
+	for _, r := range b.config().dataVolumes() {
+		known = append(known, r.id)
+	}
 	labels := map[string]bool{}
 	for _, partition := range request.GetSystemPartitionsToWipe() {
 		if !slices.Contains(known, partition.GetLabel()) {

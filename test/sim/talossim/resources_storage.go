@@ -32,7 +32,7 @@ func (b *boot) storageResources() []resource.Resource {
 		spec.IOSize, spec.SectorSize = sectorSize, sectorSize
 		spec.Model, spec.Serial, spec.Transport, spec.Rotational = disk.Model, disk.Serial, disk.Transport, disk.Rotational
 		spec.BusPath, spec.Symlinks = disk.BusPath, disk.links()
-		all = append(all, r, discoveredDisk(disk, stored.format(disk)), kernelDevice(disk.Name, ""))
+		all = append(all, r, discoveredDisk(disk, &stored), kernelDevice(disk.Name, ""))
 		if stored.hasMBR(disk) {
 			all = append(all, kernelDevice(disk.Name+"1", disk.Name))
 		}
@@ -66,12 +66,19 @@ func kernelDevice(name, parent string) resource.Resource {
 	return r
 }
 
-func discoveredDisk(disk Disk, format string) resource.Resource {
-	r := block.NewDiscoveredVolume(block.NamespaceName, disk.Name)
+func discoveredDisk(of Disk, stored *disk) resource.Resource {
+	format := stored.format(of)
+	r := block.NewDiscoveredVolume(block.NamespaceName, of.Name)
 	spec := r.TypedSpec()
-	spec.DevPath, spec.Type = "/dev/"+disk.Name, "disk"
-	spec.SetSize(disk.Size)
+	spec.DevPath, spec.Type = "/dev/"+of.Name, "disk"
+	spec.SetSize(of.Size)
 	spec.Name, spec.SectorSize, spec.IOSize = format, sectorSize, sectorSize
+	for _, p := range stored.partitions {
+		if p.disk == of.Name && p.index == 0 {
+			spec.UUID = p.uuid
+		}
+	}
+
 	if format == "iso9660" {
 		spec.Label = "TALOS"
 	}
@@ -132,9 +139,9 @@ func (v volume) status() resource.Resource {
 	}
 	spec.Location, spec.MountLocation = "/dev/"+v.on.device(), v.on.mountDevice()
 	if v.on.index > 0 {
-		spec.ParentLocation = "/dev/" + v.on.disk
+		spec.ParentLocation, spec.PartitionUUID = "/dev/"+v.on.disk, v.on.uuid
 	}
-	spec.PartitionIndex, spec.PartitionUUID, spec.UUID = v.on.index, v.on.uuid, v.on.uuid
+	spec.PartitionIndex, spec.UUID = v.on.index, v.on.uuid
 	spec.SetSize(v.on.size)
 	spec.Filesystem, spec.EncryptionProvider = v.on.filesystem, v.on.encryption()
 	if v.on.encrypted() {

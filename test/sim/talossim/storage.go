@@ -100,6 +100,9 @@ func (n *Node) disks() []Disk {
 	if len(n.options.Disks) == 0 {
 		return []Disk{defaultDisk}
 	}
+	if pulled := n.pulled.Load(); pulled != nil {
+		return slices.DeleteFunc(slices.Clone(n.options.Disks), func(d Disk) bool { return d.Name == pulled.name })
+	}
 	return n.options.Disks
 }
 

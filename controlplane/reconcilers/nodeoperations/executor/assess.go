@@ -119,8 +119,9 @@ func (o assessor) assess(ctx context.Context) error {
 	key := nodeops.Digest(o.scope.Basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
 		o.machine.UID, o.machine.Generation, o.machine.Labels, scope.NodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
 		o.scope.TCP.Generation, o.config.Generation, o.config.Status.ConfigContract, o.facts.Node.System, o.facts.Node.BootID,
-		history.Rebooted, history.InstalledUpgrade != nil, history.Booted, o.facts.State.Interrupted(), node.Facts(), o.takeBackTarget(),
-		o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config), o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation]))
+		history.Rebooted, history.InstalledUpgrade != nil, history.Booted, o.facts.State.Interrupted(), node.Facts(), o.takeBackTarget(), o.facts.State.Volumes,
+		o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config), o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation],
+		o.machine.Annotations[controlplanev1.EraseVolumesAnnotation]))
 
 	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return o.scope.Talos.Disks(ctx, o.machine.Name) })
 	disksKey := func() string { return nodeops.Digest(fmt.Sprint(readDisks())) }
@@ -134,7 +135,7 @@ func (o assessor) assess(ctx context.Context) error {
 	subject := assess.Subject{
 		Node: node, History: *history, Revision: o.scope.Revision, Annotations: o.machine.Annotations, ProviderID: o.machine.Spec.ProviderID,
 		Path: o.scope.Path, KubeletVersion: scope.NodeInfo(o.machine).KubeletVersion, ReportConfig: o.facts.Settings.ReportConfig,
-		TakeBack: o.facts.TakesBack(), Interrupted: o.facts.State.Interrupted(),
+		TakeBack: o.facts.TakesBack(), Interrupted: o.facts.State.Interrupted(), KnownVolumes: o.facts.State.Volumes,
 	}
 
 	// After a move, the contract is unknown until the bootstrap provider has restored the status.
@@ -149,11 +150,15 @@ func (o assessor) assess(ctx context.Context) error {
 
 	var keptErr, disksErr error
 
-	subject.Disks = func() (disks []volumes.Disk) {
+	subject.Layout = func() (disks []volumes.Disk) {
 		disks, disksErr = readDisks()
-		o.result.DisksKey = disksKey()
 
 		return disks
+	}
+	subject.Disks = func() []volumes.Disk {
+		o.result.DisksKey = disksKey()
+
+		return subject.Layout()
 	}
 
 	// Earlier configs are stored in a Secret only once the node has had a config change.

@@ -40,6 +40,12 @@ func (o actor) execute(ctx context.Context, decision steps.Decision) error {
 			}
 		}
 
+		if o.facts.GivesUpVolumes(decision) {
+			if err := o.inWorkload(ctx, o.giveUpLonghornDisks); err != nil {
+				return err
+			}
+		}
+
 		if err := o.store.save(ctx, decision.State); err != nil {
 			return err
 		}
@@ -209,6 +215,10 @@ func (o actor) inWorkload(ctx context.Context, change func(context.Context, clie
 	return change(ctx, live)
 }
 
+func (o actor) giveUpLonghornDisks(ctx context.Context, live client.Client) error {
+	return longhornapi.GiveUpChangedDisks(ctx, live, o.nodeName())
+}
+
 func (o actor) moveVIP(ctx context.Context, action steps.MoveVIP) error {
 	if action.WithLeadership {
 		o.forwardLeadership(ctx)
@@ -317,6 +327,10 @@ func (o actor) uncordon(ctx context.Context) error {
 func (o actor) reboot(ctx context.Context, next nodeops.State) error {
 	work := &next.Record.Work
 	options := talos.RebootOptions{PowerCycle: o.facts.Settings.PowerCycle, Config: o.facts.Assessment.Config}
+
+	for _, volume := range work.Erases.Remaining(o.facts.Node.Volumes) {
+		options.Erase = append(options.Erase, volume.ID)
+	}
 
 	if work.Impact == nodeops.ImpactLegacyUpgrade {
 		options.Installer = work.Installer

@@ -171,6 +171,10 @@ func (o stateStore) annotateVolumes(annotations map[string]string, next nodeops.
 		delete(annotations, controlplanev1.OverwriteDisksAnnotation)
 	}
 
+	if o.facts.Assessment.InSync {
+		delete(annotations, controlplanev1.EraseVolumesAnnotation)
+	}
+
 	unready := o.facts.Node.Volumes.Unready()
 	if len(unready) == 0 {
 		delete(annotations, bootstrapv1.UnreadyVolumesAnnotation)

@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -59,6 +60,21 @@ func (c *Cluster) Abort(ctx context.Context, host string) (string, error) {
 	}
 
 	return "Requested an abort of the operation on " + host, annotate(ctx, c.Client, m, controlplanev1.AbortOperationAnnotation, new(""))
+}
+
+// AcceptDisks gives up the lost volumes of a host for which Talos has created replacements, or else the volumes with the given UUIDs.
+func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) (string, error) {
+	m, err := c.machine(ctx, host)
+	if err != nil {
+		return "", err
+	}
+
+	if len(erase) == 0 {
+		return "Requested that " + host + " keeps the volumes that it has now", annotate(ctx, c.Client, m, controlplanev1.AcceptDisksAnnotation, new(""))
+	}
+
+	return "Allowed the pending config change to erase " + prose.Names(erase) + " on " + host,
+		annotate(ctx, c.Client, m, controlplanev1.EraseVolumesAnnotation, new(strings.Join(erase, ",")))
 }
 
 // Insist keeps the config change with an ID.

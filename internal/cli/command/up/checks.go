@@ -86,7 +86,8 @@ func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
 
 	for i, node := range inspectAll(ctx, inspect, all) {
 		if config, err := renderer.Render(p.installs[i], false); err == nil && node.Mode == hosts.Maintenance {
-			p.disruptions.AddInstall(all[i], talos.SelectedDisks(config.Bytes, node), node.InContainer())
+			disks, _ := talos.SelectedDisks(config.Bytes, node) // The question names each volume's disk.
+			p.disruptions.AddInstall(all[i], disks, node.InContainer())
 		}
 	}
 }

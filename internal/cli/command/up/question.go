@@ -130,7 +130,7 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 		for _, placement := range placements {
 			disruptions.AddVolume(host, placement.String())
 
-			if placement.Overwrites {
+			if placement.NeedsConsent() {
 				lost[m.Name] = append(lost[m.Name], placement.Disk.ID)
 			}
 		}

@@ -117,8 +117,9 @@ func (s *Server) flagsOf(p provider) []string {
 			"--feature-gates=RuntimeSDK=true,InPlaceUpdates=true",
 			"--runtime-extension-client-cert-file=" + certificate, "--runtime-extension-client-key-file=" + key,
 		},
-		bootstrap:    loopback,
-		controlPlane: append(loopback, "--runs-outside", "--etcd-snapshot-root="+s.state.Path(SnapshotDirectory)),
+		bootstrap:      loopback,
+		infrastructure: {"--confirmed-at-admission"},
+		controlPlane:   append(loopback, "--runs-outside", "--etcd-snapshot-root="+s.state.Path(SnapshotDirectory)),
 	}[p]
 }
 

@@ -50,6 +50,12 @@ type Subject struct {
 	// Disks reads the node's disks. It is nil if they are unknown, and called only for a change of volumes.
 	Disks func() []volumes.Disk
 
+	// Layout is Disks for a warning, which need not follow each change of the disks.
+	Layout func() []volumes.Disk
+
+	// KnownVolumes are those that the node has had ready.
+	KnownVolumes volumes.Known
+
 	// TakeBack is true if the node must return to its last good config.
 	TakeBack bool
 
@@ -113,6 +119,13 @@ func Assess(subject Subject) nodeops.Assessment {
 	config, configProblem := a.config()
 	reboot := a.reboot()
 	a.Problem = cmp.Or(upgradeProblem, configProblem)
+
+	// An upgrade would fail for a lost volume, while a reboot or a config change may repair it.
+	loss := a.KnownVolumes.Loss(a.Node.Volumes, a.Input.Machine.Name)
+	if loss.Problem != "" {
+		upgrade = nodeops.Work{}
+	}
+
 	a.Work = a.nextWork(config, upgrade, reboot)
 
 	if a.mustTakeBack() {
@@ -120,7 +133,8 @@ func Assess(subject Subject) nodeops.Assessment {
 	}
 
 	a.placeVolumes()
-	a.Problem = cmp.Or(a.Problem, a.unreadyVolumes())
+	a.warnOfUnsafeVolumes()
+	a.Problem = cmp.Or(a.lostVolumes(loss), a.Problem, a.unreadyVolumes())
 
 	if a.Work.Kind != nodeops.KindConfig {
 		a.Config = nil

@@ -58,7 +58,8 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	case a.InSync:
 		return nodeops.Work{}, nodeops.Blocker{}
 	case obstacle != "":
-		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "no config change is applied, because %s", obstacle)
+		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigNotApplicableReason, "no config change is applied, because %s",
+			prose.JoinNonEmpty(". ", obstacle, a.howToMove()))
 	case a.ReportConfig:
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.PlanOnlyReason, "would %s, but configChanges is Report in spec.nodeOperations of the TalosControlPlane; set it to Apply", a.summary(a.changes))
 	}
@@ -130,6 +131,7 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	work.Contained, work.Probes, work.Elected = risk.Contained, risk.Probes, risk.Elected
 	work.Volumes = stage.Volumes()
 	work.CorrectsVolume = len(work.Volumes) > 0 && a.Node.Volumes.Failed()
+	work.Erases = a.volumesOf(stage.Erasing())
 	work.Change = nodeops.Change{Revision: a.Revision, Paths: nodeops.Digest(a.changes.Effective().Paths()...)}
 
 	if health.RiskOf(a.changes, a.Input.Machine.ControlPlane).Placement {
@@ -137,7 +139,7 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	}
 
 	// A revert may skip the preconditions. So neither a Kubernetes upgrade, which has an order, nor a reinstall, which needs a drain, counts as one.
-	mayCountAsRevert := effect < configchange.Reinstall && stage.NextComponent() == configchange.NoComponent
+	mayCountAsRevert := effect < configchange.Reinstall && len(work.Erases) == 0 && stage.NextComponent() == configchange.NoComponent
 
 	switch {
 	case mayCountAsRevert && a.reverts(stage, desired):

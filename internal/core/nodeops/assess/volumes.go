@@ -4,7 +4,8 @@ package assess
 
 import (
 	"slices"
-	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
@@ -16,8 +17,30 @@ import (
 func (a *assessor) facts() configchange.Node {
 	facts := a.Node.Facts()
 	facts.Disks = a.Disks
+	facts.GivenUp = a.Node.Volumes.GivenUp(a.Annotations[controlplanev1.EraseVolumesAnnotation])
 
 	return facts
+}
+
+// volumesOf returns the node's volumes that changes edit.
+func (a *assessor) volumesOf(changes configchange.Changes) volumes.Known {
+	return volumes.Known(nil).With(a.Node.Volumes.Select(changes.Volumes()))
+}
+
+// howToMove offers to erase the volumes to which the config change cannot be applied.
+func (a *assessor) howToMove() string {
+	return a.volumesOf(a.changes.With(configchange.Impossible)).HowToMove(a.Input.Machine.Name)
+}
+
+// warnOfUnsafeVolumes gives the edits that make the node's partitions safe.
+func (a *assessor) warnOfUnsafeVolumes() {
+	if a.Layout == nil || !a.InSync || !slices.ContainsFunc(a.Node.Volumes, func(status volumes.Status) bool { return status.Partition }) {
+		return
+	}
+
+	for _, risk := range volumes.Risks(a.Node.Active, a.Layout()) {
+		a.Warnings = append(a.Warnings, "Machine "+a.Input.Machine.Name+": "+risk)
+	}
 }
 
 // placements returns what a config does to the node's disks, if those are known.
@@ -26,48 +49,46 @@ func (a *assessor) placements(config []byte) []volumes.Placement {
 		return nil
 	}
 
-	return volumes.ForChange(a.Node.Active, config, a.Node.Volumes, a.Disks)
+	kept, disks := a.volumesOf(a.changes.Erasing()).Without(a.Node.Volumes, a.Disks())
+
+	return volumes.ForChange(a.Node.Active, config, kept, func() []volumes.Disk { return disks })
 }
 
-// placeVolumes adds the affected disks to the work's summary. It blocks the work if that would overwrite a disk that the user has not approved.
+// placeVolumes adds the affected disks to the work's summary. It blocks the work while a placement lacks the user's consent.
 func (a *assessor) placeVolumes() {
 	if a.Work.Kind != nodeops.KindConfig {
 		return
 	}
 
-	var outcomes, losses, disks []string
+	placements := a.placements(a.Config)
 
-	for _, placement := range a.placements(a.Config) {
-		outcomes = append(outcomes, placement.Brief())
-
-		if placement.Overwrites {
-			losses, disks = append(losses, placement.String()), append(disks, placement.Disk.ID)
-		}
-	}
-
-	accepted := strings.Split(a.Annotations[controlplanev1.OverwriteDisksAnnotation], ",")
-
-	if slices.ContainsFunc(disks, func(disk string) bool { return !containsDisk(accepted, disk) }) {
+	if reason, message := volumes.ConsentFor(placements).Missing(a.Annotations[controlplanev1.OverwriteDisksAnnotation]); reason != "" {
 		a.Work = nodeops.Work{}
-		a.Problem = nodeops.Blocked(controlplanev1.DiskHoldsDataReason,
-			"no config change is applied, because %s. Select another disk, or to accept the loss of the data, annotate the Machine with %s=%q",
-			prose.InOrder(losses), controlplanev1.OverwriteDisksAnnotation, strings.Join(disks, ","))
-	} else if len(outcomes) > 0 {
-		a.Work.Summary += " (" + prose.InOrder(outcomes) + ")"
-	}
-}
+		a.Problem = nodeops.Blocked(reason, "no config change is applied, because %s", message)
 
-func containsDisk(accepted []string, disk string) bool {
-	return slices.ContainsFunc(accepted, func(each string) bool { return strings.TrimSpace(each) == disk })
+		return
+	}
+
+	if len(a.Work.Erases) > 0 {
+		a.Work.Summary += " that ERASES " + a.Work.Erases.Names()
+	}
+
+	if len(placements) > 0 {
+		a.Work.Summary += " (" + prose.InOrder(xslices.Map(placements, volumes.Placement.Brief)) + ")"
+	}
 }
 
 // volumeRemarks describe what all remaining stages do to the disks.
 func (a *assessor) volumeRemarks() []string {
 	var remarks []string
 
+	if erased := a.volumesOf(a.changes.Erasing()); len(erased) > 0 {
+		remarks = append(remarks, "ERASES "+erased.Names())
+	}
+
 	for _, placement := range a.placements(a.desired) {
 		remark := placement.String()
-		if placement.Overwrites {
+		if placement.NeedsConsent() {
 			remark += "; the change waits for your consent"
 		}
 
@@ -75,6 +96,15 @@ func (a *assessor) volumeRemarks() []string {
 	}
 
 	return remarks
+}
+
+// lostVolumes reports the loss of a known volume, unless pending work may repair it.
+func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
+	if loss.Problem == "" || a.Work.Pending() {
+		return nodeops.Blocker{}
+	}
+
+	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s", loss.Problem)
 }
 
 // unreadyVolumes keeps a node from counting as up to date while it lacks a volume of its config. Pending work may correct that.

@@ -93,6 +93,10 @@ func decide(o *Operation) Decision {
 	}
 
 	switch {
+	case o.State.AcceptDisks && o.Node.BootID != "":
+		return store(acceptDisks(o))
+	case hasMovedVolume(o):
+		return store(withMovedVolumes(o))
 	case !o.State.Running():
 		return decideWhileIdle(o)
 	case o.State.Abort:

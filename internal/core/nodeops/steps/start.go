@@ -13,7 +13,7 @@ import (
 
 // refreshedState returns the state of an idle Machine, with its failure and its trial brought up to date.
 func refreshedState(o *Operation) nodeops.State {
-	s := o.State
+	s := withKnownVolumes(o, o.State)
 	s.Abort = false
 
 	overruled := s.Failure.Rollout != "" && o.Verdict.Insisted

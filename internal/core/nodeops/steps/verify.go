@@ -21,30 +21,6 @@ func (o *Operation) allChecks() health.Checks {
 	return append(checks, health.Check{Name: health.CheckTalos, Problem: o.Node.NotReady}, volumesCheck(o), workloadsCheck(o))
 }
 
-// volumesCheck fails until the volumes that the work adds or edits are ready. It applies to every node, because each node has its own disks.
-func volumesCheck(o *Operation) health.Check {
-	work := &o.State.Record.Work
-	if len(work.Volumes) == 0 || work.Urgent() || !o.runsNewConfig() {
-		return health.Check{Name: health.CheckVolumes}
-	}
-
-	wanted := o.Node.Volumes.Select(work.Volumes)
-	if wanted.Problem() == "" {
-		return health.Check{Name: health.CheckVolumes}
-	}
-
-	for _, other := range o.Node.Volumes {
-		if other.Failed() && !slices.Contains(work.Volumes, other.ID) {
-			wanted = append(wanted, other) // any failed volume keeps Talos from creating the wanted ones, so report it too
-		}
-	}
-
-	// Talos reports an earlier failure until it has formatted the corrected volume, which can take minutes.
-	conclusive := wanted.Failed() && !work.CorrectsVolume
-
-	return health.Check{Name: health.CheckVolumes, Problem: wanted.Problem(), Probe: conclusive}
-}
-
 // withBaseline returns the state with the node's health and config before the change.
 func withBaseline(o *Operation) nodeops.State {
 	s := o.State

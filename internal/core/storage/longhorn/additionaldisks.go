@@ -22,10 +22,10 @@ func (h *host) diskAt(at string) *disk {
 }
 
 // UnaddedDisks gives the command that adds the prepared disks that a node lacks, or returns "". Longhorn reads the annotation only for a
-// node without any disk. Source: longhorn-manager, syncDefaultDisks.
+// node without any disk, and it lists at most one block disk. Source: longhorn-manager, syncDefaultDisks.
 func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) string {
 	h := s.host(node)
-	if len(h.disks) == 0 {
+	if len(h.disks) == 0 && (h.longhorn == nil || slices.ContainsFunc(storage.Disks(spec), storage.Disk.MayBeAnnotated)) {
 		return ""
 	}
 
@@ -54,7 +54,7 @@ func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) st
 
 	patch, _ := json.Marshal(map[string]any{"spec": map[string]any{"disks": missing}}) // It has only plain values.
 
-	return fmt.Sprintf("Longhorn has no disk at %s, and adds none to a node that has disks, so run in the workload cluster: kubectl -n %s patch nodes.longhorn.io %s --type merge -p '%s'",
+	return fmt.Sprintf("Longhorn has no disk at %s, and does not add it by itself, so run in the workload cluster: kubectl -n %s patch nodes.longhorn.io %s --type merge -p '%s'",
 		prose.Names(paths), s.namespace, node, patch)
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // PreviousDisksAnnotation on a Longhorn node lists the UUIDs of the disks that it had before its Machine was replaced under the same
-// node name, separated by commas. Ichor had permitted their loss. A UUID is removed once nothing is left to do for it.
+// node name, or before the user accepted new disks, separated by commas. Ichor had permitted their loss. A UUID is removed once nothing is left to do for it.
 const PreviousDisksAnnotation = "controlplane.ichor.maesh.dev/previous-disks"
 
 // Recovery is what returns reinstalled nodes to service, and degraded volumes to full redundancy. Apply its fields in order.

@@ -4,7 +4,9 @@ package volumes
 
 import (
 	"slices"
+	"strings"
 
+	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
 	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 )
@@ -75,6 +77,20 @@ func (d Disk) matchesMember(selector cel.Expression) bool {
 	matches, err := selector.EvalBool(celenv.MemberVolumeLocator(), variables)
 
 	return matches && err == nil
+}
+
+// IsAttached reports whether a disk is served over the network, as the volumes of Longhorn, Mayastor and Ceph are. It may look blank.
+func IsAttached(path, transport, model string) bool {
+	byDriver := slices.ContainsFunc([]string{"/dev/rbd", "/dev/nbd", "/dev/drbd", "/dev/ublk"}, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+	byNVMeOverTCP := strings.HasPrefix(model, "SPDK ") || strings.HasPrefix(model, "Mayastor ")
+
+	return transport == "iscsi" || byDriver || byNVMeOverTCP
+}
+
+func (d Disk) attached() bool {
+	spec, _ := d.Spec.(*blockapi.DiskSpec)
+
+	return IsAttached(d.Path, spec.GetTransport(), spec.GetModel())
 }
 
 func (d Disk) hasPath(path string) bool { return path == d.Path || slices.Contains(d.Links, path) }

@@ -23,11 +23,15 @@ type Placement struct {
 
 	// outcome is followed by the disk, if there is one.
 	outcome string
+
+	// creates is true for a new partition, and risk is why that is unsafe, if it is.
+	creates bool
+	risk    string
 }
 
 // String describes the placement with all that identifies the disk.
 func (p Placement) String() string {
-	return prose.JoinNonEmpty(" ", p.Volume, p.outcome, p.Disk.Description)
+	return prose.JoinNonEmpty(", but ", prose.JoinNonEmpty(" ", p.Volume, p.outcome, p.Disk.Description), p.risk)
 }
 
 // Brief names only the disk's path.
@@ -36,6 +40,8 @@ func (p Placement) Brief() string { return prose.JoinNonEmpty(" ", p.Volume, p.o
 // taking returns the placement of a volume that Talos writes to a disk.
 func taking(volume string, size uint64, d Disk) Placement {
 	switch {
+	case d.attached():
+		return Placement{Volume: volume, Disk: d, Overwrites: true, outcome: "MAY OVERWRITE a workload's volume, which is attached as"}
 	case d.UnknownTable, d.Format == "swap":
 		return Placement{Volume: volume, Disk: d, Overwrites: true, outcome: "OVERWRITES the data on"}
 	case d.holdsData():
@@ -107,7 +113,10 @@ func (l layout) placePartition(r request) Placement {
 			space.Label, space.Size = r.id, r.sizeIn(space.Size)
 			l[i].Format, l[i].UnknownTable, l[i].Partitions = formatGPT, false, append(slices.Clip(d.Partitions), space)
 
-			return taking(r.id, space.Size, d)
+			placement := taking(r.id, space.Size, d)
+			placement.creates = true
+
+			return placement
 		}
 	}
 

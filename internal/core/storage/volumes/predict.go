@@ -39,7 +39,7 @@ func ForInstall(first []byte, disks []Disk) (system Disk, placements []Placement
 		}
 	}
 
-	return system, append(placements, l.members(c.Documents())...)
+	return system, append(l.withRisks(placements, requestsOf(c)), l.members(c.Documents())...)
 }
 
 func installsOn(c config.Config, d Disk) bool {
@@ -91,7 +91,7 @@ func ForChange(running, desired []byte, has Statuses, disks func() []Disk) []Pla
 		}
 	}
 
-	return append(placements, l.members(changed)...)
+	return append(l.withRisks(placements, requestsOf(after)), l.members(changed)...)
 }
 
 func idOf(document config.Document) string {
@@ -145,8 +145,8 @@ func (l layout) members(documents []config.Document) []Placement {
 			}
 
 			p := Placement{Volume: name, Disk: d, outcome: "selects the blank disk"}
-			if d.holdsData() {
-				p.outcome, p.Overwrites = "selects, and MAY OVERWRITE, the data on", d.UnknownTable
+			if d.holdsData() || d.attached() {
+				p.outcome, p.Overwrites = "selects, and MAY OVERWRITE, the data on", d.UnknownTable || d.attached() || takenAsMember(d.Format)
 			}
 
 			placements = append(placements, p)
@@ -154,6 +154,12 @@ func (l layout) members(documents []config.Document) []Placement {
 	}
 
 	return placements
+}
+
+// takenAsMember reports whether Talos would make a member of a disk with a format. It skips partitioned disks, LUKS and physical volumes.
+// Source: Talos, matchingMemberDevices.
+func takenAsMember(format string) bool {
+	return !slices.Contains([]string{"", formatGPT, FormatLUKS, "lvm2-pv"}, format)
 }
 
 // memberOf returns the name of what a document makes of a disk, or "".

@@ -48,6 +48,14 @@ type Status struct {
 	// Disk is the path of the disk that holds the volume. It is empty for a directory, and until Talos has found or created the volume.
 	Disk string `json:"-"`
 	Size uint64 `json:"-"`
+
+	// UUID and DiskName are as in Identity, or empty if they are unknown. Copies are the other disks with a partition of the volume's name.
+	UUID     string   `json:"-"`
+	DiskName string   `json:"-"`
+	Copies   []string `json:"-"`
+
+	// Partition is false for a whole disk.
+	Partition bool `json:"-"`
 }
 
 // Failed reports whether Talos' last attempt to create or open the volume ended with an error.

@@ -117,6 +117,9 @@ func (s *State) syncDefaults(n *lh.Node, kube *corev1.Node) {
 	}
 }
 
+// devSize is that of /dev, which has half of a small machine's memory.
+const devSize = 2 << 30
+
 // annotatedDisks parses the annotation. If one disk is invalid, Longhorn ignores the whole annotation and only logs that. Source:
 // types/types.go, CreateDisksFromAnnotation.
 func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
@@ -143,13 +146,19 @@ func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 			entry.Type = lh.DiskFilesystem
 		}
 
+		// Longhorn examines the file system that contains the path.
+		fileSystem := path.Clean(entry.Path)
+		if entry.Type != lh.DiskFilesystem {
+			fileSystem, size = "/dev", devSize
+		}
+
 		_, twice := disks[name]
-		if !there || twice || paths[path.Clean(entry.Path)] || entry.StorageReserved > size {
+		if !there || twice || paths[fileSystem] || entry.StorageReserved > size {
 			return nil
 		}
 
 		entry.StorageReserved = cmp.Or(entry.StorageReserved, s.defaultReservation(size))
-		paths[path.Clean(entry.Path)] = true
+		paths[fileSystem] = true
 		disks[name] = entry.DiskSpec
 	}
 

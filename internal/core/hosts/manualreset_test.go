@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+func TestRetainedHostIsAvailableOnlyOnceAllThatAResetErasesIsBlank(t *testing.T) {
+	g, s := NewWithT(t), hostIn(infrastructurev1.HostReleasing)
+	s.Spec.Release = infrastructurev1.ReleaseSpec{Policy: infrastructurev1.ReleaseRetain, WipeDisks: []string{"/dev/sdb", "/dev/sdc"}}
+	etcd := hosts.DiskDetails{Table: []volumes.Partition{{Device: "sda5", Label: "ETCD", Format: "xfs"}}}
+
+	showDisks(&s, false, drive{serial: "data", hasData: true})
+	s.Node.DiskDetails["/dev/sda"] = etcd
+
+	retained := hosts.Next(s)
+	g.Expect(retained.Message).To(HaveSuffix("STATE,EPHEMERAL,ETCD --user-disks-to-wipe /dev/sdb --user-disks-to-wipe /dev/sdc"))
+
+	// The user resets only STATE and EPHEMERAL, and /dev/sdc, which was absent at the release, is back.
+	s.Record, s.Claimant = retained.Record, hosts.Claimant{}
+	s.Now, s.Node.Mode = s.Now.Add(time.Hour), hosts.Maintenance
+	showDisks(&s, false, drive{serial: "data", hasData: true}, drive{serial: "late", hasData: true})
+	s.Node.DiskDetails["/dev/sda"] = etcd
+
+	incomplete := hosts.Next(s)
+	g.Expect(incomplete.Call).To(BeEmpty())
+	g.Expect(incomplete.Record.Phase).To(Equal(infrastructurev1.HostRetained))
+	g.Expect(incomplete.Message).To(And(ContainSubstring("serial late"), ContainSubstring("--drop-partition sda5 sdb sdc.")))
+
+	showDisks(&s, false, drive{serial: "data"}, drive{serial: "late"})
+	g.Expect(hosts.Next(s).Record.Phase).To(Equal(infrastructurev1.HostAvailable))
+}

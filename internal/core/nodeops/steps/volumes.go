@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package steps
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+// withKnownVolumes records the volumes of an idle node. A volume of a running change does not count, because that may be undone.
+func withKnownVolumes(o *Operation, s nodeops.State) nodeops.State {
+	if o.Node.BootID == "" {
+		return s
+	}
+
+	s.Volumes = s.Volumes.With(o.Node.Volumes)
+
+	if o.Node.NotReady == "" && !o.Node.GoingDown {
+		s.Volumes = s.Volumes.Within(o.Node.Volumes)
+	}
+
+	return s
+}
+
+// acceptDisks acts on the user's request once, so that it cannot cover a later loss.
+func acceptDisks(o *Operation) nodeops.State {
+	s := o.State
+	s.Volumes = s.Volumes.Accepting(o.Node.Volumes)
+	s.AcceptDisks = false
+
+	return s
+}
+
+// withMovedVolumes accepts the replacements of the volumes that the work erases.
+func withMovedVolumes(o *Operation) nodeops.State {
+	s := o.State
+	s.Volumes = s.Volumes.Accepting(s.Record.Work.Erases.Select(o.Node.Volumes))
+
+	return s
+}
+
+func hasMovedVolume(o *Operation) bool {
+	return len(o.State.Record.Work.Erases) > 0 && !slices.Equal(o.State.Volumes, withMovedVolumes(o).Volumes)
+}
+
+// GivesUpVolumes reports whether a decision accepts another volume in the place of a known one.
+func (o *Operation) GivesUpVolumes(d Decision) bool {
+	return slices.ContainsFunc(o.State.Volumes, func(known volumes.Identity) bool {
+		return d.State.Volumes.Has(known.ID) && !slices.Contains(d.State.Volumes, known)
+	})
+}
+
+// volumesCheck fails until the node has the volumes that the work adds or edits, and after a reboot, those that it had before. It applies
+// to every node, because each node has its own disks.
+func volumesCheck(o *Operation) health.Check {
+	work := &o.State.Record.Work
+	if work.Urgent() {
+		return health.Check{Name: health.CheckVolumes}
+	}
+
+	if work.Reboots() {
+		if loss := o.State.Volumes.Loss(o.Node.Volumes, o.Disruption.Machine); loss.Problem != "" {
+			return health.Check{Name: health.CheckVolumes, Problem: loss.Problem, GivenUp: loss.Certain}
+		}
+
+		if kept := work.Erases.Remaining(o.Node.Volumes); len(kept) > 0 && o.runsNewConfig() {
+			return health.Check{Name: health.CheckVolumes, Problem: "Talos has failed to erase volume " + kept[0].ID, Probe: true}
+		}
+
+		if problem := o.State.Volumes.Select(o.Node.Volumes).Problem(); problem != "" {
+			return health.Check{Name: health.CheckVolumes, Problem: problem}
+		}
+	}
+
+	return editedVolumesCheck(o)
+}
+
+func editedVolumesCheck(o *Operation) health.Check {
+	work := &o.State.Record.Work
+	if len(work.Volumes) == 0 || !o.runsNewConfig() {
+		return health.Check{Name: health.CheckVolumes}
+	}
+
+	wanted := o.Node.Volumes.Select(work.Volumes)
+	if wanted.Problem() == "" {
+		return health.Check{Name: health.CheckVolumes}
+	}
+
+	for _, other := range o.Node.Volumes {
+		if other.Failed() && !slices.Contains(work.Volumes, other.ID) {
+			wanted = append(wanted, other) // any failed volume keeps Talos from creating the wanted ones, so report it too
+		}
+	}
+
+	// Talos reports an earlier failure until it has formatted the corrected volume, which can take minutes.
+	conclusive := wanted.Failed() && !work.CorrectsVolume
+
+	return health.Check{Name: health.CheckVolumes, Problem: wanted.Problem(), Probe: conclusive}
+}

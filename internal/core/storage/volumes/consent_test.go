@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package volumes_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+func disk(path, transport, format string, partitions ...volumes.Partition) volumes.Disk {
+	const size = 1920e9
+
+	return volumes.Disk{
+		Path: path, ID: path, Description: path, Size: size, Format: format, Partitions: partitions,
+		Spec:   &blockapi.DiskSpec{DevPath: path, Size: size, Transport: transport, Rotational: transport != "nvme"},
+		Volume: &blockapi.DiscoveredVolumeSpec{Type: "disk", DevPath: path, Size: size, Name: format},
+	}
+}
+
+func TestPlacementsThatNeedConsent(t *testing.T) {
+	const (
+		running = "version: v1alpha1\nmachine: {type: worker}\n"
+		next    = "---\napiVersion: v1alpha1\n"
+		array   = next + "kind: RAIDArrayConfig\nname: data\nlevel: raid1\nprovisioning: {volumeSelector: {match: 'disk.rotational'}}\n"
+
+		holdsData, unsafe = controlplanev1.DiskHoldsDataReason, controlplanev1.PlacementUnsafeReason
+	)
+
+	volume := func(name, maxSize string) string {
+		return next + "kind: UserVolumeConfig\nname: " + name + "\nprovisioning: {diskSelector: {match: '!system_disk'}, minSize: 100GiB, maxSize: " + maxSize + "}\n"
+	}
+	a, b := disk("/dev/sda", "sata", ""), disk("/dev/sdb", "sata", "")
+
+	for name, test := range map[string]struct {
+		documents string
+		disks     []volumes.Disk
+		reason    string
+		message   string
+	}{
+		"a disk for each volume":  {documents: volume("longhorn", "100%") + volume("longhorn-b", "100%"), disks: []volumes.Disk{a, b}},
+		"a part of the only disk": {documents: volume("longhorn", "90%") + volume("scratch", "100%"), disks: []volumes.Disk{a}},
+		"two of Longhorn's on one disk": {
+			documents: volume("longhorn", "90%") + volume("longhorn-b", "90%"), disks: []volumes.Disk{a}, reason: unsafe, message: "shares its disk with u-longhorn",
+		},
+		"a spare disk":              {documents: volume("data", "100%"), disks: []volumes.Disk{a, b}, reason: unsafe, message: "creates an empty one on /dev/sdb"},
+		"a workload's block volume": {documents: volume("data", "100%"), disks: []volumes.Disk{disk("/dev/sda", "iscsi", "")}, reason: holdsData, message: "a workload's volume"},
+		"a Ceph image in an array":  {documents: array, disks: []volumes.Disk{a, disk("/dev/rbd0", "", "")}, reason: holdsData, message: `="/dev/rbd0"`},
+		"a file system in an array": {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "xfs")}, reason: holdsData, message: `="/dev/sdb"`},
+		"disks that an array skips": {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "gpt", volumes.Partition{Size: 1}), disk("/dev/sdc", "sata", "luks")}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			placements := volumes.ForChange([]byte(running), []byte(running+test.documents), nil, func() []volumes.Disk { return test.disks })
+			g.Expect(placements).NotTo(BeEmpty())
+
+			reason, message := volumes.ConsentFor(placements).Missing("/dev/other")
+			g.Expect(reason).To(Equal(test.reason))
+			g.Expect(message).To(ContainSubstring(test.message))
+
+			reason, _ = volumes.ConsentFor(placements).Missing("/dev/sda, /dev/sdb,/dev/rbd0")
+			g.Expect(reason).To(BeEmpty())
+		})
+	}
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package storage_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+const firstDisk, secondDisk = "/var/mnt/longhorn", "/var/mnt/longhorn-b"
+
+// twoEqualDisks gives each of two workers a volume for each of its data disks.
+func twoEqualDisks(maxSize string) bubble.Shape {
+	disks := []talossim.Disk{
+		{Name: "vda", Size: 20e9},
+		{Name: "vdb", Size: 1920e9, Serial: "first", Transport: "nvme"},
+		{Name: "vdc", Size: 1920e9, Serial: "second", Transport: "nvme"},
+	}
+
+	return bubble.Shape{Workers: 2, Disks: map[string][]talossim.Disk{"w1": disks, "w2": disks}, Prepare: func(c *bubble.Cluster) {
+		volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: `disk.transport == "nvme"`, MinSize: "100GiB", MaxSize: maxSize}
+
+		object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: "longhorn", Generation: 1}}
+		object.Spec.ClusterName, object.Spec.MachineSelector, object.Spec.Preset = bubble.ClusterName, c.Selector("w"), bootstrapv1.StoragePresetLonghornV1
+		object.Spec.Volume, object.Spec.AdditionalDisks = volume, []bootstrapv1.StorageDisk{{Name: "b", Volume: volume}}
+		c.Create(object)
+	}}
+}
+
+func identityAt(c *bubble.Cluster, node, path string) string {
+	id, _, _ := c.World.Mounted(node, path)
+
+	return id
+}
+
+func TestRebootWithoutADiskEndsOnlyOnceTheDiskIsBack(t *testing.T) {
+	for disk, path := range map[string]string{"vdb": firstDisk, "vdc": secondDisk} {
+		t.Run(disk, func(t *testing.T) {
+			twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
+				before := identityAt(c, "w1", path)
+
+				c.Node("w1").LoseDiskAtBoot(disk)
+				c.RequestReboot("w")
+				c.Reports(controlplanev1.OperationStuckReason, "Machine w1", "was on disk", "accept-disks w1")
+				c.Expect(c.Cordoned("w1")).To(BeTrue())
+				c.Expect(identityAt(c, "w1", path)).To(BeEmpty(), "no new volume")
+				c.Expect(c.Node("w2").Boots()).To(Equal(1))
+
+				c.Node("w1").ReturnDisk()
+				c.Converge()
+				c.Expect(identityAt(c, "w1", path)).To(Equal(before))
+			})
+		})
+	}
+}
+
+func TestReplacedAndDuplicatedVolumesAreReportedWithBothDisks(t *testing.T) {
+	twoEqualDisks("90%").Run(t, func(c *bubble.Cluster) {
+		c.Node("w1").LoseDiskAtBoot("vdb")
+		c.RequestReboot("w1")
+		c.Reports(controlplanev1.OperationStuckReason, "u-longhorn was on disk first, and has been replaced by another on disk second")
+		c.Expect(c.Cordoned("w1")).To(BeTrue())
+
+		c.Annotate("w1", controlplanev1.AcceptDisksAnnotation, "")
+		c.Converge()
+		c.Expect(c.Machine("w1").Annotations).NotTo(HaveKey(controlplanev1.AcceptDisksAnnotation))
+
+		c.Node("w1").ReturnDisk()
+		c.Reports(controlplanev1.VolumeLostReason, "u-longhorn is in use on disk second, and also exists on disk first")
+
+		c.SetTalos("w1", bubble.TalosNext)
+		c.RunFor(5 * time.Minute)
+		c.Expect(c.Installs("w1")).To(BeZero())
+
+		c.Node("w1").LoseDiskAtBoot("vdb")
+		c.RequestReboot("w1")
+		c.Converge()
+		c.Expect(c.Node("w1").Version()).To(Equal(bubble.TalosNext))
+	})
+}
+
+func TestDiskThatIsLostInAnUpgradeStopsItUntilANewOneIsAccepted(t *testing.T) {
+	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
+		c.LonghornSettings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
+		c.InstallLonghorn("cp1", []string{"w1", "w2"})
+		c.ProtectMachines(c.API)
+
+		c.Node("w1").LoseDiskAtBoot("vdb")
+		c.SetTalos("w", bubble.TalosNext)
+		c.Reports(controlplanev1.OperationStuckReason, "u-longhorn was on disk first")
+
+		c.Node("w1").ReplaceDisk()
+		c.Reports(controlplanev1.OperationStuckReason, "has been replaced")
+		c.Expect(c.Cordoned("w1")).To(BeTrue())
+		c.Expect(c.Node("w2").Boots()).To(Equal(1))
+
+		c.Annotate("w1", controlplanev1.AcceptDisksAnnotation, "")
+		c.RunUntil("w1 is back in service", func() bool { return !c.Cordoned("w1") })
+		c.Retry()
+		c.Upgraded("w2")
+		c.Expect(c.Node("w1").Version()).To(Equal(bubble.TalosNext))
+	})
+}
+
+func TestVolumeOnTheWrongDiskMovesOnceItsDataIsGivenUp(t *testing.T) {
+	twoEqualDisks("90%").Run(t, func(c *bubble.Cluster) {
+		kept, misplaced := identityAt(c, "w1", firstDisk), identityAt(c, "w1", secondDisk)
+		c.Expect(c.Plan().Warnings).To(ContainElements(
+			And(HavePrefix("Machine w1: volume u-longhorn is unsafe"), ContainSubstring("narrow its diskSelector")),
+			And(HavePrefix("Machine w1: volume u-longhorn-b is unsafe"), ContainSubstring("to move it, set a minSize"))))
+
+		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) { object.Spec.AdditionalDisks[0].Volume.MinSize = "1TB" })
+		c.Reports(controlplanev1.ConfigNotApplicableReason, "u-longhorn-b on disk first", "accept-disks w1 --erase "+misplaced)
+
+		c.Annotate("w1", controlplanev1.EraseVolumesAnnotation, misplaced)
+		c.RunUntil("w1 has its config", func() bool { return c.Machine("w1").Annotations[controlplanev1.EraseVolumesAnnotation] == "" })
+		c.Expect(c.Machine("w1").Annotations[controlplanev1.VolumesAnnotation]).To(ContainSubstring(identityAt(c, "w1", secondDisk) + `","disk":"disk second"`))
+		c.Expect(identityAt(c, "w1", firstDisk)).To(Equal(kept))
+		c.Expect(c.Cordoned("w1")).To(BeFalse())
+		c.Expect(c.Node("w2").Boots()).To(Equal(1), "its user has given nothing up")
+
+		c.RunFor(time.Minute)
+		c.Expect(c.Plan().Warnings).To(ContainElement(And(HavePrefix("Machine w1: volume u-longhorn is unsafe"), ContainSubstring("set its minSize to 1728GB"))))
+
+		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) { object.Spec.Volume.MinSize = "1728GB" })
+		c.Annotate("w2", controlplanev1.EraseVolumesAnnotation, identityAt(c, "w2", secondDisk))
+		c.Converge()
+		c.Expect(c.Plan().Warnings).NotTo(ContainElement(ContainSubstring("unsafe")))
+	})
+}
