@@ -42,7 +42,7 @@ Exit status: 0 ok, 1 blocked, 2 wrong usage or unreadable input, 3 unknown.`,
 	flags.StringVar(&o.MinHealthy, "min-healthy-elsewhere", "Auto", "number of other nodes that must have a healthy replica, or Auto")
 	flags.StringVar(&o.SingleReplica, "single-replica", "Block", "reboot policy for volumes with one replica: Block or AllowStopped")
 	flags.StringSliceVar(&o.Request.Disrupted, "disrupted", nil, "other nodes that will be unavailable at the same time")
-	flags.StringSliceVar(&o.Ignored, "ignore", nil, "checks to skip: localVolumes, ceph")
+	flags.StringSliceVar(&o.Ignored, "ignore", nil, "checks to skip: localVolumes, ceph, pooledReboots")
 	flags.StringSliceVar(&o.Disposable, "disposable-storage-classes", nil, "StorageClasses whose local volumes may be lost")
 	addOutputFlag(check, &o.Output)
 	o.Connection = addConnectionFlags(check)

@@ -14,7 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -23,6 +25,10 @@ import (
 func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.Machine) error {
 	if annotations.IsPaused(r.Cluster, r.ControlPlane) {
 		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.Cluster.Name, r.ControlPlane.Name)
+	}
+
+	if err := r.checkClusterConfig(ctx); err != nil {
+		return err
 	}
 
 	bundle, rotation, err := analysis.ReadBundle(ctx, r.Client, r.Cluster)
@@ -43,6 +49,16 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 	}
 
 	return r.checkVolumes(ctx, machines)
+}
+
+// checkClusterConfig requires that new Machines can be created.
+func (r *restoration) checkClusterConfig(ctx context.Context) error {
+	config, err := talos.ClusterConfig(ctx, r.Client, r.Cluster)
+	if err != nil {
+		return err
+	}
+
+	return machineconfig.LostClusterConfig(r.Cluster, config)
 }
 
 // checkNotSelfHosted compares the Cluster's CA with the one that the management cluster publishes in every namespace.

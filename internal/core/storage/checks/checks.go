@@ -43,9 +43,15 @@ type List []Check
 
 // All is the registry.
 func All(settings controlplanev1.StorageChecks) List {
+	pooled := controlplanev1.StorageCheckEnforce
+	if settings.PooledReboots == controlplanev1.AllowPooledReboots {
+		pooled = controlplanev1.StorageCheckIgnore
+	}
+
 	return List{
 		{"localVolumes", settings.LocalVolumes, func(s storage.Source, _ time.Time) System { return localvolume.New(s, settings) }},
 		{"ceph", settings.Ceph, func(s storage.Source, now time.Time) System { return ceph.New(s, now) }},
+		{"pooledReboots", pooled, func(s storage.Source, _ time.Time) System { return localvolume.Pooled{Volumes: localvolume.New(s, settings)} }},
 	}
 }
 

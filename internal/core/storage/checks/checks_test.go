@@ -26,11 +26,12 @@ func controlPlaneWith(g Gomega, nodeOperations string) *controlplanev1.TalosCont
 
 func TestOnlyAWrittenValueRelaxesACheck(t *testing.T) {
 	for settings, want := range map[string][]string{
-		"": {"localVolumes", "ceph"},
-		"storageChecks: {disposableStorageClasses: [a]}": {"localVolumes", "ceph"},
-		"storageChecks: {ceph: Warn}":                    {"localVolumes"},
-		"storageChecks: {localVolumes: Ignore}":          {"ceph"},
-		`storageSafety: "Off"`:                           nil,
+		"": {"localVolumes", "ceph", "pooledReboots"},
+		"storageChecks: {disposableStorageClasses: [a]}": {"localVolumes", "ceph", "pooledReboots"},
+		"storageChecks: {ceph: Warn}": {"localVolumes", "pooledReboots"},
+		"storageChecks: {localVolumes: Ignore}": {"ceph", "pooledReboots"},
+		"storageChecks: {pooledReboots: Allow}": {"localVolumes", "ceph"},
+		`storageSafety: "Off"`: nil,
 	} {
 		t.Run(settings, func(t *testing.T) {
 			g := NewWithT(t)

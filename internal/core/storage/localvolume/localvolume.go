@@ -21,16 +21,11 @@ import (
 // System is the storage.System of local volumes.
 type System struct {
 	read func() (inventory, error)
-
-	allowsPooledReboots bool
 }
 
 // New returns the local volumes of a cluster, except those of the disposable StorageClasses.
 func New(source storage.Source, settings controlplanev1.StorageChecks) *System {
-	return &System{
-		read:                sync.OnceValues(func() (inventory, error) { return read(source, settings.DisposableStorageClasses) }),
-		allowsPooledReboots: settings.PooledReboots == controlplanev1.AllowPooledReboots,
-	}
+	return &System{read: sync.OnceValues(func() (inventory, error) { return read(source, settings.DisposableStorageClasses) })}
 }
 
 // AtStake describes the claims that the check protects, or returns "" if there are none.
@@ -55,39 +50,10 @@ func (s *System) HoldsData(node string) bool {
 	return err != nil || len(found.on(node)) > 0
 }
 
-// Reboot blocks only for pooled volumes, whose last current replica the node may have. Any other local volume survives a reboot.
-func (s *System) Reboot(request storage.Request) storage.Verdict {
-	verdict := storage.Permit(request.Node)
-	if s.allowsPooledReboots {
-		return verdict
-	}
+// Reboot is always ok, because a local volume survives it. Pooled checks the replicas of pooling drivers.
+func (*System) Reboot(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
 
-	found, err := s.read()
-	if err != nil {
-		return unreadable(request.Node, err)
-	}
-
-	if request.AllowDowntime && len(found.nodes) == 1 {
-		return verdict
-	}
-
-	for _, v := range found.volumes {
-		if pools(v.driver) {
-			verdict.Add(storage.VolumeVerdict{
-				Name: v.name, Namespace: v.claim.Namespace, PVC: v.claim.Name, NeedsUser: true,
-				Result: storage.ResultBlocked, Reason: storage.ReasonReplicasHidden, Detail: "has replicas of " + v.driver + " that Ichor cannot see",
-			})
-			verdict.Detail = pooledRemedy
-		}
-	}
-
-	return verdict
-}
-
-const pooledRemedy = "Add a gate or a hook that waits for their rebuild; docs/how-to/pooled-storage.md has gates for Mayastor and LINSTOR. " +
-	"To accept the risk instead, set spec.nodeOperations.storageChecks.pooledReboots to Allow on the TalosControlPlane"
-
-// Repair is always ok, as a gate holds no repair either.
+// Repair is always ok.
 func (*System) Repair(request storage.Request) storage.Verdict { return storage.Permit(request.Node) }
 
 func unreadable(node string, err error) storage.Verdict {
