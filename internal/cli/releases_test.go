@@ -23,6 +23,7 @@ func TestReleaseThatBreaksISCSIIsReportedOnlyToItsUsers(t *testing.T) {
 	g.Expect(outputOf("validate", "-f", on("v1.13.8", "iscsi-tools"))).To(ContainSubstring(warning))
 	g.Expect(outputOf("validate", "-f", on("v1.13.8", "zfs"))).To(And(ContainSubstring("0 errors"), Not(ContainSubstring("iSCSI"))))
 	g.Expect(outputOf("validate", "-f", on("v1.13.9", "iscsi-tools"))).To(And(ContainSubstring("0 errors"), Not(ContainSubstring("iSCSI"))))
+	g.Expect(outputOf("validate", "-f", on("v1.13.9\n    bootVersion: v1.13.8", "iscsi-tools"))).To(ContainSubstring(warning))
 
 	g.Expect(outputOf("diff", "--from", on("v1.13.7", "iscsi-tools"), "-f", on("v1.13.8", "iscsi-tools"))).To(ContainSubstring(warning))
 	g.Expect(outputOf("diff", "--from", on("v1.13.7", "iscsi-tools"), "-f", on("v1.13.9", "iscsi-tools"))).To(ContainSubstring("is patched"))
@@ -132,6 +133,8 @@ func TestTalos115AndKubernetes138RunOnContract114(t *testing.T) {
 		"a file in no pod":  {command: "validate", before: withDocuments("v1.14.7", authorizer), want: "mounts no file of yours"},
 		"the next minor":    {before: withDocuments("v1.15.0", gate), after: pairs("v1.15.0", "v1.16.0"), exit: 1, want: "allowUnknownMinor .* to v1.16"},
 		"the allowed minor": {before: withDocuments("v1.15.0", gate), after: pairs("v1.15.0", "v1.16.0\n    allowUnknownMinor: v1.16"), want: ": Upgrade.*has not checked"},
+		"its Kubernetes":    {command: "validate", before: append(withDocuments("v1.16.0\n    allowUnknownMinor: v1.16", gate), "v1.35.2", "v1.39.0"), want: "0 errors"},
+		"1.39 on 1.15":      {command: "validate", before: append(withDocuments("v1.15.0", gate), "v1.35.2", "v1.39.0"), exit: 1, want: "to 1.38"},
 		"too far":           {command: "validate", before: withDocuments("v1.15.0\n    allowUnknownMinor: v1.17", gate), want: "can allow only v1.16"},
 	})
 }

@@ -73,7 +73,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 
 	seen := &observation{cluster: cluster, key: client.ObjectKeyFromObject(cluster), storages: storages, memo: r.memoOf(cluster)}
 	seen.initialized = everInitialized(cluster, tcp)
-	seen.enforced = checks.Enforced(tcp)
+	seen.enforced = checks.Enforced(tcp).OfDeletions()
 	hasData := false
 
 	searches := slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return protectedByDefault(cluster, tcp, &m) })

@@ -34,5 +34,5 @@ func (r observer) removedAPIsProblem(ctx context.Context, seen *observation) str
 		return ""
 	}
 
-	return removal.Requested(workload.RemovedAPIsAt(ctx, config, removal.Release()))
+	return removal.Requested(workload.RemovedAPIsAt(ctx, config, removal.Removes))
 }

@@ -172,7 +172,7 @@ func TestDisksThatAFirstConfigWritesToAreNamed(t *testing.T) {
 	host := talos.InspectMaintenance(w.ctx, n.Address())
 
 	for config, want := range map[string]string{
-		system + partition("a", "!system_disk", "maxSize: 1GB"):                               "^u-a OVERWRITES the data on /dev/vdc, 100 GB, model unknown, serial mbr$",
+		system + partition("a", "!system_disk", "maxSize: 1GB"):                               "^u-a OVERWRITES the data on /dev/vdc, 100 GB, model unknown, serial mbr, which is unsafe, .* on /dev/vdd",
 		system + partition("a", "system_disk", "maxSize: 1GB"):                                "^u-a gets no disk, because /dev/vda has only 0.0 GB free$",
 		system + capped + partition("a", "system_disk", "maxSize: 1GB"):                       "^u-a gets 1.0 GB beside the data on /dev/vda",
 		system + fmt.Sprintf(member, "RAIDArrayConfig", "!system_disk"):                       "^array data selects, and MAY OVERWRITE, the data on /dev/vdc.*\narray data selects the blank disk /dev/vdd",

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
@@ -56,7 +58,7 @@ func Heartbeat(ctx context.Context, reader client.Reader, node string) string {
 }
 
 // RemovedAPIsAt is RemovedAPIs with a client of its own, and a timeout.
-func RemovedAPIsAt(ctx context.Context, config *rest.Config, release string) ([]string, error) {
+func RemovedAPIsAt(ctx context.Context, config *rest.Config, removes func(minor uint64) bool) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 
@@ -65,11 +67,11 @@ func RemovedAPIsAt(ctx context.Context, config *rest.Config, release string) ([]
 		return nil, err
 	}
 
-	return RemovedAPIs(ctx, clientset, release)
+	return RemovedAPIs(ctx, clientset, removes)
 }
 
-// RemovedAPIs returns the APIs that a release such as "1.36" removes and that clients have requested since the API server started.
-func RemovedAPIs(ctx context.Context, c kubernetes.Interface, release string) ([]string, error) {
+// RemovedAPIs returns the APIs that clients have requested since the API server started, and that the selected minor versions remove.
+func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor uint64) bool) ([]string, error) {
 	text, err := c.Discovery().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("read the API server's metrics: %w", err)
@@ -90,7 +92,7 @@ func RemovedAPIs(ctx context.Context, c kubernetes.Interface, release string) ([
 			labels[label.GetName()] = label.GetValue()
 		}
 
-		if labels["removed_release"] == release {
+		if minor, err := strconv.ParseUint(strings.TrimPrefix(labels["removed_release"], "1."), 10, 64); err == nil && removes(minor) {
 			apis = append(apis, path.Join(labels["group"], labels["version"], labels["resource"]))
 		}
 	}

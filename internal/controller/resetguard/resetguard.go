@@ -121,7 +121,7 @@ func (r *reset) waived() bool {
 	unprotected := r.governing == nil && r.controlPlane.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff
 	skipsLonghorn := storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone
 
-	return discarded || unprotected || skipsLonghorn && len(checks.Enforced(&r.controlPlane)) == 0
+	return discarded || unprotected || skipsLonghorn && len(checks.Enforced(&r.controlPlane).OfDeletions()) == 0
 }
 
 func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {

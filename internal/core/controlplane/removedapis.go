@@ -12,30 +12,28 @@ import (
 
 // APIRemoval is a change of the control plane's Kubernetes version, which may remove APIs.
 type APIRemoval struct {
-	from, to version.Kubernetes
-	accepted string
+	from, to, accepted version.Kubernetes
 }
 
 // APIRemovalOf describes the change between two versions. An invalid one, which is reported elsewhere, removes nothing.
 func APIRemovalOf(spec *controlplanev1.TalosControlPlaneSpec, from, to string) APIRemoval {
-	removal := APIRemoval{accepted: spec.NodeOperations.AcceptRemovedAPIsOf}
+	var removal APIRemoval
+
+	removal.accepted, _ = version.ParseKubernetes(spec.NodeOperations.AcceptRemovedAPIsOf + ".0")
 	removal.from, _ = version.ParseKubernetes(from)
 	removal.to, _ = version.ParseKubernetes(to)
 
 	return removal
 }
 
-// Release returns the new minor version as the API server's metrics write it, such as "1.38".
-func (r APIRemoval) Release() string { return fmt.Sprintf("1.%d", r.to.Minor()) }
-
 // NeedsCheck reports whether the minor version rises, and the user has not accepted what it removes.
 func (r APIRemoval) NeedsCheck() bool {
-	return !r.from.IsZero() && r.to.Minor() > r.from.Minor() && r.accepted != "v"+r.Release()
+	return r.Removes(r.to.Minor())
 }
 
 // Removes reports whether the change removes an API that is served up to the release before a minor version, without the user's consent.
 func (r APIRemoval) Removes(minor uint64) bool {
-	return r.NeedsCheck() && r.from.Minor() < minor && minor <= r.to.Minor()
+	return !r.from.IsZero() && max(r.from.Minor(), r.accepted.Minor()) < minor && minor <= r.to.Minor()
 }
 
 // Requested returns why the upgrade must wait, given the removed APIs that clients have requested or the failure to read them, or "".
@@ -61,5 +59,5 @@ func (r APIRemoval) InManifests(apis []string) string {
 }
 
 func (r APIRemoval) override() string {
-	return "set spec.nodeOperations.acceptRemovedAPIsOf of the TalosControlPlane to v" + r.Release()
+	return fmt.Sprintf("set spec.nodeOperations.acceptRemovedAPIsOf of the TalosControlPlane to v1.%d", r.to.Minor())
 }

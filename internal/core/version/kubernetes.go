@@ -113,7 +113,9 @@ func CheckKubernetesOfAny(format Contract, kubernetes Kubernetes) error {
 	first, last := readers[0], readers[len(readers)-1]
 
 	runs := kubernetesRange{first.facts().runs.oldest, last.facts().runs.newest}
-	if runs.has(kubernetes) {
+
+	// The next Kubernetes belongs to the Talos minor that a user can allow. Rendering rejects it for any other.
+	if runs.has(kubernetes) || kubernetes.Minor() == runs.newest+1 {
 		return nil
 	}
 

@@ -279,7 +279,7 @@ func (o imagePuller) requireServedAPIs(ctx context.Context) error {
 
 	clientset, err := o.scope.Clientset(ctx)
 	if err == nil {
-		apis, err = workload.RemovedAPIs(ctx, clientset, removal.Release())
+		apis, err = workload.RemovedAPIs(ctx, clientset, removal.Removes)
 	}
 
 	problem := removal.Requested(apis, err)

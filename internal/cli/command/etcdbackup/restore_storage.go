@@ -64,7 +64,7 @@ func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Ma
 
 // checkOtherStorage also applies the checks that only warn, because a restore erases all its nodes at once.
 func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv1.Machine) error {
-	selected := append(checks.Enforced(r.ControlPlane), checks.Advisory(r.ControlPlane)...)
+	selected := append(checks.Enforced(r.ControlPlane).OfDeletions(), checks.Advisory(r.ControlPlane)...)
 	if len(selected) == 0 || len(machines) == 0 {
 		return nil
 	}

@@ -47,6 +47,10 @@ func (fs *Findings) checkReleases(subject *inventory.Subject, rendered inventory
 
 	if config := rendered.ClusterConfig; config != nil {
 		report(machineconfig.KindTalosClusterConfig, config.Name, "spec.talos", settings.Version)
+
+		if settings.BootVersion != settings.Version {
+			report(machineconfig.KindTalosClusterConfig, config.Name, "spec.talos.bootVersion", settings.BootVersion)
+		}
 	}
 
 	if tcp := subject.ControlPlane; tcp != nil {

@@ -69,7 +69,7 @@ func (m *MachineDiff) checkRequestedAPIs(ctx context.Context, c client.Reader, c
 
 	config, err := restconfig.Read(ctx, c, client.ObjectKeyFromObject(cluster))
 	if err == nil {
-		apis, err = workload.RemovedAPIsAt(ctx, config, removal.Release())
+		apis, err = workload.RemovedAPIsAt(ctx, config, removal.Removes)
 	}
 
 	if err != nil {

@@ -29,7 +29,7 @@ func (m *Machine) directoryMounts(documents []config.Document) []Finding {
 	var findings []Finding
 
 	for _, volume := range merge.FindAll[*block.UserVolumeConfigV1Alpha1](documents) {
-		if volume.Type().ValueOrZero().String() == "directory" && !volume.MountSpec.IsZero() && !m.Talos.Since("v1.14.0-rc.2") {
+		if volume.Type().ValueOrZero().String() == "directory" && !volume.MountSpec.IsZero() && !m.TalosAssumed && !m.Talos.Since("v1.14.0-rc.2") {
 			findings = append(findings, findingf(merge.IDOf(volume), "/mount", "needs Talos v1.14.0 or newer for a directory, and the machine runs %s: "+
 				"remove mount, or set it together with that version", m.Talos))
 		}

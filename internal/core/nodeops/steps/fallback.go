@@ -20,11 +20,12 @@ func fallbackEndangersEtcd(o *Operation) bool {
 }
 
 // mustDropFallback reports whether to remove the fallback now. That may overwrite the previous image, so it needs a sign that etcd has converted
-// its data: a member responds, or the only one has written.
+// its data: a member reports the new storage version, or the only one has run.
 func mustDropFallback(o *Operation) bool {
 	record := &o.State.Record
-	responds := func(member EtcdVersions) bool { return member.Server != "" }
-	converted := responds(o.Etcd) || slices.ContainsFunc(o.EtcdPeers, responds) || len(o.EtcdPeers) == 0 && record.EtcdWritten
+	hasNewData := func(member EtcdVersions) bool { return member.hasDataNewerThan(previousEtcd(o)) }
+	onlyMemberHasRun := len(o.EtcdPeers) == 0 && (o.Etcd.Server != "" || record.EtcdWritten)
+	converted := hasNewData(o.Etcd) || slices.ContainsFunc(o.EtcdPeers, hasNewData) || onlyMemberHasRun
 
 	kept := record.FallbackKept
 	due := kept.Problem == "" || !kept.Retry.IsZero() && o.Now.After(kept.Retry)
@@ -58,7 +59,8 @@ func fallbackWarning(o *Operation) string {
 	}
 
 	warning := fmt.Sprintf(". If its boot has not ended after 70 minutes, Talos goes back by itself to an image that may not read etcd's data. "+
-		"A reboot restarts that time, and afterwards %s returns to the new image", prose.Talosctl(o.Node.Address, "rollback"))
+		"A reboot restarts that time. Only if the node is back on Talos %s, run %s to return to the new image",
+		o.State.Record.Before.System.Version, prose.Talosctl(o.Node.Address, "rollback"))
 
 	if problem := o.State.Record.FallbackKept.Problem; problem != "" {
 		warning += ". Ichor failed to prevent that: " + problem

@@ -39,6 +39,19 @@ func TestFallbackThatRemainsIsReportedAndRetriedOnlyIfThatCanHelp(t *testing.T) 
 		}
 
 		g.Expect(calls).To(test.calls, name)
-		g.Expect(o.State.Record.Message).To(MatchRegexp("70 minutes.*'talosctl rollback --nodes 192.0.2.1'.*"+test.result.Error), name)
+		g.Expect(o.State.Record.Message).To(MatchRegexp("70 minutes.*Only if the node is back on Talos v1.*'talosctl rollback --nodes 192.0.2.1'.*"+test.result.Error), name)
+	}
+}
+
+func TestPreviousImageIsKeptWhileEtcdHasNotConvertedItsData(t *testing.T) {
+	for storage, drops := range map[string]bool{"3.6.0": false, "3.7.0": true} {
+		t.Run(storage, func(t *testing.T) {
+			o := upgradeAt(nodeops.StepVerify, upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
+				o.Node.NotReady, o.Now = "Talos is in stage booting", now.Add(10*time.Minute)
+				o.Etcd, o.EtcdPeers = steps.EtcdVersions{Server: "3.7.1", Storage: storage}, make([]steps.EtcdVersions, 2)
+			})
+
+			NewWithT(t).Expect(steps.Next(*o).Action == steps.DropFallback{}).To(Equal(drops))
+		})
 	}
 }

@@ -16,6 +16,11 @@ import (
 // EtcdVersions are those of a member's server and data, such as 3.7.1 and 3.6.0. Both are empty unless it responds.
 type EtcdVersions struct{ Server, Storage string }
 
+// hasDataNewerThan reports whether the member has responded with data that a server, whose version may be unknown, is not known to read.
+func (m EtcdVersions) hasDataNewerThan(server string) bool {
+	return m.Storage != "" && (server == "" || !version.EtcdReads(server, m.Storage))
+}
+
 // VerifiesEtcdUpgrade reports whether the step may have to decide if the previous Talos can read etcd's data.
 func (o *Operation) VerifiesEtcdUpgrade() bool {
 	record := &o.State.Record
@@ -67,7 +72,7 @@ func previousImageReadsEtcd(o *Operation) bool {
 	}
 	runsOldServer := func(member EtcdVersions) bool { return readable(member.Server) }
 	hasOldData := func(member EtcdVersions) bool { return readable(member.Storage) }
-	hasNewData := func(member EtcdVersions) bool { return member.Storage != "" && !hasOldData(member) }
+	hasNewData := func(member EtcdVersions) bool { return member.hasDataNewerThan(previous) }
 	members := append(slices.Clone(o.EtcdPeers), o.Etcd)
 
 	switch {

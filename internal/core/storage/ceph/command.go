@@ -117,8 +117,8 @@ func (c *cluster) run(arguments ...string) answer {
 
 	if c.operator == nil {
 		return answer{problem: unknown(
-			"no pod of %s is ready, so repair it. If you no longer use Ceph, set spec.nodeOperations.storageChecks.ceph to Ignore, "+
-				"or without a TalosControlPlane, delete the CephCluster", operatorApp)}
+			"no pod of %s is ready, so repair it. If you no longer use Ceph, delete the Deployments of its daemons, "+
+				"or set spec.nodeOperations.storageChecks.ceph to Ignore", operatorApp)}
 	}
 
 	output, err := c.source.Exec(c.operator, operatorApp, append([]string{"timeout", timeoutSeconds}, c.commandLine(arguments)...))

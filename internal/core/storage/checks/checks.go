@@ -41,6 +41,8 @@ type Check struct {
 // List is a selection of checks.
 type List []Check
 
+const pooledReboots = "pooledReboots"
+
 // All is the registry.
 func All(settings controlplanev1.StorageChecks) List {
 	pooled := controlplanev1.StorageCheckEnforce
@@ -51,13 +53,20 @@ func All(settings controlplanev1.StorageChecks) List {
 	return List{
 		{"localVolumes", settings.LocalVolumes, func(s storage.Source, _ time.Time) System { return localvolume.New(s, settings) }},
 		{"ceph", settings.Ceph, func(s storage.Source, now time.Time) System { return ceph.New(s, now) }},
-		{"pooledReboots", pooled, func(s storage.Source, _ time.Time) System { return localvolume.Pooled{Volumes: localvolume.New(s, settings)} }},
+		{pooledReboots, pooled, func(s storage.Source, _ time.Time) System {
+			return localvolume.Pooled{Volumes: localvolume.New(s, settings)}
+		}},
 	}
 }
 
 // Enforced returns the checks that block disruptions, which are all that the user has not relaxed.
 func Enforced(tcp *controlplanev1.TalosControlPlane) List {
 	return inMode(tcp, controlplanev1.StorageCheckEnforce)
+}
+
+// OfDeletions leaves out the check that holds only reboots.
+func (l List) OfDeletions() List {
+	return slices.DeleteFunc(slices.Clone(l), func(c Check) bool { return c.Field == pooledReboots })
 }
 
 // Advisory returns the checks that only warn.

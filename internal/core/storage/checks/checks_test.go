@@ -28,10 +28,10 @@ func TestOnlyAWrittenValueRelaxesACheck(t *testing.T) {
 	for settings, want := range map[string][]string{
 		"": {"localVolumes", "ceph", "pooledReboots"},
 		"storageChecks: {disposableStorageClasses: [a]}": {"localVolumes", "ceph", "pooledReboots"},
-		"storageChecks: {ceph: Warn}": {"localVolumes", "pooledReboots"},
-		"storageChecks: {localVolumes: Ignore}": {"ceph", "pooledReboots"},
-		"storageChecks: {pooledReboots: Allow}": {"localVolumes", "ceph"},
-		`storageSafety: "Off"`: nil,
+		"storageChecks: {ceph: Warn}":                    {"localVolumes", "pooledReboots"},
+		"storageChecks: {localVolumes: Ignore}":          {"ceph", "pooledReboots"},
+		"storageChecks: {pooledReboots: Allow}":          {"localVolumes", "ceph"},
+		`storageSafety: "Off"`:                           nil,
 	} {
 		t.Run(settings, func(t *testing.T) {
 			g := NewWithT(t)

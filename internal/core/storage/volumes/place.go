@@ -31,7 +31,7 @@ type Placement struct {
 
 // String describes the placement with all that identifies the disk.
 func (p Placement) String() string {
-	return prose.JoinNonEmpty(", but ", prose.JoinNonEmpty(" ", p.Volume, p.outcome, p.Disk.Description), p.risk)
+	return prose.JoinNonEmpty(", which is unsafe, because ", prose.JoinNonEmpty(" ", p.Volume, p.outcome, p.Disk.Description), p.risk)
 }
 
 // Brief names only the disk's path.

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"github.com/siderolabs/gen/xslices"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+)
+
+func TestAcceptedMinorCoversTheRemovalsUpToIt(t *testing.T) {
+	for accepted, want := range map[string][]uint64{"": {32, 33}, "v1.30": {32, 33}, "v1.32": {33}, "v1.33": nil, "v1.34": nil} {
+		t.Run(accepted, func(t *testing.T) {
+			g, spec := NewWithT(t), &controlplanev1.TalosControlPlaneSpec{}
+			spec.NodeOperations.AcceptRemovedAPIsOf = accepted
+			removal := controlplane.APIRemovalOf(spec, "v1.31.4", "v1.33.1")
+
+			g.Expect(xslices.Filter([]uint64{31, 32, 33, 34}, removal.Removes)).To(Equal(want))
+			g.Expect(removal.NeedsCheck()).To(Equal(want != nil))
+		})
+	}
+}
