@@ -14,7 +14,7 @@ import (
 
 const (
 	// slowRead is how long the lists may take without a catchUp. The rest of the limit is for the other facts, and for the call.
-	slowRead = expiry.Limit * 3 / 4
+	slowRead = expiry.Limit / 2
 
 	// catchUpDuration is how long the API server gets to send the changes since the lists.
 	catchUpDuration = 2 * time.Second

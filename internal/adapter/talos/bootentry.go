@@ -15,9 +15,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// loaderEntryDefault is the EFI variable with the name of sd-boot's default entry, such as Talos-v1.14.1~1.efi.
-const loaderEntryDefault = constants.EFIVarsMountPoint + "/LoaderEntryDefault-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f"
-
 // DefaultEntry reads which boot entry is the default on a node that runs the image from before an upgrade.
 func (n *Nodes) DefaultEntry(ctx context.Context, machine string, uki bool) (entry nodeops.DefaultEntry, _ error) {
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) (err error) {
@@ -40,14 +37,18 @@ func (n *Nodes) DefaultEntry(ctx context.Context, machine string, uki bool) (ent
 	}
 }
 
-// sdBootEntry returns the name of sd-boot's default entry in lowercase, and its Talos version.
-func (s *session) sdBootEntry(ctx context.Context) (name, release string, _ error) {
-	variable, err := s.readFile(ctx, loaderEntryDefault)
+// efiVariable returns one of sd-boot's variables in lowercase. It has four bytes of attributes, and then ASCII in UTF-16.
+func (s *session) efiVariable(ctx context.Context, name string) (string, error) {
+	const attributes, vendor = 4, "4a67b082-0a4c-41cf-b6c7-440b29bb8c4f"
 
-	// The variable has four bytes of attributes, and then ASCII in UTF-16.
-	const attributes = 4
+	variable, err := s.readFile(ctx, constants.EFIVarsMountPoint+"/"+name+"-"+vendor)
 
-	name = strings.ToLower(strings.ReplaceAll(variable[min(attributes, len(variable)):], "\x00", ""))
+	return strings.ToLower(strings.ReplaceAll(variable[min(attributes, len(variable)):], "\x00", "")), err
+}
+
+// sdBootEntry returns the name of sd-boot's default entry, such as talos-v1.14.1~1.efi, and its Talos version.
+func (s *session) sdBootEntry(ctx context.Context) (name, release string, err error) {
+	name, err = s.efiVariable(ctx, "LoaderEntryDefault")
 	release, _, _ = strings.Cut(strings.TrimSuffix(strings.TrimPrefix(name, "talos-"), ".efi"), "~")
 
 	return name, release, err

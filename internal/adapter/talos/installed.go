@@ -36,9 +36,13 @@ func (s *session) readEarlierInstall(ctx context.Context) (found earlierInstall,
 
 	found.logged = strings.Contains(log, "starting upgrade")
 
-	_, release, err := s.sdBootEntry(ctx)
+	name, release, err := s.sdBootEntry(ctx)
 	if _, invalid := version.ParseTalos(release); invalid == nil && release != s.facts.version {
-		found.release = release
+		// The firmware keeps the variable when the disk is imaged anew. sd-boot then ignores it, because it finds no such entry.
+		var entries string
+		if entries, err = s.efiVariable(ctx, "LoaderEntries"); found.logged || strings.Contains(entries, name) {
+			found.release = release
+		}
 	}
 
 	if Rejected(err) {

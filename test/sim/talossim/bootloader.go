@@ -3,6 +3,7 @@
 package talossim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -97,10 +98,15 @@ func (n *Node) bootFiles() map[string]string {
 	files := map[string]string{"/proc/cmdline": "talos.platform=" + n.platform() + "\n"}
 
 	if n.options.UKI {
-		const attributes = "\x07\x00\x00\x00"
+		set := func(name, value string) {
+			const attributes = "\x07\x00\x00\x00"
 
-		utf16 := strings.Join(strings.Split(n.disk.entryName(n.disk.next), ""), "\x00") + "\x00\x00\x00"
-		files[constants.EFIVarsMountPoint+"/LoaderEntryDefault-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f"] = attributes + utf16
+			utf16 := strings.Join(strings.Split(value, ""), "\x00") + "\x00\x00\x00"
+			files[constants.EFIVarsMountPoint+"/"+name+"-4a67b082-0a4c-41cf-b6c7-440b29bb8c4f"] = attributes + utf16
+		}
+
+		set("LoaderEntryDefault", cmp.Or(n.disk.staleDefault, n.disk.entryName(n.disk.next)))
+		set("LoaderEntries", n.disk.entryName(0)+"\x00"+n.disk.entryName(1))
 	} else if n.path != byKexec {
 		files["/proc/cmdline"] = fmt.Sprintf("BOOT_IMAGE=/%c/vmlinuz %s", 'A'+rune(n.entry), files["/proc/cmdline"])
 	}
@@ -164,4 +170,12 @@ func (s *machineService) MetaDelete(_ context.Context, request *machine.MetaDele
 	s.boot.publish()
 
 	return &machine.MetaDeleteResponse{Messages: []*machine.MetaDelete{{}}}, nil
+}
+
+// KeepDefaultEntry gives the firmware a default from an earlier installation, as when a disk image is written over Talos.
+func (n *Node) KeepDefaultEntry(name string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+
+	n.disk.staleDefault = name
 }

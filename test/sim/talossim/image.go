@@ -47,6 +47,8 @@ type disk struct {
 	// slots are the two boot entries, and next is the boot loader's default. An empty slot has no reference.
 	slots [2]osImage
 	next  int
+	// staleDefault is the firmware's default until the next install, if that names no entry on this disk.
+	staleDefault string
 	// fallback is the index of the boot entry to revert to if the first boot after an upgrade fails, or -1 if there is none.
 	fallback int
 	// installed is false for a machine that was booted from the network or a medium.
@@ -68,7 +70,7 @@ func (d *disk) install(image osImage) {
 	old := d.next
 	d.next = 1 - old
 	d.slots[d.next] = image
-	d.fallback = old
+	d.fallback, d.staleDefault = old, ""
 	d.installed = true
 }
 

@@ -51,6 +51,23 @@ var stories = map[string]bubble.Story{
 		c.Expect(c.Node("w1").CallCount("Reboot")).To(BeZero())
 		c.Repair()
 	}),
+	"worker-is-added-during-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
+		unblock := c.BlockDrain("w1")
+		c.RequestReboot("w1")
+		c.RunTo("w1", nodeops.StepDrain)
+		c.CreateMachine("w2", bubble.TalosFirst)
+		c.RunFor(2 * bubble.Tick)
+		unblock()
+
+		c.RunTo("w1", nodeops.StepReboot)
+		c.Boot(c.Node("w2"))
+	}),
+	"firmware-names-an-entry-of-an-earlier-installation": bubble.Shape{Workers: 2, UKI: true}.Story(func(c *bubble.Cluster) {
+		c.Node("w1").KeepDefaultEntry("Talos-" + bubble.TalosNext + ".efi")
+		c.Node("w2").KeepDefaultEntry("Talos-v1.14.5.efi")
+		c.SetTalos("w", bubble.TalosNext)
+		c.Upgraded("w")
+	}),
 	"node-is-deleted-before-the-drain": bubble.OneWorker.Story(func(c *bubble.Cluster) {
 		deleteNode(c, "w1")
 		c.RequestReboot("w1")

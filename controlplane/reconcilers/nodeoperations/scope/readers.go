@@ -163,7 +163,21 @@ func (r *Safety) countWorker(s *Scope, m *clusterv1.Machine, nodeUnavailable boo
 		r.Workers.Hold(pool, m.Name, state.Record.Stuck)
 	}
 
-	r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased)
+	// The drain itself may make an autoscaler add a Machine, so one that has yet to join holds no running operation.
+	added := !m.Status.NodeRef.IsDefined() && r.granted()
+
+	r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased && !added)
+}
+
+// granted reports whether the facts are read for a Machine that has the lease.
+func (r *Safety) granted() bool {
+	if r.Machine == nil {
+		return false
+	}
+
+	_, leased := r.Lease.Entries[r.Machine.Name]
+
+	return leased
 }
 
 func (r *Safety) readControlPlane(ctx context.Context, s *Scope, _ *safety.Reading) error {
