@@ -120,3 +120,10 @@ spec:
         severity: warning
       annotations:
         summary: A scheduled etcd snapshot of Cluster {{ $labels.cluster }} is overdue. Check status.etcdSnapshot of its TalosControlPlane.
+    - alert: IchorEtcdNearlyFull
+      expr: max by (namespace, cluster) (ichor_etcd_database_size_bytes / ichor_etcd_database_quota_bytes) > 0.85
+      for: 10m
+      labels:
+        severity: warning
+      annotations:
+        summary: The etcd database of Cluster {{ $labels.cluster }} is near its quota. Check etcdDefragmentation, delete objects, or raise the quota.

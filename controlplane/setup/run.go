@@ -22,6 +22,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/extension"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/formermembers"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/rolledout"
@@ -131,7 +132,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	settings := &rolledout.Reconciler{Client: mgr.GetClient(), Inputs: inputs.NewReader(mgr.GetClient(), mgr.GetAPIReader(), metadata), WatchFilter: options.WatchFilter}
 	concurrency := controller.Options{MaxConcurrentReconciles: options.Concurrency}
 
-	if err := errors.Join(addNodeOperations(mgr, reconciler, options), settings.SetupWithManager(mgr, concurrency)); err != nil {
+	if err := errors.Join(addNodeOperations(mgr, reconciler, options), addFormerMembers(mgr, reconciler, concurrency), settings.SetupWithManager(mgr, concurrency)); err != nil {
 		return err
 	}
 
@@ -186,6 +187,16 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 	}
 
 	return reconciler.SetupWithManager(mgr, options.Concurrency)
+}
+
+// addFormerMembers also needs a pool of its own.
+func addFormerMembers(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, options controller.Options) error {
+	reconciler := &formermembers.Reconciler{
+		Client: shared.Client, APIReader: shared.APIReader, Metadata: shared.Metadata, Recorder: shared.Recorder, Secrets: shared.Secrets,
+		Talos: talos.NewPool(talos.Options{Clock: shared.Clock, Timeout: formermembers.ProbeTimeout}), Clock: shared.Clock, WatchFilter: shared.WatchFilter,
+	}
+
+	return errors.Join(mgr.Add(reconciler.Talos), reconciler.SetupWithManager(mgr, options))
 }
 
 // addHolding names the management cluster by what a manager knows without further permissions.

@@ -4,10 +4,12 @@ package cli
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
+	"k8s.io/cli-runtime/pkg/printers"
 
 	"github.com/maesh-dev/ichor/internal/cli/command/etcdbackup"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
@@ -21,7 +23,7 @@ func newEtcdCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	var options etcdbackup.RestoreOptions
 
 	restore := etcdSubcommand(streams, func(e *etcdbackup.Etcd, ctx context.Context, file string) error { return e.Restore(ctx, file, options) }, &cobra.Command{
-		Use: "restore FILE", Short: "Replace the control plane with one that is restored from an etcd snapshot",
+		Use: "restore FILE", Args: cobra.ExactArgs(1), Short: "Replace the control plane with one that is restored from an etcd snapshot",
 		Long: `Create a new control plane from an etcd snapshot. Everything written after the snapshot is lost.
 The file may also be a copy of a member's database.
 
@@ -33,8 +35,9 @@ With that value, it deletes the Machines first. If the command is interrupted, r
 	restore.Flags().BoolVar(&options.AcceptVolumeLoss, "accept-volume-loss", false, "proceed although volumes or Ceph data may be lost, or the snapshot's replicas are unknown")
 
 	command.AddCommand(restore, etcdSubcommand(streams, (*etcdbackup.Etcd).Snapshot, &cobra.Command{
-		Use: "snapshot FILE", Short: "Save a verified etcd snapshot to a new file",
+		Use: "snapshot [FILE]", Args: cobra.MaximumNArgs(1), Short: "Save a verified etcd snapshot to a new file",
 		Long: `Save an etcd snapshot to a new file and verify its checksum. The file holds all data of the cluster.
+By default, it is named after the Cluster and the time.
 
 Without quorum, the command copies and checks the database of the most advanced member that it can reach.` + access,
 	}))
@@ -47,7 +50,6 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 	timeout := command.Flags().Duration("timeout", time.Hour, "how long to wait for the command to finish")
 	flags := addConnectionFlags(command)
 
-	command.Args = cobra.ExactArgs(1)
 	command.RunE = func(command *cobra.Command, args []string) error {
 		ctx, cancel := context.WithTimeout(command.Context(), *timeout)
 		defer cancel()
@@ -58,13 +60,14 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 		}
 
 		e := &etcdbackup.Etcd{Client: c, Out: streams.Out, Flags: targetFlags(command), Kubectl: givenFlags(command, "kubeconfig", "context")}
+		e.Unattended = !printers.IsTerminal(streams.In)
 		e.Folder, e.ForTarget = command.Flag("dir").Value.String(), forTarget(command)
 
 		if e.Cluster, e.ControlPlane, err = input.FindControlPlane(ctx, c, namespace, *name); err != nil {
 			return err
 		}
 
-		return run(e, ctx, args[0])
+		return run(e, ctx, strings.Join(args, ""))
 	}
 
 	return command

@@ -5,12 +5,15 @@ package cli
 import (
 	"context"
 	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	. "github.com/onsi/gomega"
@@ -25,6 +28,7 @@ import (
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -466,4 +470,37 @@ func TestEtcdRestoreKeepsAnUnreachableWorkerThatTheUserHasMarked(t *testing.T) {
 
 	r.Expect(r.run()).To(MatchError(ContainSubstring("has not finished")))
 	r.Expect(r.output.String()).To(And(ContainSubstring("TalosHost marked still runs"), Not(ContainSubstring("TalosHost foreign"))))
+}
+
+func TestEtcdRestoreEndsWithItsCommandOnceTheManagementClusterStops(t *testing.T) {
+	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
+
+	synctest.Test(t, func(t *testing.T) {
+		r := newRestoreTest(t, bundle)
+		r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+			tcp.Status.Plan.Reason = controlplanev1.PlanWaitingForRestoreReason
+		})
+
+		content, err := os.ReadFile(r.file)
+		r.Expect(err).NotTo(HaveOccurred())
+		r.edit(func(tcp *controlplanev1.TalosControlPlane) {
+			tcp.Annotations[controlplanev1.EtcdRestoreAnnotation] = fmt.Sprintf("%x", sha256.Sum256(content))
+			tcp.Annotations[controlplanev1.EtcdLostAnnotation] = "old"
+		})
+
+		stops := time.Now().Add(time.Minute)
+		stopping := interceptor.NewClient(r.client.(client.WithWatch), interceptor.Funcs{
+			Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
+				if time.Now().After(stops) {
+					return syscall.ECONNREFUSED
+				}
+
+				return c.Get(ctx, key, object)
+			},
+		})
+
+		e := &etcdbackup.Etcd{Client: stopping, Cluster: r.cluster, ControlPlane: r.controlPlane(), Out: &r.output, Folder: "lab", Flags: "--dir lab", Unattended: true}
+		r.Expect(e.Restore(t.Context(), r.file, etcdbackup.RestoreOptions{Confirm: "c-1"})).To(MatchError(
+			MatchRegexp("up lab --watch --yes.*continue with: clusterctl-ichor etcd restore .* --dir lab --confirm=c-1$")))
+	})
 }

@@ -58,6 +58,11 @@ var remedyCommands = []remedyCommand{
 		run: (*remedy.Cluster).Replace,
 	},
 	{
+		use: "erase HOST", short: "Erase a former etcd member when it next responds, instead of shutting it down", args: cobra.ExactArgs(1), asks: true,
+		warning: "The reset wipes its config, etcd's data, /var and the disks in spec.release.wipeDisks of its TalosHost.",
+		run:     (*remedy.Cluster).Erase,
+	},
+	{
 		use: "rotate-ca", short: "Rotate the CA of the Talos API, or of Kubernetes", args: cobra.NoArgs, asks: true,
 		warning: "A rotation cannot be canceled once it has started.",
 		bind:    bindRotation,
@@ -68,7 +73,9 @@ var remedyCommands = []remedyCommand{
 func bindAcceptDisks(command *cobra.Command) (run, cancel remedy.Request) {
 	erase := command.Flags().StringSlice("erase", nil, "instead, let a config change erase the volumes with these UUIDs, so that they can move; the plan names them")
 
-	return func(c *remedy.Cluster, ctx context.Context, host string) (string, error) { return c.AcceptDisks(ctx, host, *erase) }, nil
+	return func(c *remedy.Cluster, ctx context.Context, host string) (string, error) {
+		return c.AcceptDisks(ctx, host, *erase)
+	}, nil
 }
 
 func bindRotation(command *cobra.Command) (run, cancel remedy.Request) {

@@ -61,3 +61,15 @@ const (
 	// RotatedAnnotation is the last value of RotateAnnotation that was handled.
 	RotatedAnnotation = "controlplane.ichor.maesh.dev/rotated"
 )
+
+// FormerMembersAnnotation on the TalosControlPlane lists the nodes that may still have etcd data although their Machine is gone, as JSON.
+// Ichor shuts such a node down when it responds. Do not edit it.
+const FormerMembersAnnotation = "controlplane.ichor.maesh.dev/former-members"
+
+// EraseFormerMembersAnnotation on the TalosControlPlane names the Machines of former etcd members, separated by commas, whose nodes Ichor
+// may erase instead of shutting them down. The controller removes each name once the node is wiped.
+const EraseFormerMembersAnnotation = "controlplane.ichor.maesh.dev/erase-former-members"
+
+// SecondClusterAnnotation on the TalosControlPlane says what serves the data from before an etcd restore, while something does.
+// Do not edit it.
+const SecondClusterAnnotation = "controlplane.ichor.maesh.dev/second-cluster"

@@ -78,7 +78,7 @@ type NodeOperationsSpec struct {
 	RebootMode RebootMode `json:"rebootMode,omitempty"`
 
 	// allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
-	// with its sole replicas. It never covers two-member etcd or a deletion. Defaults to false.
+	// with its sole replicas. It also permits defragmenting an etcd that needs every member. It never covers the reboot of two-member etcd, or a deletion. Defaults to false.
 	// +optional
 	AllowDowntime *bool `json:"allowDowntime,omitempty"`
 
@@ -119,7 +119,24 @@ type NodeOperationsSpec struct {
 	// etcdSnapshot configures an etcd snapshot before control-plane upgrades. Disabled by default.
 	// +optional
 	EtcdSnapshot EtcdSnapshotSpec `json:"etcdSnapshot,omitempty,omitzero"`
+
+	// etcdDefragmentation is Automatic (default), which defragments etcd's members when their databases near the quota or have reached it,
+	// or Off.
+	// +optional
+	EtcdDefragmentation EtcdDefragmentation `json:"etcdDefragmentation,omitempty"`
 }
+
+// EtcdDefragmentation specifies whether Ichor defragments etcd.
+// +kubebuilder:validation:Enum=Automatic;Off
+type EtcdDefragmentation string
+
+const (
+	// AutomaticDefragmentation frees the unused space of a database that is nearly full.
+	AutomaticDefragmentation EtcdDefragmentation = "Automatic"
+
+	// DefragmentationOff leaves that to the user.
+	DefragmentationOff EtcdDefragmentation = "Off"
+)
 
 // NodeOperationsMode specifies whether node operations are carried out.
 // +kubebuilder:validation:Enum=Automatic;PlanOnly

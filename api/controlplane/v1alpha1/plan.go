@@ -132,6 +132,12 @@ const (
 	// PlanEtcdAlarmReason means etcd has an alarm.
 	PlanEtcdAlarmReason = "EtcdAlarm"
 
+	// PlanDefragmentingReason means an etcd member is being defragmented, or the alarm of a database that was full is being ended.
+	PlanDefragmentingReason = "Defragmenting"
+
+	// PlanSecondClusterReason means the endpoint or a former etcd member serves other data than the members.
+	PlanSecondClusterReason = "SecondCluster"
+
 	// PlanEtcdUnaccountedReason means an etcd member may belong to a Machine that has not reported its member ID.
 	PlanEtcdUnaccountedReason = "EtcdMemberUnaccounted"
 

@@ -97,6 +97,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	recordEvacuations(seen.key, seen.deleted)
 
+	if seen.secondCluster && cluster.DeletionTimestamp.IsZero() {
+		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
+	}
+
 	err = r.syncHooks(ctx, seen)
 	if cluster.DeletionTimestamp.IsZero() {
 		err = errors.Join(err, r.reportUnchecked(ctx, seen), r.ensureDrainRule(ctx, seen), r.evacuate(ctx, seen), r.recoverStorage(ctx, seen))

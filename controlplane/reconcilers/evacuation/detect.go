@@ -26,7 +26,7 @@ func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *contro
 
 	// A cluster that has never served its API has no data.
 	if _, err := r.ClusterCache.GetUncachedClient(ctx, seen.key); err != nil && !seen.initialized {
-		return false, nil //nolint:nilerr // That is expected.
+		return false, nil
 	}
 
 	deletionWaits := slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return onStandby(&m) && !m.DeletionTimestamp.IsZero() })

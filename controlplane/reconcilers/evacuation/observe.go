@@ -51,6 +51,9 @@ type observation struct {
 	// awaitsRebuilds is true while a reboot or deletion may depend on the rebuild of a degraded volume.
 	awaitsRebuilds bool
 
+	// secondCluster is true while what is read about the storage may be from before an etcd restore.
+	secondCluster bool
+
 	// initialized is true if the control plane was ever initialized.
 	initialized bool
 }
@@ -73,6 +76,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 
 	seen := &observation{cluster: cluster, key: client.ObjectKeyFromObject(cluster), storages: storages, memo: r.memoOf(cluster)}
 	seen.initialized = everInitialized(cluster, tcp)
+	seen.secondCluster = tcp.Annotations[controlplanev1.SecondClusterAnnotation] != ""
 	seen.enforced = checks.Enforced(tcp).OfDeletions()
 	hasData := false
 

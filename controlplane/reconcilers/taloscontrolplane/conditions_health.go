@@ -139,6 +139,8 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 	switch {
 	case seen.snapshot.ControlPlane.Deleting:
 		return falseCondition(condition, controlplanev1.NotAvailableReason, "The control plane is being deleted")
+	case seen.snapshot.ControlPlane.SecondCluster != "":
+		return falseCondition(condition, controlplanev1.PlanSecondClusterReason, seen.snapshot.ControlPlane.SecondCluster)
 	case !seen.initialized():
 		return falseCondition(condition, controlplanev1.NotAvailableReason, "The Kubernetes API server has not responded yet")
 	case seen.secretsErr != nil:

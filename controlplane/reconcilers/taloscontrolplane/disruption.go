@@ -29,7 +29,7 @@ func (r observer) observeLease(ctx context.Context, seen *observation) (err erro
 
 	for i, m := range seen.machines {
 		switch entry, held := seen.lease.Entries[m.object.Name]; {
-		case !held:
+		case !held, entry.Operation == disruption.Defragmentation:
 		case entry.Operation != disruption.Deletion:
 			seen.snapshot.Machines[i].Operation = entry.Operation
 		case m.hasStorageHook() && !m.object.DeletionTimestamp.IsZero():
@@ -78,9 +78,13 @@ func (r actor) acquireLease(ctx context.Context, seen *observation, action contr
 	})
 }
 
-// releaseUnusedEntry releases a Deletion entry whose Machine was not deleted after all.
+// releaseUnusedEntry releases the entry of a defragmentation, and a Deletion entry whose Machine was not deleted after all.
 func (r maintainer) releaseUnusedEntry(ctx context.Context, seen *observation) error {
 	for _, m := range seen.machines {
+		if seen.lease != nil && seen.lease.Entries[m.object.Name].Operation == disruption.Defragmentation {
+			return seen.lease.Release(ctx, r.Client, m.object.Name)
+		}
+
 		if seen.lease == nil || seen.lease.Entries[m.object.Name].Operation != disruption.Deletion || !m.object.DeletionTimestamp.IsZero() {
 			continue
 		}

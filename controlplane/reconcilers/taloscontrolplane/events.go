@@ -73,6 +73,10 @@ func eventSubject(action controlplane.Action) (machine string, news bool) {
 		return action.Machine, true
 	case controlplane.RemoveEtcdMember:
 		return action.Machine, true
+	case controlplane.Defragment:
+		return action.Machine, true
+	case controlplane.DisarmAlarms:
+		return action.Machine, true
 	case controlplane.ShutDownNode:
 		return action.Machine, true
 	case controlplane.ReleaseHook:

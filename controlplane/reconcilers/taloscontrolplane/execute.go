@@ -20,6 +20,12 @@ import (
 // execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig, which
 // is needed to detect the first API server.
 func (r actor) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
+	if seen.snapshot.ControlPlane.HeldForRestore {
+		if err := r.recordFormerMembers(ctx, seen, func(*controlplane.Machine) bool { return true }); err != nil {
+			return err
+		}
+	}
+
 	if !acts(decision.Action) {
 		return r.maintainer().settle(ctx, seen)
 	}
@@ -55,7 +61,8 @@ func (r actor) execute(ctx context.Context, seen *observation, decision controlp
 // waits only for its pause.
 func (r actor) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
 	switch any(action).(type) {
-	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode:
+	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode,
+		controlplane.Defragment:
 		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && holding.Lost(ctx, r.Client, r.ClusterCache, seen.cluster)
 	default:
 		return false
@@ -112,7 +119,11 @@ func (r actor) act(ctx context.Context, seen *observation, decision controlplane
 	case controlplane.LeaveEtcd:
 		return r.leaveEtcd(ctx, seen, action)
 	case controlplane.RemoveEtcdMember:
-		return seen.nodes.RemoveEtcdMember(ctx, action.Through, action.Member, seen.checked)
+		return r.removeEtcdMember(ctx, seen, action)
+	case controlplane.Defragment:
+		return r.defragment(ctx, seen, action.Machine)
+	case controlplane.DisarmAlarms:
+		return seen.nodes.DisarmAlarms(ctx, action.Machine, seen.checked)
 	case controlplane.ShutDownNode:
 		return r.shutDownNode(ctx, seen, action.Machine)
 	case controlplane.ReleaseHook:

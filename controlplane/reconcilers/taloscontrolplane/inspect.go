@@ -31,6 +31,9 @@ type nodes interface {
 	ForwardLeadership(ctx context.Context, machine string, from etcd.MemberID) (string, error)
 	LeaveEtcd(ctx context.Context, machine string, member etcd.MemberID, checked time.Time) error
 	RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID, checked time.Time) error
+	EtcdQuota(ctx context.Context, machine string) (int64, error)
+	Defragment(ctx context.Context, machine string, checked time.Time) error
+	DisarmAlarms(ctx context.Context, machine string, checked time.Time) error
 	ShutDown(ctx context.Context, machine string, checked time.Time) error
 	ResetUnjoined(ctx context.Context, machine string, disks []string, checked time.Time) error
 }
@@ -51,6 +54,7 @@ func (r observer) inspect(ctx context.Context, seen *observation, now bool) {
 		}
 	}
 
+	recordDatabases(seen.plane.cluster, seen.snapshot.Machines)
 	seen.plane.trackOrphans(controlplane.Orphans(seen.snapshot), seen.snapshot.Now)
 	seen.snapshot.Orphans = seen.plane.orphans
 
@@ -104,6 +108,8 @@ func (r observer) observeNodes(ctx context.Context, seen *observation) {
 		if !there {
 			node.Err = fmt.Errorf("machine %s: not probed", m.object.Name)
 		}
+
+		node.Etcd.Database.Quota = quotaOf(ctx, seen.nodes, node, seen.plane.views[m.object.UID].node)
 
 		next := view{node: node, of: probeKey(&seen.snapshot.Machines[i]), at: seen.snapshot.Now, lastResponse: seen.snapshot.Now}
 
@@ -352,9 +358,10 @@ func (r observer) startingNodeChanged(ctx context.Context, seen *observation) bo
 	return false
 }
 
-// sameObservation compares two observations, ignoring etcd's applied index.
+// sameObservation compares two observations, ignoring etcd's applied index and sizes.
 func sameObservation(one, other talos.Node) bool {
 	one.Etcd.Applied, other.Etcd.Applied = 0, 0
+	one.Etcd.Database, other.Etcd.Database = etcd.Database{}, etcd.Database{}
 
 	return reflect.DeepEqual(one, other)
 }

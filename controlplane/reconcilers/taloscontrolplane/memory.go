@@ -52,6 +52,9 @@ type plane struct {
 	// shutdowns holds the time of each Machine's first Shutdown call.
 	shutdowns map[types.UID]time.Time
 
+	// defragmentFailed holds the time of each Machine's last Defragment call that has failed.
+	defragmentFailed map[types.UID]time.Time
+
 	// applied holds a digest of the last apply and its result, by Machine UID and kind, to skip no-op applies.
 	applied map[types.UID]map[schema.GroupKind]string
 
@@ -87,7 +90,7 @@ func (m *memory) of(key types.NamespacedName, uid types.UID) *plane {
 	p := &plane{
 		uid: uid, views: map[types.UID]view{}, orphans: map[etcd.MemberID]time.Time{},
 		leaveFailed: map[types.UID]bool{}, forwards: map[types.UID]int{}, bootstraps: map[types.UID]time.Time{},
-		shutdowns: map[types.UID]time.Time{}, applied: map[types.UID]map[schema.GroupKind]string{},
+		shutdowns: map[types.UID]time.Time{}, applied: map[types.UID]map[schema.GroupKind]string{}, defragmentFailed: map[types.UID]time.Time{},
 	}
 	m.planes[key] = p
 
@@ -116,6 +119,7 @@ func (p *plane) retainMachines(there map[types.UID]bool) {
 	forgetOthers(p.forwards, there)
 	forgetOthers(p.bootstraps, there)
 	forgetOthers(p.shutdowns, there)
+	forgetOthers(p.defragmentFailed, there)
 	forgetOthers(p.applied, there)
 }
 
@@ -163,5 +167,6 @@ func (p *plane) trackOrphans(orphans []etcd.MemberID, now time.Time) {
 func (r *Reconciler) forget(key types.NamespacedName) {
 	if cluster := r.memory.forget(key); cluster.Name != "" {
 		r.Talos.Forget(cluster)
+		forgetDatabases(cluster)
 	}
 }

@@ -50,6 +50,8 @@ func (r observer) observeNodeOperations(ctx context.Context, seen *observation) 
 		}
 	}
 
+	seen.snapshot.ControlPlane.OutsideWindow = schedule.CheckWindows(seen.controlPlane.Spec.NodeOperations.Windows, seen.snapshot.Now).Blocks()
+
 	// The bootstrap provider reports invalid settings.
 	config, configErr := talos.ClusterConfig(ctx, r.Client, seen.cluster)
 	seen.snapshot.ControlPlane.JoinProblem = cmp.Or(joinProblem(seen, config), r.removedAPIsProblem(ctx, seen))

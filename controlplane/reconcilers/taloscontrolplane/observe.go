@@ -315,6 +315,8 @@ func (o *observation) controlPlaneOf() controlplane.ControlPlane {
 		Adopted:         metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.AdoptedAnnotation),
 		Restoring:       metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation),
 		HeldForRestore:  controlplane.IsRestoreHold(tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]),
+		SecondCluster:   tcp.Annotations[controlplanev1.SecondClusterAnnotation],
+		Activated:       tcp.NodeOperationsEnabled(),
 	}
 
 	if o.cluster != nil {
@@ -367,6 +369,7 @@ func (o *observation) readMachines() {
 		out.LeaveFailed = o.plane.leaveFailed[m.object.UID]
 		out.BootstrapCalled = o.plane.bootstraps[m.object.UID]
 		out.ShutdownCalled = o.plane.shutdowns[m.object.UID]
+		out.DefragmentFailed = o.plane.defragmentFailed[m.object.UID]
 		out.ForwardFailed = o.plane.forwards[m.object.UID] >= maxForwards
 		o.snapshot.Machines = append(o.snapshot.Machines, out)
 	}

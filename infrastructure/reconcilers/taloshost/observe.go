@@ -20,6 +20,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/index"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/former"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
@@ -78,10 +79,13 @@ func (s *scope) observeClaimant(ctx context.Context, reader client.Reader) error
 	return s.observeControlPlane(ctx)
 }
 
-// observeControlPlane notices the deletion of a whole control plane, which removes no etcd member.
+// observeControlPlane notices the deletion of a whole control plane, which removes no etcd member, and whether it watches a retained host.
 func (s *scope) observeControlPlane(ctx context.Context) error {
 	ref := s.cluster.Spec.ControlPlaneRef
-	if s.Claimant.Machine != hosts.Deleting || !util.IsControlPlaneMachine(s.machine) || ref.APIGroup != controlplanev1.GroupVersion.Group {
+	leaves := s.Claimant.Machine == hosts.Deleting && util.IsControlPlaneMachine(s.machine)
+	retained := s.Record.Phase == infrastructurev1.HostRetained
+
+	if !leaves && !retained || ref.APIGroup != controlplanev1.GroupVersion.Group {
 		return nil
 	}
 
@@ -92,7 +96,9 @@ func (s *scope) observeControlPlane(ctx context.Context) error {
 		return err
 	}
 
-	s.Claimant.Teardown = s.Claimant.Teardown || presenceOf(controlPlane) != hosts.Present
+	members, _ := former.Read(controlPlane.Annotations) // its reconciler reports an invalid list
+	_, s.Claimant.FormerMember = members.Named(s.Record.Claim.MachineName)
+	s.Claimant.Teardown = s.Claimant.Teardown || leaves && presenceOf(controlPlane) != hosts.Present
 
 	return nil
 }

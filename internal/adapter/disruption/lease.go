@@ -21,6 +21,9 @@ const Label = "controlplane.ichor.maesh.dev/node-operations"
 // Deletion is the operation ID of a Machine's deletion. Evacuation and the removal of the etcd member share one entry.
 const Deletion = "delete"
 
+// Defragmentation is the operation ID of a Machine while its etcd member is defragmented.
+const Defragmentation = "defragment"
+
 // Entry permits the disruption of one Machine.
 type Entry struct {
 	// Operation is the ID of an in-place operation, or Deletion.

@@ -76,6 +76,7 @@ func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 
 	view.Self, view.Leader = etcd.MemberID(own.GetMemberId()), etcd.MemberID(own.GetLeader())
 	view.Applied, view.Errors, view.Data = own.GetRaftAppliedIndex(), own.GetErrors(), etcd.DataPresent
+	view.Database = etcd.Database{Size: own.GetDbSize(), InUse: own.GetDbSizeInUse()}
 	node.Learner, node.EtcdServer, node.EtcdStorage = own.GetIsLearner(), own.GetProtocolVersion(), own.GetStorageVersion()
 
 	// A learner cannot list members, which is not a failure.

@@ -93,6 +93,22 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 	})
 }
 
+// StopFormerMember shuts down a node that has etcd data, without a drain. With erase, it resets the node instead, unless that is a container.
+func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool, disks []string, checked time.Time) error {
+	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
+		switch {
+		case s.facts.goingDown():
+			return &nodeError{ErrTooSoon, "its node is already going down"} // a shutdown would interrupt a reset
+		case hosts.Node{Platform: s.facts.platform}.InContainer():
+			return s.stopContainer(ctx)
+		case erase:
+			return s.reset(ctx, disks, checked)
+		default:
+			return send(ctx, s, operationTimeout, s.conn.machine.Shutdown, &machineapi.ShutdownRequest{Force: true})
+		}
+	})
+}
+
 // StopContainer stops a node in container mode that is already drained and out of etcd. The call is made only during the given boot.
 func (n *Nodes) StopContainer(ctx context.Context, machine, bootID string) error {
 	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.stopContainer(ctx) })

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -45,6 +46,10 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 		return "", 0
 	}
 
+	if metav1.HasAnnotation(r.controlPlane.ObjectMeta, controlplanev1.SecondClusterAnnotation) {
+		return "the volumes cannot be checked while a second cluster serves", 0
+	}
+
 	r.identity.NodeName = cmp.Or(nodeName, r.identity.NodeName)
 	state := workload.ReadStorage(ctx, cached, client.ObjectKeyFromObject(cluster))
 
@@ -56,6 +61,15 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 	obstacle = r.obstacle(state, workload.ConnectStorage(ctx, cached, client.ObjectKeyFromObject(cluster)))
 
 	return obstacle, expiry.Age(read, time.Now())
+}
+
+// ObstacleOfNode is Obstacle for a node whose Machine is gone. Nothing shows that it had no data, so volumes that cannot be read hold it.
+func ObstacleOfNode(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, nodeName string) (obstacle string, age time.Duration) {
+	machine := &clusterv1.Machine{}
+	machine.Namespace, machine.Spec.ClusterName, machine.Status.NodeRef.Name = cluster.Namespace, cluster.Name, nodeName
+	machine.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition}}
+
+	return Obstacle(ctx, cached, live, cluster, machine, nodeName)
 }
 
 // reset holds the objects of the management cluster that one reset depends on.

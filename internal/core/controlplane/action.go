@@ -116,6 +116,12 @@ type (
 		Through string
 	}
 
+	// Defragment frees the unused space in the database of a node's etcd member, which serves no request meanwhile.
+	Defragment struct{ Machine string }
+
+	// DisarmAlarms ends etcd's alarms through a node.
+	DisarmAlarms struct{ Machine string }
+
 	// ShutDownNode shuts down a node without draining it, provided that it still has no etcd data.
 	ShutDownNode struct{ Machine string }
 
@@ -149,6 +155,8 @@ func (ClearRemediation) isAction()    {}
 func (ForwardLeadership) isAction()   {}
 func (LeaveEtcd) isAction()           {}
 func (RemoveEtcdMember) isAction()    {}
+func (Defragment) isAction()          {}
+func (DisarmAlarms) isAction()        {}
 func (ShutDownNode) isAction()        {}
 func (ReleaseHook) isAction()         {}
 func (ReleaseHooks) isAction()        {}
@@ -171,7 +179,7 @@ func acts(a Action) bool {
 		return false
 	case AdoptMachine, AddHook, RecordAddress, RecordMember, RecordBootstrap, RecordAdoption, RecordServing, Bootstrap, CreateMachine, DeleteMachine,
 		RecordRemediation, ClearRemediation, ForwardLeadership, LeaveEtcd, RemoveEtcdMember, ShutDownNode, ReleaseHook, ReleaseHooks, DeleteMachines,
-		ReleaseControlPlane:
+		ReleaseControlPlane, Defragment, DisarmAlarms:
 		return true
 	}
 

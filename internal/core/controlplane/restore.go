@@ -38,6 +38,15 @@ func restoreHold(p *planner) *Decision {
 		controlplanev1.EtcdRestoreAnnotation, p.ControlPlane.Name)
 }
 
+// waitForOneCluster holds every action until the other cluster has been silent for a while.
+func waitForOneCluster(p *planner) *Decision {
+	if p.ControlPlane.SecondCluster == "" {
+		return nil
+	}
+
+	return wait(controlplanev1.PlanSecondClusterReason, "%s", p.ControlPlane.SecondCluster)
+}
+
 // explainLostQuorum replaces a wait for the members or their Machines with its cause, if that is the loss of most members.
 func explainLostQuorum(p *planner, d Decision) Decision {
 	symptoms := []string{controlplanev1.PlanMachineUnhealthyReason, controlplanev1.PlanEtcdUnknownReason}
@@ -53,7 +62,7 @@ func explainLostQuorum(p *planner, d Decision) Decision {
 	return *wait(controlplanev1.PlanEtcdQuorumLostReason,
 		"Etcd has lost its quorum, because these Machines are unreachable or have lost their data: %s. Start them again if you can. "+
 			"Otherwise, save the data that is left, and restore it. Begin with %s",
-		prose.Names(lost), prose.Command("etcd", "snapshot", p.Cluster.Name+"-survivor.snapshot", "--cluster", p.Cluster.Name))
+		prose.Names(lost), prose.Command("etcd", "snapshot", "--cluster", p.Cluster.Name))
 }
 
 // membersThatCostQuorum needs a survivor without a leader. The manager's own network could explain any number of unreachable nodes.

@@ -89,6 +89,12 @@ type ControlPlane struct {
 	// HeldForRestore is true while that command deletes the Machines.
 	HeldForRestore bool
 
+	// SecondCluster says what serves other data than the members, or is empty.
+	SecondCluster string
+
+	// Activated is true once node operations are. OutsideWindow is true while all of the cluster's maintenance windows are closed.
+	Activated, OutsideWindow bool
+
 	// ClusterConfigProblem explains that the Cluster has lost its TalosClusterConfig, or is empty.
 	ClusterConfigProblem string
 
@@ -168,6 +174,9 @@ type Machine struct {
 
 	// ShutdownCalled is the time of the first Shutdown call, or zero. It is kept only in memory.
 	ShutdownCalled time.Time
+
+	// DefragmentFailed is the time of the last Defragment call that has failed, or zero. It is kept only in memory.
+	DefragmentFailed time.Time
 
 	// Steady is true if the node is booting or running rather than shutting down.
 	Steady bool

@@ -122,6 +122,9 @@ type View struct {
 
 	// Alarms of the whole cluster, as the node has them.
 	Alarms []Alarm
+
+	// Database is that of the node's own member.
+	Database Database
 }
 
 // Host is a machine on which a member runs, ran or may run.

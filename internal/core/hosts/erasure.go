@@ -98,16 +98,16 @@ func (s Snapshot) erasure() Erasure {
 // resetCommand returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
 // address, the default nodes of the user's talosconfig. Talos accepts no link, so such a disk is left to wipeCommand.
 func (s Snapshot) resetCommand() string {
-	command := fmt.Sprintf("talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL%[2]s",
-		s.Spec.Address, s.Record.Erasure.Separate)
+	words := []string{fmt.Sprintf("talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL%[2]s",
+		s.Spec.Address, s.Record.Erasure.Separate)}
 
 	for _, name := range s.Spec.Release.WipeDisks {
 		if !strings.HasPrefix(name, "/dev/disk/") {
-			command += " --user-disks-to-wipe " + prose.ShellWord(name)
+			words = append(words, "--user-disks-to-wipe", prose.ShellWord(name))
 		}
 	}
 
-	return command
+	return strings.Join(words, " ")
 }
 
 // leftovers are what a reset should have erased, and has not.

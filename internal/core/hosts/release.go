@@ -8,6 +8,7 @@ import (
 	"time"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // release handles a host that may be a node, and whose TalosHostMachine is being deleted or is gone.
@@ -169,6 +170,11 @@ func (s Snapshot) retainedBecause(why string) Status {
 	if s.Record.Container {
 		return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, delete the container and "+
 			"its volumes, and create it again with address %s", why, s.Spec.Address)
+	}
+
+	if s.Claimant.FormerMember {
+		return s.status(infrastructurev1.RetainedReason, "may still hold secrets and etcd's data, because %s. Ichor shuts it down whenever it responds. "+
+			"To reuse it, run %s, and then switch it on", why, prose.Command("erase", s.Name, "--cluster", s.Record.Claim.ClusterName))
 	}
 
 	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, save what you need, "+

@@ -66,6 +66,9 @@ type Claimant struct {
 	// Teardown is true if the Cluster, or the control plane of a control-plane Machine, is being deleted or is gone. Nothing is then
 	// evacuated, and the host may hold the only copy of the data.
 	Teardown bool
+
+	// FormerMember is true if the control plane shuts the host down whenever it responds. It is read only for a retained host.
+	FormerMember bool
 }
 
 // Presence is the state of an object.

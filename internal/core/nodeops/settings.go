@@ -141,6 +141,8 @@ func holdOf(tcp *controlplanev1.TalosControlPlane, pool controlplanev1.NodeOpera
 		return Blocked(controlplanev1.PlanOnlyReason, "pool %s has strategy Replace; roll its MachineDeployment", pool.Name)
 	case controlPlane && tcp.Spec.Rollout.Strategy.Type == controlplanev1.OnDeleteRollout:
 		return Blocked(controlplanev1.PlanOnlyReason, "spec.rollout.strategy.type is OnDelete; delete the Machine to replace it")
+	case tcp.Annotations[controlplanev1.SecondClusterAnnotation] != "":
+		return Blocked(controlplanev1.PlanSecondClusterReason, "a second cluster serves; see the condition Available of the TalosControlPlane")
 	case locked:
 		return Blocked(controlplanev1.MachineLockedReason, "the Machine is locked; remove its label %s", controlplanev1.LockLabel)
 	case paused:

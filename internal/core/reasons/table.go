@@ -108,6 +108,8 @@ var table = map[string]Row{
 	controlplanev1.PlanEtcdQuorumAtRiskReason:         {Class: Wait},
 	controlplanev1.PlanEtcdQuorumLostReason:           {Class: NeedsUser},
 	controlplanev1.PlanEtcdLastMemberReason:           {Class: Wait},
+	controlplanev1.PlanDefragmentingReason:            {Class: Progress},
+	controlplanev1.PlanSecondClusterReason:            {Class: NeedsUser},
 	controlplanev1.PlanEtcdAlarmReason:                {Class: NeedsUser},
 
 	// Node operations.

@@ -34,6 +34,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "TakeOverAnnotation", "Cluster"},
 	{"bootstrap", "ClusterConfigAnnotation", "Cluster"},
 	{"controlplane", "EtcdLostAnnotation", "TalosControlPlane"},
+	{"controlplane", "EraseFormerMembersAnnotation", "TalosControlPlane"},
 	{"controlplane", "ServedElsewhereAnnotation", "TalosControlPlane"},
 	{"controlplane", "InPlaceUpdatesLabel", "Namespace, as a label"},
 	{"controlplane", "LockLabel", "Machine, as a label"},

@@ -106,8 +106,8 @@ func TestPrintedCommandsRestoreTheSurvivorOfALostQuorum(t *testing.T) {
 		s.Expect(commands).NotTo(BeEmpty(), message)
 
 		words := strings.Fields(commands[len(commands)-1][1])
-		if !filepath.IsAbs(words[2]) {
-			words[2] = filepath.Join(directory, words[2])
+		if words[1] == "snapshot" { // The default file is in the working directory, which all tests share.
+			words = append(words, filepath.Join(directory, "snapshot"))
 		}
 
 		output, got := s.Ichor(words...)

@@ -48,6 +48,7 @@ type etcdMember interface {
 	status(ctx context.Context) (*machine.EtcdMemberStatus, error)
 	alarms(ctx context.Context) ([]*machine.EtcdMemberAlarm, error)
 	disarm(ctx context.Context) ([]*machine.EtcdMemberAlarm, error)
+	defragment(ctx context.Context) error
 	// forfeit moves leadership away from this member and returns the name of the new leader; empty if this member does
 	// not lead.
 	forfeit(ctx context.Context) (string, error)

@@ -38,6 +38,8 @@ type modelMember struct {
 	started  bool
 	up       bool
 	caughtUp bool
+	// size and inUse are those of its database, once a test has filled it.
+	size, inUse int64
 }
 
 // learnerLimit is how many learners an etcd cluster allows at a time by default.

@@ -3,6 +3,7 @@
 package talossim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -285,7 +286,7 @@ func (e *modelEtcd) healthy(_ context.Context, member *machine.EtcdMember) error
 func (e *modelEtcd) status(context.Context) (status *machine.EtcdMemberStatus, err error) {
 	err = e.at(func(c *etcdCluster, m *modelMember) error {
 		status = &machine.EtcdMemberStatus{
-			MemberId: m.id, DbSize: modelDBSize, DbSizeInUse: modelDBSize, Leader: c.leader, IsLearner: m.learner,
+			MemberId: m.id, DbSize: cmp.Or(m.size, modelDBSize), DbSizeInUse: cmp.Or(m.inUse, modelDBSize), Leader: c.leader, IsLearner: m.learner,
 			RaftIndex: c.index, RaftAppliedIndex: c.index, RaftTerm: c.term,
 		}
 		if c.leader == 0 {
@@ -344,6 +345,9 @@ func (e *modelEtcd) leave(context.Context) error {
 // raise sets an alarm on this member.
 func (e *modelEtcd) raise(_ context.Context, alarm machine.EtcdMemberAlarm_AlarmType) error {
 	return e.at(func(c *etcdCluster, m *modelMember) error {
+		if alarm == machine.EtcdMemberAlarm_NOSPACE && m.size == 0 {
+			m.size, m.inUse = defaultQuota, defaultQuota
+		}
 		raised := func(a *machine.EtcdMemberAlarm) bool { return a.GetMemberId() == m.id && a.GetAlarm() == alarm }
 		if !slices.ContainsFunc(c.alarms, raised) {
 			c.alarms = append(c.alarms, &machine.EtcdMemberAlarm{MemberId: m.id, Alarm: alarm})

@@ -14,7 +14,7 @@ func mayCall(method string, roles role.Set) bool {
 	switch method {
 	case "ApplyConfiguration", "StorageService/BlockDeviceWipe": // The method itself limits readers to maintenance mode.
 		allowed = append(allowed, role.Reader)
-	case "Reboot", "Shutdown", "ServiceRestart", "ImagePull", "ImageService/Pull", "EtcdAlarmDisarm":
+	case "Reboot", "Shutdown", "ServiceRestart", "ImagePull", "ImageService/Pull", "EtcdAlarmDisarm", "EtcdDefragment":
 		allowed = append(allowed, role.Operator)
 	case "Version", "ServiceList", "ImageList", "List", "Logs", "Containers", "TimeService/TimeCheck",
 		"State/Get", "State/List", "State/Watch": // accessRule further restricts access by kind.

@@ -66,7 +66,7 @@ func TestControlPlaneRecoversFromAnOutageAndAnEtcdAlarm(t *testing.T) {
 
 		bubble.Must(p.Node("cp1").RaiseEtcdAlarm(machineapi.EtcdMemberAlarm_NOSPACE))
 		p.Shows(bubble.ClusterName, controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse, "NOSPACE")
-		p.Plans(unhealthy, "NOSPACE")
+		p.Plans(controlplanev1.PlanEtcdAlarmReason, "NOSPACE", "quota-backend-bytes")
 		p.Talosctl("cp1", func(api machineapi.MachineServiceClient) error {
 			_, err := api.EtcdAlarmDisarm(p.Ctx, &emptypb.Empty{})
 

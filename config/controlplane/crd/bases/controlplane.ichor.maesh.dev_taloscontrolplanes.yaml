@@ -332,7 +332,7 @@ spec:
                   allowDowntime:
                     description: |-
                       allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
-                      with its sole replicas. It never covers two-member etcd or a deletion. Defaults to false.
+                      with its sole replicas. It also permits defragmenting an etcd that needs every member. It never covers the reboot of two-member etcd, or a deletion. Defaults to false.
                     type: boolean
                   canaryPod:
                     description: canaryPod configures the pod that tests the first
@@ -458,6 +458,14 @@ spec:
                         minimum: 0
                         type: integer
                     type: object
+                  etcdDefragmentation:
+                    description: |-
+                      etcdDefragmentation is Automatic (default), which defragments etcd's members when their databases near the quota or have reached it,
+                      or Off.
+                    enum:
+                    - Automatic
+                    - "Off"
+                    type: string
                   etcdSnapshot:
                     description: etcdSnapshot configures an etcd snapshot before control-plane
                       upgrades. Disabled by default.

@@ -190,7 +190,7 @@ func (o *operation) readState(ctx context.Context, reader client.Reader) (err er
 	}
 
 	o.facts.Granted = o.lease.Entries[o.machine.Name].Operation
-	if o.facts.Granted == disruption.Deletion { // this lease entry permits the Machine's deletion, and no operation
+	if o.facts.Granted == disruption.Deletion || o.facts.Granted == disruption.Defragmentation { // other controllers use these entries
 		o.facts.Granted = ""
 	}
 

@@ -3,6 +3,7 @@
 package etcdbackup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -41,6 +43,9 @@ type Etcd struct {
 	Folder    string
 	ForTarget func(message string) string
 
+	// Unattended is true without a terminal, at which a printed command could ask.
+	Unattended bool
+
 	lastMessage string
 }
 
@@ -60,8 +65,10 @@ func (e *Etcd) forTarget(message string) string {
 	return e.ForTarget(message)
 }
 
-// Snapshot saves a verified snapshot to a new file.
+// Snapshot saves a verified snapshot to a new file, whose name may be empty.
 func (e *Etcd) Snapshot(ctx context.Context, file string) error {
+	file = cmp.Or(file, e.Cluster.Name+time.Now().UTC().Format("-20060102T150405Z")+".snapshot")
+
 	if _, err := os.Lstat(file); err == nil {
 		return fmt.Errorf("%s already exists; choose another file", file)
 	}
@@ -93,6 +100,16 @@ func (e *Etcd) Snapshot(ctx context.Context, file string) error {
 
 func save(ctx context.Context, file string, content io.Reader) error {
 	return snapshot.Directory{Root: filepath.Dir(file), Path: "."}.Put(ctx, filepath.Base(file), content)
+}
+
+// upCommand returns the command line that runs the controllers of a folder. The restore installs hosts, about which that asks.
+func (e *Etcd) upCommand() string {
+	command := "clusterctl-ichor up " + prose.ShellWord(e.Folder) + " --watch"
+	if e.Unattended {
+		command += " --yes"
+	}
+
+	return command
 }
 
 // restoreCommand returns the command line that restores a file.

@@ -15,7 +15,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/apimachinery/pkg/util/wait"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -25,6 +27,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/console"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/former"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -106,7 +109,21 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 
 	r.report("Restored etcd of Cluster %s. Controllers that kept running on the workers may need a restart, because their caches are newer", r.Cluster.Name)
 
+	r.reportFormerMembers()
+
 	return r.reportProtectedWorkers(ctx)
+}
+
+// reportFormerMembers names the hosts that the restore could not wipe. Other providers have deleted their machines.
+func (r *restoration) reportFormerMembers() {
+	members, _ := former.Read(r.ControlPlane.Annotations) // The controller reports an invalid list.
+
+	for _, m := range members {
+		if m.Restore && m.Host != "" {
+			r.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster. "+
+				"To reuse it, run %s, and then switch it on", m, prose.Command("erase", m.Host, "--cluster", r.Cluster.Name))
+		}
+	}
 }
 
 func (r *restoration) adviceIfUnfinished() string {
@@ -221,12 +238,23 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 	return false, nil
 }
 
-// poll repeats a step until it is done. It retries every error except errRestoreChanged.
+// outageLimit is how long the management cluster may be unreachable. up has another port after a restart, so waiting could last for ever.
+const outageLimit = 20 * time.Second
+
+// poll repeats a step until it is done. It retries every error except errRestoreChanged, while the management cluster responds.
 func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFunc) error {
+	responded := time.Now()
+
 	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
 		done, err := step(ctx)
-		if errors.Is(err, errRestoreChanged) {
+
+		switch {
+		case errors.Is(err, errRestoreChanged):
 			return false, err
+		case err == nil, r.managementResponds(ctx):
+			responded = time.Now()
+		case time.Since(responded) > outageLimit:
+			return false, r.outageError()
 		}
 
 		if err != nil {
@@ -235,6 +263,24 @@ func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFu
 
 		return done && err == nil, nil
 	})
+}
+
+func (r *restoration) managementResponds(ctx context.Context) bool {
+	return !utilnet.IsConnectionRefused(r.Client.Get(ctx, client.ObjectKeyFromObject(r.Cluster), &clusterv1.Cluster{}))
+}
+
+func (r *restoration) outageError() error {
+	flags := r.consentFlags()
+	if r.Confirm != "" {
+		flags = append(flags, "--confirm="+r.Confirm)
+	}
+
+	start := "Once it runs again"
+	if r.Folder != "" {
+		start = "Unless it runs again, start it in another terminal with " + r.upCommand() + ". Then"
+	}
+
+	return fmt.Errorf("the management cluster has stopped. %s, continue with: %s", start, r.restoreCommand(r.file.Name(), flags...))
 }
 
 var errRestoreChanged = errors.New("the restore was canceled, or another command has taken it over")

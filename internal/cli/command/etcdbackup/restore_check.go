@@ -135,6 +135,7 @@ func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.M
 		r.Cluster.Name, prose.Names(xslices.Map(machines, withHost)))
 	r.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
 	r.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
+	r.report("A control-plane node that is off now must stay off, because it could form a second cluster with the old data")
 	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")
 
 	return fmt.Errorf("to proceed, run: %s", r.restoreCommand(r.file.Name(), append(r.consentFlags(), "--confirm="+confirmation)...))

@@ -74,7 +74,7 @@ func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string
 	}
 
 	if e.Folder != "" {
-		e.report("A restore needs the controllers. Unless they run, start them in another terminal: clusterctl-ichor up %s --watch", prose.ShellWord(e.Folder))
+		e.report("A restore needs the controllers. Unless they run, start them in another terminal: %s", e.upCommand())
 	}
 
 	e.report("If etcd cannot regain its quorum, run: %s", e.restoreCommand(file))

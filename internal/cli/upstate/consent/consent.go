@@ -129,7 +129,7 @@ func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost,
 	}
 
 	if record, _ := hosts.RecordOf(host); record.WillBeReset(host.Spec.Release.Policy, teardown) {
-		s.addReset(host, record)
+		s.AddReset(host, record)
 	}
 }
 
@@ -164,7 +164,8 @@ func FindHost(all []infrastructurev1.TalosHost, name string) *infrastructurev1.T
 	return nil
 }
 
-func (s Set) addReset(host *infrastructurev1.TalosHost, record hosts.Record) {
+// AddReset adds the reset of a host, with each disk that it wipes.
+func (s Set) AddReset(host *infrastructurev1.TalosHost, record hosts.Record) {
 	name := fmt.Sprintf("%s (%s): ", host.Name, host.Spec.Address)
 	s.Add(Resets, name+"Talos' state and data on "+cmp.Or(record.Disks.System, "its system disk"))
 

@@ -94,7 +94,7 @@ func (s Set) addCall(before, after *infrastructurev1.TalosHost) {
 	case record.Phase == infrastructurev1.HostProvisioning:
 		s.AddInstall(after, record.Disks, record.Container)
 	default:
-		s.addReset(after, record)
+		s.AddReset(after, record)
 	}
 }
 

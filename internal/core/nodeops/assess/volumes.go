@@ -5,13 +5,10 @@ package assess
 import (
 	"slices"
 
-	"github.com/siderolabs/gen/xslices"
-
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
-	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 func (a *assessor) facts() configchange.Node {
@@ -74,7 +71,7 @@ func (a *assessor) placeVolumes() {
 	}
 
 	if len(placements) > 0 {
-		a.Work.Summary += " (" + prose.InOrder(xslices.Map(placements, volumes.Placement.Brief)) + ")"
+		a.Work.Summary += " (" + volumes.Briefly(placements) + ")"
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
 	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 )
@@ -88,9 +87,12 @@ func IsAttached(path, transport, model string) bool {
 }
 
 func (d Disk) attached() bool {
-	spec, _ := d.Spec.(*blockapi.DiskSpec)
+	spec, described := d.Spec.(interface {
+		GetTransport() string
+		GetModel() string
+	})
 
-	return IsAttached(d.Path, spec.GetTransport(), spec.GetModel())
+	return described && IsAttached(d.Path, spec.GetTransport(), spec.GetModel())
 }
 
 func (d Disk) hasPath(path string) bool { return path == d.Path || slices.Contains(d.Links, path) }

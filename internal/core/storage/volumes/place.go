@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -36,6 +38,11 @@ func (p Placement) String() string {
 
 // Brief names only the disk's path.
 func (p Placement) Brief() string { return prose.JoinNonEmpty(" ", p.Volume, p.outcome, p.Disk.Path) }
+
+// Briefly lists placements in their Brief form.
+func Briefly(placements []Placement) string {
+	return prose.InOrder(xslices.Map(placements, Placement.Brief))
+}
 
 // taking returns the placement of a volume that Talos writes to a disk.
 func taking(volume string, size uint64, d Disk) Placement {

@@ -158,3 +158,22 @@ tests:
       exp_annotations:
         summary: Another manager holds Cluster c, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan.
   - {eval_time: 20m, alertname: IchorClusterHeldElsewhere, exp_alerts: []}
+
+- name: a database stays near its quota, and another is defragmented in time
+  interval: 1m
+  input_series:
+  - series: ichor_etcd_database_size_bytes{namespace="team",cluster="a"}
+    values: 90x30
+  - series: ichor_etcd_database_size_bytes{namespace="team",cluster="b"}
+    values: 90x3 20x26
+  - series: ichor_etcd_database_quota_bytes{namespace="team",cluster="a"}
+    values: 100x30
+  - series: ichor_etcd_database_quota_bytes{namespace="team",cluster="b"}
+    values: 100x30
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: IchorEtcdNearlyFull
+    exp_alerts:
+    - exp_labels: {severity: warning, namespace: team, cluster: a}
+      exp_annotations:
+        summary: The etcd database of Cluster a is near its quota. Check etcdDefragmentation, delete objects, or raise the quota.

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package formermembers watches the nodes that may have etcd data although their Machine is gone. It shuts down or erases one that
+// responds, and reports a second cluster. Package former makes the decisions.
+package formermembers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+	"sigs.k8s.io/cluster-api/util/annotations"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
+	"github.com/maesh-dev/ichor/internal/core/former"
+)
+
+const (
+	// ProbeTimeout is the timeout for the Reconciler's pool. Most former members are off, and each probe of one lasts that long.
+	ProbeTimeout = 5 * time.Second
+
+	// fastInterval finds a member from before a restore before its etcd has a quorum. One that etcd has removed can never get one.
+	fastInterval, slowInterval = 2 * time.Second, 30 * time.Second
+
+	// quiet is how long a second cluster must be silent to count as ended. With two holders, a virtual IP leads to either.
+	quiet = time.Minute
+)
+
+// Reconciler watches the former members of each TalosControlPlane.
+type Reconciler struct {
+	// Client reads from the cache and writes. APIReader reads live, and Metadata reads the versions of Secrets.
+	Client              client.Client
+	APIReader, Metadata client.Reader
+
+	Recorder events.EventRecorder
+	Secrets  *clustersecrets.Keeper
+	Talos    *talos.Pool
+	Clock    clock.PassiveClock
+
+	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to reconcile. Empty selects all.
+	WatchFilter string
+
+	// lastServed holds the time at which a second cluster was last seen, by the key of its TalosControlPlane.
+	lastServed sync.Map
+}
+
+// SetupWithManager adds the reconciler to the manager. Nodes are polled.
+func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
+	return ctrl.NewControllerManagedBy(mgr).Named("formermembers").WithOptions(options).
+		For(&controlplanev1.TalosControlPlane{}, builder.WithPredicates(predicate.AnnotationChangedPredicate{})).
+		Complete(r)
+}
+
+// Reconcile probes the former members once. A failure does not slow the watch down.
+func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	tcp := &controlplanev1.TalosControlPlane{}
+	if err := r.Client.Get(ctx, request.NamespacedName, tcp); client.IgnoreNotFound(err) != nil {
+		return ctrl.Result{}, err
+	}
+
+	members, err := former.Read(tcp.Annotations)
+	reported := metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation)
+
+	if len(members) == 0 && !reported || !tcp.DeletionTimestamp.IsZero() || !watchfilter.Selects(r.WatchFilter, tcp) {
+		r.lastServed.Delete(request.NamespacedName)
+		r.Talos.Forget(request.NamespacedName)
+
+		return ctrl.Result{}, err
+	}
+
+	if err := r.reconcile(ctx, tcp, members); err != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to check the former etcd members; retrying")
+	}
+
+	if reported || slices.ContainsFunc(members, func(m former.Member) bool { return m.Restore }) {
+		return ctrl.Result{RequeueAfter: fastInterval}, nil
+	}
+
+	return ctrl.Result{RequeueAfter: slowInterval}, nil
+}
+
+func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosControlPlane, members former.Members) error {
+	cluster, err := util.GetOwnerCluster(ctx, r.Client, tcp.ObjectMeta)
+	if cluster == nil || annotations.IsPaused(cluster, tcp) {
+		return client.IgnoreNotFound(err)
+	}
+
+	w := &watch{Reconciler: r, cluster: cluster, tcp: tcp}
+	if err := w.connect(ctx, members); err != nil {
+		return err
+	}
+
+	found := w.visitAll(ctx, members)
+	changed := tcp.DeepCopy()
+
+	var (
+		remaining former.Members
+		errs      []error
+		serving   string
+	)
+
+	for i, result := range found {
+		if result.step != former.Forget {
+			remaining = append(remaining, members[i])
+			serving = cmp.Or(serving, result.serving)
+		}
+
+		errs = append(errs, result.err)
+	}
+
+	remaining.Store(&changed.ObjectMeta)
+	r.reportSecondCluster(changed, serving)
+
+	if !maps.Equal(tcp.Annotations, changed.Annotations) {
+		errs = append(errs, r.Client.Patch(ctx, changed, objects.IfUnchanged(tcp)))
+	}
+
+	return errors.Join(errs...)
+}
+
+// reportSecondCluster keeps the first message until nothing has served for a while.
+func (r *Reconciler) reportSecondCluster(tcp *controlplanev1.TalosControlPlane, serving string) {
+	key, now := client.ObjectKeyFromObject(tcp), r.Clock.Now()
+
+	if serving != "" {
+		r.lastServed.Store(key, now)
+	}
+
+	if !metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation) {
+		if serving != "" {
+			metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation, serving)
+			r.Recorder.Eventf(tcp, nil, corev1.EventTypeWarning, controlplanev1.PlanSecondClusterReason, "Watch", "%s", serving)
+		}
+
+		return
+	}
+
+	stored, _ := r.lastServed.LoadOrStore(key, now)
+	if last, _ := stored.(time.Time); now.Sub(last) >= quiet {
+		delete(tcp.Annotations, controlplanev1.SecondClusterAnnotation)
+	}
+}
+
+// machines reads the Cluster's Machines.
+func machines(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	err := reader.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name})
+
+	return list.Items, err
+}

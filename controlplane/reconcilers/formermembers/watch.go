@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package formermembers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/resetguard"
+	"github.com/maesh-dev/ichor/internal/core/former"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// watch is one pass over the former members of a control plane.
+type watch struct {
+	*Reconciler
+
+	cluster  *clusterv1.Cluster
+	tcp      *controlplanev1.TalosControlPlane
+	machines []clusterv1.Machine
+
+	// nodes reaches the former members by the names of their Machines. kubernetesCAs are all that their API servers may have.
+	nodes         *talos.Nodes
+	kubernetesCAs []byte
+}
+
+// visit is the result for one member. serving is the report of a second cluster, or empty.
+type visit struct {
+	step    former.Step
+	serving string
+	err     error
+}
+
+func (w *watch) connect(ctx context.Context, members former.Members) error {
+	secret, err := w.Secrets.Find(ctx, w.cluster)
+	if secret == nil {
+		return cmp.Or(err, errors.New("the secrets bundle does not exist"))
+	}
+
+	bundle, bundleErr := w.Secrets.Read(secret)
+	rotation, rotationErr := secrets.CARotationOf(secret)
+	w.machines, err = machines(ctx, w.Client, w.cluster)
+
+	if err := cmp.Or(bundleErr, rotationErr, err); err != nil {
+		return err
+	}
+
+	// An address that a current Machine has too is not dialed.
+	var known []talos.Machine
+	for i := range w.machines {
+		known = append(known, talos.MachineOf(&w.machines[i]))
+	}
+
+	for _, m := range members {
+		if !w.hasMachine(m) {
+			known = append(known, talos.Machine{Name: m.Machine, Addresses: m.Addresses, NodeName: m.NodeName, SystemUUID: m.SystemUUID, ControlPlane: true})
+		}
+	}
+
+	w.kubernetesCAs = slices.Concat(append(rotation.FormerKubernetesCAs, rotation.TrustedKubernetesCAs(bundle.Certs.K8s.Crt))...)
+	w.nodes, err = w.Talos.Connect(ctx, talos.Readers{Objects: w.Client, Metadata: w.Metadata, Live: w.APIReader}, w.cluster, bundle, rotation, known)
+
+	return err
+}
+
+func (w *watch) hasMachine(m former.Member) bool {
+	return slices.ContainsFunc(w.machines, func(machine clusterv1.Machine) bool { return machine.Name == m.Machine })
+}
+
+func (w *watch) restoring() bool {
+	return metav1.HasAnnotation(w.tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation)
+}
+
+// visitAll makes all probes at once, so that a silent node delays no shutdown.
+func (w *watch) visitAll(ctx context.Context, members former.Members) []visit {
+	var probes sync.WaitGroup
+
+	visits, byAPI := make([]visit, len(members)), make([]string, len(members))
+
+	for i, m := range members {
+		probes.Go(func() { visits[i] = w.visit(ctx, m) })
+
+		// Until its end, a restore waits for the old API servers itself, and its snapshot has the old Nodes.
+		if m.Abandoned(w.machines) && !w.restoring() {
+			probes.Go(func() { byAPI[i] = w.checkAPIServers(ctx, m) })
+		}
+	}
+
+	probes.Wait()
+
+	for i := range visits {
+		visits[i].serving = cmp.Or(visits[i].serving, byAPI[i])
+	}
+
+	return visits
+}
+
+func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
+	seen := former.Sighting{Now: w.Clock.Now(), Machines: w.machines, Restoring: w.restoring()}
+
+	if !w.hasMachine(m) {
+		node := w.nodes.Observe(ctx, m.Machine)[m.Machine]
+		seen.Etcd, seen.Wiped = node.Etcd, errors.Is(node.Err, talos.ErrMaintenance)
+	}
+
+	if seen.Now.Sub(m.Since) > former.Lifetime {
+		host, err := w.hostOf(ctx, m)
+		seen.Retained = err != nil || host.Status.Phase == infrastructurev1.HostRetained
+	}
+
+	// A stale cache must not hide the Machine that a node now belongs to.
+	if m.Next(seen) != former.Watch {
+		if seen.Machines, result.err = machines(ctx, w.APIReader, w.cluster); result.err != nil {
+			return result
+		}
+	}
+
+	if result.step = m.Next(seen); result.step != former.Stop {
+		return result
+	}
+
+	if m.Restore && seen.Etcd.Leader != 0 && !w.restoring() {
+		result.serving = secondCluster("%s runs the etcd from before the restore. Ichor shuts it down; keep it off, and repeat any write that reached it", m)
+	}
+
+	result.err = w.stop(ctx, m, result.serving != "")
+
+	return result
+}
+
+// hostOf returns an empty TalosHost if the member has none.
+func (w *watch) hostOf(ctx context.Context, m former.Member) (*infrastructurev1.TalosHost, error) {
+	host := &infrastructurev1.TalosHost{}
+	if m.Host == "" {
+		return host, nil
+	}
+
+	return host, client.IgnoreNotFound(w.APIReader.Get(ctx, client.ObjectKey{Namespace: w.cluster.Namespace, Name: m.Host}, host))
+}
+
+// stop shuts the node down unless it may be erased now.
+func (w *watch) stop(ctx context.Context, m former.Member, serves bool) error {
+	var (
+		disks []string
+		age   time.Duration
+	)
+
+	kept := "it keeps its data. To erase it, run " + prose.Command("erase", cmp.Or(m.Host, m.Machine), "--cluster", w.cluster.Name) + ", and then switch it on"
+
+	switch {
+	case !m.MayErase(w.tcp.Annotations):
+	case serves, w.restoring():
+		kept = "it is not erased while the cluster's own data cannot be checked. Switch it on again later, without any other former member"
+	default:
+		disks, kept, age = w.checkErasure(ctx, m)
+	}
+
+	err := w.nodes.StopFormerMember(ctx, m.Machine, kept == "", disks, w.Clock.Now().Add(-age))
+
+	switch {
+	case errors.Is(err, talos.ErrTooSoon):
+		return nil
+	case err == nil && kept == "":
+		w.Recorder.Eventf(w.tcp, nil, corev1.EventTypeNormal, "FormerMemberErased", "Reset", "Erasing %s, a former etcd member", m)
+	case err == nil:
+		w.Recorder.Eventf(w.tcp, nil, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
+			prose.Shorten(fmt.Sprintf("Shut down %s, a former etcd member; %s", m, kept)))
+	case kept == "" && talos.Rejected(err): // for example, a disk of wipeDisks is missing
+		w.Recorder.Eventf(w.tcp, nil, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
+			prose.Shorten(fmt.Sprintf("Shutting down %s, because its reset has failed: %s", m, talos.Message(err))))
+
+		return w.nodes.StopFormerMember(ctx, m.Machine, false, nil, w.Clock.Now())
+	}
+
+	return err
+}
+
+// checkErasure returns the disks that the reset wipes too, or why the node keeps its data. age is that of the oldest fact.
+func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []string, kept string, age time.Duration) {
+	host, err := w.hostOf(ctx, m)
+	if err != nil {
+		return nil, "it is not erased, because its TalosHost cannot be read", 0
+	}
+
+	obstacle, age := resetguard.ObstacleOfNode(ctx, w.Client, w.APIReader, w.cluster, m.NodeName)
+	if obstacle != "" {
+		return nil, "it is not erased: " + obstacle, 0
+	}
+
+	return host.Spec.Release.WipeDisks, "", age
+}
+
+// checkAPIServers needs no Talos API. The restore has deleted the member's Node, so one that is older can only be the old cluster's.
+func (w *watch) checkAPIServers(ctx context.Context, m former.Member) string {
+	if m.NodeName != "" {
+		if created, _ := workload.NodeCreated(ctx, w.Client, client.ObjectKeyFromObject(w.cluster), m.NodeName); !created.IsZero() && created.Before(m.Since) {
+			return secondCluster("the endpoint serves the data from before the restore, which has Node %s. Switch off every former control-plane node that Ichor "+
+				"does not shut down, and repeat any write since. If none runs, delete that Node", m.NodeName)
+		}
+	}
+
+	for _, address := range m.Addresses {
+		server := net.JoinHostPort(address.Address, strconv.Itoa(constants.DefaultControlPlanePort))
+		isEndpoint := address.Address == w.cluster.Spec.ControlPlaneEndpoint.Host
+
+		if address.Type == clusterv1.MachineInternalIP && !isEndpoint && workload.Serves(ctx, "https://"+server, w.kubernetesCAs) == nil {
+			return secondCluster("%s runs an API server from before the restore at %s. Switch it off unless Ichor shuts it down, and repeat any write that reached it", m, server)
+		}
+	}
+
+	return ""
+}
+
+func secondCluster(format string, args ...any) string {
+	return "A second cluster serves: " + fmt.Sprintf(format, args...)
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloscontrolplane
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/apimachinery/pkg/types"
+	ctrl "sigs.k8s.io/controller-runtime"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+)
+
+var (
+	etcdSizeGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_etcd_database_size_bytes",
+		Help: "Size of the largest database among a Cluster's etcd members.",
+	}, []string{"namespace", "cluster"})
+
+	etcdInUseGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_etcd_database_in_use_bytes",
+		Help: "Size that this database would have after defragmenting.",
+	}, []string{"namespace", "cluster"})
+
+	etcdQuotaGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
+		Name: "ichor_etcd_database_quota_bytes",
+		Help: "Size at which this database stops accepting writes.",
+	}, []string{"namespace", "cluster"})
+)
+
+func init() { ctrlmetrics.Registry.MustRegister(etcdSizeGauge, etcdInUseGauge, etcdQuotaGauge) }
+
+// recordDatabases keeps the last values while no member responds.
+func recordDatabases(cluster types.NamespacedName, machines []controlplane.Machine) {
+	var largest etcd.Database
+
+	for i := range machines {
+		if database := machines[i].Etcd.Database; database.Quota > 0 && database.Size > largest.Size {
+			largest = database
+		}
+	}
+
+	if largest.Size > 0 {
+		etcdSizeGauge.WithLabelValues(cluster.Namespace, cluster.Name).Set(float64(largest.Size))
+		etcdInUseGauge.WithLabelValues(cluster.Namespace, cluster.Name).Set(float64(largest.InUse))
+		etcdQuotaGauge.WithLabelValues(cluster.Namespace, cluster.Name).Set(float64(largest.Quota))
+	}
+}
+
+func forgetDatabases(cluster types.NamespacedName) {
+	for _, gauge := range []*prometheus.GaugeVec{etcdSizeGauge, etcdInUseGauge, etcdQuotaGauge} {
+		gauge.DeleteLabelValues(cluster.Namespace, cluster.Name)
+	}
+}
+
+// quotaOf returns the quota of a node's member, or zero if it is unknown. It reads the config only when the member has started, and while an
+// alarm may make the user raise the quota.
+func quotaOf(ctx context.Context, nodes nodes, node, last talos.Node) int64 {
+	if node.Etcd.Self == 0 {
+		return 0
+	}
+
+	if known := last.Etcd.Database.Quota; known > 0 && last.BootID == node.BootID && len(node.Etcd.Alarms) == 0 {
+		return known
+	}
+
+	quota, err := nodes.EtcdQuota(ctx, node.Machine)
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(3).Info("Failed to read etcd's quota", "err", err.Error())
+
+		return 0
+	}
+
+	return quota
+}
+
+// defragment holds the control plane's entry of the lease during the call. If that is taken, the plan defragments only a full etcd, for
+// which the entry's operation waits.
+func (r actor) defragment(ctx context.Context, seen *observation, name string) error {
+	m, err := seen.machine(name)
+	if err != nil || seen.lease == nil {
+		return err
+	}
+
+	taken := slices.ContainsFunc(seen.machines, func(other *machine) bool { return seen.lease.Entries[other.object.Name].ControlPlane })
+	if !taken {
+		entry := disruption.Entry{Operation: disruption.Defragmentation, Node: m.object.Status.NodeRef.Name, ControlPlane: true}
+		if err := seen.lease.Acquire(ctx, r.Client, map[string]disruption.Entry{name: entry}); err != nil {
+			return err
+		}
+	}
+
+	err = seen.nodes.Defragment(ctx, name, seen.checked)
+	if err != nil && !errors.Is(err, talos.ErrExpired) {
+		seen.plane.defragmentFailed[m.object.UID] = r.Clock.Now()
+	}
+
+	return errors.Join(err, r.maintainer().releaseUnusedEntry(ctx, seen))
+}

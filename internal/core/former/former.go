@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package former decides about the nodes that may have etcd data although their Machine is gone. Those from before a restore form the old
+// cluster again as soon as they have a quorum, and take its virtual IP.
+//
+// It is pure. The controllers and the CLI may import it.
+package former
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/siderolabs/gen/xslices"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+)
+
+// maxMembers bounds the annotation. The oldest entries go first.
+const maxMembers = 32
+
+// Member is what identifies the node of a former member. Its JSON form is stored in an annotation.
+type Member struct {
+	Machine string `json:"machine"`
+
+	// Host is the name of its TalosHost, if it ran on one.
+	Host string `json:"host,omitempty"`
+
+	Addresses  []clusterv1.MachineAddress `json:"addresses"`
+	NodeName   string                     `json:"nodeName,omitempty"`
+	SystemUUID string                     `json:"systemUUID,omitempty"`
+
+	// IDs are those that its etcd member has had.
+	IDs []string `json:"ids"`
+
+	// Restore is true if a restore has replaced its etcd, and false if that etcd has removed it.
+	Restore bool      `json:"restore,omitempty"`
+	Since   time.Time `json:"since"`
+}
+
+// Of describes the node of a Machine.
+func Of(machine *clusterv1.Machine, addresses []clusterv1.MachineAddress, ids []etcd.MemberID, now time.Time) Member {
+	m := Member{
+		Machine: machine.Name, Host: machine.Labels[infrastructurev1.HostLabel], Addresses: addresses, NodeName: machine.Status.NodeRef.Name,
+		IDs: xslices.Map(ids, etcd.MemberID.String), Since: now.UTC().Truncate(time.Second),
+	}
+
+	if info := machine.Status.NodeInfo; info != nil {
+		m.SystemUUID = info.SystemUUID
+	}
+
+	return m
+}
+
+// String names the node as its user knows it.
+func (m Member) String() string {
+	if m.Host != "" {
+		return "TalosHost " + m.Host
+	}
+
+	return "the node of former Machine " + m.Machine
+}
+
+// Members are the former members of one control plane.
+type Members []Member
+
+// Read returns those that the annotations of a TalosControlPlane list.
+func Read(annotations map[string]string) (members Members, _ error) {
+	if value, found := annotations[controlplanev1.FormerMembersAnnotation]; found && json.Unmarshal([]byte(value), &members) != nil {
+		return nil, fmt.Errorf("annotation %s of the TalosControlPlane is invalid: remove it", controlplanev1.FormerMembersAnnotation)
+	}
+
+	return members, nil
+}
+
+// Store writes them into the annotations, and withdraws the consent to erase any other.
+func (all Members) Store(object *metav1.ObjectMeta) {
+	erasable := xslices.Filter(all, func(m Member) bool { return m.MayErase(object.Annotations) })
+
+	delete(object.Annotations, controlplanev1.FormerMembersAnnotation)
+	delete(object.Annotations, controlplanev1.EraseFormerMembersAnnotation)
+
+	if len(all) > 0 {
+		encoded, _ := json.Marshal(all) // It has only plain values.
+		metav1.SetMetaDataAnnotation(object, controlplanev1.FormerMembersAnnotation, string(encoded))
+	}
+
+	for _, m := range erasable {
+		metav1.SetMetaDataAnnotation(object, controlplanev1.EraseFormerMembersAnnotation, m.WithConsent(object.Annotations))
+	}
+}
+
+// With adds a member, unless its Machine is listed.
+func (all Members) With(m Member) Members {
+	if _, listed := all.Named(m.Machine); listed {
+		return all
+	}
+
+	return append(slices.Clone(all[max(0, len(all)+1-maxMembers):]), m)
+}
+
+// Named finds a member by the name of its Machine or its host.
+func (all Members) Named(name string) (Member, bool) {
+	i := slices.IndexFunc(all, func(m Member) bool { return m.Machine == name || m.Host == name })
+	if i < 0 {
+		return Member{}, false
+	}
+
+	return all[i], true
+}
+
+// MayErase reports whether the annotations have the user's consent for this member. That names its Machine, and so covers no later use of the host.
+func (m Member) MayErase(annotations map[string]string) bool {
+	names := strings.Split(annotations[controlplanev1.EraseFormerMembersAnnotation], ",")
+
+	return slices.Contains(xslices.Map(names, strings.TrimSpace), m.Machine)
+}
+
+// WithConsent returns the value of the annotation that also permits erasing this member.
+func (m Member) WithConsent(annotations map[string]string) string {
+	given := annotations[controlplanev1.EraseFormerMembersAnnotation]
+	if m.MayErase(annotations) {
+		return given
+	}
+
+	return prose.JoinNonEmpty(",", given, m.Machine)
+}

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package former_test
+
+import (
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/former"
+)
+
+func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
+	member := former.Member{Machine: "old", Host: "h", NodeName: "node", IDs: []string{"a"}, Restore: true}
+	running, booting := etcd.View{Answered: true, Self: 0xa, Data: etcd.DataPresent}, etcd.View{Answered: true, Data: etcd.DataPresent}
+	late := member.Since.Add(former.Lifetime + time.Hour)
+
+	machine := func(name, label, value string) []clusterv1.Machine {
+		return []clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{label: value}}}}
+	}
+	own, unplaced := machine("old", infrastructurev1.HostLabel, "h"), machine("new", clusterv1.MachineControlPlaneLabel, "")
+
+	for name, test := range map[string]struct {
+		seen former.Sighting
+		want former.Step
+	}{
+		"it is off":                          {former.Sighting{}, former.Watch},
+		"its member runs":                    {former.Sighting{Etcd: running, Machines: unplaced}, former.Stop},
+		"it boots with data":                 {former.Sighting{Etcd: booting}, former.Stop},
+		"a new Machine waits for a host": {former.Sighting{Etcd: booting, Machines: unplaced}, former.Stop},
+		"its disk is not mounted yet":        {former.Sighting{Etcd: etcd.View{Answered: true}}, former.Watch},
+		"it runs another member":             {former.Sighting{Etcd: etcd.View{Answered: true, Self: 0xb, Data: etcd.DataPresent}}, former.Forget},
+		"it has no data":                     {former.Sighting{Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}}, former.Forget},
+		"it is wiped":                        {former.Sighting{Wiped: true}, former.Forget},
+		"a new Machine has its host and ID":  {former.Sighting{Etcd: running, Machines: machine("new", infrastructurev1.HostLabel, "h")}, former.Forget},
+		"the restore has yet to delete it":   {former.Sighting{Etcd: running, Machines: own, Restoring: true}, former.Watch},
+		"the restore was canceled":           {former.Sighting{Etcd: running, Machines: own}, former.Forget},
+		"it has been silent for long":        {former.Sighting{Now: late}, former.Forget},
+		"its TalosHost retains it that long": {former.Sighting{Now: late, Retained: true}, former.Watch},
+	} {
+		t.Run(name, func(t *testing.T) { NewWithT(t).Expect(member.Next(test.seen)).To(Equal(test.want)) })
+	}
+
+	member.Host = ""
+	NewWithT(t).Expect(member.Next(former.Sighting{Etcd: booting, Machines: unplaced})).To(Equal(former.Watch), "it may be the new Machine's node")
+}
+
+func TestConsentEndsWithItsMember(t *testing.T) {
+	g := NewWithT(t)
+	first, second := former.Member{Machine: "a", Host: "h"}, former.Member{Machine: "b"}
+	object := &metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.EraseFormerMembersAnnotation: "a, b"}}
+
+	former.Members{}.With(second).With(second).Store(object)
+	g.Expect(former.Read(object.Annotations)).To(HaveExactElements(second))
+	g.Expect(second.MayErase(object.Annotations)).To(BeTrue())
+	g.Expect(first.MayErase(object.Annotations)).To(BeFalse())
+
+	former.Members{}.Store(object)
+	g.Expect(object.Annotations).To(BeEmpty())
+}

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package hosts_test
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/test/framework/invariants"
+	"github.com/maesh-dev/ichor/test/framework/tier"
+	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
+	"github.com/maesh-dev/ichor/test/sim/talossim"
+)
+
+func TestFormerMembersFormNoSecondClusterAfterARestore(t *testing.T) {
+	tier.OnlyReal(t)
+	t.Parallel()
+
+	l, dead := newLab(t, infrav1.FidelityFull), []string{"c-cp-2", "c-cp-3"}
+	l.Apply(l.Init("--endpoint", l.endpoint, "--control-plane", l.boot("cp", 3)))
+	l.Settled(3)
+
+	paste := func(message string, flags ...string) string {
+		commands := regexp.MustCompile(`clusterctl[ -]ichor ([^'\n]+)`).FindAllStringSubmatch(message, -1)
+		l.Expect(commands).NotTo(BeEmpty(), message)
+
+		output, _ := l.Ichor(append(strings.Fields(commands[len(commands)-1][1]), flags...)...)
+
+		return output
+	}
+	powerOn := func() {
+		for _, name := range dead {
+			l.Expect(l.nodes[name].PowerOn(l.Ctx)).To(Succeed())
+		}
+	}
+	areShutDown := func() {
+		for _, name := range dead {
+			l.Eventually(l.nodes[name].State).Should(Equal(talossim.NodeOff), name)
+			l.Expect(l.nodes[name].CallCount("Reset")).To(BeZero(), name)
+		}
+	}
+	pause := func(paused bool) {
+		object := &clusterv1.Cluster{}
+		l.Patch(object, cluster, func() { object.Spec.Paused = &paused })
+	}
+
+	written := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "after-the-restore"}}
+
+	l.Step("two members die, and the survivor's data is restored", func() {
+		for _, invariant := range []invariants.Invariant{invariants.Bootstrap, invariants.Quorum, invariants.Disturbances, invariants.Leaves} {
+			l.Watch.Pause(invariant)
+		}
+
+		for _, name := range dead {
+			l.nodes[name].PowerOff()
+		}
+
+		l.Plans(controlplanev1.PlanEtcdQuorumLostReason)
+		saved := paste(l.ControlPlane().Status.Plan.Message, filepath.Join(t.TempDir(), "snapshot"))
+		l.Expect(paste(paste(saved), "--timeout=4m")).To(And(ContainSubstring("Restored etcd"), ContainSubstring("Keep TalosHost c-cp-3 off"), Not(ContainSubstring("c-cp-1 off"))))
+		l.Eventually(func() error { return client.IgnoreAlreadyExists(l.Workload().Create(l.Ctx, written)) }).Should(Succeed())
+	})
+
+	l.Step("they return, and are shut down with their data", func() {
+		powerOn()
+		areShutDown()
+	})
+
+	l.Step("they return while nothing watches them, and form the old cluster", func() {
+		pause(true)
+		l.AwaitCondition(&controlplanev1.TalosControlPlane{}, l.ControlPlane().Name, controlplanev1.PausedCondition, metav1.ConditionTrue)
+		powerOn()
+		l.Eventually(func() uint64 { return l.nodes[dead[0]].EtcdStatus(l.Ctx).GetLeader() }).ShouldNot(BeZero())
+
+		pause(false)
+		l.AwaitCondition(&controlplanev1.TalosControlPlane{}, l.ControlPlane().Name, controlplanev1.AvailableCondition, metav1.ConditionFalse, "second cluster")
+		areShutDown()
+		l.Eventually(l.ControlPlane).WithTimeout(2 * time.Minute).Should(HaveField("Annotations", Not(HaveKey(controlplanev1.SecondClusterAnnotation))))
+	})
+
+	l.Step("the printed command makes them members again", func() {
+		for _, name := range dead {
+			l.HostIs(name, retained, infrastructurev1.RetainedReason, "ichor erase "+name)
+			l.Expect(paste(conditions.GetMessage(l.Host(name), infrastructurev1.ReadyCondition), "--yes")).To(ContainSubstring("Switch it on"))
+			l.Expect(l.nodes[name].PowerOn(l.Ctx)).To(Succeed())
+			l.HostIs(name, provisioned, infrastructurev1.ProvisionedReason)
+		}
+
+		l.Settled(3)
+		l.Expect(l.Workload().Get(l.Ctx, client.ObjectKeyFromObject(written), written)).To(Succeed())
+		l.Expect(l.ControlPlane().Annotations).NotTo(Or(HaveKey(controlplanev1.FormerMembersAnnotation), HaveKey(controlplanev1.EraseFormerMembersAnnotation)))
+	})
+}
