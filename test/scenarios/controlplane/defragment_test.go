@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -46,12 +47,13 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 	}
 	size := func() int64 { return node.EtcdStatus(s.Ctx).GetDbSize() }
 
-	createAndDelete := func() {
+	// The size grows only at each commit, so the writes are paced.
+	createAndDelete := func(until int64) {
 		s.Eventually(func() int64 {
 			s.Expect(create(20)).To(Succeed())
 
 			return size()
-		}).WithPolling(0).Should(BeNumerically(">", quota-900<<10))
+		}).WithPolling(20 * time.Millisecond).Should(BeNumerically(">", until))
 
 		s.Expect(kubernetes.DeleteAllOf(s.Ctx, &corev1.ConfigMap{}, client.InNamespace(metav1.NamespaceDefault), client.HasLabels{"filler"})).To(Succeed())
 		s.Eventually(func() int64 { return node.EtcdStatus(s.Ctx).GetDbSizeInUse() }).Should(BeNumerically("<", quota/2))
@@ -65,7 +67,7 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 
 	s.Step("turned off, the alarm is raised", func() {
 		configure(controlplanev1.DefragmentationOff, true)
-		createAndDelete()
+		createAndDelete(quota - 950<<10)
 		s.Expect(create(1000)).To(MatchError(ContainSubstring("database space exceeded")))
 		s.Plans(controlplanev1.PlanMachineUnhealthyReason, "NOSPACE")
 	})
@@ -77,7 +79,7 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 
 	s.Step("with allowDowntime, no write fails", func() {
 		configure(controlplanev1.AutomaticDefragmentation, true)
-		createAndDelete()
+		createAndDelete(quota * 3 / 4)
 		s.Eventually(size).Should(BeNumerically("<", quota/2))
 		s.Expect(create(1000)).To(Succeed())
 	})

@@ -218,7 +218,7 @@ func TestInitCreatesASingleHostClusterWithoutTheEndpointFlag(t *testing.T) {
 	l.Expect(string(node.Config())).To(ContainSubstring(`disk.dev_path == "/dev/vda"`))
 }
 
-func TestHostBootedFromAnOlderTalosIsProvisionedWithThatVersion(t *testing.T) {
+func TestHostBootedFromAnOlderTalosIsProvisionedWithTheBestReleaseOfThatMinor(t *testing.T) {
 	t.Parallel()
 
 	l := newLab(t, infrav1.FidelityInMemory)
@@ -226,7 +226,7 @@ func TestHostBootedFromAnOlderTalosIsProvisionedWithThatVersion(t *testing.T) {
 
 	l.Apply(l.Init("--control-plane", node.Address(), "--endpoint", l.endpoint))
 	l.UpToDate(1)
-	l.Expect(string(node.Config())).To(MatchRegexp("metal-installer/.*:v1.12.11"))
+	l.Expect(string(node.Config())).To(MatchRegexp("metal-installer/.*:v1.12.12"))
 }
 
 func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
