@@ -95,19 +95,17 @@ func (s Snapshot) erasure() Erasure {
 	return erasure
 }
 
-// resetCommand returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
-// address, the default nodes of the user's talosconfig. Talos accepts no link, so such a disk is left to wipeCommand.
-func (s Snapshot) resetCommand() string {
-	words := []string{fmt.Sprintf("talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL%[2]s",
-		s.Spec.Address, s.Record.Erasure.Separate)}
+// resetAdvice returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
+// address, the default nodes of the user's talosconfig. It names no other disk, because their paths may have swapped since the release.
+func (s Snapshot) resetAdvice() string {
+	command := fmt.Sprintf("talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL%[2]s",
+		s.Spec.Address, s.Record.Erasure.Separate)
 
-	for _, name := range s.Spec.Release.WipeDisks {
-		if !strings.HasPrefix(name, "/dev/disk/") {
-			words = append(words, "--user-disks-to-wipe", prose.ShellWord(name))
-		}
+	if len(s.Spec.Release.WipeDisks) == 0 {
+		return "erase the rest with: " + command
 	}
 
-	return strings.Join(words, " ")
+	return "erase the rest in two steps. This message then gives the second, for " + prose.Names(s.Spec.Release.WipeDisks) + ". First run: " + command
 }
 
 // leftovers are what a reset should have erased, and has not.

@@ -22,7 +22,7 @@ func TestRetainedHostIsAvailableOnlyOnceAllThatAResetErasesIsBlank(t *testing.T)
 	s.Node.DiskDetails["/dev/sda"] = etcd
 
 	retained := hosts.Next(s)
-	g.Expect(retained.Message).To(HaveSuffix("STATE,EPHEMERAL,ETCD --user-disks-to-wipe /dev/sdb --user-disks-to-wipe /dev/sdc"))
+	g.Expect(retained.Message).To(And(HaveSuffix("STATE,EPHEMERAL,ETCD"), ContainSubstring("gives the second, for /dev/sdb")))
 
 	// The user resets only STATE and EPHEMERAL, and /dev/sdc, which was absent at the release, is back.
 	s.Record, s.Claimant = retained.Record, hosts.Claimant{}

@@ -178,7 +178,7 @@ func (s Snapshot) retainedBecause(why string) Status {
 	}
 
 	return s.status(infrastructurev1.RetainedReason, "may still hold secrets and data, because %s. To reuse it, save what you need, "+
-		"and erase the rest with: %s", why, s.resetCommand())
+		"and %s", why, s.resetAdvice())
 }
 
 // wiped reports whether the host is unconfigured, and has nothing left that a reset was to erase.

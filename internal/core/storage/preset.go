@@ -198,7 +198,7 @@ func sharedDiskWarnings(spec *bootstrapv1.TalosStorageSpec) []string {
 
 		if leavesRoom && shared {
 			warnings = append(warnings, disk.field+".volume.maxSize leaves room for another volume with the same diskSelector, so Talos can put both on one "+
-				"disk, or create an empty copy there when a disk is missing: remove maxSize, or select each disk by its disk.bus_path")
+				"disk, or create an empty copy there when a disk is missing: select each volume's own disk, as by its disk.bus_path. Remove maxSize only before the Machines exist")
 		}
 	}
 

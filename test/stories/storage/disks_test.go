@@ -12,6 +12,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/bubble"
+	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
@@ -135,5 +136,56 @@ func TestVolumeOnTheWrongDiskMovesOnceItsDataIsGivenUp(t *testing.T) {
 		c.Annotate("w2", controlplanev1.EraseVolumesAnnotation, identityAt(c, "w2", secondDisk))
 		c.Converge()
 		c.Expect(c.Plan().Warnings).NotTo(ContainElement(ContainSubstring("unsafe")))
+	})
+}
+
+func TestConfigChangeIsNotBlamedForADiskThatItsRebootLoses(t *testing.T) {
+	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
+		c.Node("w1").LoseDiskAtBoot("vdb")
+		c.Patch("site", "w", bubble.Environment)
+		c.Reports(controlplanev1.OperationStuckReason, "u-longhorn was on disk first")
+		c.RunFor(10 * time.Minute)
+		c.Expect(c.Cordoned("w1")).To(BeTrue())
+		c.Expect(c.Node("w1").Boots()).To(Equal(2))
+		c.Expect(c.Node("w2").Boots()).To(Equal(1))
+
+		c.Node("w1").ReturnDisk()
+		c.Converge()
+		c.Expect(string(c.Node("w2").Config())).To(ContainSubstring(bubble.EnvironmentMark))
+	})
+}
+
+func TestVolumeThatAPowerCutLosesHoldsARebootingChange(t *testing.T) {
+	twoEqualDisks("").Run(t, func(c *bubble.Cluster) {
+		c.Node("w1").LoseDiskAtBoot("vdb")
+		c.Node("w1").PowerOff()
+		bubble.Must(c.Node("w1").PowerOn(c.Ctx))
+		c.Reports(controlplanev1.VolumeLostReason, "u-longhorn was on disk first")
+
+		c.Patch("site", "w1", bubble.Environment)
+		c.RunFor(5 * time.Minute)
+		c.Reports(controlplanev1.VolumeLostReason, "u-longhorn was on disk first")
+		c.Expect(c.Node("w1").Boots()).To(Equal(2))
+
+		c.Node("w1").ReturnDisk()
+	})
+}
+
+func TestVolumeWithALastReplicaIsNotErased(t *testing.T) {
+	twoEqualDisks("90%").Run(t, func(c *bubble.Cluster) {
+		c.LonghornSettings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}
+		sim := c.InstallLonghorn("")
+		bubble.Must(sim.Create(c.Ctx, longhornsim.NewVolume("only").Size(256<<20, 64<<20).On("w1")))
+
+		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) {
+			object.Spec.Reboot.SingleReplica = bootstrapv1.SingleReplicaAllowStopped
+			object.Spec.AdditionalDisks[0].Volume.MinSize = "1TB"
+		})
+		c.Annotate("w1", controlplanev1.EraseVolumesAnnotation, identityAt(c, "w1", secondDisk))
+		c.RunFor(5 * time.Minute)
+		c.Reports(controlplanev1.StorageBlockedReason, "only")
+		c.Expect(c.Node("w1").Boots()).To(Equal(1))
+
+		bubble.Edit(c, "longhorn", &bootstrapv1.TalosStorage{}, func(object *bootstrapv1.TalosStorage) { object.Spec.AdditionalDisks[0].Volume.MinSize = "100GiB" })
 	})
 }

@@ -4,8 +4,7 @@
     provisioning:
       diskSelector:
         match: disk.transport == "nvme" && !system_disk   # the one without Talos; one by name: disk.serial == "S1"
-      minSize: 50GiB               # no disk with less; for a volume of one size set both to it
-      maxSize: 80%                 # left out: all that the disk has
+      minSize: 50GiB               # no disk with less; without maxSize, it takes all of the disk
     filesystem: {type: xfs}
     encryption:                   # leave it out for a volume in the clear
       provider: luks2

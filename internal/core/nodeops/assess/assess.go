@@ -120,7 +120,7 @@ func Assess(subject Subject) nodeops.Assessment {
 	reboot := a.reboot()
 	a.Problem = cmp.Or(upgradeProblem, configProblem)
 
-	// An upgrade would fail for a lost volume, while a reboot or a config change may repair it.
+	// An upgrade would fail for a lost volume, while a requested reboot may repair it.
 	loss := a.KnownVolumes.Loss(a.Node.Volumes, a.Input.Machine.Name)
 	if loss.Problem != "" {
 		upgrade = nodeops.Work{}

@@ -95,10 +95,15 @@ func (a *assessor) volumeRemarks() []string {
 	return remarks
 }
 
-// lostVolumes reports the loss of a known volume, unless pending work may repair it.
+// lostVolumes reports the loss of a known volume. It holds a config change that reboots the node, unless that may repair the volume.
 func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
-	if loss.Problem == "" || a.Work.Pending() {
+	if loss.Problem == "" {
 		return nodeops.Blocker{}
+	}
+
+	mayRepair := len(a.Work.Volumes) > 0 || a.Work.GoesBack()
+	if a.Work.Kind == nodeops.KindConfig && a.Work.Reboots() && !mayRepair {
+		a.Work = nodeops.Work{}
 	}
 
 	return nodeops.Blocked(controlplanev1.VolumeLostReason, "%s", loss.Problem)

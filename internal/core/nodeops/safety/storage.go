@@ -22,6 +22,13 @@ func (d Disruption) checkLonghorn() nodeops.Blocker {
 		return nodeops.Queued("other storage nodes go first (maxConcurrentDisruptions is %d)", limit)
 	}
 
+	// The check of a reboot may let a last replica go offline, because it expects that back.
+	if len(d.Work.Erases) > 0 {
+		if verdict := d.Longhorn.Erase(d.Request); !verdict.OK() {
+			return nodeops.Blocked(controlplanev1.StorageBlockedReason, "%s", verdict.Message())
+		}
+	}
+
 	return d.blockerOf(d.Longhorn.Reboot(d.Request))
 }
 

@@ -210,6 +210,8 @@ func handleNotReady(o *Operation, cause string) nodeops.State {
 		s := o.State.WithFailure("the node was not ready on Talos %s and was rolled back: %s", o.State.Record.Work.Target, problem)
 
 		return startRollback(o, s).State
+	case lostOtherVolume(o): // the change is not the cause, and taking it back would reboot the other nodes
+		return o.State.Stuck("the node is not ready: %s", volumesCheck(o).Problem)
 	case o.Assessment.Work.GoesBack() && o.nextWorkMayRepair():
 		return goBack(o, o.State)
 	case o.canTakeBack() && !o.superseded():

@@ -53,6 +53,14 @@ func (o *Operation) GivesUpVolumes(d Decision) bool {
 	})
 }
 
+// lostOtherVolume reports whether the reboot of a config change has lost a volume that the change does not edit.
+func lostOtherVolume(o *Operation) bool {
+	work := &o.State.Record.Work
+	unedited := slices.DeleteFunc(slices.Clone(o.Node.Volumes), func(status volumes.Status) bool { return slices.Contains(work.Volumes, status.ID) })
+
+	return work.Kind == nodeops.KindConfig && work.Reboots() && !work.Urgent() && o.State.Volumes.Loss(unedited, o.Disruption.Machine).Problem != ""
+}
+
 // volumesCheck fails until the node has the volumes that the work adds or edits, and after a reboot, those that it had before. It applies
 // to every node, because each node has its own disks.
 func volumesCheck(o *Operation) health.Check {

@@ -47,11 +47,13 @@ func TestPlacementsThatNeedConsent(t *testing.T) {
 		"two of Longhorn's on one disk": {
 			documents: volume("longhorn", "90%") + volume("longhorn-b", "90%"), disks: []volumes.Disk{a}, reason: unsafe, message: "shares its disk with u-longhorn",
 		},
-		"a spare disk":              {documents: volume("data", "100%"), disks: []volumes.Disk{a, b}, reason: unsafe, message: "creates an empty one on /dev/sdb"},
-		"a workload's block volume": {documents: volume("data", "100%"), disks: []volumes.Disk{disk("/dev/sda", "iscsi", "")}, reason: holdsData, message: "a workload's volume"},
-		"a Ceph image in an array":  {documents: array, disks: []volumes.Disk{a, disk("/dev/rbd0", "", "")}, reason: holdsData, message: `="/dev/rbd0"`},
-		"a file system in an array": {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "xfs")}, reason: holdsData, message: `="/dev/sdb"`},
-		"disks that an array skips": {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "gpt", volumes.Partition{Size: 1}), disk("/dev/sdc", "sata", "luks")}},
+		"a spare disk":                  {documents: volume("data", "100%"), disks: []volumes.Disk{a, b}, reason: unsafe, message: "creates an empty one on /dev/sdb"},
+		"a workload's block volume":     {documents: volume("data", "100%"), disks: []volumes.Disk{disk("/dev/sda", "iscsi", "")}, reason: holdsData, message: "a workload's volume"},
+		"a Ceph image in an array":      {documents: array, disks: []volumes.Disk{a, disk("/dev/rbd0", "", "")}, reason: holdsData, message: `="/dev/rbd0"`},
+		"a file system in an array":     {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "xfs")}, reason: holdsData, message: `="/dev/sdb"`},
+		"a physical volume in an array": {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "lvm2-pv")}, reason: holdsData, message: `="/dev/sdb"`},
+		"an array's own member":         {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "linux_raid_member")}},
+		"disks that an array skips":     {documents: array, disks: []volumes.Disk{a, disk("/dev/sdb", "sata", "gpt", volumes.Partition{Size: 1}), disk("/dev/sdc", "sata", "luks")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

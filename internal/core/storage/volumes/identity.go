@@ -5,6 +5,9 @@ package volumes
 import (
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -28,10 +31,10 @@ func (s Status) identified() bool { return s.Phase == PhaseReady && s.UUID != ""
 
 func (s Status) identity() Identity { return Identity{ID: s.ID, UUID: s.UUID, Disk: s.DiskName} }
 
-// With adds the volumes that are ready for the first time.
+// With adds the volumes that are ready for the first time. Swap has no data to lose.
 func (k Known) With(statuses Statuses) Known {
 	for _, status := range statuses {
-		if status.identified() && !k.Has(status.ID) {
+		if status.identified() && !k.Has(status.ID) && !strings.HasPrefix(status.ID, constants.SwapVolumePrefix) {
 			k = append(slices.Clip(k), status.identity())
 		}
 	}

@@ -146,7 +146,7 @@ func (l layout) members(documents []config.Document) []Placement {
 
 			p := Placement{Volume: name, Disk: d, outcome: "selects the blank disk"}
 			if d.holdsData() || d.attached() {
-				p.outcome, p.Overwrites = "selects, and MAY OVERWRITE, the data on", d.UnknownTable || d.attached() || takenAsMember(d.Format)
+				p.outcome, p.Overwrites = "selects, and MAY OVERWRITE, the data on", d.UnknownTable || d.attached() || takenAsMember(document, d.Format)
 			}
 
 			placements = append(placements, p)
@@ -156,10 +156,15 @@ func (l layout) members(documents []config.Document) []Placement {
 	return placements
 }
 
-// takenAsMember reports whether Talos would make a member of a disk with a format. It skips partitioned disks, LUKS and physical volumes.
-// Source: Talos, matchingMemberDevices.
-func takenAsMember(format string) bool {
-	return !slices.Contains([]string{"", formatGPT, FormatLUKS, "lvm2-pv"}, format)
+// takenAsMember reports whether Talos would make a member of a disk with a format. It skips partitioned disks and LUKS, and keeps the members
+// that are of the document's own kind. Source: Talos, matchingMemberDevices.
+func takenAsMember(document config.Document, format string) bool {
+	own := "lvm2-pv"
+	if _, isArray := document.(config.RAIDArrayConfig); isArray {
+		own = "linux_raid_member"
+	}
+
+	return !slices.Contains([]string{"", formatGPT, FormatLUKS, own}, format)
 }
 
 // memberOf returns the name of what a document makes of a disk, or "".
