@@ -8,7 +8,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/events"
+	"k8s.io/client-go/util/retry"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -109,55 +109,73 @@ func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosCon
 		return err
 	}
 
-	found := w.visitAll(ctx, members)
-	changed := tcp.DeepCopy()
-
 	var (
-		remaining former.Members
+		forgotten []string
 		errs      []error
 		serving   string
 	)
 
-	for i, result := range found {
-		if result.step != former.Forget {
-			remaining = append(remaining, members[i])
+	for i, result := range w.visitAll(ctx, members) {
+		if result.step == former.Forget {
+			forgotten = append(forgotten, members[i].Machine)
+		} else {
 			serving = cmp.Or(serving, result.serving)
 		}
 
 		errs = append(errs, result.err)
 	}
 
-	remaining.Store(&changed.ObjectMeta)
-	r.reportSecondCluster(changed, serving)
-
-	if !maps.Equal(tcp.Annotations, changed.Annotations) {
-		errs = append(errs, r.Client.Patch(ctx, changed, objects.IfUnchanged(tcp)))
+	report := r.secondClusterReport(tcp, serving)
+	if len(forgotten) > 0 || report != tcp.Annotations[controlplanev1.SecondClusterAnnotation] {
+		errs = append(errs, r.save(ctx, client.ObjectKeyFromObject(tcp), forgotten, report))
 	}
 
 	return errors.Join(errs...)
 }
 
-// reportSecondCluster keeps the first message until nothing has served for a while.
-func (r *Reconciler) reportSecondCluster(tcp *controlplanev1.TalosControlPlane, serving string) {
+// secondClusterReport keeps the first message until nothing has served for a while.
+func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, serving string) string {
 	key, now := client.ObjectKeyFromObject(tcp), r.Clock.Now()
+	reported := tcp.Annotations[controlplanev1.SecondClusterAnnotation]
 
 	if serving != "" {
 		r.lastServed.Store(key, now)
-	}
 
-	if !metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation) {
-		if serving != "" {
-			metav1.SetMetaDataAnnotation(&tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation, serving)
+		if reported == "" {
 			r.Recorder.Eventf(tcp, nil, corev1.EventTypeWarning, controlplanev1.PlanSecondClusterReason, "Watch", "%s", serving)
 		}
 
-		return
+		return cmp.Or(reported, serving)
 	}
 
 	stored, _ := r.lastServed.LoadOrStore(key, now)
 	if last, _ := stored.(time.Time); now.Sub(last) >= quiet {
-		delete(tcp.Annotations, controlplanev1.SecondClusterAnnotation)
+		return ""
 	}
+
+	return reported
+}
+
+// save reads the TalosControlPlane again, because its status has often changed during the probes, and their evidence is gone by the next pass.
+func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten []string, report string) error {
+	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+		tcp := &controlplanev1.TalosControlPlane{}
+		if err := r.APIReader.Get(ctx, key, tcp); err != nil {
+			return client.IgnoreNotFound(err)
+		}
+
+		changed := tcp.DeepCopy()
+		members, _ := former.Read(tcp.Annotations) // Reconcile reports an invalid list.
+
+		slices.DeleteFunc(members, func(m former.Member) bool { return slices.Contains(forgotten, m.Machine) }).Store(&changed.ObjectMeta)
+		delete(changed.Annotations, controlplanev1.SecondClusterAnnotation)
+
+		if report != "" {
+			metav1.SetMetaDataAnnotation(&changed.ObjectMeta, controlplanev1.SecondClusterAnnotation, report)
+		}
+
+		return r.Client.Patch(ctx, changed, objects.IfUnchanged(tcp))
+	})
 }
 
 // machines reads the Cluster's Machines.
