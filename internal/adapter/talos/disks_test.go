@@ -64,7 +64,7 @@ func TestVolumesGetThePredictedDisks(t *testing.T) {
 		},
 		"the smaller volume goes first": {
 			disks: []talossim.Disk{blankDisk}, volumes: []string{partition("a", others, "minSize: 1GB"), partition("b", others, "maxSize: 30GB")},
-			predicted: "u-b gets 30.0 GB of the blank disk /dev/vdd; u-a gets 70.0 GB beside the data on /dev/vdd", reported: "u-a ready /dev/vdd 70; u-b ready /dev/vdd 30",
+			predicted: "u-b gets 30.0 GB of the blank disk /dev/vdd; u-a gets 70.0 GB beside u-b on /dev/vdd", reported: "u-a ready /dev/vdd 70; u-b ready /dev/vdd 30",
 		},
 		"no match holds up the next volume": {
 			disks: []talossim.Disk{blankDisk}, volumes: []string{partition("a", `disk.serial == "x"`, "maxSize: 1GB"), partition("b", others, "maxSize: 2GB")},

@@ -345,6 +345,14 @@ func TestResumedRunShowsWhatIsPending(t *testing.T) {
 	g.Expect(unfinishedLines("lab", s, pending)).To(HaveExactElements("lab has no new edits, but this is still pending:", "  cp: change it", "", "worker: Restart"))
 }
 
+func TestCommandsInThePreviewWorkOnTheFolder(t *testing.T) {
+	pending := []analysis.MachineDiff{{
+		Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Effect: "Impossible", Notes: []string{"run 'clusterctl ichor accept-disks worker'"},
+	}}
+
+	NewWithT(t).Expect(new(preview).text("lab", healthy(), pending)).To(ContainSubstring("Note: run 'clusterctl-ichor accept-disks worker --dir lab'"))
+}
+
 func TestResumedRunAnnouncesItsOutage(t *testing.T) {
 	g, now := NewWithT(t), healthy()
 	pending := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-cp"}, Effect: "Restart", InterruptsAPIServer: true}}

@@ -42,6 +42,9 @@ type Partition struct {
 	Label, Format string
 
 	Offset, Size uint64
+
+	// predicted is true if Talos has yet to create it.
+	predicted bool
 }
 
 // FormatLUKS is the format of an encrypted volume.

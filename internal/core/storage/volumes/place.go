@@ -51,6 +51,8 @@ func taking(volume string, size uint64, d Disk) Placement {
 		return Placement{Volume: volume, Disk: d, Overwrites: true, outcome: "MAY OVERWRITE a workload's volume, which is attached as"}
 	case d.UnknownTable, d.Format == "swap":
 		return Placement{Volume: volume, Disk: d, Overwrites: true, outcome: "OVERWRITES the data on"}
+	case len(d.Partitions) > 0 && d.Partitions[0].predicted: // those that exist come first
+		return Placement{Volume: volume, Disk: d, outcome: "gets " + gigabytes(size) + " beside " + d.Partitions[0].Label + " on"}
 	case d.holdsData():
 		return Placement{Volume: volume, Disk: d, outcome: "gets " + gigabytes(size) + " beside the data on"}
 	default:
@@ -117,7 +119,7 @@ func (l layout) placePartition(r request) Placement {
 		case space.Size < r.minSize():
 			rejected = append(rejected, d.Path+" has only "+gigabytes(space.Size)+" free")
 		default:
-			space.Label, space.Size = r.id, r.sizeIn(space.Size)
+			space.Label, space.Size, space.predicted = r.id, r.sizeIn(space.Size), true
 			l[i].Format, l[i].UnknownTable, l[i].Partitions = formatGPT, false, append(slices.Clip(d.Partitions), space)
 
 			placement := taking(r.id, space.Size, d)
