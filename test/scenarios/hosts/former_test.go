@@ -59,7 +59,7 @@ func TestFormerMembersFormNoSecondClusterAfterARestore(t *testing.T) {
 	written := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "after-the-restore"}}
 
 	l.Step("two members die, and the survivor's data is restored", func() {
-		for _, invariant := range []invariants.Invariant{invariants.Bootstrap, invariants.Quorum, invariants.Disturbances, invariants.Leaves} {
+		for _, invariant := range []invariants.Invariant{invariants.Bootstrap, invariants.Quorum, invariants.Disturbances, invariants.Leaves, invariants.Nodes} {
 			l.Watch.Pause(invariant)
 		}
 
