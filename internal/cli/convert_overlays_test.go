@@ -66,7 +66,7 @@ func TestConvertComparesWhatKustomizationsBuild(t *testing.T) {
 			g.Expect(messages).To(And(MatchRegexp(tc.want), Not(ContainSubstring(planted))))
 
 			if tc.code != 0 {
-				g.Expect(messages).To(ContainSubstring("kubectl kustomize %q | clusterctl ichor convert -f - --secrets-file %q", root+"/site", credentials))
+				g.Expect(messages).To(ContainSubstring("kubectl kustomize %s | clusterctl ichor convert -f - --secrets-file %s", root+"/site", credentials))
 				g.Expect(credentials).NotTo(BeAnExistingFile())
 				files.expectUnchanged(t, root)
 			}

@@ -180,7 +180,12 @@ func (s *scope) duplicate(ctx context.Context) (first string, _ error) {
 		}
 
 		for _, other := range sharing {
-			if name := client.ObjectKeyFromObject(other).String(); other.UID != s.host.UID {
+			name := client.ObjectKeyFromObject(other).String()
+			if other.Namespace != s.host.Namespace {
+				name = "in another namespace"
+			}
+
+			if other.UID != s.host.UID {
 				first = min(cmp.Or(first, name), name)
 			}
 		}

@@ -18,6 +18,7 @@ import (
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -88,6 +89,10 @@ func stringOf(value any) string {
 
 // Objects returns the objects of an inline manifest as Talos reads them. The error has nothing of the content.
 func (m Manifest) Objects() ([]map[string]any, error) {
+	if err := yamlsyntax.CheckAliases([]byte(m.content)); err != nil {
+		return nil, fmt.Errorf("inline manifest %s: %w", m.Name, err)
+	}
+
 	objects, err := decodeObjects(m.content)
 	if err != nil {
 		return nil, fmt.Errorf("inline manifest %s is not a series of Kubernetes objects", m.Name)

@@ -181,7 +181,7 @@ func (s Snapshot) provisioned() Decision {
 			"is in maintenance mode again; delete Machine %s to release the host", s.Record.Claim.MachineName))
 	}
 
-	if problem := cmp.Or(s.duplicate(), s.notIn(Member), s.wrongUUID()); problem.isSet() {
+	if problem := cmp.Or(s.notIn(Member), s.wrongUUID()); problem.isSet() {
 		return s.stay(problem)
 	}
 
@@ -196,7 +196,10 @@ func (s Snapshot) notConfigurable() Status {
 }
 
 func (s Snapshot) duplicate() Status {
-	if s.Duplicate == "" {
+	// A node that has proved its identity with its cluster's certificate is this host's, whoever else names its address.
+	proved := s.Node.Mode == Member && s.Record.Phase != infrastructurev1.HostClaimed
+
+	if s.Duplicate == "" || proved {
 		return Status{}
 	}
 

@@ -241,7 +241,7 @@ func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
 		"other hardware":         {given{otherHardware}, step{reason: infrastructurev1.IdentityMismatchReason}},
 		"other hardware, wiped":  {given{otherHardware, inMaintenanceMode}, step{reason: infrastructurev1.IdentityMismatchReason}},
 		"another cluster":        {given{nodeOfAnotherCA}, step{reason: infrastructurev1.ReleasingReason}},
-		"duplicate address":      {given{addressUsedByTwin}, step{reason: infrastructurev1.DuplicateAddressReason}},
+		"a later twin":           {given{addressUsedByTwin}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason}},
 		"policy changed":         {given{releasePolicy(infrastructurev1.ReleaseRetain)}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
 		"never came back":        {given{unreachable, releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: "within 5m0s (no route)"}},
 		"does not respond":       {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns by 00:05:00 UTC"}},

@@ -168,7 +168,7 @@ func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *test
 			freed := decision.Record.Phase == infrastructurev1.HostAvailable && m.Record.Phase != infrastructurev1.HostAvailable
 
 			for invariant, broken := range map[string]bool{
-				"no call reaches another machine":          decision.Call != "" && (m.swapped || m.Duplicate != ""),
+				"no call reaches another machine":          decision.Call != "" && (m.swapped || m.Duplicate != "" && m.Node.Mode != hosts.Member),
 				"a config reaches only an empty host":      decision.Call == hosts.ApplyConfig && m.hardware != unconfigured,
 				"a config is sent only for a live Machine": decision.Call == hosts.ApplyConfig && m.Claimant.Machine != hosts.Present,
 				"a failed install is not repeated at once": decision.Call == hosts.ApplyConfig && m.Now.Sub(decision.Record.Attempts.LastFailure) < time.Minute,

@@ -53,7 +53,7 @@ func reservedNames(cluster string, config *bootstrapv1.TalosClusterConfig) []str
 	var names []string
 
 	if cluster != "" {
-		names = secrets.OwnNames(cluster)
+		names = append(secrets.OwnNames(cluster), secrets.StateKeyName(cluster))
 	}
 
 	if config != nil && config.Spec.SecretsRef != nil {

@@ -218,6 +218,10 @@ func prepare(in *Input) (*render, error) {
 		return nil, err
 	}
 
+	if err = r.checkReferences(); err != nil {
+		return nil, err
+	}
+
 	r.warnings = append(r.warnings, crossClusterReferenceWarnings(in)...)
 
 	if err = r.addDocumentsStep(); err != nil {

@@ -33,6 +33,36 @@ func (r *render) checkSize(encoded []byte) error {
 		return nil
 	}
 
+	return r.tooLarge(fmt.Sprintf("the machine config has %d bytes, and a Secret holds %d at most", len(encoded), corev1.MaxSecretSize))
+}
+
+// checkReferences rejects a config before its references are copied into it. The limit leaves room for values that later patches replace.
+func (r *render) checkReferences() error {
+	const limit = 4 * corev1.MaxSecretSize
+
+	if len(r.in.References.objects) == 0 {
+		return nil
+	}
+
+	total := 0
+
+	for _, patch := range r.patches {
+		for i := range patch.object.Spec.Documents {
+			for _, reference := range patch.object.Spec.Documents[i].References() {
+				value, _ := r.in.References.value(reference.Source) // Resolving reports a missing one.
+				total += len(value)
+			}
+		}
+	}
+
+	if total <= limit {
+		return nil
+	}
+
+	return r.tooLarge(fmt.Sprintf("the references of the machine config add up to %d bytes, and the limit is %d", total, limit))
+}
+
+func (r *render) tooLarge(problem string) error {
 	inputs := append(sizesOfPatches(r.patches, r.in.References), sizesOfCredentials(r.in)...)
 	slices.SortStableFunc(inputs, func(a, b sizedInput) int { return cmp.Compare(b.bytes, a.bytes) })
 
@@ -51,7 +81,7 @@ func (r *render) checkSize(encoded []byte) error {
 
 	return &Error{
 		Reason: ReasonValidationFailed,
-		Err:    fmt.Errorf("the machine config has %d bytes, and a Secret holds %d at most; %s", len(encoded), corev1.MaxSecretSize, remedy),
+		Err:    fmt.Errorf("%s; %s", problem, remedy),
 	}
 }
 

@@ -126,7 +126,10 @@ func MachineOf(object *corev1.Secret) string {
 // IsOwn reports whether a Secret holds any cluster's secrets or bootstrap data, as opposed to user data. It checks the
 // Cluster API Secret type, the owners and, for imported Secrets, the name and cluster label.
 func IsOwn(object *corev1.Secret) bool {
-	if object.Type == clusterv1.ClusterSecretType {
+	// The Secret from the secrets file of up has neither a type nor an owner.
+	_, hasStateKey := object.Data[StateKeyEntry]
+
+	if object.Type == clusterv1.ClusterSecretType || hasStateKey && strings.HasSuffix(object.Name, StateKeyName("")) {
 		return true
 	}
 

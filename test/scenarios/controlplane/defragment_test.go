@@ -47,13 +47,13 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 	}
 	size := func() int64 { return node.EtcdStatus(s.Ctx).GetDbSize() }
 
-	// The size grows only at each commit, so the writes are paced.
+	// The size grows only at each commit, so the writes are paced, and get smaller.
 	createAndDelete := func(until int64) {
 		s.Eventually(func() int64 {
-			s.Expect(create(20)).To(Succeed())
+			s.Expect(create(int(max(20, (until-size())>>10/40)))).To(Succeed())
 
 			return size()
-		}).WithPolling(20 * time.Millisecond).Should(BeNumerically(">", until))
+		}).WithPolling(50 * time.Millisecond).Should(BeNumerically(">", until))
 
 		s.Expect(kubernetes.DeleteAllOf(s.Ctx, &corev1.ConfigMap{}, client.InNamespace(metav1.NamespaceDefault), client.HasLabels{"filler"})).To(Succeed())
 		s.Eventually(func() int64 { return node.EtcdStatus(s.Ctx).GetDbSizeInUse() }).Should(BeNumerically("<", quota/2))

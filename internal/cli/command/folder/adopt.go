@@ -112,7 +112,7 @@ func (o *AdoptOptions) printSummary(folder *adopt.Folder, nodes int) error {
 	_, err := fmt.Fprintf(o.Out, "%[1]sReview the files, then take the cluster over. This changes no node:\n\n"+
 		"  clusterctl-ichor up %[3]s --secrets-file %[2]s\n\nOr, with a management cluster of your own:\n\n"+
 		"  %[6]s\n  clusterctl ichor plan -n %[4]s\n\nThen delete %[5]s, which must be applied only once.\n",
-		text, o.Secrets.Name, o.Directory, o.Namespace, filepath.Join(o.Directory, adopt.ControlPlaneMachinesFile), o.Secrets.KubectlApply(o.Directory))
+		text, prose.ShellWord(o.Secrets.Name), prose.ShellWord(o.Directory), o.Namespace, filepath.Join(o.Directory, adopt.ControlPlaneMachinesFile), o.Secrets.KubectlApply(o.Directory))
 
 	return err
 }

@@ -77,9 +77,9 @@ func (r *repository) isPlainPart(part overlay) bool {
 }
 
 func (o *ConvertOptions) commandFor(directory string) string {
-	command := fmt.Sprintf("kubectl kustomize %q | clusterctl ichor convert -f -", directory)
+	command := fmt.Sprintf("kubectl kustomize %s | clusterctl ichor convert -f -", prose.ShellWord(directory))
 	if o.SecretsFile != "" {
-		command += fmt.Sprintf(" --secrets-file %q", o.SecretsFile)
+		command += " --secrets-file " + prose.ShellWord(o.SecretsFile)
 	}
 
 	if o.ContractSet {

@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Connection runs another command against the management cluster that up keeps for a folder.
@@ -78,7 +79,7 @@ func (c *Connection) findState() (*clusterv1.Cluster, *local.State, error) {
 
 	state, err := local.Find(cluster, c.Version)
 	if err == nil && !state.Created {
-		err = fmt.Errorf("%s has no state for folder %s: run 'clusterctl-ichor up %[2]s' first", state.Dir, c.Directory)
+		err = fmt.Errorf("%s has no state for folder %s: run 'clusterctl-ichor up %s' first", state.Dir, c.Directory, prose.ShellWord(c.Directory))
 	}
 
 	return cluster, state, err
@@ -87,7 +88,7 @@ func (c *Connection) findState() (*clusterv1.Cluster, *local.State, error) {
 // runWithoutManagers starts only the API server. Controllers could resume an operation that nobody follows.
 func (c *Connection) runWithoutManagers(ctx context.Context, state *local.State, cluster *clusterv1.Cluster, run func() error) (err error) {
 	if c.NeedsManagers {
-		return fmt.Errorf("this command needs the controllers: first run 'clusterctl-ichor up %s --watch' in another terminal", c.Directory)
+		return fmt.Errorf("this command needs the controllers: first run 'clusterctl-ichor up %s --watch' in another terminal", prose.ShellWord(c.Directory))
 	}
 
 	components, err := local.FindComponents()
@@ -138,7 +139,7 @@ func (c *Connection) runWithoutManagers(ctx context.Context, state *local.State,
 	}
 
 	// The request is stored, so a closed output is not a failure.
-	_, _ = fmt.Fprintf(c.Out, "To carry that out, run 'clusterctl-ichor up %s'\n", c.Directory)
+	_, _ = fmt.Fprintf(c.Out, "To carry that out, run 'clusterctl-ichor up %s'\n", prose.ShellWord(c.Directory))
 
 	return nil
 }

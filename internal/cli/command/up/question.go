@@ -87,7 +87,7 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	for _, ca := range secrets.RotatableCAs() {
 		key := ca.Annotations().Ask
 		if len(disruptions.Subjects(consent.RotationOf(ca))) > 0 && s.controlPlane.Annotations[key] != "" && !remedy.InManifest(&s.controlPlane, key) {
-			lines += "\nTo cancel the request to rotate the CA, run " + prose.Command(commands[ca], "--cancel")
+			lines += "\nTo cancel the request to rotate the CA, run " + prose.Command(append(strings.Fields(commands[ca]), "--cancel")...)
 		}
 	}
 

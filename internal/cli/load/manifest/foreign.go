@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	sigsyaml "sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // ownGroup matches the apiVersion of an object of Cluster API or Ichor.
@@ -23,7 +25,7 @@ func (f Files) isForeign(input file) bool {
 func (d Document) resemblesManifest() bool {
 	var content any
 
-	invalid := sigsyaml.Unmarshal(d.Data, &content) != nil
+	invalid := yamlsyntax.CheckAliases(d.Data) != nil || sigsyaml.Unmarshal(d.Data, &content) != nil
 	if isTemplate := bytes.Contains(d.Data, []byte("{{")); invalid {
 		return ownGroup.Match(d.Data) || !isTemplate && bytes.Contains(d.Data, []byte("apiVersion"))
 	}

@@ -129,6 +129,10 @@ func (d Document) decode() (*yaml.Node, []byte, error) {
 		return nil, nil, err
 	}
 
+	if err := yamlsyntax.CheckAliases(d.Data); err != nil {
+		return nil, nil, unreadable("%s: %w", d.Location, err)
+	}
+
 	data, err := sigsyaml.YAMLToJSONStrict(d.Data)
 	if err != nil {
 		return nil, nil, unreadable("%s: not valid YAML or JSON: %w", d.Location, err)

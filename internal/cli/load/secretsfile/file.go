@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/load/sops"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
@@ -167,10 +168,10 @@ func (f *File) Advice() string {
 // which holds at most 256 KiB.
 func (f *File) KubectlApply(directory string) string {
 	if f.Encrypt {
-		return fmt.Sprintf("sops decrypt %s | kubectl apply --server-side -f - -f %s", f.Name, directory)
+		return fmt.Sprintf("sops decrypt %s | kubectl apply --server-side -f - -f %s", prose.ShellWord(f.Name), prose.ShellWord(directory))
 	}
 
-	return fmt.Sprintf("kubectl apply --server-side -f %s -f %s", f.Name, directory)
+	return fmt.Sprintf("kubectl apply --server-side -f %s -f %s", prose.ShellWord(f.Name), prose.ShellWord(directory))
 }
 
 func inFolder(file, folder string) bool {

@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 var (
@@ -96,7 +98,7 @@ func checkManifests(content string) error {
 		return errNoYAML
 	}
 
-	return fault
+	return cmp.Or(fault, yamlsyntax.CheckAliases([]byte(content)))
 }
 
 // eachManifest visits the non-empty YAML documents in text until visit returns false or parsing fails.

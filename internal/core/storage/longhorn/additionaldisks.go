@@ -3,7 +3,6 @@
 package longhorn
 
 import (
-	"encoding/json"
 	"fmt"
 	"path"
 	"slices"
@@ -52,10 +51,8 @@ func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) st
 		return ""
 	}
 
-	patch, _ := json.Marshal(map[string]any{"spec": map[string]any{"disks": missing}}) // It has only plain values.
-
-	return fmt.Sprintf("Longhorn has no disk at %s, and does not add it by itself, so run in the workload cluster: kubectl -n %s patch nodes.longhorn.io %s --type merge -p '%s'",
-		prose.Names(paths), s.namespace, node, patch)
+	return fmt.Sprintf("Longhorn has no disk at %s, and does not add it by itself, so run in the workload cluster: kubectl -n %s patch nodes.longhorn.io %s --type merge -p %s",
+		prose.Names(paths), s.namespace, prose.ShellWord(node), prose.Patch(missing, "spec", "disks"))
 }
 
 // AdditionalDiskProblem explains why Longhorn cannot use one of a node's additional disks, or returns "".

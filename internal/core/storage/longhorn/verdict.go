@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 func pass() storage.VolumeVerdict { return storage.VolumeVerdict{Result: storage.ResultOK} }
@@ -33,11 +34,11 @@ func pending(reason storage.Reason, detail string) storage.VolumeVerdict {
 
 // patchAdvice ends a remedy with the command that applies a merge patch to one of Longhorn's objects.
 func (s *State) patchAdvice(resource, name, patch string) string {
-	return fmt.Sprintf("in the workload cluster with: kubectl -n %s patch %s.longhorn.io %s --type=merge -p '%s'", s.namespace, resource, name, patch)
+	return fmt.Sprintf("in the workload cluster with: kubectl -n %s patch %s.longhorn.io %s --type=merge -p %s", s.namespace, resource, prose.ShellWord(name), patch)
 }
 
 func (s *State) specAdvice(v *volumeState, field string, value any) string {
-	return s.patchAdvice("volumes", v.Name, fmt.Sprintf(`{"spec":{%q:%#v}}`, field, value))
+	return s.patchAdvice("volumes", v.Name, prose.Patch(value, "spec", field))
 }
 
 func (s *State) replicasAdvice(v *volumeState, replicas int) string {
@@ -49,10 +50,10 @@ func (s *State) localityAdvice(v *volumeState) string {
 }
 
 func (s *State) detachAdvice(v *volumeState, t Ticket) string {
-	return "detach it " + s.patchAdvice("volumeattachments", v.Name, fmt.Sprintf(`{"spec":{"attachmentTickets":{%q:null}}}`, t.ID))
+	return "detach it " + s.patchAdvice("volumeattachments", v.Name, prose.Patch(nil, "spec", "attachmentTickets", t.ID))
 }
 
 func (s *State) rebuildLimitAdvice() string {
 	return "raise the Longhorn setting " + settingRebuildLimit + " from 0 " +
-		s.patchAdvice("settings", settingRebuildLimit, fmt.Sprintf(`{"value":%q}`, settingDefaults[settingRebuildLimit]))
+		s.patchAdvice("settings", settingRebuildLimit, prose.Patch(settingDefaults[settingRebuildLimit], "value"))
 }

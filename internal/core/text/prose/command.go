@@ -3,16 +3,18 @@
 package prose
 
 import (
+	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // Command quotes a command of the CLI for a message.
-func Command(words ...string) string { return "'clusterctl ichor " + strings.Join(words, " ") + "'" }
+func Command(words ...string) string { return "'clusterctl ichor " + ShellWords(words...) + "'" }
 
 // Talosctl quotes a command for one node. Without the address, it would reach the default nodes of the user's talosconfig.
 func Talosctl(address string, words ...string) string {
-	return "'talosctl " + strings.Join(words, " ") + " --nodes " + address + "'"
+	return "'talosctl " + ShellWords(words...) + " --nodes " + ShellWord(address) + "'"
 }
 
 var (
@@ -51,3 +53,24 @@ var special = regexp.MustCompile(`[^\pL\pN_@%+=:,./-]`)
 
 // ShellWord escapes an argument for a POSIX shell. It adds no quotes, because a message quotes the whole command.
 func ShellWord(argument string) string { return special.ReplaceAllString(argument, `\$0`) }
+
+// ShellWords escapes each argument, and joins them.
+func ShellWords(arguments ...string) string {
+	words := make([]string, len(arguments))
+	for i, argument := range arguments {
+		words[i] = ShellWord(argument)
+	}
+
+	return strings.Join(words, " ")
+}
+
+// Patch returns the merge patch that sets a nested field, as a quoted argument for a POSIX shell.
+func Patch(value any, path ...string) string {
+	for _, key := range slices.Backward(path) {
+		value = map[string]any{key: value}
+	}
+
+	encoded, _ := json.Marshal(value) // Callers pass plain values.
+
+	return "'" + Printable(strings.ReplaceAll(string(encoded), "'", `\u0027`)) + "'"
+}
