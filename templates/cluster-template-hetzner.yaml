@@ -75,6 +75,50 @@ spec:
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:
+  name: ${CLUSTER_NAME}-nodes
+spec:
+  layer: Cluster
+  clusterName: ${CLUSTER_NAME}
+  # Talos 1.12 has no routing rules, so its pods can read the user data. Its anchor replaces the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    # The user data is the machine config, with the cluster's secrets. This keeps it from pods, except those on the host network.
+    - kind: RoutingRuleConfig
+      routingRuleConfig:
+        name: "1000"
+        src: ${POD_CIDR:=10.244.0.0/16}
+        dst: 169.254.169.254/32
+        action: prohibit
+    # Nodes reach each other through KubeSpan, which the firewall does not filter. The rules close their ports to all other senders.
+    - kind: KubeSpanConfig
+      kubeSpanConfig:
+        enabled: true
+    - &tcp
+      kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: etcd-kubelet-trustd
+        portSelector: {protocol: tcp, ports: [2379-2383, 10250, 50001]}
+        ingress: [{subnet: "${POD_CIDR:=10.244.0.0/16}"}]
+    - &udp
+      kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: flannel
+        portSelector: {protocol: udp, ports: [4789]}
+        ingress: [{subnet: 127.0.0.0/8}]
+  - documents: &talos12
+    - kind: Config
+      config:
+        machine:
+          network:
+            kubespan:
+              enabled: true
+    - *tcp
+    - *udp
+  documents: *talos${TALOS_VERSION:3:2}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata:
   name: ${CLUSTER_NAME}-control-plane
 spec:
   layer: Role
@@ -114,6 +158,7 @@ spec:
       # The cloud controller manager finds a server by the Node's name.
       source: InfrastructureMachineName
     patchRefs:
+    - name: ${CLUSTER_NAME}-nodes
     - name: ${CLUSTER_NAME}-control-plane
   rollout:
     strategy:
@@ -149,6 +194,8 @@ spec:
     spec:
       hostname:
         source: InfrastructureMachineName
+      patchRefs:
+      - name: ${CLUSTER_NAME}-nodes
 ---
 # Replaces a failed VM. More than two failures at once suggest a common cause, which new VMs would not fix.
 apiVersion: cluster.x-k8s.io/v1beta2

@@ -83,6 +83,26 @@ spec:
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:
+  name: ${CLUSTER_NAME}-nodes
+spec:
+  layer: Cluster
+  clusterName: ${CLUSTER_NAME}
+  # Talos 1.12 has no routing rules, so its pods can read the user data. Its anchor replaces the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    # The user data is the machine config, with the cluster's secrets. This keeps it from pods, except those on the host network.
+    - kind: RoutingRuleConfig
+      routingRuleConfig:
+        name: "1000"
+        src: ${POD_CIDR:=10.244.0.0/16}
+        dst: 169.254.169.254/32
+        action: prohibit
+  - documents: &talos12 [{kind: Config, config: {}}]
+  documents: *talos${TALOS_VERSION:3:2}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata:
   name: ${CLUSTER_NAME}-control-plane
 spec:
   layer: Role
@@ -132,6 +152,7 @@ spec:
     hostname:
       source: InfrastructureMachineName
     patchRefs:
+    - name: ${CLUSTER_NAME}-nodes
     - name: ${CLUSTER_NAME}-control-plane
   rollout:
     strategy:
@@ -167,6 +188,8 @@ spec:
     spec:
       hostname:
         source: InfrastructureMachineName
+      patchRefs:
+      - name: ${CLUSTER_NAME}-nodes
 ---
 # Replaces a failed VM. More than two failures at once suggest a common cause, which new VMs would not fix.
 apiVersion: cluster.x-k8s.io/v1beta2

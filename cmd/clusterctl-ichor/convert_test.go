@@ -41,7 +41,7 @@ stringData:
 type: Opaque
 `))
 
-	g.Expect(os.ReadDir(filepath.Dir(file))).To(HaveLen(1), "nothing half-written is left behind")
+	g.Expect(os.ReadDir(filepath.Dir(file))).To(ConsistOf(HaveField("Name()", ".gitignore"), HaveField("Name()", filepath.Base(file))), "nothing half-written is left behind")
 }
 
 // convert must not overwrite an existing secrets file, which may hold the only copy of some credentials.

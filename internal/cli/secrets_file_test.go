@@ -66,7 +66,7 @@ func TestInitWritesTheStateKeyBesideTheFolderAndNeverLosesASecret(t *testing.T) 
 	args := []string{"init", "lab", "--control-plane", node.Address(), "--output-dir", folder + "/"}
 
 	out, _ := exits(g, ExitFine, args...)
-	g.Expect(out).To(And(ContainSubstring("--secrets-file "+file), ContainSubstring("keep it out of Git")))
+	g.Expect(out).To(And(ContainSubstring("--secrets-file "+file), ContainSubstring(".gitignore now lists it")))
 	g.Expect(os.Stat(file)).To(HaveField("Mode()", os.FileMode(0o600)))
 
 	key := stateKeyIn(g, file)
@@ -74,6 +74,7 @@ func TestInitWritesTheStateKeyBesideTheFolderAndNeverLosesASecret(t *testing.T) 
 	g.Expect(os.RemoveAll(folder)).To(Succeed())
 	exits(g, ExitFine, args...)
 	g.Expect(stateKeyIn(g, file)).To(Equal(key))
+	g.Expect(textOf(t, filepath.Join(root, "clusters", ".gitignore"))).To(Equal("/home-secrets.yaml\n"))
 	g.Expect(os.RemoveAll(folder)).To(Succeed())
 
 	for _, content := range []string{"{apiVersion: v1, kind: Secret, metadata: {name: mine}}", "certs: {os: hunter2}"} {

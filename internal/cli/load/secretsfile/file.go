@@ -92,7 +92,15 @@ func (f *File) Write(namespace, cluster string, ca statekey.CA, secrets []byte) 
 		return err
 	}
 
-	return WritePrivate(f.Name, data)
+	if !f.Encrypt {
+		return writeIgnored(f.Name, data)
+	}
+
+	if err := WritePrivate(f.Name, data); err != nil {
+		return err
+	}
+
+	return setIgnored(f.Name, false)
 }
 
 // read returns the objects of the file, if it exists.
@@ -161,7 +169,7 @@ func (f *File) Advice() string {
 		return f.Name + " holds the cluster's secrets, encrypted with SOPS: commit it with the folder."
 	}
 
-	return f.Name + " holds the cluster's secrets: keep it out of Git, or encrypt it with sops."
+	return f.Name + " holds the cluster's secrets, so .gitignore now lists it. To commit it, encrypt it with sops and remove that line."
 }
 
 // KubectlApply returns the command that applies the file and a folder. A client-side apply would copy each object into an annotation,

@@ -25,7 +25,7 @@ func Check(name string) error {
 	}
 }
 
-// WriteOnce is WritePrivate, but returns an error if the file exists with different content, which may be the only copy.
+// WriteOnce is WritePrivate for a file that Git must ignore. It returns an error if the file exists with different content, which may be the only copy.
 // Rewriting identical content is allowed.
 func WriteOnce(name string, data []byte) error {
 	switch present, err := os.ReadFile(name); {
@@ -36,7 +36,7 @@ func WriteOnce(name string, data []byte) error {
 		return differentContentError(name)
 	}
 
-	return WritePrivate(name, data)
+	return writeIgnored(name, data)
 }
 
 func differentContentError(name string) error {
