@@ -163,10 +163,10 @@ func (w *watch) stop(ctx context.Context, m former.Member, serves bool) error {
 		age   time.Duration
 	)
 
-	kept := "it keeps its data. To erase it, run " + prose.Command("erase", cmp.Or(m.Host, m.Machine), "--cluster", w.cluster.Name) + ", and then switch it on"
+	kept := "it keeps its data. To erase it, " + m.Remedy(w.cluster.Name)
 
 	switch {
-	case !m.MayErase(w.tcp.Annotations):
+	case !m.MayErase(w.tcp.Annotations), m.Container:
 	case serves, w.restoring():
 		kept = "it is not erased while the cluster's own data cannot be checked. Switch it on again later, without any other former member"
 	default:

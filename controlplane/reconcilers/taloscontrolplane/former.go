@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
@@ -22,6 +23,7 @@ func (r actor) recordFormerMembers(ctx context.Context, seen *observation, selec
 		if known := &seen.snapshot.Machines[i]; len(known.RecordedMembers) > 0 && selects(known) {
 			member := former.Of(m.object, new(talos.MachineOf(m.object)).KnownAddresses(), known.RecordedMembers, seen.snapshot.Now)
 			member.Restore = seen.snapshot.ControlPlane.HeldForRestore
+			member.Container = seen.controlPlane.Spec.TalosConfigSpec.Platform == bootstrapv1.PlatformContainer
 			members = members.With(member)
 		}
 	}

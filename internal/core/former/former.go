@@ -7,6 +7,7 @@
 package former
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -43,6 +44,9 @@ type Member struct {
 	// Restore is true if a restore has replaced its etcd, and false if that etcd has removed it.
 	Restore bool      `json:"restore,omitempty"`
 	Since   time.Time `json:"since"`
+
+	// Container is true if Talos runs in a container, which it cannot wipe.
+	Container bool `json:"container,omitempty"`
 }
 
 // Of describes the node of a Machine.
@@ -66,6 +70,15 @@ func (m Member) String() string {
 	}
 
 	return "the node of former Machine " + m.Machine
+}
+
+// Remedy says how the user wipes the node. It continues a sentence such as "To reuse it, ".
+func (m Member) Remedy(cluster string) string {
+	if m.Container {
+		return "delete the container and its volumes, and create it again"
+	}
+
+	return "run " + prose.Command("erase", cmp.Or(m.Host, m.Machine), "--cluster", cluster) + ", and then switch it on"
 }
 
 // Members are the former members of one control plane.

@@ -33,7 +33,7 @@ func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 		"it is off":                          {former.Sighting{}, former.Watch},
 		"its member runs":                    {former.Sighting{Etcd: running, Machines: unplaced}, former.Stop},
 		"it boots with data":                 {former.Sighting{Etcd: booting}, former.Stop},
-		"a new Machine waits for a host": {former.Sighting{Etcd: booting, Machines: unplaced}, former.Stop},
+		"a new Machine waits for a host":     {former.Sighting{Etcd: booting, Machines: unplaced}, former.Stop},
 		"its disk is not mounted yet":        {former.Sighting{Etcd: etcd.View{Answered: true}}, former.Watch},
 		"it runs another member":             {former.Sighting{Etcd: etcd.View{Answered: true, Self: 0xb, Data: etcd.DataPresent}}, former.Forget},
 		"it has no data":                     {former.Sighting{Etcd: etcd.View{Answered: true, Data: etcd.DataAbsent}}, former.Forget},
@@ -63,4 +63,11 @@ func TestConsentEndsWithItsMember(t *testing.T) {
 
 	former.Members{}.Store(object)
 	g.Expect(object.Annotations).To(BeEmpty())
+}
+
+func TestAContainerIsCreatedAgainInsteadOfErased(t *testing.T) {
+	g := NewWithT(t)
+
+	g.Expect(former.Member{Host: "h"}.Remedy("c")).To(ContainSubstring("erase h --cluster c"))
+	g.Expect(former.Member{Host: "h", Container: true}.Remedy("c")).To(And(ContainSubstring("delete the container"), Not(ContainSubstring("erase"))))
 }

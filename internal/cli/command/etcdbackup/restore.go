@@ -121,7 +121,7 @@ func (r *restoration) reportFormerMembers() {
 	for _, m := range members {
 		if m.Restore && m.Host != "" {
 			r.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster. "+
-				"To reuse it, run %s, and then switch it on", m, prose.Command("erase", m.Host, "--cluster", r.Cluster.Name))
+				"To reuse it, %s", m, m.Remedy(r.Cluster.Name))
 		}
 	}
 }

@@ -23,6 +23,10 @@ func (c *Cluster) Erase(ctx context.Context, name string) (string, error) {
 		return "", rejectf("%s is no former etcd member of Cluster %s; a retained TalosHost names its own remedy in its condition Ready", name, c.Cluster.Name)
 	}
 
+	if member.Container {
+		return "", rejectf("Talos cannot wipe a container; to reuse %s, %s", member, member.Remedy(c.Cluster.Name))
+	}
+
 	all, err := c.hosts(ctx)
 	if err != nil {
 		return "", err
