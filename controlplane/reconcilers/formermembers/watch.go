@@ -175,16 +175,19 @@ func (w *watch) stop(ctx context.Context, m former.Member, serves bool) error {
 
 	err := w.nodes.StopFormerMember(ctx, m.Machine, kept == "", disks, w.Clock.Now().Add(-age))
 
+	// The recorder merges events that differ only in their text.
+	related := &corev1.ObjectReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "Machine", Namespace: w.cluster.Namespace, Name: m.Machine}
+
 	switch {
 	case errors.Is(err, talos.ErrTooSoon):
 		return nil
 	case err == nil && kept == "":
-		w.Recorder.Eventf(w.tcp, nil, corev1.EventTypeNormal, "FormerMemberErased", "Reset", "Erasing %s, a former etcd member", m)
+		w.Recorder.Eventf(w.tcp, related, corev1.EventTypeNormal, "FormerMemberErased", "Reset", "Erasing %s, a former etcd member", m)
 	case err == nil:
-		w.Recorder.Eventf(w.tcp, nil, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
+		w.Recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
 			prose.Shorten(fmt.Sprintf("Shut down %s, a former etcd member; %s", m, kept)))
 	case kept == "" && talos.Rejected(err): // for example, a disk of wipeDisks is missing
-		w.Recorder.Eventf(w.tcp, nil, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
+		w.Recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
 			prose.Shorten(fmt.Sprintf("Shutting down %s, because its reset has failed: %s", m, talos.Message(err))))
 
 		return w.nodes.StopFormerMember(ctx, m.Machine, false, nil, w.Clock.Now())

@@ -347,6 +347,8 @@ func (s snapshot) controlPlaneStatus() line {
 	switch {
 	case own.Reason == controlplanev1.PlanEtcdQuorumLostReason && !statusStale:
 		return line{detail: own.Message, factual: true, activity: blocked}
+	case own.Reason == controlplanev1.PlanSecondClusterReason:
+		return line{step: "Found a second cluster", detail: own.Message, factual: true, activity: blocked}
 	case s.plan.TakingBack:
 		return line{name: rolloutName, step: "Taking a change back", detail: aftermath, factual: true, activity: working}
 	case s.plan.Reason == controlplanev1.OperationFailedReason:

@@ -252,6 +252,13 @@ func TestLinesSayWhatANodeWaitsForAndWhatEndsThat(t *testing.T) {
 	}
 }
 
+func TestSecondClusterIsShownAtOnce(t *testing.T) {
+	s := healthy()
+	s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.Plan.Message = controlplanev1.PlanSecondClusterReason, "A second cluster serves"
+
+	NewWithT(t).Expect(s.controlPlaneStatus()).To(Equal(line{step: "Found a second cluster", detail: "A second cluster serves", factual: true, activity: blocked}))
+}
+
 func TestWarningAboutTheCanaryPodIsPrintedOnceWithTheNameOfAHost(t *testing.T) {
 	r := &run{latest: healthy()}
 	r.latest.plan.Warnings = []string{"Machine on-cp: the canary pod cannot reach Node worker", "Machine on-worker: the canary pod cannot reach Node cp"}
