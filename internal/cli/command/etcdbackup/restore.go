@@ -120,8 +120,8 @@ func (r *restoration) reportFormerMembers() {
 
 	for _, m := range members {
 		if m.Restore && m.Host != "" {
-			r.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster. "+
-				"To reuse it, %s", m, m.Remedy(r.Cluster.Name))
+			r.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster, "+
+				"or overwrite the restored data. To reuse it, %s", m, m.Remedy(r.Cluster.Name))
 		}
 	}
 }
