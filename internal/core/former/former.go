@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -53,7 +52,11 @@ type Member struct {
 func Of(machine *clusterv1.Machine, addresses []clusterv1.MachineAddress, ids []etcd.MemberID, now time.Time) Member {
 	m := Member{
 		Machine: machine.Name, Host: machine.Labels[infrastructurev1.HostLabel], Addresses: addresses, NodeName: machine.Status.NodeRef.Name,
-		IDs: xslices.Map(ids, etcd.MemberID.String), Since: now.UTC().Truncate(time.Second),
+		Since: now.UTC().Truncate(time.Second),
+	}
+
+	for _, id := range ids {
+		m.IDs = append(m.IDs, id.String())
 	}
 
 	if info := machine.Status.NodeInfo; info != nil {
@@ -95,7 +98,7 @@ func Read(annotations map[string]string) (members Members, _ error) {
 
 // Store writes them into the annotations, and withdraws the consent to erase any other.
 func (all Members) Store(object *metav1.ObjectMeta) {
-	erasable := xslices.Filter(all, func(m Member) bool { return m.MayErase(object.Annotations) })
+	erasable := slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return !m.MayErase(object.Annotations) })
 
 	delete(object.Annotations, controlplanev1.FormerMembersAnnotation)
 	delete(object.Annotations, controlplanev1.EraseFormerMembersAnnotation)
@@ -133,7 +136,7 @@ func (all Members) Named(name string) (Member, bool) {
 func (m Member) MayErase(annotations map[string]string) bool {
 	names := strings.Split(annotations[controlplanev1.EraseFormerMembersAnnotation], ",")
 
-	return slices.Contains(xslices.Map(names, strings.TrimSpace), m.Machine)
+	return slices.ContainsFunc(names, func(name string) bool { return strings.TrimSpace(name) == m.Machine })
 }
 
 // WithConsent returns the value of the annotation that also permits erasing this member.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
@@ -83,7 +82,9 @@ func (m Member) reusedBy(machine clusterv1.Machine) bool {
 }
 
 func mayBeAnywhere(machine clusterv1.Machine) bool {
-	return util.IsControlPlaneMachine(&machine) && len(machine.Status.Addresses) == 0
+	_, controlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
+
+	return controlPlane && len(machine.Status.Addresses) == 0
 }
 
 // Abandoned reports whether a restore has replaced the member's etcd, and neither its Machine nor another has its addresses.
