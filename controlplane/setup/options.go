@@ -12,8 +12,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
 const (
@@ -45,6 +47,9 @@ type Options struct {
 
 	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
 	SnapshotRoot string
+
+	// SnapshotByDefault applies schedule.DefaultSnapshots in SnapshotRoot.
+	SnapshotByDefault bool
 
 	// Pod is the manager's own Pod, from the environment variables POD_NAMESPACE, POD_NAME and POD_UID.
 	Pod corev1.ObjectReference
@@ -94,6 +99,8 @@ func (o *Options) AddFlags(set *pflag.FlagSet) {
 		"Set if the manager runs outside all clusters that it manages. It then retries a control-plane change that Talos reverted for lack of confirmation.")
 	set.StringVar(&o.SnapshotRoot, "etcd-snapshot-root", o.SnapshotRoot,
 		"Absolute path of the directory that TalosControlPlanes may store etcd snapshots in. If unset, only S3 is allowed.")
+	set.BoolVar(&o.SnapshotByDefault, "etcd-snapshot-by-default", o.SnapshotByDefault,
+		"Take an etcd snapshot before each upgrade of a TalosControlPlane without etcdSnapshot, and keep the last three in --etcd-snapshot-root.")
 	set.IntVar(&o.ClusterCacheConcurrency, "clustercache-concurrency", o.ClusterCacheConcurrency,
 		"Number of workload clusters to connect to concurrently.")
 	set.Float32Var(&o.ClusterCacheQPS, "clustercache-client-qps", o.ClusterCacheQPS,
@@ -124,4 +131,12 @@ func (o *Options) Validate() error {
 	faults = append(faults, launch.AtLeast("clustercache-client-burst", o.ClusterCacheBurst, 1))
 
 	return errors.Join(faults...)
+}
+
+func (o *Options) defaultSnapshots() controlplanev1.EtcdSnapshotSpec {
+	if !o.SnapshotByDefault {
+		return controlplanev1.EtcdSnapshotSpec{}
+	}
+
+	return schedule.DefaultSnapshots(o.SnapshotRoot)
 }

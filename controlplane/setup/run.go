@@ -115,18 +115,19 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	recorder := mgr.GetEventRecorder(managerName)
 
 	reconciler := &taloscontrolplane.Reconciler{
-		Client:         mgr.GetClient(),
-		APIReader:      mgr.GetAPIReader(),
-		Metadata:       metadata,
-		Recorder:       recorder,
-		Secrets:        clustersecrets.New(mgr.GetClient(), mgr.GetAPIReader(), metadata, recorder, clock.RealClock{}),
-		ClusterCache:   clusters,
-		Talos:          nodes,
-		Clock:          clock.RealClock{},
-		WatchFilter:    options.WatchFilter,
-		GracePeriod:    options.RemoteConditionsGracePeriod,
-		HealthInterval: options.HealthInterval,
-		PollInterval:   options.PollInterval,
+		DefaultSnapshots: options.defaultSnapshots(),
+		Client:           mgr.GetClient(),
+		APIReader:        mgr.GetAPIReader(),
+		Metadata:         metadata,
+		Recorder:         recorder,
+		Secrets:          clustersecrets.New(mgr.GetClient(), mgr.GetAPIReader(), metadata, recorder, clock.RealClock{}),
+		ClusterCache:     clusters,
+		Talos:            nodes,
+		Clock:            clock.RealClock{},
+		WatchFilter:      options.WatchFilter,
+		GracePeriod:      options.RemoteConditionsGracePeriod,
+		HealthInterval:   options.HealthInterval,
+		PollInterval:     options.PollInterval,
 	}
 
 	settings := &rolledout.Reconciler{Client: mgr.GetClient(), Inputs: inputs.NewReader(mgr.GetClient(), mgr.GetAPIReader(), metadata), WatchFilter: options.WatchFilter}
@@ -179,7 +180,7 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 		ClusterCache: shared.ClusterCache, Talos: pool, Clock: shared.Clock, Pod: options.Pod, SnapshotRoot: options.SnapshotRoot,
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 		OperationTiming: options.OperationTiming,
-		RunsOutside:     options.RunsOutside,
+		RunsOutside:     options.RunsOutside, DefaultSnapshots: shared.DefaultSnapshots,
 	}
 
 	if namespace := cmp.Or(options.LeaseNamespace, options.Pod.Namespace); options.LeaderElect && namespace != "" {
@@ -203,7 +204,7 @@ func addFormerMembers(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, op
 func addHolding(mgr ctrl.Manager, clusters workload.Clients, options *Options) error {
 	reconciler := &holding.Reconciler{
 		Client: mgr.GetClient(), Clusters: clusters, Recorder: mgr.GetEventRecorder(managerName), Name: "the management cluster at " + mgr.GetConfig().Host,
-		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
+		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval, Clock: clock.RealClock{},
 	}
 
 	if options.Pod.Name != "" {

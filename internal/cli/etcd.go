@@ -4,6 +4,7 @@ package cli
 
 import (
 	"context"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/cli/command/etcdbackup"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 )
 
 func newEtcdCommand(streams genericiooptions.IOStreams) *cobra.Command {
@@ -25,12 +27,13 @@ func newEtcdCommand(streams genericiooptions.IOStreams) *cobra.Command {
 	restore := etcdSubcommand(streams, func(e *etcdbackup.Etcd, ctx context.Context, file string) error { return e.Restore(ctx, file, options) }, &cobra.Command{
 		Use: "restore FILE", Args: cobra.ExactArgs(1), Short: "Replace the control plane with one that is restored from an etcd snapshot",
 		Long: `Create a new control plane from an etcd snapshot. Everything written after the snapshot is lost.
-The file may also be a copy of a member's database.
+The file may also be a copy of a member's database, or a name that etcd list prints.
 
 If control-plane Machines exist, the command checks the snapshot, changes nothing and prints a value for --confirm.
-With that value, it deletes the Machines first. If the command is interrupted, run it again.` + access,
+With that value, it saves their data beside the snapshot, and deletes them. If the command is interrupted, run it again.` + access,
 	})
 	restore.Flags().StringVar(&options.Confirm, "confirm", "", "delete all control-plane Machines; run the command without it to get the value")
+	restore.Flags().BoolVar(&options.SkipSnapshot, "skip-snapshot", false, "do not save the members' current data before deleting them")
 	restore.Flags().BoolVar(&options.SkipCACheck, "skip-ca-check", false, "accept a snapshot in which the Cluster's Kubernetes CA is not found")
 	restore.Flags().BoolVar(&options.AcceptVolumeLoss, "accept-volume-loss", false, "proceed although volumes or Ceph data may be lost, or the snapshot's replicas are unknown")
 
@@ -40,6 +43,13 @@ With that value, it deletes the Machines first. If the command is interrupted, r
 By default, it is named after the Cluster and the time.
 
 Without quorum, the command copies and checks the database of the most advanced member that it can reach.` + access,
+	}))
+
+	command.AddCommand(etcdSubcommand(streams, func(e *etcdbackup.Etcd, ctx context.Context, _ string) error { return e.List(ctx) }, &cobra.Command{
+		Use: "list", Args: cobra.NoArgs, Short: "List the etcd snapshots in a Cluster's target",
+		Long: `List the snapshots in the Cluster's bucket or directory, including those of earlier Clusters of that name.
+
+The command needs access to the management cluster, including the secrets bundle and the bucket's credentials, and to the bucket.`,
 	}))
 
 	return command
@@ -62,6 +72,11 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 		e := &etcdbackup.Etcd{Client: c, Out: streams.Out, Flags: targetFlags(command), Kubectl: givenFlags(command, "kubeconfig", "context")}
 		e.Unattended = !printers.IsTerminal(streams.In)
 		e.Folder, e.ForTarget = command.Flag("dir").Value.String(), forTarget(command)
+
+		// The flag --dir has set the kubeconfig to the one in the state of up.
+		if e.Folder != "" {
+			e.DefaultDirectory = filepath.Join(filepath.Dir(command.Flag("kubeconfig").Value.String()), local.SnapshotDirectory)
+		}
 
 		if e.Cluster, e.ControlPlane, err = input.FindControlPlane(ctx, c, namespace, *name); err != nil {
 			return err

@@ -81,7 +81,7 @@ func bindAcceptDisks(command *cobra.Command) (run, cancel remedy.Request) {
 func bindRotation(command *cobra.Command) (run, cancel remedy.Request) {
 	o := &remedy.Rotation{}
 
-	command.Flags().BoolVar(&o.Kubernetes, "kubernetes", false, "rotate the Kubernetes CA instead, which revokes all kubeconfigs and interrupts pods")
+	command.Flags().BoolVar(&o.Kubernetes, "kubernetes", false, "rotate the Kubernetes CA instead, which revokes all kubeconfigs and the secrets file of up, and interrupts pods")
 	command.Flags().BoolVar(&o.ListPods, "list-pods", false, "only list the running pods that started with the old Kubernetes CA")
 
 	return o.Requests()

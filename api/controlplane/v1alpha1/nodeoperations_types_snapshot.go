@@ -9,7 +9,7 @@ import corev1 "k8s.io/api/core/v1"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Scheduled' || has(self.schedule) && has(self.directory) != has(self.s3)",message="mode Scheduled needs schedule and exactly one of directory and s3"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Off' || !has(self.schedule)",message="schedule needs mode Scheduled or BeforeUpgrade"
 type EtcdSnapshotSpec struct {
-	// mode BeforeUpgrade takes one before control-plane nodes are upgraded; an upgrade does not begin without it. Scheduled takes
+	// mode BeforeUpgrade takes one before control-plane nodes are upgraded or replaced by a rollout; neither begins without it. Scheduled takes
 	// only those of schedule. Off takes none.
 	// +required
 	Mode EtcdSnapshotMode `json:"mode,omitempty"`
@@ -20,7 +20,7 @@ type EtcdSnapshotSpec struct {
 	// +kubebuilder:validation:MaxLength=128
 	Schedule string `json:"schedule,omitempty"`
 
-	// retention is how many snapshots are kept. Older ones are deleted after a new one is stored. Defaults to 10.
+	// retention is how many of this cluster's snapshots are kept. Older ones are deleted after a new one is stored. Defaults to 10.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	Retention int32 `json:"retention,omitempty"`
@@ -36,6 +36,9 @@ type EtcdSnapshotSpec struct {
 	// +optional
 	S3 S3Target `json:"s3,omitempty,omitzero"`
 }
+
+// HasTarget reports whether a directory or a bucket is set.
+func (s EtcdSnapshotSpec) HasTarget() bool { return s.Directory != "" || s.S3.Bucket != "" }
 
 // EtcdSnapshotMode specifies when a snapshot of etcd is taken.
 // +kubebuilder:validation:Enum=BeforeUpgrade;Scheduled;Off

@@ -1,5 +1,6 @@
-# The manager deletes stale bootstrap data, so that it is rendered again. RBAC cannot select Secrets by their owner, so the role allows
-# deleting any Secret, and this policy limits that. The manager cannot change a Secret, and so cannot give one another owner.
+# The manager deletes stale bootstrap data, so that it is rendered again. It also makes TalosHosts owners of their cluster's credentials, and
+# deletes those with their last owner. RBAC cannot select Secrets by their owner, so the role allows deleting and patching any Secret, and
+# this policy limits that. The manager can change no content, and add or remove no other owner.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -14,17 +15,32 @@ spec:
       - v1
       operations:
       - DELETE
+      - UPDATE
       resources:
       - secrets
   matchConditions:
   # Any namespace matches, because clusterctl's --target-namespace moves the ServiceAccount and does not rewrite this expression.
   - name: infrastructure-manager
     expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:ichor-infrastructure-manager$')
+  variables:
+  - name: owners
+    expression: oldObject.metadata.?ownerReferences.orValue([])
+  - name: credentials
+    expression: oldObject.metadata.name.matches('-talos(config)?$') && variables.owners.size() > 0
   validations:
   - expression: >-
-      oldObject.metadata.?ownerReferences.orValue([]).exists(owner,
+      request.operation != 'DELETE' || variables.credentials && variables.owners.all(owner, owner.kind == 'TalosHost') ||
+      variables.owners.exists(owner,
       owner.?controller.orValue(false) && owner.kind == 'TalosConfig' && owner.apiVersion.startsWith('bootstrap.ichor.maesh.dev/'))
-    message: the infrastructure manager may delete only the bootstrap data Secret of a TalosConfig
+    message: the infrastructure manager may delete only the bootstrap data Secret of a TalosConfig, and credentials that only TalosHosts own
+    reason: Forbidden
+  - expression: >-
+      request.operation != 'UPDATE' || variables.credentials && object.?data == oldObject.?data && object.?immutable == oldObject.?immutable &&
+      object.metadata.?labels == oldObject.metadata.?labels && object.metadata.?annotations == oldObject.metadata.?annotations &&
+      object.metadata.?finalizers == oldObject.metadata.?finalizers &&
+      object.metadata.?ownerReferences.orValue([]).filter(owner, owner.kind != 'TalosHost').map(owner, owner.uid) ==
+      variables.owners.filter(owner, owner.kind != 'TalosHost').map(owner, owner.uid)
+    message: the infrastructure manager may change only which TalosHosts own a cluster's credentials
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

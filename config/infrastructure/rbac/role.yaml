@@ -12,6 +12,7 @@ rules:
   - delete
   - get
   - list
+  - patch
   - watch
 - apiGroups:
   - authentication.k8s.io

@@ -5,18 +5,22 @@
 //
 // While the record cannot be read, nothing changes: the last holder can repair the cluster, and any other stays paused until its
 // user takes over.
+//
+// A copy of the holder's objects stays paused while it claims the cluster in the record. A live holder objects at its next check.
 package holding
 
 import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
@@ -53,6 +57,11 @@ type Reconciler struct {
 
 	// HealthInterval is how often the record is read, and PollInterval how soon after a failure.
 	HealthInterval, PollInterval time.Duration
+
+	Clock clock.PassiveClock
+
+	// claims holds the pendingClaim of each waiting copy.
+	claims sync.Map
 }
 
 // SetupWithManager adds the reconciler to the manager.
@@ -74,13 +83,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	recordPause(request.NamespacedName, cluster)
 
+	// A claim ages only across checks that all find it in the record.
+	pending, _ := r.claims.LoadAndDelete(request.NamespacedName)
+	since, _ := pending.(pendingClaim)
+
 	if tcp == nil {
 		return ctrl.Result{}, nil
 	}
 
 	// The source and the target of a move are both paused while it lasts.
 	if annotations.IsPaused(cluster, tcp) && !pausedByIchor(cluster) {
-		return ctrl.Result{}, nil
+		return r.whilePaused(ctx, cluster), nil
 	}
 
 	if !metav1.HasAnnotation(cluster.ObjectMeta, controlplanev1.LineageAnnotation) {
@@ -94,9 +107,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	result, changed := ctrl.Result{RequeueAfter: r.HealthInterval}, cluster.DeepCopy()
 
-	if err := r.hold(ctx, changed); err != nil {
+	if err := r.hold(ctx, changed, since); err != nil {
 		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check who manages the cluster, retrying", "err", err)
 
+		result.RequeueAfter = r.PollInterval
+	} else if holder.IsWaitingCopy(changed) {
 		result.RequeueAfter = r.PollInterval
 	}
 
@@ -127,19 +142,24 @@ func (r *Reconciler) observe(ctx context.Context, key client.ObjectKey) (*cluste
 }
 
 // hold brings the record up to date, and pauses or resumes the Cluster in memory. Those changes are valid even with an error.
-func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster) error {
+func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pending pendingClaim) error {
 	c, held, err := read(ctx, r.Client, r.Clusters, cluster)
 
-	term := cluster.Annotations[controlplanev1.HeldTermAnnotation]
-	endsLastKnownTerm := term != "" && cluster.Annotations[controlplanev1.TakeOverAnnotation] == term
-
 	switch {
-	case holder.Overrules(cluster), err != nil && endsLastKnownTerm:
+	case holder.Overrules(cluster), err != nil && endsLastKnownTerm(cluster):
 		resume(cluster)
-	case err == nil && !admitted(held, cluster):
-		pause(cluster, held.Record)
+	case err != nil && holder.IsWaitingCopy(cluster):
+		r.pauseCopy(cluster)
+	case err != nil, admitted(held, cluster):
+	case refused(cluster) || !held.MaySucceed(holder.ManagerOf(cluster, "")):
+		pause(cluster, held.Refusal(cluster), held.Term())
+		delete(cluster.Annotations, controlplanev1.HolderAnnotation)
 
 		return nil
+	default:
+		if unopposed, err := r.awaitObjection(ctx, c, held, cluster, pending); !unopposed {
+			return err
+		}
 	}
 
 	if err != nil {
@@ -153,16 +173,17 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster) error
 
 	resume(cluster)
 	delete(cluster.Annotations, controlplanev1.RestoredAnnotation)
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, held.Mark())
 
 	return nil
 }
 
-// claim records a Cluster as the holder. If the name is empty, a later call fills it in.
+// claim records a Cluster as the holder, and objects to its copies. If the name is empty, a later call fills it in.
 func claim(ctx context.Context, c client.Writer, held *workload.Holding, cluster *clusterv1.Cluster, name string) error {
 	self := holder.ManagerOf(cluster, name)
 	isHolder, deleting := held.ID == self.ID, !cluster.DeletionTimestamp.IsZero()
 
-	if isHolder && held.Released == deleting && held.Name != "" {
+	if isHolder && held.Released == deleting && held.Name != "" && !held.Paused && len(held.Claimants) == 0 {
 		return nil
 	}
 
@@ -171,22 +192,22 @@ func claim(ctx context.Context, c client.Writer, held *workload.Holding, cluster
 		held.State = nil
 	}
 
-	held.Record = held.HeldBy(self)
-	held.Name, held.Released = cmp.Or(held.Name, name), deleting
+	held.Record = held.HeldBy(self).Objecting()
+	held.Name, held.Released, held.Paused = cmp.Or(held.Name, name), deleting, false
 
 	return held.Write(ctx, c)
 }
 
 // pause also holds a deletion, which would destroy the holder's machines. The user may unpause the Cluster to let it finish.
-func pause(cluster *clusterv1.Cluster, record holder.Record) {
+func pause(cluster *clusterv1.Cluster, message, term string) {
 	unpausedByUser := pausedByIchor(cluster) && !ptr.Deref(cluster.Spec.Paused, false)
 	if unpausedByUser && !cluster.DeletionTimestamp.IsZero() {
 		return
 	}
 
 	cluster.Spec.Paused = new(true)
-	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HeldElsewhereAnnotation, record.Refusal(cluster))
-	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HeldTermAnnotation, record.Term())
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HeldElsewhereAnnotation, message)
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HeldTermAnnotation, term)
 }
 
 func resume(cluster *clusterv1.Cluster) {
@@ -208,7 +229,7 @@ func pausedByIchor(cluster *clusterv1.Cluster) bool {
 func Lost(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster) bool {
 	c, held, err := read(ctx, management, clients, cluster)
 	if err != nil {
-		return false
+		return holder.IsWaitingCopy(cluster) && !holder.Overrules(cluster) && !endsLastKnownTerm(cluster)
 	}
 
 	if !holder.Overrules(cluster) {
@@ -221,9 +242,21 @@ func Lost(ctx context.Context, management client.Reader, clients workload.Client
 	return false
 }
 
+// endsLastKnownTerm reports whether the user has taken over from the last holder that the Cluster knew.
+func endsLastKnownTerm(cluster *clusterv1.Cluster) bool {
+	_, marked := holder.LastKnown(cluster)
+	term := cmp.Or(cluster.Annotations[controlplanev1.HeldTermAnnotation], marked)
+
+	return term != "" && cluster.Annotations[controlplanev1.TakeOverAnnotation] == term
+}
+
+func refused(cluster *clusterv1.Cluster) bool {
+	return pausedByIchor(cluster) && !holder.IsWaitingCopy(cluster)
+}
+
 func admitted(held *workload.Holding, cluster *clusterv1.Cluster) bool {
 	self, takeOver := holder.ManagerOf(cluster, ""), cluster.Annotations[controlplanev1.TakeOverAnnotation]
-	if pausedByIchor(cluster) {
+	if refused(cluster) {
 		return held.Readmits(self, takeOver)
 	}
 

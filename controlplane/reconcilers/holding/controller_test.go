@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -16,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
+	clocktesting "k8s.io/utils/clock/testing"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -60,12 +62,13 @@ type management struct {
 	*WithT
 	*Reconciler
 
-	ctx context.Context
-	api *workloadAPI
+	ctx   context.Context
+	api   *workloadAPI
+	clock *clocktesting.FakeClock
 }
 
 func newManagement(t *testing.T, api *workloadAPI, uid types.UID, annotations map[string]string) *management {
-	m, scheme := &management{WithT: NewWithT(t), ctx: t.Context(), api: api}, runtime.NewScheme()
+	m, scheme := &management{WithT: NewWithT(t), ctx: t.Context(), api: api, clock: clocktesting.NewFakeClock(time.Now())}, runtime.NewScheme()
 	m.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme))).To(Succeed())
 
 	meta := metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, UID: uid, Annotations: annotations, Finalizers: []string{clusterv1.ClusterFinalizer}}
@@ -73,7 +76,7 @@ func newManagement(t *testing.T, api *workloadAPI, uid types.UID, annotations ma
 	cluster.Spec.ControlPlaneRef.APIGroup, cluster.Spec.ControlPlaneRef.Name = controlplanev1.GroupVersion.Group, key.Name
 
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, &controlplanev1.TalosControlPlane{ObjectMeta: meta}).Build()
-	m.Reconciler = &Reconciler{Client: c, Clusters: api, Recorder: &events.FakeRecorder{}, Name: string(uid)}
+	m.Reconciler = &Reconciler{Client: c, Clusters: api, Recorder: &events.FakeRecorder{}, Name: string(uid), Clock: m.clock, HealthInterval: time.Minute}
 
 	return m
 }
@@ -181,7 +184,7 @@ func TestOwnerStopsItsCopyBeforeItActs(t *testing.T) {
 	m.annotate(controlplanev1.TakeOverAnnotation, "own")
 
 	copied := newManagement(t, m.api, "copy", m.cluster().Annotations)
-	m.Expect(copied.manages()).To(BeTrue(), "as the target of a move does")
+	m.Expect(copied.managesAfter(3*time.Minute)).To(BeTrue(), "the owner did not object")
 
 	m.Expect(m.lost()).To(BeFalse())
 	m.Expect(copied.lost()).To(BeTrue())

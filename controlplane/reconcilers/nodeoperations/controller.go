@@ -78,6 +78,9 @@ type Reconciler struct {
 	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
 	SnapshotRoot string
 
+	// DefaultSnapshots applies to a TalosControlPlane without etcdSnapshot.
+	DefaultSnapshots controlplanev1.EtcdSnapshotSpec
+
 	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to serve. Empty: all.
 	WatchFilter string
 
@@ -96,6 +99,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	shared := &scope.Manager{
 		Client: r.Client, APIReader: r.APIReader, ClusterCache: r.ClusterCache, Recorder: r.Recorder, Clock: r.Clock, Pod: r.Pod, WatchFilter: r.WatchFilter,
 		HealthInterval: r.HealthInterval, PollInterval: r.PollInterval, OperationTiming: r.OperationTiming, RunsOutside: r.RunsOutside,
+		DefaultSnapshots: r.DefaultSnapshots,
 	}
 	reader, tasks := inputs.NewReader(r.Client, r.APIReader, r.Metadata), scope.NewTasks()
 

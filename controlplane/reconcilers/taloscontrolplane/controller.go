@@ -90,6 +90,9 @@ type Reconciler struct {
 
 	// retries counts consecutive failures and computes their backoff.
 	retries workqueue.TypedRateLimiter[client.ObjectKey]
+
+	// DefaultSnapshots applies to a TalosControlPlane without etcdSnapshot.
+	DefaultSnapshots controlplanev1.EtcdSnapshotSpec
 }
 
 // The Reconciler has one type for each of its jobs.
@@ -233,7 +236,7 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) controlplane
 		decision = controlplane.Plan(seen.snapshot)
 	}
 
-	return r.checkStorage(ctx, seen, decision)
+	return r.awaitSnapshot(seen, r.checkStorage(ctx, seen, decision))
 }
 
 // acts reports whether an action changes something.

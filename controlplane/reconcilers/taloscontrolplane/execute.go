@@ -77,7 +77,8 @@ func (r maintainer) settle(ctx context.Context, seen *observation) error {
 
 	seen.kubeconfigErr, seen.kubeconfigChecked = r.ensureKubeconfig(ctx, seen), true
 
-	err := errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen))
+	err := errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen),
+		r.keepSecrets(ctx, seen))
 	if err != nil && !apierrors.IsConflict(err) {
 		countAction(actionSettle, err)
 	}

@@ -173,6 +173,7 @@ func (r reporter) setStatus(ctx context.Context, seen *observation, decision con
 	setPlan(tcp, reportNodeOperations(seen, decision), problem, seen.snapshot.Now)
 	setCondition(tcp, rolledOutCondition(tcp), maxMessage)
 	r.setConditions(ctx, seen, decision)
+	reportSnapshots(seen)
 }
 
 // own are the control plane's Machines.

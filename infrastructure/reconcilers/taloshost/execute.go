@@ -21,6 +21,10 @@ import (
 
 // execute stores the decision's record, and then makes its call.
 func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error) {
+	if err := s.keepCredentials(ctx, decision.Record); err != nil {
+		return err
+	}
+
 	if err := s.save(ctx, decision.Record); err != nil {
 		return err
 	}

@@ -78,18 +78,38 @@ func (d Directory) stable(err error) error {
 	return err
 }
 
+// Get implements Store.
+func (d Directory) Get(_ context.Context, name string, to io.Writer) error {
+	return d.with(func(root *os.Root) error {
+		file, err := root.Open(filepath.Join(d.Path, name))
+		if err != nil {
+			return err
+		}
+
+		_, err = io.Copy(to, file)
+
+		return errors.Join(err, file.Close())
+	})
+}
+
 // List implements Store.
-func (d Directory) List(context.Context) (names []string, err error) {
+func (d Directory) List(context.Context) (objects []Object, err error) {
 	err = d.with(func(root *os.Root) error {
 		entries, err := fs.ReadDir(root.FS(), filepath.ToSlash(d.Path))
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+
 		for _, entry := range entries {
-			names = append(names, entry.Name())
+			if info, err := entry.Info(); err == nil { // Otherwise it has been deleted since.
+				objects = append(objects, Object{Name: entry.Name(), Size: info.Size()})
+			}
 		}
 
 		return err
 	})
 
-	return names, err
+	return objects, err
 }
 
 // Delete implements Store.

@@ -78,19 +78,32 @@ func (b Bucket) Put(ctx context.Context, name string, content io.Reader) error {
 	return b.describe(err)
 }
 
+// Get implements Store.
+func (b Bucket) Get(ctx context.Context, name string, to io.Writer) error {
+	object, err := b.inRegion(ctx).GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	if err != nil {
+		return b.describe(err)
+	}
+	defer object.Close() //nolint:errcheck // It is only read.
+
+	_, err = io.Copy(to, object)
+
+	return b.describe(err)
+}
+
 // List implements Store.
-func (b Bucket) List(ctx context.Context) ([]string, error) {
-	var names []string
+func (b Bucket) List(ctx context.Context) ([]Object, error) {
+	var objects []Object
 
 	for object := range b.inRegion(ctx).ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix}) {
 		if object.Err != nil {
 			return nil, b.describe(object.Err)
 		}
 
-		names = append(names, strings.TrimPrefix(object.Key, b.prefix))
+		objects = append(objects, Object{Name: strings.TrimPrefix(object.Key, b.prefix), Size: object.Size})
 	}
 
-	return names, nil
+	return objects, nil
 }
 
 // Delete implements Store.

@@ -49,7 +49,7 @@ func TestS3RegionIsDetectedOrConfigured(t *testing.T) {
 
 			g := NewWithT(t)
 			g.Expect(err).NotTo(HaveOccurred())
-			g.Expect(bucket.List(t.Context())).To(ConsistOf("stored"))
+			g.Expect(bucket.List(t.Context())).To(ConsistOf(HaveField("Name", "stored")))
 		})
 	}
 }

@@ -7,45 +7,64 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// nameLayout sorts by time.
-const nameLayout = "etcd-20060102T150405Z.snapshot"
-
-// Store holds the snapshots of one cluster.
+// Store holds the snapshots of all clusters that have had one namespace and name.
 type Store interface {
 	// Put stores nothing under the name unless content ends with io.EOF.
 	Put(ctx context.Context, name string, content io.Reader) error
-	List(ctx context.Context) ([]string, error)
+	Get(ctx context.Context, name string, to io.Writer) error
+	List(ctx context.Context) ([]Object, error)
 	Delete(ctx context.Context, name string) error
 }
 
-// Name returns the name of a snapshot that is taken at a time.
-func Name(taken time.Time) string { return taken.UTC().Format(nameLayout) }
+// Object is a file in a Store, with its size in bytes.
+type Object struct {
+	Name string
+	Size int64
+}
 
-// Save verifies and stores a snapshot. Only then does it delete the oldest ones, until keep are left. The pinned ones and other
-// files are neither deleted nor counted. If only the deletion fails, it returns true and the error.
-func Save(ctx context.Context, store Store, name string, content io.Reader, keep int, pinned ...string) (saved bool, err error) {
+// OpenStore returns the Store of a Cluster's target. A directory must be inside root.
+func OpenStore(ctx context.Context, c client.Reader, spec controlplanev1.EtcdSnapshotSpec, root string, cluster client.ObjectKey) (Store, error) {
+	ref := spec.S3.CredentialsSecretRef
+	if ref == nil {
+		return NewDirectory(root, spec.Directory, cluster)
+	}
+
+	secret := &corev1.Secret{}
+	if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, secret); err != nil {
+		return nil, &secrets.ReadError{Object: "Secret " + ref.Name, Err: err}
+	}
+
+	return NewBucket(spec.S3, secret, cluster)
+}
+
+// Save verifies and stores a snapshot. Only then does it delete the oldest ones of the same Origin, until keep are left. The pinned ones
+// and all other files are neither deleted nor counted. If only the deletion fails, it returns true and the error.
+func Save(ctx context.Context, store Store, info Info, content io.Reader, keep int, pinned ...string) (saved bool, err error) {
+	name := info.Name()
 	if err := store.Put(ctx, name, Verified(content)); err != nil {
 		return false, err
 	}
 
-	names, err := store.List(ctx)
+	own, err := List(ctx, store)
 	if err != nil {
 		return true, fmt.Errorf("list old snapshots: %w", err)
 	}
 
-	names = slices.DeleteFunc(names, func(other string) bool {
-		_, err := time.Parse(nameLayout, other)
-
-		return err != nil || other == name || slices.Contains(pinned, other)
+	own = slices.DeleteFunc(own, func(other Stored) bool {
+		return other.Info.Origin != info.Origin || other.Name == name || slices.Contains(pinned, other.Name)
 	})
-	slices.Sort(names)
 
-	for _, old := range names[:max(len(names)+1-keep, 0)] {
-		if err := store.Delete(ctx, old); err != nil {
-			return true, fmt.Errorf("delete old snapshot %s: %w", old, err)
+	for _, old := range own[:max(len(own)+1-keep, 0)] {
+		if err := store.Delete(ctx, old.Name); err != nil {
+			return true, fmt.Errorf("delete old snapshot %s: %w", old.Name, err)
 		}
 	}
 

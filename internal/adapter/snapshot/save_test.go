@@ -5,9 +5,7 @@ package snapshot_test
 import (
 	"bytes"
 	"crypto/sha256"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -18,7 +16,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
-	"github.com/maesh-dev/ichor/test/framework/tier"
+	"github.com/maesh-dev/ichor/test/framework/s3server"
 )
 
 var cluster = types.NamespacedName{Namespace: "team", Name: "c"}
@@ -32,9 +30,35 @@ func testStore(t *testing.T, store snapshot.Store, files string) {
 	content := bytes.Repeat([]byte("0123456789"), 1<<20)
 	sum := sha256.Sum256(content)
 	content = append(content, sum[:]...)
-	day := func(n int) string { return snapshot.Name(time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC)) }
+	on := func(n int, origin snapshot.Origin) snapshot.Info {
+		return snapshot.Info{Origin: origin, Taken: time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC), Kubernetes: "v1.36.1", Talos: "v1.14.0-rc.1"}
+	}
+	day := func(n int) snapshot.Info { return on(n, snapshot.NewOrigin("id", "first")) }
+	others := []string{
+		"a-manual-backup", "etcd-20250101T000000Z.snapshot",
+		on(1, snapshot.NewOrigin("other id", "first")).Name(), on(1, snapshot.NewOrigin("id", "other etcd")).Name(),
+	}
+	expectStored := func(days ...int) {
+		t.Helper()
 
-	g.Expect(store.Put(t.Context(), "a-manual-backup", bytes.NewReader(content[:1]))).To(Succeed())
+		var want []snapshot.Object
+
+		for _, name := range others {
+			want = append(want, snapshot.Object{Name: name, Size: 1})
+		}
+
+		for _, n := range days {
+			want = append(want, snapshot.Object{Name: day(n).Name(), Size: int64(len(content))})
+		}
+
+		g.Expect(store.List(t.Context())).To(ConsistOf(want))
+	}
+
+	g.Expect(store.List(t.Context())).To(BeEmpty())
+
+	for _, name := range others {
+		g.Expect(store.Put(t.Context(), name, bytes.NewReader(content[:1]))).To(Succeed())
+	}
 
 	for n := range 3 {
 		g.Expect(snapshot.Save(t.Context(), store, day(n+1), bytes.NewReader(content), 2)).To(BeTrue())
@@ -44,11 +68,23 @@ func testStore(t *testing.T, store snapshot.Store, files string) {
 		g.Expect(snapshot.Save(t.Context(), store, day(4), bytes.NewReader(broken), 1)).Error().To(MatchError(snapshot.ErrCorrupt))
 	}
 
-	g.Expect(store.List(t.Context())).To(ConsistOf("a-manual-backup", day(2), day(3)))
-	g.Expect(os.ReadFile(filepath.Join(files, "team", "c", day(3)))).To(WithTransform(sha256.Sum256, Equal(sha256.Sum256(content))))
+	expectStored(2, 3)
+	g.Expect(os.ReadFile(filepath.Join(files, "team", "c", day(3).Name()))).To(WithTransform(sha256.Sum256, Equal(sha256.Sum256(content))))
 
-	g.Expect(snapshot.Save(t.Context(), store, day(5), bytes.NewReader(content), 1, day(2))).To(BeTrue())
-	g.Expect(store.List(t.Context())).To(ConsistOf("a-manual-backup", day(2), day(5)), "retention keeps a pinned snapshot")
+	var read bytes.Buffer
+
+	g.Expect(store.Get(t.Context(), day(3).Name(), &read)).To(Succeed())
+	g.Expect(bytes.Equal(read.Bytes(), content)).To(BeTrue())
+	g.Expect(store.Get(t.Context(), day(1).Name(), &read)).NotTo(Succeed())
+
+	g.Expect(snapshot.Save(t.Context(), store, day(5), bytes.NewReader(content), 1, day(2).Name())).To(BeTrue())
+	expectStored(2, 5)
+
+	listed, err := snapshot.List(t.Context(), store)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(listed).To(HaveLen(5))
+	g.Expect(listed[0].Info).To(Equal(snapshot.Info{Taken: time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)}), "of an earlier release")
+	g.Expect(listed[4].Info).To(Equal(day(5)))
 }
 
 func TestSnapshotsAreSavedToADirectory(t *testing.T) {
@@ -69,29 +105,17 @@ func TestSnapshotsAreSavedToADirectory(t *testing.T) {
 }
 
 func TestSnapshotsAreSavedToS3(t *testing.T) {
-	if _, err := exec.LookPath("rclone"); err != nil && !tier.Long {
-		tier.Missing(t, "rclone 1.65 or later is not on the PATH")
-	}
-
-	g, files := NewWithT(t), t.TempDir()
-	g.Expect(os.Mkdir(files+"/backups", 0o700)).To(Succeed())
-
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	g.Expect(err).NotTo(HaveOccurred())
-	g.Expect(listener.Close()).To(Succeed())
-
-	server := exec.CommandContext(t.Context(), "rclone", "serve", "s3", "--config=", "--addr", listener.Addr().String(), "--auth-key", "access-id,secret-key", files)
-	g.Expect(server.Start()).To(Succeed(), "this test needs rclone 1.65 or later on the PATH")
-	t.Cleanup(func() { _ = server.Wait() })
+	g := NewWithT(t)
+	endpoint, files := s3server.Start(t)
 
 	open := func(key string) snapshot.Bucket {
-		bucket, err := snapshot.NewBucket(controlplanev1.S3Target{Endpoint: "http://" + listener.Addr().String(), Bucket: "backups", Prefix: "/etcd/"},
-			&corev1.Secret{Data: map[string][]byte{"accessKeyID": []byte("access-id"), "secretAccessKey": []byte(key)}}, cluster)
+		bucket, err := snapshot.NewBucket(controlplanev1.S3Target{Endpoint: endpoint, Bucket: s3server.Bucket, Prefix: "/etcd/"},
+			&corev1.Secret{Data: map[string][]byte{"accessKeyID": []byte(s3server.AccessKeyID), "secretAccessKey": []byte(key)}}, cluster)
 		g.Expect(err).NotTo(HaveOccurred())
 
 		return bucket
 	}
 
 	g.Eventually(func() error { return open("wrong").Put(t.Context(), "name", bytes.NewReader(nil)) }, time.Minute).Should(MatchError(ContainSubstring("responded with 403")))
-	testStore(t, open("secret-key\n"), files+"/backups/etcd")
+	testStore(t, open(s3server.SecretAccessKey+"\n"), files+"/etcd")
 }

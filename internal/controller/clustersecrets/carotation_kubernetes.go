@@ -71,13 +71,3 @@ func (k *Keeper) KubeconfigObstacle(ctx context.Context, cluster *clusterv1.Clus
 
 	return overwriteObstacle(ca, corev1.TLSCertKey, "remove the Secret from that tool's manifests"), nil
 }
-
-// StateKey returns the key of up's state, or nil if the cluster has none.
-func (k *Keeper) StateKey(ctx context.Context, cluster *clusterv1.Cluster) ([]byte, error) {
-	stored, err := k.read(ctx, keyOf(cluster, secrets.StateKeyName(cluster.Name)))
-	if stored == nil || err != nil {
-		return nil, err
-	}
-
-	return stored.Data[secrets.StateKeyEntry], nil
-}

@@ -165,5 +165,4 @@ func TestNextKubernetesCAIsPredictableOnlyWithTheStateKey(t *testing.T) {
 	d.Expect(next(old, stateKey).KeyPEM).To(Equal(derived.KeyPEM))
 	d.Expect(next(old, make([]byte, secrets.StateKeySize)).KeyPEM).NotTo(Equal(derived.KeyPEM))
 	d.Expect(next(derived.CrtPEM, stateKey).KeyPEM).NotTo(Equal(derived.KeyPEM))
-	d.Expect(next(old, nil).KeyPEM).NotTo(Equal(next(old, nil).KeyPEM))
 }

@@ -25,11 +25,7 @@ import (
 // belongs reports whether the Secret has the Cluster as owner, for moves and deletion, and the label that the cache selects
 // by.
 func belongs(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
-	return secret.Labels[clusterv1.ClusterNameLabel] == cluster.Name && ownedBy(secret, cluster)
-}
-
-func ownedBy(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
-	return slices.ContainsFunc(secret.OwnerReferences, func(ref metav1.OwnerReference) bool { return ref.UID == cluster.UID })
+	return secret.Labels[clusterv1.ClusterNameLabel] == cluster.Name && secrets.OwnedBy(secret, cluster)
 }
 
 // own adds any missing label and owner to a Secret from another provider, a user or a backup. A non-empty pin becomes the
@@ -81,7 +77,9 @@ func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev
 	wanted := secret.DeepCopy()
 
 	// Replace a reference with an old Cluster UID, as left by a restore. Otherwise the Secret would be garbage collected.
-	if !ownedBy(secret, cluster) {
+	if secrets.IsKept(secret) {
+		secrets.Keep(wanted, cluster)
+	} else if !secrets.OwnedBy(secret, cluster) {
 		wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, referenceTo(cluster))
 	}
 
@@ -110,14 +108,18 @@ func referenceTo(cluster *clusterv1.Cluster) metav1.OwnerReference {
 
 // isLeftover reports whether the Secret belongs to a Cluster of the same name and another UID, and not to this one.
 func isLeftover(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
-	return !ownedBy(secret, cluster) && slices.ContainsFunc(secret.OwnerReferences, func(ref metav1.OwnerReference) bool {
+	if secrets.OwnedBy(secret, cluster) {
+		return false
+	}
+
+	return secrets.Outlives(secret) || slices.ContainsFunc(secret.OwnerReferences, func(ref metav1.OwnerReference) bool {
 		group, _, _ := strings.Cut(ref.APIVersion, "/")
 
 		return group == clusterv1.GroupVersion.Group && ref.Kind == clusterv1.ClusterKind && ref.Name == cluster.Name
 	})
 }
 
-// rejectLeftovers rejects the Secrets of a deleted Cluster that await garbage collection, so that a new Cluster of the same
+// rejectLeftovers rejects the Secrets of a deleted Cluster that were kept or await garbage collection, so that a new Cluster of the same
 // name does not inherit them. It accepts those of a restored Cluster, whose machines already use them.
 func (k *Keeper) rejectLeftovers(ctx context.Context, cluster *clusterv1.Cluster, all []*corev1.Secret) error {
 	at := slices.IndexFunc(all, func(secret *corev1.Secret) bool { return isLeftover(secret, cluster) })
@@ -152,6 +154,10 @@ func rejectBootstrapData(secret *corev1.Secret) error {
 }
 
 func leftover(secret *corev1.Secret, cluster *clusterv1.Cluster) error {
+	if secrets.Outlives(secret) {
+		return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Leftover: true, Err: keptError(secret, cluster)}
+	}
+
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Leftover: true, Err: fmt.Errorf(
 		"secret %s: belongs to an earlier Cluster %s and no current machine uses it, so it is not reused: wait for garbage collection or delete "+
 			"it; to keep it, remove the owner reference", secret.Name, cluster.Name)}

@@ -28,6 +28,13 @@ type Record struct {
 	// Released is true once the holder has begun to delete its Cluster. The nodes may keep running.
 	Released bool `json:"released,omitempty"`
 
+	// Paused is true while the holder's Cluster is paused, as at the source of a move. A copy then need not wait for an objection.
+	Paused bool `json:"paused,omitempty"`
+
+	// Claimants has the IDs of the copies that wait to succeed the holder, and Refused those of the last ones that it has objected to.
+	Claimants []string `json:"claimants,omitempty"`
+	Refused   []string `json:"refused,omitempty"`
+
 	// Run is the last run of the up command. It is the zero value while a management cluster is the holder.
 	Run Run `json:"run,omitzero"`
 }
@@ -68,15 +75,11 @@ func ManagerOf(cluster *clusterv1.Cluster, name string) Manager {
 // Term identifies the time for which the current holder has the cluster.
 func (r Record) Term() string { return "term-" + strconv.Itoa(len(r.Earlier)+1) }
 
-// Admits reports whether a manager is the holder, or may become it. takeOver is the term that the user has asked to end.
+// Admits reports whether a manager is the holder, or may become it at once. takeOver is the term that the user has asked to end.
 func (r Record) Admits(m Manager, takeOver string) bool {
 	vacant := r.ID == "" || r.Released
 
-	// The original precedes its copies, even if it was copied before it could record itself.
-	precedes := m.ID == m.Lineage || slices.Contains(r.Earlier, m.ID)
-	succeeds := m.Lineage == r.Lineage && !precedes
-
-	return vacant || succeeds || r.Readmits(m, takeOver)
+	return vacant || r.Paused && r.MaySucceed(m) || r.Readmits(m, takeOver)
 }
 
 // Readmits is Admits for a manager that has been refused. Its objects may be out of date by now, so only the user brings it back.
@@ -106,10 +109,14 @@ func Overrules(cluster *clusterv1.Cluster) bool {
 
 // Refusal tells the user of a management cluster how to take over. The holder's name is untrusted, so it is quoted and comes last.
 func (r Record) Refusal(cluster *clusterv1.Cluster) string {
-	return fmt.Sprintf("Another manager holds the cluster, so this Cluster is paused. To manage it here instead, run in this management cluster: "+
-		"kubectl annotate --overwrite --field-manager=ichor -n %s clusters.cluster.x-k8s.io %s %s=%s (if no other manager exists, use the value %s, which lasts). "+
-		"Unverified name of the holder, as stored in the workload cluster: %q",
-		cluster.Namespace, cluster.Name, controlplanev1.TakeOverAnnotation, r.Term(), cluster.UID, r.Name)
+	return fmt.Sprintf("Another manager holds the cluster, so this Cluster is paused. %s. Unverified name of the holder, as stored in the workload cluster: %q",
+		howToTakeOver(cluster, r.Term()), r.Name)
+}
+
+func howToTakeOver(cluster *clusterv1.Cluster, term string) string {
+	return fmt.Sprintf("To manage it here instead, run in this management cluster: "+
+		"kubectl annotate --overwrite --field-manager=ichor -n %s clusters.cluster.x-k8s.io %s %s=%s (if no other manager exists, use the value %s, which lasts)",
+		cluster.Namespace, cluster.Name, controlplanev1.TakeOverAnnotation, term, cluster.UID)
 }
 
 const maxNameLength = 256

@@ -23,6 +23,12 @@ func heldInTurn(managers ...Manager) (r Record) {
 	return r
 }
 
+func paused(r Record) Record {
+	r.Paused = true
+
+	return r
+}
+
 func TestAdmits(t *testing.T) {
 	for name, test := range map[string]struct {
 		record   Record
@@ -32,15 +38,17 @@ func TestAdmits(t *testing.T) {
 	}{
 		"a cluster from before the record":       {Record{}, adopter, "", true},
 		"the holder":                             {heldInTurn(first), first, "", true},
-		"the target of a move":                   {heldInTurn(first), moved, "", true},
-		"a restore of a backup before a move":    {heldInTurn(first, moved), restored, "", true},
-		"the original after a restore":           {heldInTurn(first, restored), first, "", false},
-		"an original that was never the holder":  {heldInTurn(restored), first, "", false},
+		"the target of a move":                   {paused(heldInTurn(first)), moved, "", true},
+		"a copy of a holder that may be live":    {heldInTurn(first), restored, "", false},
+		"an adoption during a pause":             {paused(heldInTurn(first)), adopter, "", false},
+		"a restore of a backup before a move":    {paused(heldInTurn(first, moved)), restored, "", true},
+		"the original after a restore":           {paused(heldInTurn(first, restored)), first, "", false},
+		"an original that was never the holder":  {paused(heldInTurn(restored)), first, "", false},
 		"a second adoption":                      {heldInTurn(first), adopter, "", false},
 		"an adoption after the Cluster's end":    {Record{Manager: first, Released: true}, adopter, "", true},
 		"a take-over":                            {heldInTurn(first), adopter, "term-1", true},
 		"a take-over that was itself taken over": {heldInTurn(first, adopter, first), adopter, "term-1", false},
-		"a restore after a take-over":            {heldInTurn(first, adopter), restored, "", false},
+		"a restore after a take-over":            {paused(heldInTurn(first, adopter)), restored, "", false},
 		"an earlier holder that takes it back":   {heldInTurn(first, adopter), first, "term-2", true},
 	} {
 		if got := test.record.Admits(test.manager, test.takeOver); got != test.want {

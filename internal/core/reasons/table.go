@@ -68,6 +68,7 @@ var table = map[string]Row{
 	controlplanev1.PlanInitializingReason:             {Class: Progress},
 	controlplanev1.PlanScalingUpReason:                {Class: Progress},
 	controlplanev1.PlanScalingDownReason:              {Class: Progress},
+	controlplanev1.PlanSnapshotBeforeRolloutReason:    {Class: Wait, Expected: true},
 	controlplanev1.PlanRollingOutReason:               {Class: Progress},
 	controlplanev1.PlanRemediatingReason:              {Class: Progress},
 	controlplanev1.PlanLeavingEtcdReason:              {Class: Progress},
@@ -152,6 +153,9 @@ var table = map[string]Row{
 	controlplanev1.RolloutStoppedReason:    {Class: NeedsUser},
 
 	// Control-plane conditions.
+	controlplanev1.SnapshotsCurrentReason:             {Class: Done},
+	controlplanev1.SnapshotFailedReason:               {Class: NeedsUser},
+	controlplanev1.SnapshotOverdueReason:              {Class: NeedsUser},
 	controlplanev1.InitializedReason:                  {Class: Done},
 	controlplanev1.MachineComponentRunningReason:      {Class: Done},
 	controlplanev1.EtcdClusterHealthyReason:           {Class: Done},

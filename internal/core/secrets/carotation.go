@@ -179,9 +179,6 @@ type CAStep struct {
 	CA      CA
 	Request string
 
-	// StateKey is the key of up's state, if the cluster has one. See NextKubernetesCA.
-	StateKey []byte
-
 	// StalePods is recorded when CAIssue ends.
 	StalePods string
 }
@@ -213,7 +210,7 @@ func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1
 		rotation.Phase = ""
 		metav1.SetMetaDataAnnotation(&next.ObjectMeta, rotation.CA.Annotations().Answered, rotation.RequestFor(rotation.CA))
 	default:
-		err = rotation.start(step, bundle, clock.Now())
+		err = rotation.start(step, clock.Now())
 	}
 
 	if err != nil {
@@ -226,12 +223,12 @@ func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1
 }
 
 // start generates the new CA. It is backdated, because a node with a slow clock would reject it.
-func (r *CARotation) start(step CAStep, bundle *Bundle, now time.Time) (err error) {
+func (r *CARotation) start(step CAStep, now time.Time) (err error) {
 	var ca *x509.CertificateAuthority
 
 	if step.CA == KubernetesCA {
 		r.KubernetesRequest, r.Switched = step.Request, time.Time{}
-		ca, err = NextKubernetesCA(bundle.Certs.K8s.Crt, step.StateKey, now)
+		ca, err = machinerysecrets.NewKubernetesCA(now.Add(-clockSkew), nil)
 	} else {
 		r.Request = step.Request
 		ca, err = machinerysecrets.NewTalosCA(now.Add(-clockSkew))

@@ -32,15 +32,13 @@ const (
 // StateKeyName is the name of the Secret in the secrets file of a cluster that up manages.
 func StateKeyName(cluster string) string { return cluster + "-state-key" }
 
-// NextKubernetesCA returns the CA that replaces the one with a PEM certificate. Without a state key, its private key is random.
-//
-// With one, the private key derives from the state key and the old public key. The cluster holds the only shared copy of up's state, so a
-// random key would lock out every other computer, and all of them if a CI job did the rotation. The state key decrypts the whole bundle
-// anyway, and neither a kubeconfig nor the old CA's key reveals it.
+// NextKubernetesCA returns the CA with which an earlier release has replaced the one with a PEM certificate, in a cluster that up manages.
+// Its private key derives from the state key and the old public key. It only keeps the secrets files of such clusters working: a rotation
+// now generates a random key, which the old file does not reveal.
 func NextKubernetesCA(current, stateKey []byte, now time.Time) (*x509.CertificateAuthority, error) {
 	random, err := machinerysecrets.NewKubernetesCA(now.Add(-clockSkew), nil)
-	if err != nil || len(stateKey) != StateKeySize {
-		return random, err
+	if err != nil {
+		return nil, err
 	}
 
 	old, err := parseCertificate(current)

@@ -33,6 +33,7 @@ var userKeys = []struct{ group, constant, object string }{
 	{"controlplane", "RotateKubernetesCAAnnotation", "TalosControlPlane"},
 	{"controlplane", "TakeOverAnnotation", "Cluster"},
 	{"bootstrap", "ClusterConfigAnnotation", "Cluster"},
+	{"bootstrap", "KeptForAnnotation", "Secret"},
 	{"controlplane", "EtcdLostAnnotation", "TalosControlPlane"},
 	{"controlplane", "EraseFormerMembersAnnotation", "TalosControlPlane"},
 	{"controlplane", "ServedElsewhereAnnotation", "TalosControlPlane"},

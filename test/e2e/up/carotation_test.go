@@ -4,6 +4,7 @@ package up_test
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -12,7 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-func TestKubernetesCARotationContinuesOnComputersWithTheOldSecretsFile(t *testing.T) {
+func TestKubernetesCARotationSurvivesKillsAndReplacesTheSecretsFile(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestKubernetesCARotationLocksNothingOutDespiteKillsAndOutages.
 	t.Parallel()
 
@@ -28,10 +29,11 @@ func TestKubernetesCARotationContinuesOnComputersWithTheOldSecretsFile(t *testin
 	l.killAt("ApplyConfiguration", "lab-cp-1")
 	l.killAt("ApplyConfiguration", "lab-worker-1")
 
-	l.Expect(os.RemoveAll(l.state())).To(Succeed())
 	l.Expect(l.up(0, "--yes")).To(ContainSubstring("The Kubernetes CA has been rotated"))
 	l.Expect(l.nodes["lab-worker-1"].KubeletIssuer()).NotTo(Equal(old))
 
+	// A colleague gets the new secrets file.
+	l.Expect(os.Rename(l.state("secrets.yaml"), filepath.Join(l.Home, secretsFile))).To(Succeed())
 	l.Expect(os.RemoveAll(l.state())).To(Succeed())
 	l.Expect(l.up(0)).To(endsWithoutAManagementCluster())
 	l.Expect(l.kubernetesNodes()).To(HaveLen(2))

@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
-func TestInfrastructureManagerCanDeleteOnlyBootstrapData(t *testing.T) {
+func TestInfrastructureManagerCanDeleteOnlyBootstrapDataAndTheCredentialsOfItsHosts(t *testing.T) {
 	g, manager := NewWithT(t), installation.Infrastructure
 
 	components, err := installation.Build(t.Context(), root, manager.Directory+"/default")
@@ -40,11 +40,23 @@ func TestInfrastructureManagerCanDeleteOnlyBootstrapData(t *testing.T) {
 	}
 
 	data := secretOf("data", bootstrap.group, "TalosConfig", new(true))
+	ofHost, bundle := secretOf("gone-talos", "infrastructure.ichor.maesh.dev", "TalosHost", nil), secretOf("live-talos", "cluster.x-k8s.io", "Cluster", nil)
 	others := []*corev1.Secret{
 		secretOf("unowned", "", "", nil),
 		secretOf("uncontrolled", bootstrap.group, "TalosConfig", nil),
 		secretOf("other-kind", bootstrap.group, "TalosClusterConfig", new(true)),
 		secretOf("other-provider", "bootstrap.cluster.x-k8s.io", "TalosConfig", new(true)),
+		secretOf("kept-talos", "", "", nil),
+		bundle,
+	}
+	patch := func(c client.Client, secret *corev1.Secret, change func(*corev1.Secret)) error {
+		changed := secret.DeepCopy()
+		change(changed)
+
+		return c.Patch(t.Context(), changed, client.MergeFrom(secret))
+	}
+	addHost := func(s *corev1.Secret) {
+		s.OwnerReferences = append(s.OwnerReferences, metav1.OwnerReference{APIVersion: "infrastructure.ichor.maesh.dev/v1alpha1", Kind: "TalosHost", Name: "h", UID: "h"})
 	}
 	deniedByPolicy := And(MatchError(apierrors.IsForbidden, "is forbidden"), MatchError(ContainSubstring("only the bootstrap data")))
 
@@ -64,6 +76,19 @@ func TestInfrastructureManagerCanDeleteOnlyBootstrapData(t *testing.T) {
 		}
 
 		g.Expect(c.Delete(t.Context(), data)).To(Succeed())
+		g.Expect(c.Delete(t.Context(), ofHost)).To(Succeed())
+		g.Expect(patch(c, bundle, addHost)).To(Succeed())
+
+		for _, secret := range others[:len(others)-1] {
+			g.Expect(patch(c, secret, addHost)).To(MatchError(ContainSubstring("may change only")), secret.Name)
+		}
+
+		for _, change := range []func(*corev1.Secret){
+			func(s *corev1.Secret) { s.Data = map[string][]byte{"bundle": []byte("other")} },
+			func(s *corev1.Secret) { s.OwnerReferences = nil },
+		} {
+			g.Expect(patch(c, bundle, change)).To(MatchError(ContainSubstring("may change only")))
+		}
 	}
 
 	g.Expect(admin.Delete(t.Context(), others[0])).To(Succeed())

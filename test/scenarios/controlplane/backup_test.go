@@ -59,11 +59,19 @@ func (b backup) providerIDs() (ids []string) {
 }
 
 // restore pauses the Cluster, and creates the objects in another management cluster, with new UIDs and no status.
+// The copy takes over, because it would otherwise wait for a Kubernetes API that may be down.
 func (s *scenario) restore(to *stage.Stage, objects backup) {
 	s.t.Helper()
 
 	cluster := &clusterv1.Cluster{}
 	s.Patch(cluster, play.Cluster, func() { cluster.Spec.Paused = new(true) })
 	s.Expect(to.Client.Create(s.Ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: s.Namespace}})).To(Succeed())
+
+	for _, object := range objects {
+		if object.GetKind() == clusterv1.ClusterKind {
+			s.Expect(unstructured.SetNestedField(object.Object, "term-1", "metadata", "annotations", controlplanev1.TakeOverAnnotation)).To(Succeed())
+		}
+	}
+
 	s.Import(to, objects)
 }

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 	"github.com/maesh-dev/ichor/internal/cli"
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -75,6 +76,10 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 		s.Expect(names(s.Settled(3))).NotTo(ContainElement(BeElementOf(old)))
 		s.NodesAreReady(3)
 	})
+
+	discarded, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "etcd-*.snapshot"))
+	s.Expect(discarded).NotTo(BeEmpty())
+	s.Expect(snapshot.Values(discarded[0], func(key string) bool { return strings.HasSuffix(key, "/default/after") })).To(HaveLen(1), "the discarded data is saved")
 
 	s.Eventually(func() error { return kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(before), before) }).Should(Succeed())
 	s.Expect(kubernetes.Get(s.Ctx, client.ObjectKeyFromObject(after), after)).To(MatchError(apierrors.IsNotFound, "IsNotFound"))

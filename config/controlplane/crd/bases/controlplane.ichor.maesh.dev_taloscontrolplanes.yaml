@@ -482,7 +482,7 @@ spec:
                           rule: self.startsWith('/') && !self.contains('..')
                       mode:
                         description: |-
-                          mode BeforeUpgrade takes one before control-plane nodes are upgraded; an upgrade does not begin without it. Scheduled takes
+                          mode BeforeUpgrade takes one before control-plane nodes are upgraded or replaced by a rollout; neither begins without it. Scheduled takes
                           only those of schedule. Off takes none.
                         enum:
                         - BeforeUpgrade
@@ -490,9 +490,9 @@ spec:
                         - "Off"
                         type: string
                       retention:
-                        description: retention is how many snapshots are kept. Older
-                          ones are deleted after a new one is stored. Defaults to
-                          10.
+                        description: retention is how many of this cluster's snapshots
+                          are kept. Older ones are deleted after a new one is stored.
+                          Defaults to 10.
                         format: int32
                         minimum: 1
                         type: integer

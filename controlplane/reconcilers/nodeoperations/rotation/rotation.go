@@ -158,11 +158,7 @@ func (s *Rotator) observeKubernetesRotation(ctx context.Context, cluster *schedu
 func (s *Rotator) nextCAStep(ctx context.Context, rotation *carotation.Rotation) (step secrets.CAStep, err error) {
 	step = secrets.CAStep{CA: rotation.CA, Request: rotation.Request}
 
-	switch state := rotation.State; {
-	case rotation.CA != secrets.KubernetesCA: // the Talos CA needs nothing more
-	case !state.Running():
-		step.StateKey, err = s.keeper.StateKey(ctx, s.Cluster)
-	case state.Phase == secrets.CAIssue && !state.AwaitsSwitch():
+	if state := rotation.State; rotation.CA == secrets.KubernetesCA && state.Phase == secrets.CAIssue && !state.AwaitsSwitch() {
 		var pods []string
 
 		pods, err = workload.StalePods(ctx, s.Client, s.Key, state.Switched)

@@ -61,6 +61,9 @@ type Manager struct {
 
 	Memories                          Memories
 	SchedulerTrigger, ExecutorTrigger Trigger
+
+	// DefaultSnapshots applies to a TalosControlPlane without etcdSnapshot.
+	DefaultSnapshots controlplanev1.EtcdSnapshotSpec
 }
 
 // Scope is one Cluster during one reconcile. Its Connection is nil until the scheduler has made one.

@@ -18,9 +18,9 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -60,6 +60,10 @@ type Taker struct {
 // New returns a Taker that runs its snapshots as tasks. root is the directory that may hold snapshots, or empty.
 func New(s *scope.Scope, tasks *scope.Tasks, root string) *Taker { return &Taker{s, tasks, root} }
 
+func (s *Taker) spec() controlplanev1.EtcdSnapshotSpec {
+	return cmp.Or(s.TCP.Spec.NodeOperations.EtcdSnapshot, s.DefaultSnapshots)
+}
+
 // Check starts the etcd snapshot that must precede an upgrade, and blocks until it is stored. Call it after all other preconditions pass.
 func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	record := schedule.SnapshotRecordOf(s.TCP)
@@ -69,7 +73,7 @@ func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 		upgrade = m.Work().Goal
 	}
 
-	if s.TCP.Spec.NodeOperations.EtcdSnapshot.Mode != controlplanev1.SnapshotBeforeUpgrade || record.Covers(upgrade, s.Clock.Now()) {
+	if s.spec().Mode != controlplanev1.SnapshotBeforeUpgrade || record.Covers(upgrade, s.Clock.Now()) {
 		return nodeops.Blocker{}
 	}
 
@@ -82,7 +86,7 @@ func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	return nodeops.Blocked(controlplanev1.WaitingForSnapshotReason, "taking an etcd snapshot")
 }
 
-// TakeIfDue starts a scheduled snapshot when one is due.
+// TakeIfDue starts a snapshot when the schedule or a rollout needs one.
 func (s *Taker) TakeIfDue(ctx context.Context) {
 	record, cron := schedule.SnapshotRecordOf(s.TCP), s.TCP.Spec.NodeOperations.EtcdSnapshot.Schedule
 	if !record.LastSuccessTime.IsZero() || cron != "" {
@@ -95,7 +99,13 @@ func (s *Taker) TakeIfDue(ctx context.Context) {
 		dueGauge.DeleteLabelValues(s.Key.Namespace, s.Key.Name)
 	}
 
-	if s.Connection != nil && conditions.IsTrue(s.TCP, controlplanev1.InitializedCondition) && record.Due(cron, s.Clock.Now()) {
+	rollout := schedule.RolloutOf(s.TCP)
+
+	switch {
+	case s.Connection == nil || !conditions.IsTrue(s.TCP, controlplanev1.InitializedCondition):
+	case s.TCP.Status.Plan.Reason == controlplanev1.PlanSnapshotBeforeRolloutReason && !record.Covers(rollout, s.Clock.Now()):
+		s.start(ctx, rollout)
+	case record.Due(cron, s.Clock.Now()):
 		s.start(ctx, "")
 	}
 }
@@ -124,10 +134,10 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 // take saves a snapshot, and stores the outcome on the TalosControlPlane. It returns an error only if it cannot store the outcome.
 func (s *Taker) take(ctx context.Context, upgrade string) error {
 	record := schedule.SnapshotRecordOf(s.TCP)
-	now := s.Clock.Now()
-	next := record.With(snapshot.Name(now), now, upgrade)
+	info := snapshot.InfoOf(s.Connection.Bundle, controlplane.BootstrapMarkOf(s.TCP.Annotations).Record.Machine, s.TCP, s.Clock.Now())
+	next := record.With(info.Name(), info.Taken, upgrade)
 
-	saved, err := s.save(ctx, next)
+	saved, err := s.save(ctx, info, next.Pinned)
 	if saved {
 		record = next
 		s.Recorder.Eventf(s.TCP, nil, corev1.EventTypeNormal, "EtcdSnapshotSaved", "Snapshot", "Saved etcd snapshot %s", record.Name)
@@ -146,11 +156,11 @@ func (s *Taker) take(ctx context.Context, upgrade string) error {
 	return s.AnnotateTCP(ctx, controlplanev1.EtcdSnapshotAnnotation, string(encoded))
 }
 
-func (s *Taker) save(ctx context.Context, record schedule.SnapshotRecord) (bool, error) {
+func (s *Taker) save(ctx context.Context, info snapshot.Info, pinned []string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 
-	store, err := s.openStore(ctx)
+	store, err := snapshot.OpenStore(ctx, s.APIReader, s.spec(), s.root, s.Key)
 	if err != nil {
 		return false, err
 	}
@@ -161,23 +171,5 @@ func (s *Taker) save(ctx context.Context, record schedule.SnapshotRecord) (bool,
 	}
 	defer content.Close() //nolint:errcheck // Closing a pipe cannot fail.
 
-	retention := cmp.Or(s.TCP.Spec.NodeOperations.EtcdSnapshot.Retention, defaultRetention)
-
-	return snapshot.Save(ctx, store, record.Name, content, int(retention), record.Pinned...)
-}
-
-func (s *Taker) openStore(ctx context.Context) (snapshot.Store, error) {
-	spec := s.TCP.Spec.NodeOperations.EtcdSnapshot
-
-	ref := spec.S3.CredentialsSecretRef
-	if ref == nil {
-		return snapshot.NewDirectory(s.root, spec.Directory, s.Key)
-	}
-
-	secret := &corev1.Secret{}
-	if err := s.APIReader.Get(ctx, client.ObjectKey{Namespace: s.Key.Namespace, Name: ref.Name}, secret); err != nil {
-		return nil, &secrets.ReadError{Object: "Secret " + ref.Name, Err: err}
-	}
-
-	return snapshot.NewBucket(spec.S3, secret, s.Key)
+	return snapshot.Save(ctx, store, info, content, int(cmp.Or(s.spec().Retention, defaultRetention)), pinned...)
 }

@@ -46,6 +46,9 @@ type Etcd struct {
 	// Unattended is true without a terminal, at which a printed command could ask.
 	Unattended bool
 
+	// DefaultDirectory holds the snapshots that up takes by default, or is empty.
+	DefaultDirectory string
+
 	lastMessage string
 }
 

@@ -39,6 +39,7 @@ type RestoreOptions struct {
 
 	SkipCACheck      bool
 	AcceptVolumeLoss bool
+	SkipSnapshot     bool
 }
 
 // restoration is one run of etcd restore. Its progress is in EtcdRestoreAnnotation, so that another run can continue:
@@ -52,6 +53,7 @@ type restoration struct {
 
 	pool *talos.Pool
 
+	source   source
 	file     *snapshot.File
 	checksum string
 
@@ -65,9 +67,16 @@ type restoration struct {
 	uploadedInBoot, uploadedTo string
 }
 
-// Restore replaces the control plane with one that is restored from the named snapshot file, or continues an interrupted restore.
+// Restore replaces the control plane with one that is restored from the named snapshot, or continues an interrupted restore.
 func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions) error {
-	file, err := snapshot.Open(name)
+	from, err := e.fetch(ctx, name)
+	defer from.remove()
+
+	if err != nil {
+		return err
+	}
+
+	file, err := snapshot.Open(from.path)
 	if err != nil {
 		return fmt.Errorf("%w; use another snapshot", err)
 	}
@@ -81,7 +90,7 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	pool := talos.NewPool(talos.Options{})
 	defer pool.Close()
 
-	r := &restoration{Etcd: e, RestoreOptions: options, pool: pool, file: file, checksum: hex.EncodeToString(hash.Sum(nil))}
+	r := &restoration{Etcd: e, RestoreOptions: options, pool: pool, source: from, file: file, checksum: hex.EncodeToString(hash.Sum(nil))}
 
 	if err := r.findSurvivors(ctx); err != nil {
 		return err
@@ -159,6 +168,10 @@ func (r *restoration) begin(ctx context.Context) error {
 	}
 
 	if err := errors.Join(r.protectWorkers(ctx), r.markSurvivors(ctx)); err != nil {
+		return err
+	}
+
+	if err := r.claimSecrets(ctx); err != nil {
 		return err
 	}
 
@@ -280,7 +293,7 @@ func (r *restoration) outageError() error {
 		start = "Unless it runs again, start it in another terminal with " + r.upCommand() + ". Then"
 	}
 
-	return fmt.Errorf("the management cluster has stopped. %s, continue with: %s", start, r.restoreCommand(r.file.Name(), flags...))
+	return fmt.Errorf("the management cluster has stopped. %s, continue with: %s", start, r.restoreCommand(r.source.name, flags...))
 }
 
 var errRestoreChanged = errors.New("the restore was canceled, or another command has taken it over")

@@ -98,7 +98,7 @@ func (r *restoration) checkSnapshotCA(ca []byte, former [][]byte) error {
 	}
 
 	return fmt.Errorf("%s does not contain the Kubernetes CA of Cluster %s, so it is probably from another cluster; "+
-		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.file.Name(), r.Cluster.Name)
+		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.source.name, r.Cluster.Name)
 }
 
 // checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up: otherwise all nodes
@@ -138,7 +138,7 @@ func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.M
 	r.report("A control-plane node that is off now must stay off, because it could form a second cluster with the old data")
 	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")
 
-	return fmt.Errorf("to proceed, run: %s", r.restoreCommand(r.file.Name(), append(r.consentFlags(), "--confirm="+confirmation)...))
+	return fmt.Errorf("to proceed, run: %s", r.restoreCommand(r.source.name, append(r.consentFlags(), "--confirm="+confirmation)...))
 }
 
 // consentFlags returns the flags that the user has already given.
@@ -149,6 +149,10 @@ func (o RestoreOptions) consentFlags() (flags []string) {
 
 	if o.AcceptVolumeLoss {
 		flags = append(flags, "--accept-volume-loss")
+	}
+
+	if o.SkipSnapshot {
+		flags = append(flags, "--skip-snapshot")
 	}
 
 	return flags

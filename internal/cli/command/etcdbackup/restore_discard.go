@@ -65,6 +65,10 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 		return err
 	}
 
+	if err := r.saveCurrent(ctx); err != nil {
+		return err
+	}
+
 	previous := r.progress()
 	if err := r.setProgress(ctx, controlplane.RestoreHold(r.checksum)); err != nil {
 		return err

@@ -35,12 +35,12 @@ func (r *restoration) checkVolumes(ctx context.Context, machines []clusterv1.Mac
 func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Machine) error {
 	stored, err := snapshot.Values(r.file.Name(), longhornapi.IsVolumeKey)
 	if err != nil {
-		return fmt.Errorf("%s: %w; use another snapshot", r.file.Name(), err)
+		return fmt.Errorf("%s: %w; use another snapshot", r.source.name, err)
 	}
 
 	restored, err := longhornapi.StoredState(stored)
 	if err != nil {
-		return fmt.Errorf("the Longhorn replicas in %s are unknown: %w; back up the volumes, and pass --accept-volume-loss", r.file.Name(), err)
+		return fmt.Errorf("the Longhorn replicas in %s are unknown: %w; back up the volumes, and pass --accept-volume-loss", r.source.name, err)
 	}
 
 	remaining, err := r.workerNodes(ctx)
@@ -76,7 +76,7 @@ func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv
 
 	switch {
 	case err != nil:
-		return fmt.Errorf("the volumes on the control-plane nodes are unknown: %s: %w; back them up, and pass --accept-volume-loss", r.file.Name(), err)
+		return fmt.Errorf("the volumes on the control-plane nodes are unknown: %s: %w; back them up, and pass --accept-volume-loss", r.source.name, err)
 	case len(lost) > 0:
 		return fmt.Errorf("the restore would erase the control-plane nodes, which may store %s; back up that data and pass --accept-volume-loss", strings.Join(lost, ", "))
 	default:

@@ -334,10 +334,6 @@ func (r *run) converge(ctx context.Context, forever bool) error {
 		return err
 	}
 
-	if err := r.Share.SupplyKey(ctx, r.client); err != nil {
-		return err
-	}
-
 	// The preview has rendered every config, and following needs little.
 	debug.FreeOSMemory()
 

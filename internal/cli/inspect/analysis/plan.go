@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
+	"sigs.k8s.io/cluster-api/util/conditions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -38,6 +39,10 @@ type ClusterPlan struct {
 // ReadPlan reads the plan that the control-plane manager has published for a Cluster.
 func ReadPlan(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (*ClusterPlan, error) {
 	plan, err := disruption.ReadPlan(ctx, c, cluster)
+
+	if conditions.IsFalse(tcp, controlplanev1.EtcdSnapshotsCurrentCondition) {
+		plan.Warnings = append(plan.Warnings, conditions.GetMessage(tcp, controlplanev1.EtcdSnapshotsCurrentCondition))
+	}
 
 	return &ClusterPlan{
 		Cluster: cluster.Name, Namespace: cluster.Namespace, Paused: annotations.IsPaused(cluster, tcp), Plan: plan,

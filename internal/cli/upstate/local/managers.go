@@ -119,7 +119,7 @@ func (s *Server) flagsOf(p provider) []string {
 		},
 		bootstrap:      loopback,
 		infrastructure: {"--confirmed-at-admission"},
-		controlPlane:   append(loopback, "--runs-outside", "--etcd-snapshot-root="+s.state.Path(SnapshotDirectory)),
+		controlPlane:   append(loopback, "--runs-outside", "--etcd-snapshot-by-default", "--etcd-snapshot-root="+s.state.Path(SnapshotDirectory)),
 	}[p]
 }
 

@@ -3,14 +3,13 @@
 package share
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/rest"
 	kubeadmbootstrapv1 "sigs.k8s.io/cluster-api/api/bootstrap/kubeadm/v1beta2"
@@ -94,7 +93,7 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 
 	switch {
 	case rotatedSince, current && rotation.Rotates(secrets.KubernetesCA):
-		s.keepKey(given)
+		s.key = cmp.Or(s.key, given) // The file is being revoked, and must not bring its key back.
 	case current:
 		s.key = given
 	case given != nil:
@@ -106,55 +105,32 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 		s.deferNotef("%s is the secrets file with which other computers can manage this cluster. Encrypt it, and keep it with the folder", path)
 	}
 
-	s.noteRotation(rotation, rotatedSince)
+	s.followRotation(ca, rotation, rotatedSince)
 	s.key, s.keyChosen = s.key.With(s.access), true
 
 	return writeKey(s.State, s.key, s.Cluster)
 }
 
-// keepKey does not let a secrets file with the old CA replace the key. Such a file reaches the cluster only with the key from which the
-// new CA derives.
-func (s *Session) keepKey(given *statekey.Key) {
-	if s.key = cmp.Or(s.key, given); !s.key.SealsLike(given) {
-		s.deferNotef("data.%s of Secret %s in your secrets file is ignored, and gives no access after the rotation of the Kubernetes CA. "+
-			"To replace the key, copy the Secret from %s once the rotation has finished, and change the key in that copy",
-			statekey.DataKey, statekey.Name(s.Cluster.Name), s.State.Path(local.SecretsFile))
+// followRotation replaces the key before any copy holds the new CA, and asks for a new secrets file.
+func (s *Session) followRotation(ca statekey.CA, rotation secrets.CARotation, givenIsOlder bool) {
+	if rotation.KubernetesRequest == "" {
+		return
 	}
-}
 
-// noteRotation asks for a new secrets file once that has only the new CA. A new cluster would get the revoked one from the old file.
-func (s *Session) noteRotation(rotation secrets.CARotation, givenIsOlder bool) {
+	newest := ca.Key
+	if rotation.Rotates(secrets.KubernetesCA) && len(rotation.NewKey) > 0 {
+		newest = rotation.NewKey
+	}
+
 	outdated := givenIsOlder || rotation.HasReplaced(secrets.Fingerprints(s.key.CA.Crt))
+	name, path := statekey.Name(s.Cluster.Name), s.State.Path(local.SecretsFile)
 
-	if outdated && len(rotation.AcceptedFor(secrets.KubernetesCA)) == 0 {
-		s.deferNotef("The Kubernetes CA has been rotated: replace Secret %s in your secrets file with the one in %s",
-			statekey.Name(s.Cluster.Name), s.State.Path(local.SecretsFile))
+	if s.key = s.key.After(newest, time.Now()); len(rotation.AcceptedFor(secrets.KubernetesCA)) > 0 {
+		s.deferNotef("A rotation of the Kubernetes CA revokes the secrets file as it starts. Until you replace that, only %s opens the cluster's state", path)
+	} else if outdated {
+		s.deferNotef("The Kubernetes CA has been rotated: replace Secret %s in your secrets file with the one in %s, and give that file to "+
+			"your colleagues and to CI. Encrypt it with sops before you commit it", name, path)
 	}
-}
-
-// SupplyKey gives the controllers the key of the copy, from which they derive the next Kubernetes CA. They lack it if the run has
-// generated the key, or has ignored the one in the secrets file.
-func (s *Session) SupplyKey(ctx context.Context, management client.Client) error {
-	s.mu.Lock()
-	key, chosen := s.key, s.keyChosen
-	s.mu.Unlock()
-
-	if !chosen {
-		return nil
-	}
-
-	wanted := key.Secret(s.Cluster.Namespace, s.Cluster.Name)
-	stored, err := s.readSecret(ctx, management, wanted.Name)
-
-	switch {
-	case apierrors.IsNotFound(err):
-		err = management.Create(ctx, wanted)
-	case err == nil && !bytes.Equal(stored.Data[statekey.DataKey], wanted.Data[statekey.DataKey]):
-		stored.Data = wanted.Data
-		err = management.Update(ctx, stored)
-	}
-
-	return secrets.WithoutWords(err)
 }
 
 // Connect returns an administrator's client for the Secrets and Nodes of a cluster. Each request has its own connection, because the

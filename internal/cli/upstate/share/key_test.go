@@ -34,7 +34,7 @@ func withReplacedKey(t *testing.T, ca statekey.CA) *Session {
 	return s
 }
 
-func TestComputerThatMissedANewKeyAndARotationReachesTheCluster(t *testing.T) {
+func TestComputerThatMissedANewKeyAndARotationByAnEarlierReleaseReachesTheCluster(t *testing.T) {
 	g, s := NewWithT(t), withReplacedKey(t, nodeopstest.Must(statekey.NewCA(time.Now())))
 	rotated := nodeopstest.Must(secrets.NextKubernetesCA(s.Given.CA.Crt, s.Given.Secret("", "lab").Data[statekey.DataKey], time.Now()))
 
@@ -48,22 +48,40 @@ func TestComputerThatMissedANewKeyAndARotationReachesTheCluster(t *testing.T) {
 
 	g.Expect(s.Find(t.Context())).To(Succeed())
 	g.Expect(s.found).NotTo(BeNil())
+	g.Expect(s.Given.After(rotated.KeyPEM, time.Now())).To(BeIdenticalTo(s.Given), "its colleagues keep their files")
 }
 
-func TestOnlyASecretsFileWithTheNewCAReplacesTheKeyOnceARotationHasStarted(t *testing.T) {
+func TestOldSecretsFileOpensNothingThatARotationCreates(t *testing.T) {
 	g, stored := NewWithT(t), nodeopstest.NewBundleSecret()
 	stored.Name = secrets.BundleName("lab")
 	old, _ := nodeopstest.OpenBundle(stored)
+	first := withReplacedKey(t, *old.Certs.K8s)
+	oldFile, oldState := first.Given, first.key
 
-	for step := 1; stored.Annotations[secrets.KubernetesCA.Annotations().Answered] == ""; step++ {
+	var copies [][]byte
+
+	for stored.Annotations[secrets.KubernetesCA.Annotations().Answered] == "" {
 		stored = nodeopstest.Must(secrets.AdvanceCARotation(stored, secrets.CAStep{CA: secrets.KubernetesCA, Request: "1"}, clock.RealClock{}))
 
-		s := withReplacedKey(t, *old.Certs.K8s)
-		before := s.key
+		// Each step has its own run, which is still given the old file.
+		run := &Session{State: first.State, Cluster: first.Cluster, Given: oldFile, key: nodeopstest.Must(readKey(first.State))}
+		g.Expect(run.chooseKey(t.Context(), fake.NewFakeClient(stored))).To(Succeed())
+		g.Expect(run.notes).To(ContainElement(ContainSubstring(first.State.Path(local.SecretsFile))))
 
-		g.Expect(s.chooseKey(t.Context(), fake.NewFakeClient(stored))).To(Succeed())
-		g.Expect(s.key.SealsLike(before)).To(BeTrue(), "step %d", step)
-		g.Expect(s.notes).To(ContainElement(HavePrefix("data.key of Secret lab-state-key in your secrets file is ignored")), "step %d", step)
+		copies = append(copies, run.key.Seal([]byte("state")))
+	}
+
+	newFile := nodeopstest.Must(readKey(first.State))
+
+	for _, sealed := range copies {
+		for key, want := range map[*statekey.Key]bool{oldFile: false, oldState: false, newFile: true} {
+			_, opens := key.Open(sealed)
+			g.Expect(opens).To(Equal(want))
+		}
+	}
+
+	for ca := range oldFile.Generations(time.Now()) {
+		g.Expect(ca.Key).NotTo(Equal(newFile.CA.Key))
 	}
 
 	rotated, _ := nodeopstest.OpenBundle(stored)

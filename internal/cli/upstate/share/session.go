@@ -5,6 +5,7 @@ package share
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -72,6 +73,9 @@ type Session struct {
 	// archive is the content of found, if a key opens it.
 	archive *local.Archive
 
+	// otherCA is true if the API server has a certificate that none of the keys trusts.
+	otherCA bool
+
 	// latency is how long it took to read found.
 	latency time.Duration
 
@@ -85,12 +89,12 @@ func (s *Session) Find(ctx context.Context) (err error) {
 		return err
 	}
 
-	s.found, s.archive = nil, nil
+	s.found, s.archive, s.otherCA = nil, nil, false
 
 	if first := cmp.Or(s.key, s.Given); first != nil {
 		s.readFirst(ctx, first)
 
-		// The cluster may have been created again, or its CA may derive from a key that has replaced this computer's.
+		// The cluster may have been created again, or another computer may have rotated its CA.
 		tried := s.Given.IsFor(first.CA) && s.Given.SealsLike(first)
 
 		if s.found == nil && s.Given != nil && !tried {
@@ -99,6 +103,10 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	}
 
 	if s.found == nil {
+		if s.otherCA {
+			s.notef("The Kubernetes API has a CA that this computer does not know. If a colleague has rotated it, pass the new secrets file with --secrets-file")
+		}
+
 		return nil
 	}
 
@@ -127,6 +135,10 @@ func (s *Session) readFirst(ctx context.Context, key *statekey.Key) {
 			s.found, s.access, s.latency = found, ca, time.Since(begin)
 
 			return
+		}
+
+		if _, unknown := errors.AsType[*tls.CertificateVerificationError](err); unknown {
+			s.otherCA = true
 		}
 
 		// No other CA helps if nothing responds.

@@ -53,3 +53,30 @@ func TestFirstAndLatestEtcdSnapshotOfTheCurrentUpgradeArePinned(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedOrOverdueEtcdSnapshotIsReported(t *testing.T) {
+	const hourly = "0 * * * *"
+
+	var none schedule.SnapshotRecord
+
+	taken := none.With("name", now, "")
+	failed := taken
+	failed.Failure = "403"
+
+	for name, test := range map[string]struct {
+		record      schedule.SnapshotRecord
+		cron        string
+		initialized time.Time
+		after       time.Duration
+		want        string
+	}{
+		"being taken":       {taken, hourly, now, 70 * time.Minute, "SnapshotsCurrent"},
+		"late":              {taken, hourly, now, 80 * time.Minute, "SnapshotOverdue"},
+		"no schedule":       {taken, "", now, 80 * time.Minute, "SnapshotsCurrent"},
+		"failed":            {failed, "", now, 0, "SnapshotFailed"},
+		"the first is late": {none, hourly, now, 20 * time.Minute, "SnapshotOverdue"},
+		"no etcd yet":       {none, hourly, time.Time{}, 20 * time.Minute, "SnapshotsCurrent"},
+	} {
+		check.EqualIn(t, name, test.want, test.record.Condition(test.cron, test.initialized, now.Add(test.after)).Reason)
+	}
+}

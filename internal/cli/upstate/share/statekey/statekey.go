@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package statekey defines the Secret with which any computer can read the copy of up's state: a Kubernetes CA to reach the cluster, and
-// the key of the copy. init and adopt write it to the secrets file. It keeps working after a rotation of either CA.
+// the key of the copy. init and adopt write it to the secrets file. A rotation of the Kubernetes CA replaces both.
 package statekey
 
 import (
 	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"iter"
 	"slices"
@@ -30,7 +32,7 @@ const (
 	// Size is the length of the key in bytes.
 	Size = secrets.StateKeySize
 
-	// maxRotations is how many rotations of the Kubernetes CA a secrets file outlasts.
+	// maxRotations is how many rotations of the Kubernetes CA by earlier releases a secrets file outlasts.
 	maxRotations = 16
 )
 
@@ -105,8 +107,8 @@ func (k *Key) SealsLike(other *Key) bool { return bytes.Equal(k.aes, other.aes) 
 // With returns the same key for a cluster whose CA has been replaced.
 func (k *Key) With(ca CA) *Key { return &Key{CA: ca, aes: k.aes} }
 
-// Generations yields the key's CA, and then those that rotations replace it with. Each also trusts its neighbors, because the API servers
-// switch one at a time.
+// Generations yields the key's CA, and then those that earlier releases have replaced it with. Each also trusts its neighbors, because the
+// API servers switch one at a time.
 func (k *Key) Generations(now time.Time) iter.Seq[CA] {
 	return func(yield func(CA) bool) {
 		previous, current := []byte(nil), k.CA
@@ -120,6 +122,21 @@ func (k *Key) Generations(now time.Time) iter.Seq[CA] {
 			previous, current = current.Crt, CA{Crt: next.CrtPEM, Key: next.KeyPEM}
 		}
 	}
+}
+
+// After returns the key for a cluster whose newest Kubernetes CA has a private key. If the holder of this Key can compute that CA, it is
+// this Key. Otherwise it derives from the private key, so that all runs of a rotation agree on it and no earlier secrets file reveals it.
+func (k *Key) After(newest []byte, now time.Time) *Key {
+	for ca := range k.Generations(now) {
+		if bytes.Equal(bytes.TrimSpace(ca.Key), bytes.TrimSpace(newest)) {
+			return k
+		}
+	}
+
+	derived := hmac.New(sha256.New, newest)
+	derived.Write([]byte("ichor: state key, form 1"))
+
+	return &Key{CA: k.CA, aes: derived.Sum(nil)}
 }
 
 // Seal encrypts with AES-256-GCM. The result begins with the nonce.

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holding
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/holder"
+)
+
+// checksToObject is how many of its periodic checks a holder has to object to a copy.
+const checksToObject = 3
+
+// pendingClaim is since when a copy has found its claim in the record. It is not stored: an outage or a restart begins the wait again.
+type pendingClaim struct {
+	cluster types.UID
+	since   time.Time
+}
+
+func (r *Reconciler) objectionTimeout() time.Duration { return checksToObject * r.HealthInterval }
+
+// awaitObjection pauses a copy, and claims the cluster for it. It returns true once the holder has let its time pass.
+func (r *Reconciler) awaitObjection(ctx context.Context, c client.Writer, held *workload.Holding, cluster *clusterv1.Cluster, pending pendingClaim) (bool, error) {
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, held.Mark())
+	r.pauseCopy(cluster)
+
+	// As the holder, a deleted copy would destroy the machines.
+	if !cluster.DeletionTimestamp.IsZero() {
+		return false, nil
+	}
+
+	if !slices.Contains(held.Claimants, string(cluster.UID)) {
+		held.Claimants, pending = append(held.Claimants, string(cluster.UID)), pendingClaim{}
+
+		if err := held.Write(ctx, c); err != nil {
+			return false, err
+		}
+	}
+
+	if pending.cluster != cluster.UID {
+		pending = pendingClaim{cluster.UID, r.Clock.Now()}
+	}
+
+	r.claims.Store(client.ObjectKeyFromObject(cluster), pending)
+
+	return r.Clock.Since(pending.since) >= r.objectionTimeout(), nil
+}
+
+func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
+	_, term := holder.LastKnown(cluster)
+
+	pause(cluster, holder.Waiting(cluster, r.objectionTimeout()), term)
+}
+
+// whilePaused keeps the record of a holder that its user has paused. A move deletes the kubeconfig before the Cluster, so the pause is
+// the source's only chance to spare the target its wait. A holder whose control plane alone is paused still objects.
+func (r *Reconciler) whilePaused(ctx context.Context, cluster *clusterv1.Cluster) ctrl.Result {
+	if id, _ := holder.LastKnown(cluster); id != string(cluster.UID) {
+		return ctrl.Result{}
+	}
+
+	paused := ptr.Deref(cluster.Spec.Paused, false)
+
+	c, held, err := read(ctx, r.Client, r.Clusters, cluster)
+	if err == nil && held.ID == string(cluster.UID) && (held.Paused != paused || len(held.Claimants) > 0) {
+		held.Record = held.Objecting()
+		held.Paused = paused
+		err = held.Write(ctx, c)
+	}
+
+	if err != nil {
+		ctrl.LoggerFrom(ctx).V(2).Info("Failed to record the pause in the cluster, retrying", "err", err)
+
+		return ctrl.Result{RequeueAfter: r.PollInterval}
+	}
+
+	return ctrl.Result{RequeueAfter: r.HealthInterval}
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloscontrolplane
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+)
+
+// awaitSnapshot holds each step of a rollout until a recent etcd snapshot exists. The scheduler of node operations takes it when it sees
+// the reason. A remediation does not wait.
+func (r *Reconciler) awaitSnapshot(seen *observation, decision controlplane.Decision) controlplane.Decision {
+	tcp := seen.controlPlane
+	wanted := cmp.Or(tcp.Spec.NodeOperations.EtcdSnapshot, r.DefaultSnapshots).Mode == controlplanev1.SnapshotBeforeUpgrade
+	replaces := decision.Reason == controlplanev1.PlanRollingOutReason && acts(decision.Action)
+	record := schedule.SnapshotRecordOf(tcp)
+
+	if !wanted || !replaces || !seen.initialized() || record.Covers(schedule.RolloutOf(tcp), seen.snapshot.Now) {
+		return decision
+	}
+
+	message := "Taking an etcd snapshot before the rollout replaces a Machine"
+	if record.Failure != "" {
+		message = "Failed to take an etcd snapshot before the rollout replaces a Machine; retrying: " + record.Failure
+	}
+
+	return controlplane.Decision{Action: controlplane.Wait{}, Reason: controlplanev1.PlanSnapshotBeforeRolloutReason, Message: message}
+}
+
+// reportSnapshots sets EtcdSnapshotsCurrentCondition, also for the snapshots that a manager has attempted by default.
+func reportSnapshots(seen *observation) {
+	tcp := seen.controlPlane
+	spec, record := tcp.Spec.NodeOperations.EtcdSnapshot, schedule.SnapshotRecordOf(tcp)
+
+	if spec.Mode == controlplanev1.SnapshotOff || spec.Mode == "" && record.Failure == "" {
+		conditions.Delete(tcp, controlplanev1.EtcdSnapshotsCurrentCondition)
+
+		return
+	}
+
+	var initialized time.Time
+	if conditions.IsTrue(tcp, controlplanev1.InitializedCondition) {
+		initialized = conditions.Get(tcp, controlplanev1.InitializedCondition).LastTransitionTime.Time
+	}
+
+	setCondition(tcp, record.Condition(spec.Schedule, initialized, seen.snapshot.Now), maxMessage)
+}
+
+// keepSecrets lets the secrets bundle outlive a Cluster whose snapshots do. It cannot wait for the deletion, because one in the
+// foreground deletes the Secrets first.
+func (r maintainer) keepSecrets(ctx context.Context, seen *observation) error {
+	if !seen.controlPlane.Spec.NodeOperations.EtcdSnapshot.HasTarget() {
+		return nil
+	}
+
+	return clustersecrets.KeepAfterDeletion(ctx, r.Client, seen.cluster)
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package taloshost
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+// +kubebuilder:rbac:groups="",resources=secrets,verbs=patch
+
+// keepCredentials lets a cluster's bundle and talosconfig last until its last host is wiped. Each retained host owns them beside the
+// Cluster. So does one host in service, because a deletion in the foreground would delete them before any host is retained.
+func (s *scope) keepCredentials(ctx context.Context, next hosts.Record) error {
+	cluster := s.Record.Claim.ClusterName
+	if cluster == "" || next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned {
+		return nil
+	}
+
+	for _, name := range secrets.LastingNames(cluster) {
+		secret, err := objects.FindSecret(ctx, s.Client, s.key(name))
+		if secret != nil && !secrets.IsKept(secret) {
+			err = s.updateOwners(ctx, secret, next)
+		}
+
+		if client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("update the owners of Secret %s: %w", name, err)
+		}
+	}
+
+	return nil
+}
+
+func (s *scope) updateOwners(ctx context.Context, secret *corev1.Secret, next hosts.Record) error {
+	self, changed := secrets.HostReference(s.host), secret.DeepCopy()
+	owns, inUse := slices.Contains(secret.OwnerReferences, self), s.cluster != nil && secrets.OwnedBy(secret, s.cluster)
+
+	switch {
+	case owns && next.Claim.ClusterName == "":
+		owners, err := s.ownersAfterWipe(ctx, secret)
+		if err != nil {
+			return err
+		}
+
+		if changed.OwnerReferences = owners; len(owners) == 0 {
+			return s.Client.Delete(ctx, secret, client.Preconditions{ResourceVersion: &secret.ResourceVersion})
+		}
+	case !owns && next.Phase == infrastructurev1.HostRetained && (inUse || secrets.Outlives(secret)),
+		next.Phase == infrastructurev1.HostProvisioned && inUse && !secrets.Outlives(secret):
+		changed.OwnerReferences = append(changed.OwnerReferences, self)
+	default:
+		return nil
+	}
+
+	return s.Client.Patch(ctx, changed, objects.IfUnchanged(secret))
+}
+
+// ownersAfterWipe removes this host from a Secret's owners. If it was the only one, another host of the cluster takes its place.
+func (s *scope) ownersAfterWipe(ctx context.Context, secret *corev1.Secret) ([]metav1.OwnerReference, error) {
+	owners := slices.DeleteFunc(slices.Clone(secret.OwnerReferences), func(ref metav1.OwnerReference) bool { return ref.UID == s.host.UID })
+	if slices.ContainsFunc(owners, secrets.IsHost) {
+		return owners, nil
+	}
+
+	list := &infrastructurev1.TalosHostList{}
+	if err := s.APIReader.List(ctx, list, client.InNamespace(s.host.Namespace)); err != nil {
+		return nil, err
+	}
+
+	for i := range list.Items {
+		other := &list.Items[i]
+
+		if record, _ := hosts.RecordOf(other); other.UID != s.host.UID && record.Claim.ClusterName == s.Record.Claim.ClusterName {
+			return append(owners, secrets.HostReference(other)), nil
+		}
+	}
+
+	return owners, nil
+}

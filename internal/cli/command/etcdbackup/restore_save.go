@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
+)
+
+// saveCurrent stores the data that the restore is about to discard, beside the snapshot that replaces it.
+func (r *restoration) saveCurrent(ctx context.Context) error {
+	if r.SkipSnapshot {
+		return nil
+	}
+
+	name, err := r.storeCurrent(ctx)
+	_, local := errors.AsType[*fs.PathError](err)
+
+	switch {
+	case err == nil:
+		r.report("Saved the members' current data as %s, beside the snapshot to restore", name)
+	case errors.Is(err, talos.ErrNoHealthyMember) && !local && ctx.Err() == nil:
+		r.report("No member's data can be read, so none is saved")
+	default:
+		return fmt.Errorf("no Machine was deleted, because the members' current data could not be saved; to discard it, add --skip-snapshot: %w", err)
+	}
+
+	return nil
+}
+
+func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
+	info, err := r.describe(ctx)
+	if err != nil {
+		return "", err
+	}
+
+	scratch, err := os.MkdirTemp("", "ichor-snapshot-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(scratch) //nolint:errcheck // The result does not depend on it.
+
+	quiet, path := *r.Etcd, filepath.Join(scratch, "current")
+	quiet.Out = io.Discard
+
+	if err := quiet.Snapshot(ctx, path); err != nil {
+		return "", err
+	}
+
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close() //nolint:errcheck // It is only read.
+
+	return info.Name(), r.source.store.Put(ctx, info.Name(), file)
+}
+
+// claimSecrets gives the Cluster the Secrets that its predecessor has left. Restoring with them is the user's request to reuse them.
+func (r *restoration) claimSecrets(ctx context.Context) error {
+	for _, name := range secrets.LastingNames(r.Cluster.Name) {
+		secret := &corev1.Secret{}
+		if err := r.Client.Get(ctx, client.ObjectKey{Namespace: r.Cluster.Namespace, Name: name}, secret); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("read Secret %s: %w", name, err)
+		}
+
+		if !secrets.Outlives(secret) || secrets.OwnedBy(secret, r.Cluster) {
+			continue
+		}
+
+		claimed := secret.DeepCopy()
+
+		if secrets.IsKept(secret) {
+			secrets.Keep(claimed, r.Cluster)
+		} else {
+			claimed.OwnerReferences = append(claimed.OwnerReferences,
+				metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: r.Cluster.Name, UID: r.Cluster.UID})
+		}
+
+		if err := r.Client.Patch(ctx, claimed, client.MergeFrom(secret)); err != nil {
+			return fmt.Errorf("give Secret %s to Cluster %s: %w", name, r.Cluster.Name, secrets.WithoutWords(err))
+		}
+	}
+
+	return nil
+}

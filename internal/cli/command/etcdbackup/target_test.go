@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package etcdbackup
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+func TestSnapshotOfAnEarlierReleaseIsListedAndFetchedFromTheTarget(t *testing.T) {
+	const name = "etcd-20260101T000000Z.snapshot"
+
+	g, out := NewWithT(t), &strings.Builder{}
+	e := &Etcd{
+		Client: fake.NewFakeClient(), Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "lab"}},
+		ControlPlane: &controlplanev1.TalosControlPlane{}, Out: out, DefaultDirectory: t.TempDir(),
+	}
+
+	directory := filepath.Join(e.DefaultDirectory, "ns", "lab")
+	g.Expect(os.MkdirAll(directory, 0o700)).To(Succeed())
+	g.Expect(os.WriteFile(filepath.Join(directory, name), []byte("data"), 0o600)).To(Succeed())
+
+	g.Expect(e.List(t.Context())).To(Succeed())
+	g.Expect(out.String()).To(And(MatchRegexp("2026-01-01 00:00:00 .* unknown +"+name), ContainSubstring("etcd restore "+name)))
+
+	from, err := e.fetch(t.Context(), name)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(os.ReadFile(from.path)).To(BeEquivalentTo("data"))
+
+	from.remove()
+	g.Expect(from.path).NotTo(BeAnExistingFile())
+}

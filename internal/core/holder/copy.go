@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holder
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+// maxRefused bounds the record. A copy that drops out of the list has long recorded the objection on its Cluster.
+const maxRefused = 16
+
+// MaySucceed reports whether a manager is a later copy of the holder's objects, to which the holder has not objected.
+func (r Record) MaySucceed(m Manager) bool {
+	// The original precedes its copies, even if it was copied before it could record itself.
+	precedes := m.ID == m.Lineage || slices.Contains(r.Earlier, m.ID)
+
+	return m.ID != r.ID && m.Lineage == r.Lineage && !precedes && !slices.Contains(r.Refused, m.ID)
+}
+
+// Objecting returns the Record after the holder has refused all claimants.
+func (r Record) Objecting() Record {
+	refused := slices.Concat(r.Refused, r.Claimants)
+	r.Claimants, r.Refused = nil, refused[max(len(refused)-maxRefused, 0):]
+
+	return r
+}
+
+// Mark returns the value of HolderAnnotation for the record.
+func (r Record) Mark() string { return r.ID + "/" + r.Term() }
+
+// LastKnown returns the ID and the term of the holder in a Cluster's HolderAnnotation, or empty strings.
+func LastKnown(cluster *clusterv1.Cluster) (id, term string) {
+	id, term, _ = strings.Cut(cluster.Annotations[controlplanev1.HolderAnnotation], "/")
+
+	return id, term
+}
+
+// IsWaitingCopy reports whether a Cluster is a copy that has neither become the holder nor been refused.
+func IsWaitingCopy(cluster *clusterv1.Cluster) bool {
+	id, _ := LastKnown(cluster)
+
+	return id != "" && id != string(cluster.UID)
+}
+
+// Waiting tells the user of a copy what it waits for.
+func Waiting(cluster *clusterv1.Cluster, timeout time.Duration) string {
+	_, term := LastKnown(cluster)
+
+	return fmt.Sprintf("This Cluster is a restored copy, and is paused. It becomes the holder once it has reached the cluster's Kubernetes API for %s "+
+		"without an objection from the previous manager. %s", timeout, howToTakeOver(cluster, term))
+}

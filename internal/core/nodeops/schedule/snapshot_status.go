@@ -1,0 +1,54 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package schedule
+
+import (
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+)
+
+const (
+	// snapshotGrace is how long a scheduled snapshot may take before it is overdue.
+	snapshotGrace = 15 * time.Minute
+
+	defaultSnapshotsKept = 3
+)
+
+// DefaultSnapshots returns the settings for a control plane without any, under a manager that takes snapshots by default.
+func DefaultSnapshots(directory string) controlplanev1.EtcdSnapshotSpec {
+	return controlplanev1.EtcdSnapshotSpec{Mode: controlplanev1.SnapshotBeforeUpgrade, Retention: defaultSnapshotsKept, Directory: directory}
+}
+
+// RolloutOf identifies a rollout that replaces control-plane Machines, as an upgrade for SnapshotRecord.
+func RolloutOf(tcp *controlplanev1.TalosControlPlane) string {
+	return "rollout to " + tcp.Spec.Version + " on " + tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name
+}
+
+// Condition returns EtcdSnapshotsCurrentCondition. The first snapshot is due when the control plane was initialized, which is the zero
+// time until then.
+func (r SnapshotRecord) Condition(cron string, initialized, now time.Time) metav1.Condition {
+	condition := metav1.Condition{Type: controlplanev1.EtcdSnapshotsCurrentCondition, Status: metav1.ConditionFalse}
+	due, scheduled := r.NextDue(cron)
+	last := "The last one that succeeded is from " + r.LastSuccessTime.UTC().Format(time.RFC3339)
+
+	if r.LastSuccessTime.IsZero() {
+		due, last = initialized, "None has succeeded yet"
+	}
+
+	switch {
+	case r.Failure != "":
+		condition.Reason = controlplanev1.SnapshotFailedReason
+		condition.Message = fmt.Sprintf("An etcd snapshot has failed: %s. %s", r.Failure, last)
+	case scheduled && !due.IsZero() && now.Sub(due) > snapshotGrace:
+		condition.Reason = controlplanev1.SnapshotOverdueReason
+		condition.Message = fmt.Sprintf("The etcd snapshot of %s is overdue; check the control-plane manager's log. %s", due.UTC().Format(time.RFC3339), last)
+	default:
+		condition.Status, condition.Reason = metav1.ConditionTrue, controlplanev1.SnapshotsCurrentReason
+	}
+
+	return condition
+}
