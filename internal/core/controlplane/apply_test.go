@@ -42,6 +42,8 @@ func (w *world) apply(action controlplane.Action, interrupted bool) {
 		}
 	case controlplane.RecordAdoption:
 		w.violation("a control plane that is not being adopted is recorded as adopted")
+	case controlplane.Defragment, controlplane.DisarmAlarms:
+		w.violation("%s is planned, although no database is near its quota", controlplane.Name(action))
 	case controlplane.RecordServing:
 		w.recordServing()
 	case controlplane.Bootstrap:

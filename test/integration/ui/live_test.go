@@ -138,7 +138,7 @@ func (w *world) create(snapshots string, controlPlanes int) {
 func (w *world) showsLocalVolume() {
 	volume, claim := storagetest.LocalVolume("cache", "db-1")
 	w.Expect(errors.Join(w.Workload().Create(w.Ctx, volume), w.Workload().Create(w.Ctx, claim))).To(Succeed())
-	w.Eventually(w.panel).WithArguments(w.ui, w.cluster+"/storage", "verdicts").Should(MatchRegexp(`db-1 Ready – Safe Unprotected .*claim default/cache`))
+	w.Eventually(w.panel).WithArguments(w.ui, w.cluster+"/storage", "verdicts").Should(MatchRegexp(`db-1 Ready – Safe Blocked .*claim default/cache`))
 	w.Expect(errors.Join(w.Workload().Delete(w.Ctx, claim), w.Workload().Delete(w.Ctx, volume))).To(Succeed())
 }
 

@@ -27,7 +27,7 @@ func CheckAliases(text []byte) error {
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); added <= maxAliasBytes; {
 		root := &yaml.Node{}
 		if decoder.Decode(root) != nil {
-			return nil
+			return nil //nolint:nilerr // The text has ended, or the caller's decoding reports the error.
 		}
 
 		added += addedByAliases(root, map[*yaml.Node]int{})
