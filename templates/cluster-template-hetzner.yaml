@@ -89,31 +89,7 @@ spec:
         src: ${POD_CIDR:=10.244.0.0/16}
         dst: 169.254.169.254/32
         action: prohibit
-    # Nodes reach each other through KubeSpan, which the firewall does not filter. The rules close their ports to all other senders.
-    - kind: KubeSpanConfig
-      kubeSpanConfig:
-        enabled: true
-    - &tcp
-      kind: NetworkRuleConfig
-      networkRuleConfig:
-        name: etcd-kubelet-trustd
-        portSelector: {protocol: tcp, ports: [2379-2383, 10250, 50001]}
-        ingress: [{subnet: "${POD_CIDR:=10.244.0.0/16}"}]
-    - &udp
-      kind: NetworkRuleConfig
-      networkRuleConfig:
-        name: flannel
-        portSelector: {protocol: udp, ports: [4789]}
-        ingress: [{subnet: 127.0.0.0/8}]
-  - documents: &talos12
-    - kind: Config
-      config:
-        machine:
-          network:
-            kubespan:
-              enabled: true
-    - *tcp
-    - *udp
+  - documents: &talos12 [{kind: Config, config: {}}]
   documents: *talos${TALOS_VERSION:3:2}
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1

@@ -74,7 +74,7 @@ func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
 	}
 }
 
-func TestCloudTemplatesProtectTheUserDataAndTheNodesPorts(t *testing.T) {
+func TestCloudTemplatesKeepPodsFromTheUserData(t *testing.T) {
 	for _, flavor := range []string{"hetzner", "openstack"} {
 		for _, first := range version.Minors() {
 			g, minor := NewWithT(t), first.MinorName()
@@ -82,13 +82,6 @@ func TestCloudTemplatesProtectTheUserDataAndTheNodesPorts(t *testing.T) {
 			for _, machine := range render(t, generate(t, read(t, folder+"cluster-template-"+flavor+".yaml"), minor+".1")) {
 				if minor != "v1.12" {
 					g.Expect(machine.Config).To(MatchRegexp(`src: 10.244.0.0/16\s+dst: 169.254.169.254/32\s+(table: .*\s+)?action: prohibit`), "%s on %s", flavor, minor)
-				}
-
-				if flavor == "hetzner" {
-					g.Expect(machine.Config).To(And(
-						MatchRegexp(`(KubeSpanConfig|kubespan:)\s+enabled: true`), ContainSubstring("- 4789\n"), ContainSubstring("- 2379-2383\n"),
-						MatchRegexp(`DiscoveryServiceConfig|discovery:\s+enabled: true`),
-					), minor)
 				}
 			}
 		}
