@@ -62,6 +62,9 @@ type Reconciler struct {
 
 	// claims holds the pendingClaim of each waiting copy.
 	claims sync.Map
+
+	// arrivals holds the UID of each copy that was seen paused by someone else, as the target of a move is. After a restart, it waits.
+	arrivals sync.Map
 }
 
 // SetupWithManager adds the reconciler to the manager.
@@ -150,7 +153,7 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 		resume(cluster)
 	case err != nil && holder.IsWaitingCopy(cluster):
 		r.pauseCopy(cluster)
-	case err != nil, admitted(held, cluster):
+	case err != nil, admitted(held, cluster), r.endsMove(held, cluster):
 	case refused(cluster) || !held.MaySucceed(holder.ManagerOf(cluster, "")):
 		pause(cluster, held.Refusal(cluster), held.Term())
 		delete(cluster.Annotations, controlplanev1.HolderAnnotation)
@@ -172,6 +175,7 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 	}
 
 	resume(cluster)
+	r.arrivals.Delete(cluster.UID)
 	delete(cluster.Annotations, controlplanev1.RestoredAnnotation)
 	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, held.Mark())
 

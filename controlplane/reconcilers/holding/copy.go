@@ -63,10 +63,19 @@ func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
 	pause(cluster, holder.Waiting(cluster, r.objectionTimeout()), term)
 }
 
+// endsMove reports whether a copy may succeed the holder at once. A pause of the holder alone could be maintenance during a drill.
+func (r *Reconciler) endsMove(held *workload.Holding, cluster *clusterv1.Cluster) bool {
+	_, arrivedPaused := r.arrivals.Load(cluster.UID)
+
+	return arrivedPaused && !refused(cluster) && held.Yields(holder.ManagerOf(cluster, ""))
+}
+
 // whilePaused keeps the record of a holder that its user has paused. A move deletes the kubeconfig before the Cluster, so the pause is
 // the source's only chance to spare the target its wait. A holder whose control plane alone is paused still objects.
 func (r *Reconciler) whilePaused(ctx context.Context, cluster *clusterv1.Cluster) ctrl.Result {
 	if id, _ := holder.LastKnown(cluster); id != string(cluster.UID) {
+		r.arrivals.Store(cluster.UID, true)
+
 		return ctrl.Result{}
 	}
 

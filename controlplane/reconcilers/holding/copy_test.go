@@ -88,9 +88,22 @@ func TestCopyFromBeforeTheHolderAnnotationWaitsToo(t *testing.T) {
 func TestTargetOfAMoveDoesNotWait(t *testing.T) {
 	m, copied := holderAndCopy(t)
 	m.setPaused(true)
+	copied.setPaused(true)
+	copied.setPaused(false)
 
 	m.Expect(copied.lost()).To(BeFalse())
 	m.Expect(copied.manages()).To(BeTrue())
+}
+
+func TestPausedHolderObjectsToADrill(t *testing.T) {
+	m, copied := holderAndCopy(t)
+	m.setPaused(true)
+
+	m.Expect(copied.lost()).To(BeTrue())
+	m.Expect(copied.pauses()).To(BeTrue())
+
+	m.setPaused(true)
+	m.Expect(copied.managesAfter(time.Hour)).To(BeFalse())
 }
 
 func TestCopyThatCannotReachTheClusterNeedsATakeOver(t *testing.T) {

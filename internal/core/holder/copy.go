@@ -24,6 +24,9 @@ func (r Record) MaySucceed(m Manager) bool {
 	return m.ID != r.ID && m.Lineage == r.Lineage && !precedes && !slices.Contains(r.Refused, m.ID)
 }
 
+// Yields reports whether the holder is paused, so that the target of a move need not wait for its objection.
+func (r Record) Yields(m Manager) bool { return r.Paused && r.MaySucceed(m) }
+
 // Objecting returns the Record after the holder has refused all claimants.
 func (r Record) Objecting() Record {
 	refused := slices.Concat(r.Refused, r.Claimants)

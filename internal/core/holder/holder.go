@@ -28,7 +28,7 @@ type Record struct {
 	// Released is true once the holder has begun to delete its Cluster. The nodes may keep running.
 	Released bool `json:"released,omitempty"`
 
-	// Paused is true while the holder's Cluster is paused, as at the source of a move. A copy then need not wait for an objection.
+	// Paused is true while the holder's Cluster is paused, as at the source of a move. The target then need not wait for an objection.
 	Paused bool `json:"paused,omitempty"`
 
 	// Claimants has the IDs of the copies that wait to succeed the holder, and Refused those of the last ones that it has objected to.
@@ -79,7 +79,7 @@ func (r Record) Term() string { return "term-" + strconv.Itoa(len(r.Earlier)+1) 
 func (r Record) Admits(m Manager, takeOver string) bool {
 	vacant := r.ID == "" || r.Released
 
-	return vacant || r.Paused && r.MaySucceed(m) || r.Readmits(m, takeOver)
+	return vacant || r.Readmits(m, takeOver)
 }
 
 // Readmits is Admits for a manager that has been refused. Its objects may be out of date by now, so only the user brings it back.
