@@ -19,8 +19,8 @@ import (
 const timeLayout = "20060102T150405Z"
 
 var (
-	// names matches etcd-TIME_KEYS-ETCD_KUBERNETES_TALOS.snapshot, and etcd-TIME.snapshot of earlier releases. Both sort by time.
-	names = regexp.MustCompile(`^etcd-(\d{8}T\d{6}Z)(?:_([0-9a-f]{12})-([0-9a-f]{12})_([\w.-]*?)_([\w.-]*))?\.snapshot$`)
+	// names matches etcd-TIME_KEYS-ETCD_KUBERNETES_TALOS[_discarded].snapshot, and etcd-TIME.snapshot of earlier releases. Both sort by time.
+	names = regexp.MustCompile(`^etcd-(\d{8}T\d{6}Z)(?:_([0-9a-f]{12})-([0-9a-f]{12})_([A-Za-z0-9.-]*)_([A-Za-z0-9.-]*)(_discarded)?)?\.snapshot$`)
 
 	notInVersion = regexp.MustCompile(`[^A-Za-z0-9.]+`)
 )
@@ -53,6 +53,9 @@ type Info struct {
 
 	// Kubernetes and Talos are the versions that the cluster ran, or empty.
 	Kubernetes, Talos string
+
+	// Discarded is true for the data that a restore has replaced.
+	Discarded bool
 }
 
 // InfoOf describes a snapshot that is taken of a control plane now.
@@ -62,10 +65,16 @@ func InfoOf(bundle *secrets.Bundle, bootstrapMachine string, tcp *controlplanev1
 
 // Name returns the name of the snapshot.
 func (i Info) Name() string {
-	return strings.Join([]string{
+	parts := []string{
 		"etcd-" + i.Taken.UTC().Format(timeLayout), i.Keys + "-" + i.Etcd,
 		notInVersion.ReplaceAllString(i.Kubernetes, "-"), notInVersion.ReplaceAllString(i.Talos, "-"),
-	}, "_") + ".snapshot"
+	}
+
+	if i.Discarded {
+		parts = append(parts, "discarded")
+	}
+
+	return strings.Join(parts, "_") + ".snapshot"
 }
 
 // ParseName returns false for a name that Ichor has not chosen.
@@ -77,7 +86,7 @@ func ParseName(name string) (Info, bool) {
 
 	taken, err := time.Parse(timeLayout, match[1])
 
-	return Info{Taken: taken, Origin: Origin{Keys: match[2], Etcd: match[3]}, Kubernetes: match[4], Talos: match[5]}, err == nil
+	return Info{Taken: taken, Origin: Origin{Keys: match[2], Etcd: match[3]}, Kubernetes: match[4], Talos: match[5], Discarded: match[6] != ""}, err == nil
 }
 
 // Stored is a snapshot in a Store.

@@ -77,7 +77,7 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 		s.NodesAreReady(3)
 	})
 
-	discarded, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "etcd-*.snapshot"))
+	discarded, _ := filepath.Glob(filepath.Join(filepath.Dir(file), "etcd-*_discarded.snapshot"))
 	s.Expect(discarded).NotTo(BeEmpty())
 	s.Expect(snapshot.Values(discarded[0], func(key string) bool { return strings.HasSuffix(key, "/default/after") })).To(HaveLen(1), "the discarded data is saved")
 

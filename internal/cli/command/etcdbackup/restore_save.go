@@ -47,6 +47,8 @@ func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
 		return "", err
 	}
 
+	info.Discarded = true
+
 	scratch, err := os.MkdirTemp("", "ichor-snapshot-")
 	if err != nil {
 		return "", err

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -73,8 +74,7 @@ func (e *Etcd) List(ctx context.Context) error {
 		e.report("Cannot tell which snapshots are this cluster's: %v", err)
 	}
 
-	var latest string
-
+	latest := latestFor(stored, own.Origin)
 	out := bufio.NewWriter(e.Out)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(table, "TAKEN (UTC)\tSIZE\tKUBERNETES\tTALOS\tFROM\tNAME") // Flush returns the error.
@@ -82,10 +82,6 @@ func (e *Etcd) List(ctx context.Context) error {
 	for _, s := range stored {
 		_, _ = fmt.Fprintf(table, "%s\t%.1f MiB\t%s\t%s\t%s\t%s\n", s.Info.Taken.Format(time.DateTime), float64(s.Size)/(1<<20),
 			cmp.Or(s.Info.Kubernetes, "-"), cmp.Or(s.Info.Talos, "-"), relation(s.Info.Origin, own.Origin), s.Name)
-
-		if s.Info.Keys == own.Keys || s.Info.Keys == "" {
-			latest = s.Name
-		}
 	}
 
 	if err := errors.Join(table.Flush(), out.Flush()); err != nil || latest == "" {
@@ -95,6 +91,17 @@ func (e *Etcd) List(ctx context.Context) error {
 	e.report("\nTo restore the latest one, run: %s", e.restoreCommand(latest))
 
 	return nil
+}
+
+// latestFor returns the name of the latest snapshot that the cluster's secrets may open, and that no restore has discarded.
+func latestFor(stored []snapshot.Stored, own snapshot.Origin) string {
+	for _, s := range slices.Backward(stored) {
+		if !s.Info.Discarded && (s.Info.Keys == own.Keys || s.Info.Keys == "") {
+			return s.Name
+		}
+	}
+
+	return ""
 }
 
 func relation(origin, own snapshot.Origin) string {

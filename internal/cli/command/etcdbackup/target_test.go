@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 )
 
 func TestSnapshotOfAnEarlierReleaseIsListedAndFetchedFromTheTarget(t *testing.T) {
@@ -38,4 +40,18 @@ func TestSnapshotOfAnEarlierReleaseIsListedAndFetchedFromTheTarget(t *testing.T)
 
 	from.remove()
 	g.Expect(from.path).NotTo(BeAnExistingFile())
+}
+
+func TestLatestSnapshotIsNeitherDiscardedNorAnotherClusters(t *testing.T) {
+	g, own, store := NewWithT(t), snapshot.NewOrigin("id", "first"), snapshot.Directory{Root: t.TempDir(), Path: "."}
+	good := snapshot.Info{Origin: own, Taken: time.Unix(1, 0)}
+
+	for _, info := range []snapshot.Info{good, {Origin: own, Taken: time.Unix(2, 0), Discarded: true}, {Origin: snapshot.NewOrigin("other", "first"), Taken: time.Unix(3, 0)}} {
+		g.Expect(store.Put(t.Context(), info.Name(), strings.NewReader("data"))).To(Succeed())
+	}
+
+	stored, err := snapshot.List(t.Context(), store)
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(stored).To(HaveLen(3))
+	g.Expect(latestFor(stored, own)).To(Equal(good.Name()))
 }
