@@ -22,24 +22,21 @@ spec:
   # Any namespace matches, because clusterctl's --target-namespace moves the ServiceAccount and does not rewrite this expression.
   - name: infrastructure-manager
     expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:ichor-infrastructure-manager$')
-  variables:
-  - name: owners
-    expression: oldObject.metadata.?ownerReferences.orValue([])
-  - name: credentials
-    expression: oldObject.metadata.name.matches('-talos(config)?$') && variables.owners.size() > 0
   validations:
   - expression: >-
-      request.operation != 'DELETE' || variables.credentials && variables.owners.all(owner, owner.kind == 'TalosHost') ||
-      variables.owners.exists(owner,
-      owner.?controller.orValue(false) && owner.kind == 'TalosConfig' && owner.apiVersion.startsWith('bootstrap.ichor.maesh.dev/'))
+      request.operation != 'DELETE' || has(oldObject.metadata.ownerReferences) && (
+      oldObject.metadata.name.matches('-talos(config)?$') && oldObject.metadata.ownerReferences.all(owner, owner.kind == 'TalosHost') ||
+      oldObject.metadata.ownerReferences.exists(owner,
+      owner.?controller.orValue(false) && owner.kind == 'TalosConfig' && owner.apiVersion.startsWith('bootstrap.ichor.maesh.dev/')))
     message: the infrastructure manager may delete only the bootstrap data Secret of a TalosConfig, and credentials that only TalosHosts own
     reason: Forbidden
   - expression: >-
-      request.operation != 'UPDATE' || variables.credentials && object.?data == oldObject.?data && object.?immutable == oldObject.?immutable &&
+      request.operation != 'UPDATE' || has(oldObject.metadata.ownerReferences) && oldObject.metadata.name.matches('-talos(config)?$') &&
+      object.?data == oldObject.?data && object.?immutable == oldObject.?immutable &&
       object.metadata.?labels == oldObject.metadata.?labels && object.metadata.?annotations == oldObject.metadata.?annotations &&
       object.metadata.?finalizers == oldObject.metadata.?finalizers &&
       object.metadata.?ownerReferences.orValue([]).filter(owner, owner.kind != 'TalosHost').map(owner, owner.uid) ==
-      variables.owners.filter(owner, owner.kind != 'TalosHost').map(owner, owner.uid)
+      oldObject.metadata.ownerReferences.filter(owner, owner.kind != 'TalosHost').map(owner, owner.uid)
     message: the infrastructure manager may change only which TalosHosts own a cluster's credentials
     reason: Forbidden
 ---

@@ -106,14 +106,14 @@ func (w *webhook) compile(expression string) cel.Program {
 }
 
 // evaluatesTo reports whether an expression has the value for a request.
-func evaluatesTo(value bool, program cel.Program, r *request, object, old *unstructured.Unstructured) bool {
+func evaluatesTo(value bool, program cel.Program, r *request, operation admissionv1.Operation, object, old *unstructured.Unstructured) bool {
 	if program == nil {
 		return false
 	}
 
 	result, _, err := program.Eval(map[string]any{
 		"object": ptr.Deref(object, unstructured.Unstructured{}).Object, "oldObject": ptr.Deref(old, unstructured.Unstructured{}).Object,
-		"request": map[string]any{"userInfo": map[string]any{"username": r.user.Username}, "dryRun": r.dryRun(), "options": r.options},
+		"request": map[string]any{"userInfo": map[string]any{"username": r.user.Username}, "operation": string(operation), "dryRun": r.dryRun(), "options": r.options},
 	})
 
 	return err == nil && result.Value() == value
@@ -129,7 +129,7 @@ func (w *webhook) matches(r *request, operation admissionv1.Operation, object, o
 			slices.Contains(rule.Resources, path.Join(r.Resource, r.Subresource))
 	})
 
-	return ruled && !slices.ContainsFunc(w.conditions, func(condition cel.Program) bool { return evaluatesTo(false, condition, r, object, old) })
+	return ruled && !slices.ContainsFunc(w.conditions, func(condition cel.Program) bool { return evaluatesTo(false, condition, r, operation, object, old) })
 }
 
 // admit calls the webhooks of a phase, and applies their patches to object.
@@ -144,7 +144,7 @@ func (s *Server) admit(r *request, p phase, operation admissionv1.Operation, obj
 		}
 
 		if w.validations != nil {
-			if err := w.validate(r, object, old); err != nil {
+			if err := w.validate(r, operation, object, old); err != nil {
 				return err
 			}
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/google/cel-go/cel"
+	admissionv1 "k8s.io/api/admission/v1"
 	registrationv1 "k8s.io/api/admissionregistration/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -50,9 +51,9 @@ func (s *Server) readAdmissionPolicies() []*webhook {
 	return all
 }
 
-func (w *webhook) validate(r *request, object, old *unstructured.Unstructured) error {
+func (w *webhook) validate(r *request, operation admissionv1.Operation, object, old *unstructured.Unstructured) error {
 	for _, each := range w.validations {
-		if !evaluatesTo(true, each.program, r, object, old) {
+		if !evaluatesTo(true, each.program, r, operation, object, old) {
 			cause := cmp.Or(w.invalid, errors.New(each.message))
 
 			return apierrors.NewForbidden(r.kind.resource, r.Name, fmt.Errorf("ValidatingAdmissionPolicy '%s' denied request: %w", w.Name, cause))
