@@ -47,6 +47,7 @@ The exit status is 0 once nothing is left to do. It is 1 if the folder is invali
 
 	flags := command.Flags()
 	flags.BoolVarP(&o.Yes, "yes", "y", false, "do not ask before erasing a disk, rebooting a node or deleting a Machine")
+	flags.BoolVar(&o.RevokeSecretsFile, "revoke-secrets-file", false, "let --yes start a rotation of the Kubernetes CA, after which only this computer has the new secrets file")
 	flags.BoolVar(&o.DryRun, "dry-run", false, "only show what would change")
 	flags.BoolVar(&o.Prune, "prune", false, "delete the objects that have left the folder, and the Machines of such hosts")
 	flags.BoolVar(&o.Revert, "revert", false, "apply the folder even if it is older than the one that was applied last")

@@ -134,9 +134,11 @@ func (l *lab) refusesAnotherComputer() {
 
 // killAt runs `clusterctl ichor up`, and kills it when one of the nodes receives the given call.
 func (l *lab) killAt(method string, nodes ...string) {
-	var killed atomic.Bool
+	l.killRunAt(l.startUp("--yes"), method, nodes...)
+}
 
-	up := l.startUp("--yes")
+func (l *lab) killRunAt(up *command, method string, nodes ...string) {
+	var killed atomic.Bool
 
 	for _, name := range nodes {
 		l.nodes[name].OnCall(func(_ context.Context, called string, _ any) {

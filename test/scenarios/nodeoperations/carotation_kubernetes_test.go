@@ -24,6 +24,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share/statekey"
@@ -256,20 +257,29 @@ func (r *kubernetesRotation) watchKubelets(period time.Duration) {
 	r.Consistently(func(Gomega) { r.kubeletsAreAccepted() }, period, time.Second).Should(Succeed())
 }
 
-// managersHaveAccess asserts that the kubeconfig Secret, and up on a computer with only the old secrets file, reach each API server.
+// managersHaveAccess asserts that the kubeconfig Secret, and up with the secrets file of the moment, reach each API server.
 func (r *kubernetesRotation) managersHaveAccess(g Gomega) {
+	bundle, rotation, err := analysis.ReadBundle(r.Ctx, r.Client, r.object())
+	g.Expect(err).NotTo(HaveOccurred())
+
+	current := statekey.New(statekey.CA{Crt: rotation.TrustedKubernetesCAs(bundle.Certs.K8s.Crt), Key: bundle.Certs.K8s.Key})
+
 	for _, name := range r.controlPlanes {
-		cluster := r.object()
-		cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: r.Node(name).Address(), Port: 6443}
-
-		_, problem := workload.Readyz(r.Ctx, r.Client, r.Key(scenario.Cluster), cluster.Spec.ControlPlaneEndpoint.String())
+		_, problem := workload.Readyz(r.Ctx, r.Client, r.Key(scenario.Cluster), net.JoinHostPort(r.Node(name).Address(), "6443"))
 		g.Expect(problem).To(BeEmpty(), name)
-
-		// Only a session that has read the holder's record knows that the cluster is taken.
-		session := &share.Session{State: &local.State{Dir: r.t.TempDir()}, Cluster: cluster, Given: r.secretsFile, Connect: share.Connect}
-		g.Expect(session.Find(r.Ctx)).To(Succeed())
-		g.Expect(session.CheckVacant()).To(MatchError(ContainSubstring("is managed by")), name)
+		g.Expect(r.upFinds(name, current)).To(ContainSubstring("is managed by"), name)
 	}
+}
+
+// upFinds returns what up reports on a computer with only a secrets file. It names a manager only if it has read the holder's record.
+func (r *kubernetesRotation) upFinds(server string, secretsFile *statekey.Key) string {
+	cluster, notes := r.object(), &strings.Builder{}
+	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: r.Node(server).Address(), Port: 6443}
+
+	session := &share.Session{State: &local.State{Dir: r.t.TempDir()}, Cluster: cluster, Given: secretsFile, Connect: share.Connect, Out: notes}
+	r.Expect(session.Find(r.Ctx)).To(Succeed())
+
+	return fmt.Sprint(notes, session.CheckVacant())
 }
 
 func (r *kubernetesRotation) revoked() {
@@ -287,6 +297,7 @@ func (r *kubernetesRotation) revoked() {
 		r.leaked.Host = "https://" + net.JoinHostPort(r.Node(name).Address(), "6443")
 		_, err := kubernetes.NewForConfigOrDie(r.leaked).CoreV1().Nodes().List(r.Ctx, metav1.ListOptions{})
 		r.Expect(err).To(HaveOccurred(), name)
+		r.Expect(r.upFinds(name, r.secretsFile)).To(And(ContainSubstring("pass the new secrets file"), Not(ContainSubstring("is managed by"))))
 	}
 
 	for _, name := range r.all() {

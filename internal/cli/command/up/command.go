@@ -40,8 +40,8 @@ type CommandOptions struct {
 	// Version is that of the CLI.
 	Version string
 
-	SecretsFile   string
-	Yes, TakeOver bool
+	SecretsFile string
+	TakeOver    bool
 }
 
 // Run applies a folder, and follows its cluster until it is up to date or the process gets a signal.

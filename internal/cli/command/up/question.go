@@ -17,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
+	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -33,13 +34,28 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 		return nil
 	}
 
-	if err := r.Confirm(ctx); err != nil {
+	if err := r.confirm(ctx, disruptions); err != nil {
 		return fmt.Errorf("%w%s", err, r.forFolder(r.latest.cancelHints(disruptions)))
 	}
 
 	r.gate.Accept(disruptions)
 
 	return nil
+}
+
+// confirm keeps a CI runner from rotating the Kubernetes CA by accident, because the cluster's only keys would be discarded with it.
+func (r *run) confirm(ctx context.Context, disruptions consent.Set) error {
+	if len(disruptions.Subjects(consent.Revokes)) == 0 {
+		return r.Confirm(ctx)
+	}
+
+	r.printf("The rotation revokes your secrets file as it starts. Only this computer gets the new one: %s\n", r.State.Path(local.SecretsFile))
+
+	if r.Yes && !r.RevokeSecretsFile {
+		return refusef("--yes does not revoke the secrets file: on a computer that keeps its state directory, omit --yes or add --revoke-secrets-file")
+	}
+
+	return r.Confirm(ctx)
 }
 
 // overwrites holds, by Machine, the disks whose data a question has announced to overwrite.

@@ -30,3 +30,23 @@ func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 	w.must(f.askForPending(t.Context()))
 	w.Expect(shown.String()).To(And(MatchRegexp("ERASES, to reset cp .*system disk"), MatchRegexp("ERASES, to reset cp .*/dev/sdb"), Not(ContainSubstring("worker"))))
 }
+
+func TestUnattendedRunRevokesTheSecretsFileOnlyOnPurpose(t *testing.T) {
+	w, s, rotation := newWorld(t, 1, nil), healthy(), consent.Set{}
+	rotation.Add(consent.Revokes, "lab")
+
+	var shown strings.Builder
+
+	r := &run{gate: consent.NewGate("lab"), latest: s, Options: Options{
+		Folder: &Folder{Cluster: s.cluster}, State: w.state, Out: &shown, Confirm: func(context.Context) error { return nil }, Yes: true,
+	}}
+
+	w.Expect(r.ask(t.Context(), "This run:", rotation)).To(MatchError(ContainSubstring("add --revoke-secrets-file")))
+	w.Expect(shown.String()).To(ContainSubstring("Only this computer gets the new one: " + w.state.Dir))
+
+	r.RevokeSecretsFile = true
+	w.must(r.ask(t.Context(), "This run:", rotation))
+
+	r.Yes, r.RevokeSecretsFile = false, false
+	w.must(r.ask(t.Context(), "This run:", rotation))
+}

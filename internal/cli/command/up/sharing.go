@@ -93,16 +93,13 @@ func (r *run) hold(ctx context.Context) error {
 	r.unknown = r.unknownConfigs(ctx, firstSurveyTimeout, func(nodeops.State) bool { return true })
 	changed := slices.Sorted(maps.Keys(r.unknown))
 
-	const (
-		cannotKnow = "Cluster %s cannot confirm that this state is the latest (%v), and "
-		remedy     = ": run the command on the computer that ran it last. If that is not possible and no other run is active, add --take-over"
-	)
+	const cannotKnow = "Cluster %s cannot confirm that this state is the latest (%v), and "
 
-	switch name := r.Folder.Cluster.Name; {
+	switch name, remedy := r.Folder.Cluster.Name, remedyForOldState(standing); {
 	case alone && !standing.LastHolder && !r.Share.TakeOver:
-		return errors.Join(refusef(cannotKnow+"another computer has used it after this one"+remedy, name, unreachable), r.Share.Abandon())
+		return errors.Join(refusef(cannotKnow+"another computer has used it after this one: %s", name, unreachable, remedy), r.Share.Abandon())
 	case alone && len(changed) > 0 && !r.Share.TakeOver:
-		return errors.Join(refusef(cannotKnow+"the config of %s was changed from elsewhere"+remedy, name, unreachable, prose.Names(changed)), r.Share.Abandon())
+		return errors.Join(refusef(cannotKnow+"the config of %s was changed from elsewhere: %s", name, unreachable, prose.Names(changed), remedy), r.Share.Abandon())
 	case alone && standing.Shared:
 		r.printf("Note: "+cannotKnow+"another computer may have used it since. This run stops if one changes a node\n", name, unreachable)
 	}
@@ -115,6 +112,15 @@ func (r *run) hold(ctx context.Context) error {
 	}
 
 	return nil
+}
+
+// remedyForOldState offers no take-over after a rotation, because that would give the nodes the revoked CA back.
+func remedyForOldState(standing share.Standing) string {
+	if standing.OtherCA {
+		return "its Kubernetes CA has been rotated. Get the new secrets file from the computer that did so, and pass it with --secrets-file"
+	}
+
+	return "run the command on the computer that ran it last. If that is not possible and no other run is active, add --take-over"
 }
 
 // unknownConfigs returns, by host, the hashes of the configs that nodes run although this state has not given them to those nodes.

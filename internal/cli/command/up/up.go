@@ -42,6 +42,9 @@ type Options struct {
 
 	Prune, DryRun, Watch bool
 
+	// Yes is true if Confirm asks nobody. A rotation of the Kubernetes CA then needs RevokeSecretsFile too.
+	Yes, RevokeSecretsFile bool
+
 	// Revert applies a folder even if it is older than the applied one.
 	Revert bool
 

@@ -137,6 +137,9 @@ type Standing struct {
 
 	// Confirmed is true if the cluster's record shows that no other computer has held it since.
 	Confirmed bool
+
+	// OtherCA is true if the API server has a CA that this computer does not know, as after a colleague's rotation.
+	OtherCA bool
 }
 
 // Standing must be called between Join and Hold.
@@ -144,7 +147,7 @@ func (s *Session) Standing() Standing {
 	shared := s.position.Version.Number > 0
 
 	return Standing{
-		LastHolder: s.position.Held || !shared, Shared: shared,
+		LastHolder: s.position.Held || !shared, Shared: shared, OtherCA: s.otherCA,
 		Confirmed: s.position.Held && s.found != nil && s.position.isAt(s.found.Record),
 	}
 }

@@ -122,7 +122,7 @@ func (s *Session) followRotation(ca statekey.CA, rotation secrets.CARotation, gi
 		newest = rotation.NewKey
 	}
 
-	outdated := givenIsOlder || rotation.HasReplaced(secrets.Fingerprints(s.key.CA.Crt))
+	outdated := givenIsOlder || rotation.Rotates(secrets.KubernetesCA) || rotation.HasReplaced(secrets.Fingerprints(s.key.CA.Crt))
 	name, path := statekey.Name(s.Cluster.Name), s.State.Path(local.SecretsFile)
 
 	if s.key = s.key.After(newest, time.Now()); len(rotation.AcceptedFor(secrets.KubernetesCA)) > 0 {

@@ -5,7 +5,7 @@ package share
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -137,7 +137,7 @@ func (s *Session) readFirst(ctx context.Context, key *statekey.Key) {
 			return
 		}
 
-		if _, unknown := errors.AsType[*tls.CertificateVerificationError](err); unknown {
+		if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
 			s.otherCA = true
 		}
 
