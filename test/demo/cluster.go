@@ -76,7 +76,7 @@ func (s *show) generate() error {
 	fmt.Fprintln(out, "Changed the machines' image to one with Longhorn's system extensions.")
 	fmt.Fprintln(out, "Disabled the canary pod, because simulated nodes run no containers.")
 
-	content = bytes.Replace(content, []byte("\n  nodeOperations:\n"), []byte("\n  nodeOperations:\n    canaryPod: {mode: Disabled}\n"), 1)
+	content = bytes.Replace(content, []byte("\n  machineTemplate:\n"), []byte("\n  nodeOperations:\n    canaryPod: {mode: Disabled}\n  machineTemplate:\n"), 1)
 	content = bytes.ReplaceAll(content, []byte("ghcr.io/siderolabs/installer:"), []byte("factory.talos.dev/metal-installer/"+schematic+":"))
 
 	return os.WriteFile(s.state.path("cluster.yaml"), content, 0o600)
