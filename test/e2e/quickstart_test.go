@@ -208,6 +208,11 @@ var _ = Describe("The quick start", Ordered, func() {
 		follow("Delete the cluster")
 		Expect(user.run("kubectl get machines,taloshostclusters,taloshostmachines -o name")).To(BeEmpty())
 		user.eventually("kubectl get taloshosts -o jsonpath={..phase}").Should(Equal("Available Available Available"))
+
+		// The cluster had a target for snapshots, so its secrets stay, and would hold up the next cluster of that name.
+		if unconfined == nil {
+			user.run("kubectl delete secret my-cluster-talos my-cluster-talosconfig")
+		}
 	})
 
 	for _, provider := range []string{"Proxmox", "vSphere", "Metal3", "Hetzner Cloud", "KubeVirt", "OpenStack", "AWS", "Tinkerbell"} {
