@@ -74,3 +74,28 @@ func TestRenovatePresetLeavesPoolsAndMachinesOfAnAdoptedFolderAlone(t *testing.T
 	a.Expect(a.allFiles()).To(ContainSubstring("version: v1.13.4"))
 	a.Expect(renovateFinds(t, a.allFiles())).To(ConsistOf("talos v1.12.1", "kubernetes v1.34.3", "kubernetes v1.34.3"))
 }
+
+func TestRenovatePresetFindsTheVersionOfATopology(t *testing.T) {
+	t.Parallel()
+
+	g := NewWithT(t)
+	cluster := regexp.MustCompile(`\$\{TALOS_VERSION[^}]*\}`).ReplaceAllString(textOf(t, "../../templates/cluster-template-hosts-topology.yaml"), "v1.13.9")
+	cluster = strings.ReplaceAll(cluster, "${KUBERNETES_VERSION}", "v1.35.4")
+
+	for _, content := range []string{cluster, strings.ReplaceAll(cluster, "\n", "\r\n"), strings.ReplaceAll(cluster, "v1.35.4", `"v1.35.4"`)} {
+		g.Expect(renovateFinds(t, content)).To(ConsistOf("talos v1.13.9", "kubernetes v1.35.4"))
+	}
+
+	g.Expect(renovateFinds(t, `kind: Cluster
+metadata:
+  labels:
+    version: v9.9.9
+spec:
+  topology:
+    variables:
+    - name: addon
+      value:
+        version: v8.8.8
+    version: v1.35.4
+`)).To(ConsistOf("kubernetes v1.35.4"))
+}

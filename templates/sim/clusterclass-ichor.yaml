@@ -95,6 +95,61 @@ spec:
         type: string
         description: How control-plane machines come to be as they should.
         enum: [InPlace, RollingUpdate, OnDelete]
+  - name: mode
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: Automatic (default) runs upgrades, config changes and reboots. PlanOnly pauses them.
+        type: string
+        enum: [Automatic, PlanOnly]
+  - name: windows
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: The maintenance windows. Without any, planned work starts at once.
+        type: array
+        maxItems: 16
+        items:
+          type: object
+          required: [name, cron, durationMinutes]
+          properties:
+            name: {type: string, minLength: 1, maxLength: 63}
+            cron: {type: string, pattern: '^([^ ]+ ){4}[^ ]+$', maxLength: 128}
+            durationMinutes: {type: integer, minimum: 1, maximum: 10080}
+            timeZone: {type: string, minLength: 1, maxLength: 64}
+  - name: maxUnavailableWorkers
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: How many workers may be unavailable during node operations, as a number or a percentage. Defaults to 1.
+        x-kubernetes-int-or-string: true
+        minimum: 1
+        pattern: ^([1-9]|[1-9][0-9]|100)%$
+  - name: etcdSnapshot
+    required: false
+    schema:
+      openAPIV3Schema:
+        description: When etcd snapshots are taken, and where they are stored. Defaults to none.
+        type: object
+        required: [mode]
+        properties:
+          mode: {type: string, enum: [BeforeUpgrade, Scheduled, "Off"]}
+          schedule: {type: string, maxLength: 128}
+          retention: {type: integer, minimum: 1}
+          directory: {type: string, maxLength: 512}
+          s3:
+            type: object
+            required: [endpoint, bucket, credentialsSecretRef]
+            properties:
+              endpoint: {type: string, maxLength: 512}
+              bucket: {type: string, maxLength: 63}
+              region: {type: string, maxLength: 63}
+              prefix: {type: string, maxLength: 512}
+              credentialsSecretRef:
+                type: object
+                required: [name]
+                properties:
+                  name: {type: string, maxLength: 253}
   patches:
   - name: talosVersion
     enabledIf: '{{ if .talosVersion }}true{{ end }}'
@@ -223,6 +278,67 @@ spec:
         path: /spec/template/spec/rollout
         valueFrom:
           template: '{strategy: {type: {{ .rolloutStrategy }}}}'
+  - name: nodeOperations
+    description: Creates the field for the next four patches. Remove this patch if you add nodeOperations to the template, which it would erase.
+    enabledIf: '{{ if or .mode .windows .maxUnavailableWorkers .etcdSnapshot }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations
+        value: {}
+  - name: mode
+    enabledIf: '{{ if .mode }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations/mode
+        valueFrom: {variable: mode}
+  - name: windows
+    enabledIf: '{{ if .windows }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations/windows
+        valueFrom: {variable: windows}
+  - name: maxUnavailableWorkers
+    enabledIf: '{{ if .maxUnavailableWorkers }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations/maxUnavailableWorkers
+        valueFrom: {variable: maxUnavailableWorkers}
+  - name: etcdSnapshot
+    enabledIf: '{{ if .etcdSnapshot }}true{{ end }}'
+    definitions:
+    - selector:
+        apiVersion: controlplane.ichor.maesh.dev/v1alpha1
+        kind: TalosControlPlaneTemplate
+        matchResources:
+          controlPlane: true
+      jsonPatches:
+      - op: add
+        path: /spec/template/spec/nodeOperations/etcdSnapshot
+        valueFrom: {variable: etcdSnapshot}
 ---
 apiVersion: controlplane.ichor.maesh.dev/v1alpha1
 kind: TalosControlPlaneTemplate

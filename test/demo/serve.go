@@ -27,6 +27,9 @@ var shortWaits = []string{
 	"--operation-settle-period=1s", "--operation-stability-period=2s", "--operation-retry-delay=30s",
 }
 
+// featureGates are those of Cluster API's core manager.
+var featureGates = map[string]bool{"ClusterTopology": true, "RuntimeSDK": true, "InPlaceUpdates": true}
+
 // serve runs all components until ctx ends. It creates the file "ready" once they respond.
 func serve(ctx context.Context, s state) (err error) {
 	ctrl.SetLogger(harness.NewLogger(os.Stderr)) // of the infrastructure provider, into world.log
@@ -52,7 +55,7 @@ func serve(ctx context.Context, s state) (err error) {
 		CRDs:      slices.Concat(bootstrap.CRDs, controlPlane.CRDs, infrastructure.CRDs),
 		Manifests: []string{bootstrap.AggregatedRole, controlPlane.AggregatedRole, infrastructure.AggregatedRole},
 
-		CAPIFeatureGates: map[string]bool{"RuntimeSDK": true, "InPlaceUpdates": true},
+		CAPIFeatureGates: featureGates,
 	})
 	if err != nil {
 		return err

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	. "github.com/onsi/gomega"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/core/webhooks/admission"
+	"sigs.k8s.io/cluster-api/feature"
+	"sigs.k8s.io/yaml"
+)
+
+// Cluster API's own webhook decides, with the demo's feature gates.
+func TestDemoAcceptsTheShippedClasses(t *testing.T) {
+	g := NewWithT(t)
+	g.Expect(feature.MutableGates.SetFromMap(featureGates)).To(Succeed())
+
+	released, err := filepath.Glob("../../templates/clusterclass-*.yaml")
+	g.Expect(released, err).NotTo(BeEmpty())
+
+	for _, file := range append(released, "../../templates/sim/clusterclass-ichor.yaml") {
+		content, err := os.ReadFile(file)
+		g.Expect(err).NotTo(HaveOccurred())
+
+		class := &clusterv1.ClusterClass{}
+		g.Expect(yaml.UnmarshalStrict(content, class)).To(Succeed(), file)
+		g.Expect((&admission.ClusterClass{}).ValidateCreate(t.Context(), class)).Error().NotTo(HaveOccurred(), file)
+	}
+}
