@@ -14,6 +14,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
@@ -45,7 +46,7 @@ func changeOfStorage(_ admission.Request, before, after *bootstrapv1.TalosStorag
 
 		if !kept {
 			return nil, []string{"volume " + old.VolumeID + " changes: a node that lacks it gets the change, but an existing volume can only grow, " +
-				"which reboots its node; clusterctl ichor plan shows the result for each node"}
+				"which reboots its node; " + prose.ForCluster(prose.Command("plan"), after.Namespace, after.Spec.ClusterName) + " shows the result for each node"}
 		}
 	}
 

@@ -55,35 +55,35 @@ spec:
       labels:
         severity: critical
       annotations:
-        summary: The control-plane endpoint of Cluster {{ $labels.cluster }} is down. Run clusterctl ichor plan.
+        summary: The control-plane endpoint of Cluster {{ $labels.cluster }} is down. Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
     - alert: IchorClusterHeldElsewhere
       expr: ichor_cluster_held_elsewhere == 1
       for: 1m
       labels:
         severity: critical
       annotations:
-        summary: Another manager holds Cluster {{ $labels.cluster }}, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan.
+        summary: Another manager holds Cluster {{ $labels.cluster }}, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
     - alert: IchorNodeOperationFailed
       expr: ichor_nodes{reason=~"OperationFailed|OperationStuck"} > 0
       for: 5m
       labels:
         severity: critical
       annotations:
-        summary: A node operation in Cluster {{ $labels.cluster }} has failed or is stuck. Run clusterctl ichor plan.
+        summary: A node operation in Cluster {{ $labels.cluster }} has failed or is stuck. Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
     - alert: IchorNodeOperationBlocked
       expr: ichor_nodes{reason=~"EtcdUnsafe|StorageUnsafe|StorageBlocked|UpgradeUnsupported|ConfigInvalid"} > 0
       for: 2h
       labels:
         severity: warning
       annotations:
-        summary: Node operations in Cluster {{ $labels.cluster }} are blocked ({{ $labels.reason }}). Run clusterctl ichor plan.
+        summary: Node operations in Cluster {{ $labels.cluster }} are blocked ({{ $labels.reason }}). Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
     - alert: IchorNodesUnknown
       expr: sum by (namespace, cluster) (ichor_nodes{reason="NodesUnknown"}) > 0
       for: 30m
       labels:
         severity: warning
       annotations:
-        summary: Nodes of Cluster {{ $labels.cluster }} cannot be assessed, so their operations do not advance. Run clusterctl ichor plan.
+        summary: Nodes of Cluster {{ $labels.cluster }} cannot be assessed, so their operations do not advance. Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
     - alert: IchorBootstrapManagerAbsent
       expr: absent(up{job="bootstrap-ichor"} == 1)
       for: 10m
@@ -105,7 +105,7 @@ spec:
       labels:
         severity: warning
       annotations:
-        summary: A node operation in Cluster {{ $labels.cluster }} keeps being undone and retried. Run clusterctl ichor plan.
+        summary: A node operation in Cluster {{ $labels.cluster }} keeps being undone and retried. Run clusterctl ichor plan -n {{ $labels.namespace }} --cluster {{ $labels.cluster }}
     - alert: IchorEvacuationStalled
       expr: sum by (namespace, cluster) (ichor_storage_evacuations{reason=~"EvacuationStalled|EvacuationBlocked|WaitingForCapacity|StorageUnknown|StorageUnsafe"}) > 0
       for: 15m

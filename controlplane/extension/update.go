@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 const retryAfterSeconds = 5
@@ -55,18 +56,19 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 
 	cacheCurrent := machine.Spec.Version == desired.Machine.Spec.Version && equality.Semantic.DeepEqual(config.Spec, desiredConfig.Spec)
 	onlyReported := tcp != nil && inplace.OnlyReported(tcp, machine.Labels) && !state.Running()
+	plan := prose.PlanOf(machine.Namespace, machine.Spec.ClusterName)
 
 	switch {
 	case state.Failure.Kind == nodeops.KindConfig:
-		return "", fmt.Errorf("the update of Machine %s failed; see clusterctl ichor plan", machine.Name)
+		return "", fmt.Errorf("the update of Machine %s failed; see %s", machine.Name, plan)
 	case cacheCurrent && runs(machine, machineconfig.KindMachine, machine) && runs(machine, machineconfig.KindTalosConfig, config):
 		return "", nil
 	case cacheCurrent && onlyReported && isSuperseded(machine):
 		return "", nil
 	case onlyReported:
-		return "Waiting, because node operations only report the changes of this Machine; clusterctl ichor plan names the setting", nil
+		return "Waiting, because node operations only report the changes of this Machine; " + plan + " names the setting", nil
 	default:
-		return "Waiting for the node to run the new config; see clusterctl ichor plan", nil
+		return "Waiting for the node to run the new config; see " + plan, nil
 	}
 }
 

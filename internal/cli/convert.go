@@ -49,7 +49,7 @@ printed, or replaced with --write. They are for new clusters: hand a running clu
   clusterctl ichor convert -f wireguard.yaml --layer Machine --name node-1 --secrets-file node-1-secret.yaml
   clusterctl ichor convert -R -f clusters/ --write --secrets-file ../credentials.yaml`,
 		RunE: func(command *cobra.Command, args []string) error {
-			if len(o.Files) == 0 {
+			if !o.HasFiles() {
 				return cmp.Or(noArguments(command, args), fmt.Errorf("-f is required: specify the Talos documents to convert (see '%s --help')", command.CommandPath()))
 			}
 
@@ -62,6 +62,7 @@ printed, or replaced with --write. They are for new clusters: hand a running clu
 
 	flags := command.Flags()
 	flags.StringArrayVarP(&o.Files, "file", "f", nil, `Talos documents or manifests to convert, or "-" for standard input; may be repeated`)
+	flags.StringArrayVarP(&o.Kustomizations, "kustomize", "k", nil, kustomizeHelp)
 	flags.BoolVarP(&o.Recursive, "recursive", "R", false, "read subdirectories too")
 	flags.BoolVar(&o.Write, "write", false, "replace the objects of Sidero's providers in their files")
 	flags.StringVar(&o.Name, "name", "", "name of the TalosConfigPatch, and of its Secret (default: derived from the first file name)")
@@ -75,6 +76,8 @@ printed, or replaced with --write. They are for new clusters: hand a running clu
 	flags.BoolVar(&o.NoRender, "no-render", false, "validate the documents without rendering a machine config")
 	flags.StringVarP((*string)(&o.Output), "output", "o", string(console.YAML), "output format: yaml, json")
 
+	command.MarkFlagsMutuallyExclusive("kustomize", "file")
+	command.MarkFlagsMutuallyExclusive("kustomize", "write")
 	completeChoices(command, "layer", patches.Layers)
 	completeChoices(command, "machine-type", patches.MachineTypes)
 	completeChoices(command, "output", patches.ObjectFormats)

@@ -48,7 +48,6 @@ The exit status is 0 whether or not anything changes. It is 1 if a manifest is i
 	}
 
 	addInputFlags(command, &o.Options)
-	addKustomizeFlag(command, &o.Options)
 	addOutputFlag(command, &o.Output, string(console.Markdown))
 	command.Flags().StringArrayVar(&o.From, "from", nil, "manifest or directory before the change; may be repeated")
 	command.Flags().StringVar(&o.Machine, "machine", "", "only this machine: NAME, KIND/NAME or NAMESPACE/NAME")

@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,7 +70,7 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 			return err
 		}
 
-		e := &etcdbackup.Etcd{Client: c, Out: streams.Out, Flags: targetFlags(command), Kubectl: givenFlags(command, "kubeconfig", "context")}
+		e := &etcdbackup.Etcd{Client: c, Out: streams.Out, Kubectl: givenFlags(command, "kubeconfig", "context")}
 		e.Unattended = !printers.IsTerminal(streams.In)
 		e.Folder, e.ForTarget = command.Flag("dir").Value.String(), forTarget(command)
 
@@ -80,6 +81,11 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 
 		if e.Cluster, e.ControlPlane, err = input.FindControlPlane(ctx, c, namespace, *name); err != nil {
 			return err
+		}
+
+		e.Flags = slices.Concat(e.Kubectl, []string{"--namespace", e.Cluster.Namespace, "--cluster", e.Cluster.Name})
+		if e.Folder != "" {
+			e.Flags = targetFlags(command)
 		}
 
 		return run(e, ctx, strings.Join(args, ""))

@@ -499,7 +499,7 @@ func TestEtcdRestoreEndsWithItsCommandOnceTheManagementClusterStops(t *testing.T
 			},
 		})
 
-		e := &etcdbackup.Etcd{Client: stopping, Cluster: r.cluster, ControlPlane: r.controlPlane(), Out: &r.output, Folder: "lab", Flags: "--dir lab", Unattended: true}
+		e := &etcdbackup.Etcd{Client: stopping, Cluster: r.cluster, ControlPlane: r.controlPlane(), Out: &r.output, Folder: "lab", Flags: []string{"--dir", "lab"}, Unattended: true}
 		r.Expect(e.Restore(t.Context(), r.file, etcdbackup.RestoreOptions{Confirm: "c-1"})).To(MatchError(
 			MatchRegexp("up lab --watch --yes.*continue with: clusterctl-ichor etcd restore .* --dir lab --confirm=c-1$")))
 	})

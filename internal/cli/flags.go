@@ -30,17 +30,16 @@ counted from 0.
 
 Without -f, these kinds are read from a namespace of the management cluster, selected with kubectl's flags.`
 
+const kustomizeHelp = "directory of a kustomization to build, without remote bases or plugins"
+
 // addInputFlags adds the flags of commands that read manifests.
 func addInputFlags(command *cobra.Command, o *input.Options) {
 	flags := command.Flags()
 	flags.StringArrayVarP(&o.Files, "file", "f", nil, `manifest, directory, or "-" for standard input; may be repeated`)
+	flags.StringArrayVarP(&o.Kustomizations, "kustomize", "k", nil, kustomizeHelp)
 	flags.BoolVarP(&o.Recursive, "recursive", "R", false, "read subdirectories too")
 	o.Connection = addConnectionFlags(command)
 	flags.BoolVarP(&o.Verbose, "verbose", "v", false, "report ignored objects")
-}
-
-func addKustomizeFlag(command *cobra.Command, o *input.Options) {
-	command.Flags().StringArrayVarP(&o.Kustomizations, "kustomize", "k", nil, "directory of a kustomization to build, without remote bases or plugins")
 }
 
 // addFileArguments treats positional arguments as files, which is how a shell expands -f *.yaml.
@@ -106,7 +105,7 @@ func addConnectionFlags(command *cobra.Command) input.Connection {
 }
 
 // targetFlags returns the flags with which another command reaches the same Cluster. It leaves out those that may hold credentials.
-func targetFlags(command *cobra.Command) string {
+func targetFlags(command *cobra.Command) []string {
 	if command.Flags().Changed("dir") {
 		return givenFlags(command, "dir")
 	}
@@ -117,7 +116,7 @@ func targetFlags(command *cobra.Command) string {
 // forTarget returns a function that makes the commands in a message reach the command's Cluster.
 func forTarget(command *cobra.Command) func(message string) string {
 	return func(message string) string {
-		message = prose.WithFlags(message, targetFlags(command))
+		message = prose.WithFlags(message, targetFlags(command)...)
 		if !command.Flags().Changed("dir") {
 			return message
 		}
@@ -130,16 +129,16 @@ func forTarget(command *cobra.Command) func(message string) string {
 }
 
 // givenFlags returns those of the named flags that are set, as a command line has them.
-func givenFlags(command *cobra.Command, names ...string) string {
+func givenFlags(command *cobra.Command, names ...string) []string {
 	var words []string
 
 	for _, name := range names {
 		if command.Flags().Changed(name) {
-			words = append(words, "--"+name, prose.ShellWord(command.Flag(name).Value.String()))
+			words = append(words, "--"+name, command.Flag(name).Value.String())
 		}
 	}
 
-	return strings.Join(words, " ")
+	return words
 }
 
 // addOutputFlag adds -o, and validates it before the command runs.

@@ -63,6 +63,11 @@ func TestOfflineCommandsBuildAKustomization(t *testing.T) {
 	g.Expect(outputOf("render", "-k", root+"/site")).To(ContainSubstring("kube-apiserver:v1.35.4"))
 	g.Expect(outputOf("diff", "--from", root+"/site", "-k", root+"/site")).To(ContainSubstring("0 of 2 change"))
 	g.Expect(outputOf("diff", "--from", root+"/base", "-k", root+"/site")).To(ContainSubstring("v1.35.4"))
+	g.Expect(outputOf("images", "-k", root+"/site")).To(ContainSubstring("kube-apiserver:v1.35.4"))
+	g.Expect(outputOf("explain", "-k", root+"/site", "--machine", "cp-template")).To(ContainSubstring("kube-apiserver:v1.35.4"))
+
+	old := overlaid(oldCluster(t), "namespace: site", "").write(t)
+	g.Expect(outputOf("convert", "-k", old+"/site")).To(And(ContainSubstring("controlplane.ichor.maesh.dev"), ContainSubstring("namespace: site")))
 
 	_, messages := exits(g, 2, "validate", "-k", root)
 	g.Expect(messages).To(ContainSubstring("not a local directory with a kustomization.yaml"))

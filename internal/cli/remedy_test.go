@@ -26,10 +26,12 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
 	"github.com/maesh-dev/ichor/internal/cli/load/input"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
 func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
@@ -133,6 +135,7 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	}
 	get := func(object client.Object) error { return c.Get(ctx, client.ObjectKeyFromObject(object), object) }
 
+	g.Expect(disruption.WritePlan(ctx, c, cluster, schedule.Plan{Summary: schedule.Summary{InsistID: "id"}})).To(Succeed())
 	g.Expect(errors.Join(run("retry", "worker"), run("abort", "worker"), run("reboot", "on-worker"),
 		run("insist", "id"), run("enable", ""), run("rotate", ""), get(worker), get(cp), get(tcp))).To(Succeed())
 	g.Expect(worker.Annotations).To(And(

@@ -27,7 +27,6 @@ Without the cluster's secrets bundle (Secret CLUSTER-talos) in the input, a thro
 	}
 
 	addInputFlags(command, &o.Options)
-	addKustomizeFlag(command, &o.Options)
 	addOutputFlag(command, &o.Output)
 	command.Flags().StringVar(&o.Machine, "machine", "", "only this machine: NAME, KIND/NAME or NAMESPACE/NAME")
 	command.Flags().BoolVar(&o.ShowSecrets, "show-secrets", false, "print secrets instead of masking them")

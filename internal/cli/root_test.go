@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"slices"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -30,6 +31,11 @@ func TestFileFlagHasTheSameLongNamesInEveryCommand(t *testing.T) {
 		for _, name := range []string{"file", "filename"} {
 			g.Expect(command.ParseFlags([]string{"--" + name, name + ".yaml"})).To(Succeed(), command.CommandPath())
 			g.Expect(flag.Value.String()).To(ContainSubstring(name+".yaml"), command.CommandPath())
+		}
+
+		// No kustomization builds machine configs or a dump, and modernize edits its files.
+		if !slices.Contains([]string{"adopt", "patch", "check", "modernize"}, command.Name()) {
+			g.Expect(command.Flags().ShorthandLookup("k")).NotTo(BeNil(), command.CommandPath())
 		}
 
 		checked = append(checked, command.Name())

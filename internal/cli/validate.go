@@ -29,7 +29,6 @@ version steps between two sets of files, use diff.`,
 	}
 
 	addInputFlags(command, &o.Options)
-	addKustomizeFlag(command, &o.Options)
 	addOutputFlag(command, &o.Output)
 	command.Flags().BoolVar(&o.Strict, "strict", false, "exit with 1 for warnings too")
 

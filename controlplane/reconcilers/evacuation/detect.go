@@ -73,8 +73,8 @@ func (r *Reconciler) reportUnchecked(ctx context.Context, seen *observation) err
 		}
 
 		message := fmt.Sprintf("Cannot check whether the cluster has data (%s); restore access to it. To delete the Machine unchecked, "+
-			"run in the management cluster: kubectl annotate -n %s machines.cluster.x-k8s.io %s %s-",
-			prose.RootCause(seen.searchErr.Error()), machine.Namespace, machine.Name, preDrainHook)
+			"run in the management cluster: %s", prose.RootCause(seen.searchErr.Error()),
+			prose.ShellWords("kubectl", "annotate", "-n", machine.Namespace, "machines.cluster.x-k8s.io", machine.Name, preDrainHook+"-"))
 		errs = append(errs, r.report(ctx, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: message}))
 	}
 

@@ -163,7 +163,7 @@ func (w *watch) stop(ctx context.Context, m former.Member, serves bool) error {
 		age   time.Duration
 	)
 
-	kept := "it keeps its data. To erase it, " + m.Remedy(w.cluster.Name)
+	kept := "it keeps its data. To erase it, " + prose.ForCluster(m.Remedy(w.cluster.Name), w.cluster.Namespace, w.cluster.Name)
 
 	switch {
 	case !m.MayErase(w.tcp.Annotations), m.Container:

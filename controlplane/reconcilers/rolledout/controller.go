@@ -235,7 +235,7 @@ func conditionOf(s setting, clusters map[string]progress) metav1.Condition {
 		if len(names[reason]) > 0 {
 			return metav1.Condition{
 				Type: controlplanev1.RolledOutCondition, Status: metav1.ConditionFalse, Reason: reason,
-				Message: "The rollout in Cluster " + prose.Names(names[reason]) + " has not finished; see " + prose.Command("plan"),
+				Message: "The rollout in Cluster " + prose.Names(names[reason]) + " has not finished; see " + prose.PlanOf(s.object.GetNamespace(), names[reason]...),
 			}
 		}
 	}

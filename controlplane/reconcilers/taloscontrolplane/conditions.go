@@ -50,9 +50,20 @@ const (
 	maxMachineMessage = 2048
 )
 
+// conditioned is a TalosControlPlane or a Machine.
+type conditioned interface {
+	conditions.Setter
+	metav1.Object
+}
+
+// forClusterOf makes the commands in a message name an object's Cluster.
+func forClusterOf(object metav1.Object, message string) string {
+	return prose.ForCluster(message, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
+}
+
 // setCondition sets a condition, truncating the message.
-func setCondition(of conditions.Setter, condition metav1.Condition, most int) {
-	condition.Message = prose.ShortenTo(condition.Message, most)
+func setCondition(of conditioned, condition metav1.Condition, most int) {
+	condition.Message = prose.ShortenTo(forClusterOf(of, condition.Message), most)
 	conditions.Set(of, condition)
 }
 

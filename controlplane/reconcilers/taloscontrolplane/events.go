@@ -41,6 +41,8 @@ func (r actor) recordAction(seen *observation, decision controlplane.Decision, f
 		related = m.stored
 	}
 
+	decision.Message = forClusterOf(seen.controlPlane, decision.Message)
+
 	switch {
 	case fault != nil:
 		r.Recorder.Eventf(seen.controlPlane, related, corev1.EventTypeWarning, eventActionFailed, name, "%s",

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/onsi/gomega"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -20,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
@@ -357,4 +359,17 @@ func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestCommandsInAStatusNameTheirNamespaceAndCluster(t *testing.T) {
+	const want = "run 'clusterctl ichor reboot cp-1 --namespace team --cluster c'"
+
+	g, message := NewWithT(t), "run "+prose.Command("reboot", "cp-1")
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}}}
+
+	setPlan(tcp, controlplane.Decision{Action: controlplane.Wait{}, Message: message}, "", time.Time{})
+	setCondition(tcp, falseCondition(controlplanev1.RolledOutCondition, "Reason", message), maxMessage)
+
+	g.Expect(tcp.Status.Plan.Message).To(Equal(want))
+	g.Expect(tcp.Status.Conditions).To(ConsistOf(HaveField("Message", want)))
 }

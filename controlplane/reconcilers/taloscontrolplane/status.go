@@ -211,7 +211,7 @@ func setPlan(tcp *controlplanev1.TalosControlPlane, decision controlplane.Decisi
 		plan.Message = prose.WithCause(plan.Message, problem)
 	}
 
-	plan.Message = prose.ShortenTo(plan.Message, maxMessage)
+	plan.Message = prose.ShortenTo(forClusterOf(tcp, plan.Message), maxMessage)
 
 	if last := tcp.Status.Plan; last.Action == plan.Action && last.Reason == plan.Reason {
 		plan.Since = last.Since

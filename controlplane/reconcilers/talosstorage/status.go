@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
@@ -84,7 +85,7 @@ func setStatus(object *bootstrapv1.TalosStorage, clusters []cluster) {
 	object.Status.ObservedGeneration = object.Generation
 	object.Status.BlockingVolumes = s.blocking[:min(len(s.blocking), maxBlockingVolumes)]
 
-	conditions.Set(object, ready(&object.Spec, clusters))
+	conditions.Set(object, ready(object.Namespace, &object.Spec, clusters))
 	conditions.Set(object, s.settings.condition(bootstrapv1.StorageSystemConsistentCondition, bootstrapv1.StorageSettingsMismatchReason))
 	conditions.Set(object, s.extensions.condition(bootstrapv1.ExtensionsPresentCondition, bootstrapv1.StorageMissingExtensionsReason))
 	conditions.Set(object, s.disks.condition(bootstrapv1.DisksReadyCondition, bootstrapv1.StorageDisksNotReadyReason))
@@ -178,7 +179,7 @@ func (s *survey) checkVolumes(c cluster) {
 	}
 }
 
-func ready(spec *bootstrapv1.TalosStorageSpec, clusters []cluster) metav1.Condition {
+func ready(namespace string, spec *bootstrapv1.TalosStorageSpec, clusters []cluster) metav1.Condition {
 	var (
 		governed        int
 		waiting         []string
@@ -214,7 +215,8 @@ func ready(spec *bootstrapv1.TalosStorageSpec, clusters []cluster) metav1.Condit
 		condition.Message = failed.String() + ". Correct the volume, or check the node's disks"
 	case len(waiting) > 0:
 		condition.Status, condition.Reason = metav1.ConditionFalse, bootstrapv1.TalosStorageMachinesNotConvergedReason
-		condition.Message = fmt.Sprintf("Waiting for Machines to run a config with this generation: %s. For Machines that have already joined, see clusterctl ichor plan", prose.Names(waiting))
+		condition.Message = fmt.Sprintf("Waiting for Machines to run a config with this generation: %s. For Machines that have already joined, see %s",
+			prose.Names(waiting), prose.PlanOf(namespace, xslices.Map(clusters, func(c cluster) string { return c.name })...))
 	case !pending.Empty():
 		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, bootstrapv1.TalosStorageMachinesNotConvergedReason, pending.String()
 	}

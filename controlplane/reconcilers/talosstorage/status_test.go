@@ -21,7 +21,7 @@ import (
 )
 
 func TestStorageIsReadyWithoutMachines(t *testing.T) {
-	NewWithT(t).Expect(ready(&bootstrapv1.TalosStorageSpec{}, []cluster{{name: "c"}})).To(And(
+	NewWithT(t).Expect(ready("ns", &bootstrapv1.TalosStorageSpec{}, []cluster{{name: "c"}})).To(And(
 		HaveField("Status", metav1.ConditionTrue), HaveField("Reason", bootstrapv1.TalosStorageNoMachinesSelectedReason)))
 }
 
@@ -129,7 +129,7 @@ func TestStorageIsReadyOnlyWithItsVolumes(t *testing.T) {
 			m.Annotations[controlplanev1.OperationFailedAnnotation] = test.failure
 		}
 
-		NewWithT(t).Expect(ready(spec, []cluster{{machines: []machine{m}}})).To(And(
+		NewWithT(t).Expect(ready("ns", spec, []cluster{{machines: []machine{m}}})).To(And(
 			HaveField("Reason", test.reason), HaveField("Message", ContainSubstring(test.message))), name)
 	}
 }

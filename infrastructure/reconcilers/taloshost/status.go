@@ -11,6 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // report writes the status if it has changed. A paused host keeps its last observations.
@@ -23,6 +24,7 @@ func (s *scope) report(ctx context.Context, ready hosts.Status) error {
 
 	if !s.paused {
 		status.ObservedGeneration = updated.Generation
+		ready.Message = prose.ForCluster(ready.Message, updated.Namespace, s.Record.Claim.ClusterName)
 		conditions.Set(updated, ready.Condition())
 		recordReadiness(updated, ready.Ready())
 	}

@@ -5,7 +5,6 @@ package clustersecrets
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -50,6 +49,6 @@ func keptError(secret *corev1.Secret, cluster *clusterv1.Cluster) error {
 	}
 
 	return fmt.Errorf("secret %s: was kept for the %s of an earlier Cluster %s, and is not reused unasked. To bring that cluster back, %s. "+
-		"To start an empty one instead, save the Secret, without which they are useless, and run in the management cluster: 'kubectl delete secret -n %s %s'",
-		secret.Name, purpose, cluster.Name, remedy, cluster.Namespace, strings.Join(secrets.LastingNames(cluster.Name), " "))
+		"To start an empty one instead, save the Secret, without which they are useless, and run in the management cluster: '%s'",
+		secret.Name, purpose, cluster.Name, remedy, prose.ShellWords(append([]string{"kubectl", "delete", "secret", "-n", cluster.Namespace}, secrets.LastingNames(cluster.Name)...)...))
 }

@@ -16,6 +16,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Record names the manager of a cluster. The zero value means that none is recorded.
@@ -114,9 +115,9 @@ func (r Record) Refusal(cluster *clusterv1.Cluster) string {
 }
 
 func howToTakeOver(cluster *clusterv1.Cluster, term string) string {
-	return fmt.Sprintf("To manage it here instead, run in this management cluster: "+
-		"kubectl annotate --overwrite --field-manager=ichor -n %s clusters.cluster.x-k8s.io %s %s=%s (if no other manager exists, use the value %s, which lasts)",
-		cluster.Namespace, cluster.Name, controlplanev1.TakeOverAnnotation, term, cluster.UID)
+	return fmt.Sprintf("To manage it here instead, run in this management cluster: %s (if no other manager exists, use the value %s, which lasts)",
+		prose.ShellWords("kubectl", "annotate", "--overwrite", "--field-manager=ichor", "-n", cluster.Namespace, "clusters.cluster.x-k8s.io", cluster.Name,
+			controlplanev1.TakeOverAnnotation+"="+term), cluster.UID)
 }
 
 const maxNameLength = 256

@@ -18,9 +18,6 @@ import (
 // SeparateVolumes are directories of EPHEMERAL, unless Talos 1.14 gives them a partition. A reset wipes them too.
 var SeparateVolumes = []string{"ETCD", "CRI", "KUBELET", "LOG"}
 
-// wipeCommand erases devices of a host in maintenance mode.
-const wipeCommand = "talosctl wipe disk --insecure --nodes %s --drop-partition %s"
-
 // Erasure records what a reset is to erase.
 type Erasure struct {
 	// Sent is true once Ichor has sent one.
@@ -98,8 +95,8 @@ func (s Snapshot) erasure() Erasure {
 // resetAdvice returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
 // address, the default nodes of the user's talosconfig. It names no other disk, because their paths may have swapped since the release.
 func (s Snapshot) resetAdvice() string {
-	command := fmt.Sprintf("talosctl reset --nodes %[1]s --endpoints %[1]s --graceful=false --reboot --system-labels-to-wipe STATE,EPHEMERAL%[2]s",
-		s.Spec.Address, s.Record.Erasure.Separate)
+	command := prose.ShellWords("talosctl", "reset", "--nodes", s.Spec.Address, "--endpoints", s.Spec.Address, "--graceful=false", "--reboot",
+		"--system-labels-to-wipe", "STATE,EPHEMERAL"+s.Record.Erasure.Separate)
 
 	if len(s.Spec.Release.WipeDisks) == 0 {
 		return "erase the rest with: " + command
@@ -220,7 +217,12 @@ func (s Snapshot) finishReset() Decision {
 
 // retainedWith describes a host in maintenance mode that is retained for its leftovers.
 func (s Snapshot) retainedWith(left leftovers, why string) Status {
+	devices := slices.Concat(left.devices, left.suspects)
+	if len(devices) == 0 {
+		devices = []string{"DEVICE"}
+	}
+
 	return s.status(infrastructurev1.RetainedReason, "is retained, because %s. Now %s. To reuse it, check each device, and erase it with: %s. "+
 		"If a disk is gone or is to keep its data, remove it from spec.release.wipeDisks", why, prose.InOrder(left.findings),
-		fmt.Sprintf(wipeCommand, s.Spec.AddressInMaintenance(), cmp.Or(strings.Join(slices.Concat(left.devices, left.suspects), " "), "DEVICE")))
+		prose.ShellWords(append([]string{"talosctl", "wipe", "disk", "--insecure", "--nodes", s.Spec.AddressInMaintenance(), "--drop-partition"}, devices...)...))
 }

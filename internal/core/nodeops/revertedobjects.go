@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // RevertedObjects is what has happened to the objects that an undone change had added to the manifests.
@@ -64,22 +66,23 @@ func deleteCommands(objects []ObjectRef) string {
 	arguments := map[string][]string{}
 
 	for _, object := range objects {
-		command, resource := "kubectl delete", strings.ToLower(object.Kind)
-		if object.Namespace != "" {
-			command += " -n " + object.Namespace
-		}
-
+		resource := strings.ToLower(object.Kind)
 		if group, _, found := strings.Cut(object.APIVersion, "/"); found {
 			resource += "." + group
 		}
 
-		arguments[command] = append(arguments[command], resource+"/"+object.Name)
+		arguments[object.Namespace] = append(arguments[object.Namespace], resource+"/"+object.Name)
 	}
 
 	var commands []string
 
-	for _, command := range slices.Backward(slices.Sorted(maps.Keys(arguments))) {
-		commands = append(commands, command+" "+strings.Join(slices.Sorted(slices.Values(arguments[command])), " "))
+	for _, namespace := range slices.Backward(slices.Sorted(maps.Keys(arguments))) {
+		words := slices.Sorted(slices.Values(arguments[namespace]))
+		if namespace != "" {
+			words = append([]string{"-n", namespace}, words...)
+		}
+
+		commands = append(commands, prose.ShellWords(append([]string{"kubectl", "delete"}, words...)...))
 	}
 
 	return strings.Join(commands, "; ")

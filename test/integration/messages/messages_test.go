@@ -23,8 +23,16 @@ import (
 // value stands for any part of a message that is computed.
 const value = "value"
 
+// quoted stands for a computed argument that package prose quotes.
+const quoted = "quoted"
+
 // message is a string of the product, with its constant parts joined.
-type message struct{ place, text string }
+type message struct {
+	place, text string
+
+	// calls are those in the string that build a command.
+	calls []call
+}
 
 // allMessages reads the source of the managers and the CLI, without the help, whose examples the tests of the docs parse.
 func allMessages(g Gomega) (all []message) {
@@ -36,14 +44,14 @@ func allMessages(g Gomega) (all []message) {
 		for _, folder := range folders {
 			g.Expect(filepath.WalkDir(folder, func(name string, _ fs.DirEntry, err error) error {
 				isHelp := name == folder
-				if err != nil || isHelp || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || strings.HasSuffix(name, "prose/command.go") {
+				if err != nil || isHelp || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || noCommands.MatchString(name) {
 					return err
 				}
 
 				file, err := parser.ParseFile(files, name, nil, parser.SkipObjectResolution)
 				ast.Inspect(file, func(node ast.Node) bool {
 					if text := textOf(node); text != value {
-						all = append(all, message{files.Position(node.Pos()).String(), formatVerb.ReplaceAllString(text, value)})
+						all = append(all, message{files.Position(node.Pos()).String(), formatVerb.ReplaceAllString(text, value), callsIn(node)})
 
 						return false
 					}
@@ -59,6 +67,9 @@ func allMessages(g Gomega) (all []message) {
 	return all
 }
 
+// noCommands are the files that only assemble commands, or that name the binary before its version.
+var noCommands = regexp.MustCompile(`(prose/command|report/version)\.go$`)
+
 var formatVerb = regexp.MustCompile(`%(\[\d\])?[sqvdw]`)
 
 func textOf(node ast.Node) string {
@@ -72,23 +83,12 @@ func textOf(node ast.Node) string {
 			return text
 		}
 	case *ast.CallExpr:
-		if function, ok := node.Fun.(*ast.SelectorExpr); ok && function.Sel.Name == "Command" && isProse(function.X) {
-			words := []string{"'clusterctl ichor"}
-			for _, argument := range node.Args {
-				words = append(words, textOf(argument))
-			}
-
-			return strings.Join(words, " ") + "'"
+		if c, ok := callOf(node); ok {
+			return c.print(quoted)
 		}
 	}
 
 	return value
-}
-
-func isProse(expression ast.Expr) bool {
-	name, ok := expression.(*ast.Ident)
-
-	return ok && name.Name == "prose"
 }
 
 var (
@@ -99,12 +99,16 @@ var (
 	kubectlCommand  = regexp.MustCompile(`kubectl (-n \S+ )?(annotate|cordon|delete|drain|exec|get|label|patch|uncordon) .*`)
 	placeholder     = regexp.MustCompile(`\b(CLUSTER|HOST|IMAGE|MACHINE|NAME|NAMESPACE|NODE)\b`)
 
+	// anyCommand runs to the end of its clause, and endOfCommand finds where the sentence continues before that.
+	anyCommand   = regexp.MustCompile(`\b(kubectl|talosctl|clusterctl|clusterctl-ichor|sops) [a-z-][^\n,;()]*`)
+	endOfCommand = regexp.MustCompile(`[.:'] | (failed|first|from|in|is|of|or|to|with) `)
+
 	// offline are the packages that read files, and so know no cluster that a command could name.
 	offline = regexp.MustCompile(`/(core/convert|cli/generate|cli/load)/`)
 )
 
 func TestEveryCommandInAMessageWorksAsPrinted(t *testing.T) {
-	g, found := NewWithT(t), 0
+	g, found, calls := NewWithT(t), 0, 0
 
 	for _, m := range allMessages(g) {
 		for _, match := range ichorCommand.FindAllStringSubmatch(m.text, -1) {
@@ -117,6 +121,18 @@ func TestEveryCommandInAMessageWorksAsPrinted(t *testing.T) {
 			if placeholder.MatchString(match[1]) && !offline.MatchString(m.place) {
 				t.Errorf("%s: %q has a placeholder", m.place, match[0])
 			}
+		}
+
+		for _, command := range anyCommand.FindAllString(m.text, -1) {
+			if command = endOfCommand.Split(command, 2)[0]; strings.Contains(command, value) {
+				t.Errorf("%s: %q has an unquoted value; use prose.ShellWords", m.place, command)
+			}
+		}
+
+		for _, c := range m.calls {
+			calls++
+
+			c.checkInShell(t, m.place)
 		}
 
 		if offline.MatchString(m.place) {
@@ -139,12 +155,13 @@ func TestEveryCommandInAMessageWorksAsPrinted(t *testing.T) {
 	}
 
 	g.Expect(found).To(BeNumerically(">", 20))
+	g.Expect(calls).To(BeNumerically(">", 60))
 }
 
 // parseCommand checks the subcommand, the flags and the number of arguments.
 func parseCommand(line string) error {
 	words := slices.DeleteFunc(strings.Fields(line), func(word string) bool { return word == "..." })
-	if strings.HasPrefix(words[0], value) {
+	if words[0] == quoted {
 		return nil // The subcommand is computed.
 	}
 

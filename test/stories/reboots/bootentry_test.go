@@ -129,7 +129,7 @@ func TestRetryEndsAPostponement(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		c.Node("w1").SetFaults(talossim.Faults{PullFails: "connection refused"})
 		c.SetTalos("w1", bubble.TalosNext)
-		c.Reports(bubble.Postponed, "connection refused", "at once after 'clusterctl ichor retry'")
+		c.Reports(bubble.Postponed, "connection refused", "at once after 'clusterctl ichor retry --namespace "+c.Namespace+" --cluster c'")
 		c.Repair()
 		run(c, "retry", "")
 		c.RunFor(2 * bubble.Tick)

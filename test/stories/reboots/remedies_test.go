@@ -211,7 +211,7 @@ func needsUser(c *bubble.Cluster) bool {
 	return c.Plan().Reason == bubble.Stuck || printedCommand.MatchString(c.Plan().Message)
 }
 
-var printedCommand = regexp.MustCompile(`'clusterctl ichor (retry|reboot) (\w+)'`)
+var printedCommand = regexp.MustCompile(`'clusterctl ichor (retry|reboot) (\w+) --namespace \S+ --cluster \S+'`)
 
 // run does what a command of the CLI does.
 func run(c *bubble.Cluster, command, machine string) {

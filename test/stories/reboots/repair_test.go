@@ -22,7 +22,7 @@ func staysDown(c *bubble.Cluster, faults talossim.Faults) {
 	c.RunFor(2 * bubble.Tick)
 	c.Node("cp1").SetFaults(faults)
 	bubble.Must(c.Node("cp1").Crash(c.Ctx))
-	c.Reports(bubble.Stuck, "It is not rolled back", "Correct its config, or remove the cause and run 'clusterctl ichor reboot cp1'", "endpoint is down")
+	c.Reports(bubble.Stuck, "It is not rolled back", "Correct its config, or remove the cause and run 'clusterctl ichor reboot cp1 --namespace "+c.Namespace+" --cluster c'", "endpoint is down")
 }
 
 func abortWhileDown(c *bubble.Cluster) {
@@ -54,7 +54,7 @@ var repairStories = map[string]bubble.Story{
 		sim := c.InstallLonghorn("w1", []string{"cp1"})
 		abortWhileDown(c)
 		run(c, "retry", "cp1")
-		c.Reports(controlplanev1.EndpointDownReason, "stays cordoned", "'clusterctl ichor reboot cp1'")
+		c.Reports(controlplanev1.EndpointDownReason, "stays cordoned", "'clusterctl ichor reboot cp1 --namespace "+c.Namespace+" --cluster c'")
 		c.Repair()
 		followRemedies(c)
 		sim.EvictionHasEnded("cp1")

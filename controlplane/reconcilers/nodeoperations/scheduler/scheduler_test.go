@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
@@ -216,10 +217,11 @@ func TestClusterHealthIsSampledMoreOftenWhileARolloutIsWatchedOrASymptomIsUndeci
 
 func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *testing.T) {
 	notActivated := func(f *scopetest.Fixture) { f.TCP.Annotations = nil }
+	key := client.ObjectKeyFromObject(scopetest.New().Cluster)
 
 	scopetest.Variants[string]{
 		"nothing to add":               {Want: ""},
-		"not activated":                {Given: notActivated, Want: "; " + nodeops.ActivationHint(&controlplanev1.TalosControlPlane{})},
+		"not activated":                {Given: notActivated, Want: "; " + prose.ForCluster(nodeops.ActivationHint(&controlplanev1.TalosControlPlane{}), key.Namespace, key.Name)},
 		"the reason states it already": {Given: scopetest.All(notActivated, func(f *scopetest.Fixture) { f.Result.Problem.Reason = controlplanev1.NodeOperationsDisabledReason }), Want: ""},
 		"another bootstrap provider":   {Given: scopetest.NotTalosConfig, Want: ". Node operations do not cover Machine w1"},
 		"a MachinePool's Machine":      {Given: scopetest.All(scopetest.NotTalosConfig, func(f *scopetest.Fixture) { f.Machine.Labels[clusterv1.MachinePoolNameLabel] = "pool" }), Want: ""},

@@ -204,7 +204,7 @@ func (s *Scope) AnnotateTCP(ctx context.Context, key, value string) error {
 
 // Event records an event, and shortens its message to the API server's limit.
 func (s *Scope) Event(object client.Object, eventType, reason, action, message string) {
-	s.Recorder.Eventf(object, nil, eventType, reason, action, "%s", prose.ShortenTo(message, MaxEventNote))
+	s.Recorder.Eventf(object, nil, eventType, reason, action, "%s", prose.ShortenTo(prose.ForCluster(message, s.Key.Namespace, s.Key.Name), MaxEventNote))
 }
 
 // WakeScheduler has the Cluster reconciled after a delay.

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -37,7 +36,7 @@ type Etcd struct {
 	Out io.Writer
 
 	// Flags are those with which another command reaches the same Cluster. Kubectl are those of kubectl for its management cluster.
-	Flags, Kubectl string
+	Flags, Kubectl []string
 
 	// Folder is that of up, if it keeps the management cluster. ForTarget completes the commands in a message, and may be nil.
 	Folder    string
@@ -61,6 +60,7 @@ func (e *Etcd) report(format string, args ...any) {
 }
 
 func (e *Etcd) forTarget(message string) string {
+	message = prose.ForCluster(message, e.Cluster.Namespace, e.Cluster.Name)
 	if e.ForTarget == nil {
 		return message
 	}
@@ -107,17 +107,16 @@ func save(ctx context.Context, file string, content io.Reader) error {
 
 // upCommand returns the command line that runs the controllers of a folder. The restore installs hosts, about which that asks.
 func (e *Etcd) upCommand() string {
-	command := "clusterctl-ichor up " + prose.ShellWord(e.Folder) + " --watch"
 	if e.Unattended {
-		command += " --yes"
+		return prose.ShellWords("clusterctl-ichor", "up", e.Folder, "--watch", "--yes")
 	}
 
-	return command
+	return prose.ShellWords("clusterctl-ichor", "up", e.Folder, "--watch")
 }
 
 // restoreCommand returns the command line that restores a file.
 func (e *Etcd) restoreCommand(file string, flags ...string) string {
-	return prose.JoinNonEmpty(" ", "clusterctl-ichor etcd restore "+prose.ShellWord(file), e.Flags, strings.Join(flags, " "))
+	return prose.ShellWords(slices.Concat([]string{"clusterctl-ichor", "etcd", "restore", file}, e.Flags, flags)...)
 }
 
 func (e *Etcd) controlPlaneMachines(ctx context.Context) ([]clusterv1.Machine, error) {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/siderolabs/gen/xslices"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -52,9 +51,9 @@ func (r *restoration) reportProtectedWorkers(ctx context.Context) error {
 		return m.Annotations[clusterv1.MachineSkipRemediationAnnotation] == skippedForRestore
 	})
 	if len(protected) > 0 {
-		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run in the management cluster: "+
-			"kubectl annotate %s machines.%s %s %s-", prose.JoinNonEmpty(" ", r.Kubectl, "-n "+r.Cluster.Namespace),
-			clusterv1.GroupVersion.Group, strings.Join(machineNames(protected), " "), clusterv1.MachineSkipRemediationAnnotation)
+		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run in the management cluster: %s",
+			prose.ShellWords(slices.Concat([]string{"kubectl", "annotate"}, r.Kubectl, []string{"-n", r.Cluster.Namespace, "machines." + clusterv1.GroupVersion.Group},
+				machineNames(protected), []string{clusterv1.MachineSkipRemediationAnnotation + "-"})...))
 	}
 
 	return err

@@ -109,10 +109,11 @@ func (o *AdoptOptions) printSummary(folder *adopt.Folder, nodes int) error {
 			prose.Names(folder.Incomplete))
 	}
 
-	_, err := fmt.Fprintf(o.Out, "%[1]sReview the files, then take the cluster over. This changes no node:\n\n"+
-		"  clusterctl-ichor up %[3]s --secrets-file %[2]s\n\nOr, with a management cluster of your own:\n\n"+
-		"  %[6]s\n  clusterctl ichor plan -n %[4]s\n\nThen delete %[5]s, which must be applied only once.\n",
-		text, prose.ShellWord(o.Secrets.Name), prose.ShellWord(o.Directory), o.Namespace, filepath.Join(o.Directory, adopt.ControlPlaneMachinesFile), o.Secrets.KubectlApply(o.Directory))
+	_, err := fmt.Fprintf(o.Out, "%sReview the files, then take the cluster over. This changes no node:\n\n"+
+		"  %s\n\nOr, with a management cluster of your own:\n\n"+
+		"  %s\n  %s\n\nThen delete %s, which must be applied only once.\n",
+		text, prose.ShellWords("clusterctl-ichor", "up", o.Directory, "--secrets-file", o.Secrets.Name), o.Secrets.KubectlApply(o.Directory),
+		prose.ShellWords("clusterctl", "ichor", "plan", "-n", o.Namespace, "--cluster", o.Name), filepath.Join(o.Directory, adopt.ControlPlaneMachinesFile))
 
 	return err
 }

@@ -66,7 +66,7 @@ func (o *CommandOptions) migrate(ctx context.Context) error {
 	case err != nil:
 		return err
 	case journal != nil:
-		return o.resume(ctx, journal)
+		return o.resume(ctx, journal, cluster)
 	case o.Rollback || o.Finish:
 		return fmt.Errorf("no migration of Cluster %s is in progress", cluster.Name)
 	}
@@ -86,7 +86,7 @@ func (o *CommandOptions) migrate(ctx context.Context) error {
 		return err
 	}
 
-	return o.resume(ctx, journal)
+	return o.resume(ctx, journal, cluster)
 }
 
 func (o *CommandOptions) prepare(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) (*Plan, error) {
@@ -114,7 +114,7 @@ func (o *CommandOptions) printPlan(plan *Plan) error {
 	return err
 }
 
-func (o *CommandOptions) resume(ctx context.Context, journal *Journal) (err error) {
+func (o *CommandOptions) resume(ctx context.Context, journal *Journal, cluster *clusterv1.Cluster) (err error) {
 	journal.Report = func(message string) { _, _ = fmt.Fprintln(o.Out, message) } // A closed terminal must not stop a migration.
 
 	var result string
@@ -125,7 +125,8 @@ func (o *CommandOptions) resume(ctx context.Context, journal *Journal) (err erro
 	case o.Finish:
 		result, err = "The migration is finished. Export the Cluster for Git, and enable node operations.", journal.Finish(ctx)
 	case o.Apply || journal.Done():
-		result, err = "Ichor manages the Cluster. Check clusterctl ichor plan, then run this command with --finish, or with --rollback.", journal.Apply(ctx)
+		result = "Ichor manages the Cluster. Check " + prose.PlanOf(cluster.Namespace, cluster.Name) + ", then run this command with --finish, or with --rollback."
+		err = journal.Apply(ctx)
 	default:
 		result = "A migration has been interrupted. Run this command with --apply or --rollback."
 	}

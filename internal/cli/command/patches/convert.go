@@ -144,6 +144,10 @@ func (o *ConvertOptions) role() bootstrapv1.MachineRole {
 // Run converts the files, of which there must be one or more. It prints the validated patch, or the manifests for Ichor if they have
 // objects of Sidero's providers.
 func (o *ConvertOptions) Run() error {
+	if err := o.pipeKustomizations(); err != nil {
+		return err
+	}
+
 	trimFilePrefixes(o.Files)
 
 	if slices.ContainsFunc(o.Files, isInlinePatch) {
@@ -173,6 +177,19 @@ func (o *ConvertOptions) Run() error {
 	}
 
 	return o.convertPatches(xslices.Map(read, documentOf))
+}
+
+// pipeKustomizations makes their output the standard input, because it belongs to no file that could be rewritten.
+func (o *ConvertOptions) pipeKustomizations() error {
+	if len(o.Kustomizations) == 0 {
+		return nil
+	}
+
+	built, err := manifest.Files{Kustomizations: o.Kustomizations}.Read()
+	stream := strings.Join(xslices.Map(built, func(document manifest.Document) string { return withLineEnd(document.Data) }), "---\n")
+	o.Files, o.In = []string{manifest.Stdin}, strings.NewReader(stream)
+
+	return err
 }
 
 func (o *ConvertOptions) inputs() manifest.Files {

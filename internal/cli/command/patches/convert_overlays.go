@@ -4,7 +4,6 @@ package patches
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -77,16 +76,21 @@ func (r *repository) isPlainPart(part overlay) bool {
 }
 
 func (o *ConvertOptions) commandFor(directory string) string {
-	command := fmt.Sprintf("kubectl kustomize %s | clusterctl ichor convert -f -", prose.ShellWord(directory))
+	var flags []string
+
 	if o.SecretsFile != "" {
-		command += " --secrets-file " + prose.ShellWord(o.SecretsFile)
+		flags = append(flags, "--secrets-file", o.SecretsFile)
 	}
 
 	if o.ContractSet {
-		command += " --contract " + o.Contract
+		flags = append(flags, "--contract", o.Contract)
 	}
 
-	return prose.JoinNonEmpty(" --allow ", command, strings.Join(o.Allow, ","))
+	if len(o.Allow) > 0 {
+		flags = append(flags, "--allow", strings.Join(o.Allow, ","))
+	}
+
+	return prose.ShellWords("kubectl", "kustomize", directory) + " | " + prose.ShellWords(append([]string{"clusterctl", "ichor", "convert", "-f", "-"}, flags...)...)
 }
 
 // convert converts the documents in memory, and compares the output of each overlay.

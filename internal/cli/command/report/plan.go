@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -24,10 +25,10 @@ type PlanOptions struct {
 	Connection input.Connection
 	Output     console.Format
 
-	// Cluster is optional if the namespace has only one.
+	// Cluster selects one of several in the namespace.
 	Cluster string
 
-	Watch bool
+	AllNamespaces, Watch bool
 
 	// ForTarget makes the commands in a message reach the same Cluster.
 	ForTarget func(message string) string
@@ -40,27 +41,56 @@ type PlanOptions struct {
 // extensionInterval is how often a watch checks the runtime extension, which takes a list of all Machines.
 const extensionInterval = time.Minute
 
-// Run prints the plan of a Cluster. With Watch, it prints each change until the context ends.
+// fleetInterval is how often a watch reads several Clusters, which takes a request for each.
+const fleetInterval = 3 * time.Second
+
+// Run prints the plan of a Cluster, or a row for each of several. With Watch, it prints each change until the context ends.
 func (o *PlanOptions) Run(ctx context.Context) error {
 	c, namespace, err := o.Connection.Connect()
 	if err != nil {
 		return err
 	}
 
-	var last *analysis.ClusterPlan
+	return o.print(ctx, c, namespace)
+}
 
-	return wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
-		switch plan, err := o.read(ctx, c, namespace); {
+func (o *PlanOptions) print(ctx context.Context, c client.Reader, namespace string) error {
+	several := o.AllNamespaces
+
+	if several {
+		namespace = metav1.NamespaceAll
+	} else if o.Cluster == "" {
+		clusters, err := analysis.ListClusters(ctx, c, namespace)
+		if err != nil {
+			return err
+		}
+
+		several = len(clusters) > 1
+	}
+
+	if several {
+		return follow(ctx, o, fleetInterval, fleetText, func() (*analysis.Fleet, error) { return analysis.ReadFleet(ctx, c, namespace, time.Now()) })
+	}
+
+	return follow(ctx, o, time.Second, planText, func() (*analysis.ClusterPlan, error) { return o.read(ctx, c, namespace) })
+}
+
+// follow prints a report, and with Watch each change of it.
+func follow[T any](ctx context.Context, o *PlanOptions, interval time.Duration, text func(*T, int, func(string) string) string, read func() (*T, error)) error {
+	var last *T
+
+	return wait.PollUntilContextCancel(ctx, interval, true, func(context.Context) (bool, error) {
+		switch current, err := read(); {
 		case err != nil && last != nil: // a self-hosted cluster's API server goes down during the upgrade
 			_, err = fmt.Fprintf(o.ErrOut, "Failed to read the plan; retrying: %v\n", err)
 
 			return false, err
-		case err != nil || reflect.DeepEqual(plan, last):
+		case err != nil || reflect.DeepEqual(current, last):
 			return false, err
 		default:
-			last = plan
+			last = current
 
-			return !o.Watch, o.Output.Write(o.Out, plan, planText(plan, console.Width(o.Out), o.ForTarget))
+			return !o.Watch, o.Output.Write(o.Out, current, text(current, console.Width(o.Out), o.ForTarget))
 		}
 	})
 }
@@ -70,6 +100,8 @@ func (o *PlanOptions) read(ctx context.Context, c client.Reader, namespace strin
 	if err != nil {
 		return nil, err
 	}
+
+	o.Cluster = cluster.Name // A watch stays with it if the namespace gets another.
 
 	plan, err := analysis.ReadPlan(ctx, c, cluster, tcp)
 	if err != nil {

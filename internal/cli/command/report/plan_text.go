@@ -48,7 +48,7 @@ func planText(p *analysis.ClusterPlan, width int, forTarget func(string) string)
 }
 
 // quotedCommand matches a command that the user may paste.
-var quotedCommand = regexp.MustCompile(`'(clusterctl|talosctl)[^']*'`)
+var quotedCommand = regexp.MustCompile(`'(clusterctl|talosctl)(\\.|[^'])*'`)
 
 // wrapped completes the commands of each line, keeps those in one piece, and indents the continuation.
 func wrapped(lines []string, width int, forTarget func(string) string) string {
@@ -96,7 +96,6 @@ func blockerLines(p *analysis.ClusterPlan) []string {
 	return lines
 }
 
-// planTable leaves out the least important columns until it fits.
 func planTable(rows []schedule.Row, width int) string {
 	table := [][]string{{"MACHINE", "NODE", "CURRENT", "TARGET", "OPERATION", "STEP"}}
 
@@ -108,9 +107,14 @@ func planTable(rows []schedule.Row, width int) string {
 		table = append(table, []string{row.Machine, row.Node, row.Current.String(), row.Target.String(), string(row.Operation), string(row.Step)})
 	}
 
+	return fitted(table, width, "NODE", "OPERATION", "CURRENT")
+}
+
+// fitted leaves out columns, in their order, until the table fits.
+func fitted(table [][]string, width int, optionalColumns ...string) string {
 	tooWide := func(line string) bool { return len(line) > width }
 
-	for _, optional := range []string{"NODE", "OPERATION", "CURRENT"} {
+	for _, optional := range optionalColumns {
 		if !slices.ContainsFunc(strings.Split(aligned(table), "\n"), tooWide) {
 			break
 		}

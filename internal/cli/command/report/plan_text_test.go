@@ -72,7 +72,7 @@ func TestPlanSaysWhenNoManagerRunsAndOtherwiseShowsTheWatch(t *testing.T) {
 }
 
 func TestPlanPrintsACommandOnOneLineWithItsOwnFlags(t *testing.T) {
-	inFleet := func(message string) string { return prose.WithFlags(message, "--namespace fleet") }
+	inFleet := func(message string) string { return prose.WithFlags(message, "--namespace", "fleet") }
 	plan := &analysis.ClusterPlan{}
 	plan.Message = strings.Repeat("word ", 12) + "run 'clusterctl ichor retry worker'"
 

@@ -39,9 +39,9 @@ type CommandOptions struct {
 // Validate rejects options that do not fit the kind of input.
 func (o *CommandOptions) Validate() error {
 	switch {
-	case len(o.Files) > 0 && o.AllNamespaces:
+	case o.HasFiles() && o.AllNamespaces:
 		return errors.New("--all-namespaces cannot be used with -f, which shows all objects of the files")
-	case len(o.Files) == 0 && len(o.StorageDumps) > 0:
+	case !o.HasFiles() && len(o.StorageDumps) > 0:
 		return errors.New("--storage-dump needs -f: without it, Longhorn is read from the workload cluster")
 	default:
 		return nil
@@ -58,8 +58,8 @@ func (o *CommandOptions) Run(ctx context.Context) error {
 
 	options := Options{Rules: admission.Embedded()}
 
-	if len(o.Files) > 0 {
-		options.Scope = "Files: " + strings.Join(o.Files, ", ")
+	if o.HasFiles() {
+		options.Scope = "Files: " + strings.Join(slices.Concat(o.Kustomizations, o.Files), ", ")
 		options.Source, err = o.readFiles(ctx)
 	} else {
 		options.Source, options.Scope, err = o.watch(ctx)
@@ -92,6 +92,8 @@ func (o *CommandOptions) readFiles(ctx context.Context) (_ *fleet.Files, err err
 		Manifests: manifest.Files{Names: o.Files, Recursive: o.Recursive, RecursiveFlag: "-R", SkipForeign: true, Note: o.PrintNote},
 		Namespace: o.Namespace, Rules: admission.Embedded(),
 	}
+
+	options.Manifests.Kustomizations = o.Kustomizations
 
 	for _, name := range o.Files {
 		if info, err := os.Stat(name); err == nil && !info.IsDir() && !info.Mode().IsRegular() {

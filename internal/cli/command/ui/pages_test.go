@@ -341,3 +341,19 @@ func TestStorageIsNotShownAsSafeWithoutCheckResults(t *testing.T) {
 
 	s.Expect(s.page(cluster+"/storage").Text("data-node", "n1")).To(ContainSubstring("Not checked"))
 }
+
+func TestPagesFollowChangesToAKustomization(t *testing.T) {
+	sysctl := func(value string) string {
+		return patch("extra", `{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: "`+value+`"}}}`)
+	}
+
+	file := write(t, sysctl("10"))
+	NewWithT(t).Expect(os.WriteFile(filepath.Join(filepath.Dir(file), "kustomization.yaml"), []byte("resources: [extra.yaml]"), 0o600)).To(Succeed())
+
+	s := start(t, "-k", filepath.Dir(file))
+	config := func() string { return s.page(machine).Panel("config") }
+
+	s.Eventually(config).Should(ContainSubstring("swappiness 10 "))
+	s.Expect(os.WriteFile(file, []byte(sysctl("20")), 0o600)).To(Succeed())
+	s.Eventually(config).Should(ContainSubstring("swappiness 20 "))
+}

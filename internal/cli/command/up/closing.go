@@ -36,8 +36,8 @@ func (f *follower) explain(ctx context.Context, lines progress) string {
 	}
 
 	if slices.ContainsFunc(lines, func(l line) bool { return l.manual }) {
-		parts = append(parts, fmt.Sprintf("To change a label or an annotation that is not in the folder, run 'clusterctl-ichor up %s --watch', "+
-			"and use kubectl with the kubeconfig that it prints", prose.ShellWord(f.Folder.Path)))
+		parts = append(parts, fmt.Sprintf("To change a label or an annotation that is not in the folder, run '%s', "+
+			"and use kubectl with the kubeconfig that it prints", prose.ShellWords("clusterctl-ichor", "up", f.Folder.Path, "--watch")))
 	}
 
 	return prose.JoinNonEmpty("\n", parts...)
@@ -61,7 +61,7 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 		return ""
 	}
 
-	lines := []string{fmt.Sprintf("Do one of the following, and then run 'clusterctl-ichor up %s' again:", prose.ShellWord(f.Folder.Path))}
+	lines := []string{fmt.Sprintf("Do one of the following, and then run '%s' again:", prose.ShellWords("clusterctl-ichor", "up", f.Folder.Path))}
 
 	if state.Failure.NewImages {
 		lines = append(lines, "Choose a later patch release of Kubernetes. Do not go back, because some components may already run the new one")

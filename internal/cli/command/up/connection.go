@@ -79,7 +79,7 @@ func (c *Connection) findState() (*clusterv1.Cluster, *local.State, error) {
 
 	state, err := local.Find(cluster, c.Version)
 	if err == nil && !state.Created {
-		err = fmt.Errorf("%s has no state for folder %s: run 'clusterctl-ichor up %s' first", state.Dir, c.Directory, prose.ShellWord(c.Directory))
+		err = fmt.Errorf("%s has no state for folder %s: run '%s' first", state.Dir, c.Directory, prose.ShellWords("clusterctl-ichor", "up", c.Directory))
 	}
 
 	return cluster, state, err
@@ -88,7 +88,7 @@ func (c *Connection) findState() (*clusterv1.Cluster, *local.State, error) {
 // runWithoutManagers starts only the API server. Controllers could resume an operation that nobody follows.
 func (c *Connection) runWithoutManagers(ctx context.Context, state *local.State, cluster *clusterv1.Cluster, run func() error) (err error) {
 	if c.NeedsManagers {
-		return fmt.Errorf("this command needs the controllers: first run 'clusterctl-ichor up %s --watch' in another terminal", prose.ShellWord(c.Directory))
+		return fmt.Errorf("this command needs the controllers: first run '%s' in another terminal", prose.ShellWords("clusterctl-ichor", "up", c.Directory, "--watch"))
 	}
 
 	components, err := local.FindComponents()
@@ -139,7 +139,7 @@ func (c *Connection) runWithoutManagers(ctx context.Context, state *local.State,
 	}
 
 	// The request is stored, so a closed output is not a failure.
-	_, _ = fmt.Fprintf(c.Out, "To carry that out, run 'clusterctl-ichor up %s'\n", prose.ShellWord(c.Directory))
+	_, _ = fmt.Fprintf(c.Out, "To carry that out, run '%s'\n", prose.ShellWords("clusterctl-ichor", "up", c.Directory))
 
 	return nil
 }

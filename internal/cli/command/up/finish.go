@@ -135,7 +135,7 @@ func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string
 
 // forFolder makes the commands in a message work on this folder's management cluster.
 func (o Options) forFolder(message string) string {
-	message = prose.WithFlags(message, "--dir "+prose.ShellWord(o.Folder.Path))
+	message = prose.WithFlags(message, "--dir", o.Folder.Path)
 	if o.State == nil {
 		return message
 	}

@@ -362,5 +362,5 @@ func (p *preview) text(folder string, now snapshot, pending []analysis.MachineDi
 		lines = unfinishedLines(folder, now, pending)
 	}
 
-	return prose.JoinNonEmpty("\n\n", prose.WithFlags(strings.Join(lines, "\n"), "--dir "+prose.ShellWord(folder)), p.outage)
+	return prose.JoinNonEmpty("\n\n", prose.WithFlags(strings.Join(lines, "\n"), "--dir", folder), p.outage)
 }

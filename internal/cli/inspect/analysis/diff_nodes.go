@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // CompareWithNodes compares the desired config of each Machine with what its node runs. An unreachable node becomes a finding.
@@ -78,6 +79,10 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 		removal := apiRemovalOf(subject, machine.Spec.Version)
 		diff.checkManifestAPIs(removal, desired.config)
 		diff.checkRequestedAPIs(ctx, c, subject.Cluster, removal)
+
+		for i, note := range diff.Notes {
+			diff.Notes[i] = prose.ForCluster(note, subject.Cluster.Namespace, subject.Cluster.Name)
+		}
 
 		diffs = append(diffs, diff)
 	}

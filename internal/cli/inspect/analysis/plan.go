@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // ClusterPlan is the output of the plan command.
@@ -45,8 +46,8 @@ func ReadPlan(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, 
 	}
 
 	return &ClusterPlan{
-		Cluster: cluster.Name, Namespace: cluster.Namespace, Paused: annotations.IsPaused(cluster, tcp), Plan: plan,
-		ControlPlane: nodeops.Blocker{Reason: tcp.Status.Plan.Reason, Message: tcp.Status.Plan.Message},
+		Cluster: cluster.Name, Namespace: cluster.Namespace, Paused: annotations.IsPaused(cluster, tcp), Plan: plan.ForCluster(cluster.Namespace, cluster.Name),
+		ControlPlane: nodeops.Blocker{Reason: tcp.Status.Plan.Reason, Message: prose.ForCluster(tcp.Status.Plan.Message, cluster.Namespace, cluster.Name)},
 	}, err
 }
 

@@ -20,6 +20,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 )
 
 // Connection holds kubectl's flags for selecting a cluster.
@@ -77,14 +78,12 @@ func (c Connection) Cluster(ctx context.Context, name string) (client.Client, *c
 
 // FindControlPlane returns the named Cluster, or else the only one of the namespace, with its TalosControlPlane.
 func FindControlPlane(ctx context.Context, c client.Reader, namespace, name string) (*clusterv1.Cluster, *controlplanev1.TalosControlPlane, error) {
-	list := &clusterv1.ClusterList{}
-	if err := c.List(ctx, list, client.InNamespace(namespace)); err != nil {
-		return nil, nil, fmt.Errorf("list Clusters: %w", err)
+	clusters, err := analysis.ListClusters(ctx, c, namespace)
+	if err != nil {
+		return nil, nil, err
 	}
 
-	clusters := slices.DeleteFunc(list.Items, func(cluster clusterv1.Cluster) bool {
-		return cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group || name != "" && cluster.Name != name
-	})
+	clusters = slices.DeleteFunc(clusters, func(cluster clusterv1.Cluster) bool { return name != "" && cluster.Name != name })
 
 	switch {
 	case len(clusters) == 0:

@@ -81,12 +81,14 @@ type Files struct {
 func (f Files) Read() ([]Document, error) {
 	var documents []Document
 
+	built, buildErr := f.build()
 	files, err := f.read()
-	for _, each := range files {
+
+	for _, each := range slices.Concat(built, files) {
 		documents = append(documents, Split(each.name, each.data)...)
 	}
 
-	return documents, err
+	return documents, errors.Join(buildErr, err)
 }
 
 // file is the content of one input.

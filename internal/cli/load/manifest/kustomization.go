@@ -14,7 +14,8 @@ func (f Files) build() (built []file, err error) {
 	for _, directory := range f.Kustomizations {
 		data, failed := kustomize.Builder{}.Build(directory)
 		if failed != nil {
-			err = errors.Join(err, unreadable("cannot build %s: %w; run 'kubectl kustomize %[1]s', and pipe its output into this command with -f -", directory, failed))
+			err = errors.Join(err, unreadable("cannot build %s: %w; run '%s', and pipe its output into this command with -f -",
+				directory, failed, prose.ShellWords("kubectl", "kustomize", directory)))
 		}
 
 		built = append(built, file{directory + " (built)", data})

@@ -176,10 +176,10 @@ func (f *File) Advice() string {
 // which holds at most 256 KiB.
 func (f *File) KubectlApply(directory string) string {
 	if f.Encrypt {
-		return fmt.Sprintf("sops decrypt %s | kubectl apply --server-side -f - -f %s", prose.ShellWord(f.Name), prose.ShellWord(directory))
+		return prose.ShellWords("sops", "decrypt", f.Name) + " | " + prose.ShellWords("kubectl", "apply", "--server-side", "-f", "-", "-f", directory)
 	}
 
-	return fmt.Sprintf("kubectl apply --server-side -f %s -f %s", prose.ShellWord(f.Name), prose.ShellWord(directory))
+	return prose.ShellWords("kubectl", "apply", "--server-side", "-f", f.Name, "-f", directory)
 }
 
 func inFolder(file, folder string) bool {

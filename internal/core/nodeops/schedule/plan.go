@@ -141,6 +141,28 @@ func NewPlan(admissions []Admission) Plan {
 	return plan
 }
 
+// ForCluster returns a copy in which every command names the Cluster.
+func (p Plan) ForCluster(namespace, cluster string) Plan {
+	complete := func(messages ...*string) {
+		for _, message := range messages {
+			*message = prose.ForCluster(*message, namespace, cluster)
+		}
+	}
+
+	p.Warnings, p.Nodes = slices.Clone(p.Warnings), slices.Clone(p.Nodes)
+	complete(&p.Message, &p.Aftermath, &p.CARotation, &p.EndpointDown)
+
+	for i := range p.Warnings {
+		complete(&p.Warnings[i])
+	}
+
+	for i := range p.Nodes {
+		complete(&p.Nodes[i].Message, &p.Nodes[i].Failure, &p.Nodes[i].Recovery)
+	}
+
+	return p
+}
+
 // maxWarnings keeps the plan of a large cluster readable. The Machines' events have all warnings.
 const maxWarnings = 10
 

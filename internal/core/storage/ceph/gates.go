@@ -233,8 +233,8 @@ func (q *query) emptied() *obstacle {
 	}
 
 	if slices.ContainsFunc(doomed, func(name string) bool { return q.osds[name].in() }) {
-		return blocked(storage.ReasonOSDNotEmpty, "it keeps data on %s. If the other nodes have room for it, move it in the workload cluster with: kubectl -n %s exec deploy/%s -- %s",
-			prose.Names(doomed), q.operator.Namespace, operatorApp, prose.ShellWords(q.commandLine(osdCommand("out", doomed))...))
+		return blocked(storage.ReasonOSDNotEmpty, "it keeps data on %s. If the other nodes have room for it, move it in the workload cluster with: %s",
+			prose.Names(doomed), prose.ShellWords(append([]string{"kubectl", "-n", q.operator.Namespace, "exec", "deploy/" + operatorApp, "--"}, q.commandLine(osdCommand("out", doomed))...)...))
 	}
 
 	if problem := q.current(); problem != nil {

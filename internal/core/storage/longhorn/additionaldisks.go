@@ -51,8 +51,8 @@ func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) st
 		return ""
 	}
 
-	return fmt.Sprintf("Longhorn has no disk at %s, and does not add it by itself, so run in the workload cluster: kubectl -n %s patch nodes.longhorn.io %s --type merge -p %s",
-		prose.Names(paths), s.namespace, prose.ShellWord(node), prose.Patch(missing, "spec", "disks"))
+	return fmt.Sprintf("Longhorn has no disk at %s, and does not add it by itself, so run in the workload cluster: %s",
+		prose.Names(paths), prose.ShellWords("kubectl", "-n", s.namespace, "patch", "nodes.longhorn.io", node, "--type", "merge", "-p", prose.Patch(missing, "spec", "disks")))
 }
 
 // AdditionalDiskProblem explains why Longhorn cannot use one of a node's additional disks, or returns "".

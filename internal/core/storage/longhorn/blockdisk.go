@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // A block disk is opened by the V2 instance manager, which is given the recorded UUID. It therefore fails on any other disk, and it does
@@ -63,10 +64,10 @@ func (s *State) reopenAdvice(d *disk) string {
 // reopenCommand restarts the V2 instance manager. One that serves volumes is drained, which waits until Longhorn releases it.
 func (s *State) reopenCommand(d *disk) string {
 	if !d.host.usesV2() {
-		return fmt.Sprintf("kubectl -n %s delete pod %s", s.namespace, d.host.runningManager(dataEngineV2).Name)
+		return prose.ShellWords("kubectl", "-n", s.namespace, "delete", "pod", d.host.runningManager(dataEngineV2).Name)
 	}
 
-	return fmt.Sprintf("kubectl drain %s --ignore-daemonsets --delete-emptydir-data && kubectl uncordon %[1]s", d.host.name)
+	return prose.ShellWords("kubectl", "drain", d.host.name, "--ignore-daemonsets", "--delete-emptydir-data") + " && " + prose.ShellWords("kubectl", "uncordon", d.host.name)
 }
 
 // usesV2 reports whether an engine or a replica runs in the node's V2 instance manager.

@@ -141,10 +141,10 @@ func (s *State) denyLost(l *lostDisk) storage.VolumeVerdict {
 		return deny(storage.ReasonDiskChanged, "wait for Ichor to remove Longhorn's records of the previous disk of node %s", l.host.name)
 	case s.cached || s.dump:
 		return ask(storage.ReasonDiskChanged, "%s, or give up the replicas on disk %s with the commands that this check of the live workload "+
-			"cluster prints: clusterctl ichor storage check --node %s --for delete", mount, l.uuid, prose.ShellWord(l.host.name))
+			"cluster prints: %s", mount, l.uuid, prose.ShellWords("clusterctl", "ichor", "storage", "check", "--node", l.host.name, "--for", "delete"))
 	}
 
-	commands := []string{fmt.Sprintf("kubectl -n %s delete replicas.longhorn.io -l longhorndiskuuid=%s", s.namespace, prose.ShellWord(l.uuid))}
+	commands := []string{prose.ShellWords("kubectl", "-n", s.namespace, "delete", "replicas.longhorn.io", "-l", "longhorndiskuuid="+l.uuid)}
 	if l.record != nil {
 		commands = append(commands, s.forgetCommand(l.record))
 	}
@@ -153,8 +153,8 @@ func (s *State) denyLost(l *lostDisk) storage.VolumeVerdict {
 }
 
 func (s *State) forgetCommand(d *disk) string {
-	command := fmt.Sprintf(`kubectl -n %s patch nodes.longhorn.io %s --subresource=status --type=merge -p %s`, s.namespace, prose.ShellWord(d.host.name),
-		prose.Patch("", "status", "diskStatus", d.name, "diskUUID"))
+	command := prose.ShellWords("kubectl", "-n", s.namespace, "patch", "nodes.longhorn.io", d.host.name, "--subresource=status", "--type=merge",
+		"-p", prose.Patch("", "status", "diskStatus", d.name, "diskUUID"))
 	if d.unopenable {
 		command += " && " + s.reopenCommand(d)
 	}

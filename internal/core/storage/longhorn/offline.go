@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/maesh-dev/ichor/internal/core/storage"
-	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // offline permits a volume to go down with the node if it is detached, or if the drain is still to detach it.
@@ -59,7 +58,7 @@ func (s *State) staysDetached(v *volumeState, reason storage.Reason) storage.Vol
 		return ask(reason, "would be attached for an eviction that cannot finish, so %s", s.rebuildLimitAdvice())
 	case rebuildsOffline && !settings.enabled(settingAutoSalvage, ""):
 		return ask(reason, "would be attached for an offline rebuild while its only replica is down, and stay faulted, so turn on %s %s",
-			settingAutoSalvage, s.patchAdvice("settings", settingAutoSalvage, prose.Patch("true", "value")))
+			settingAutoSalvage, s.patchAdvice("settings", settingAutoSalvage, "true", "value"))
 	}
 
 	return pass()

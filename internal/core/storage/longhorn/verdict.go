@@ -33,12 +33,13 @@ func pending(reason storage.Reason, detail string) storage.VolumeVerdict {
 }
 
 // patchAdvice ends a remedy with the command that applies a merge patch to one of Longhorn's objects.
-func (s *State) patchAdvice(resource, name, patch string) string {
-	return fmt.Sprintf("in the workload cluster with: kubectl -n %s patch %s.longhorn.io %s --type=merge -p %s", s.namespace, resource, prose.ShellWord(name), patch)
+func (s *State) patchAdvice(resource, name string, value any, path ...string) string {
+	return "in the workload cluster with: " +
+		prose.ShellWords("kubectl", "-n", s.namespace, "patch", resource+".longhorn.io", name, "--type=merge", "-p", prose.Patch(value, path...))
 }
 
 func (s *State) specAdvice(v *volumeState, field string, value any) string {
-	return s.patchAdvice("volumes", v.Name, prose.Patch(value, "spec", field))
+	return s.patchAdvice("volumes", v.Name, value, "spec", field)
 }
 
 func (s *State) replicasAdvice(v *volumeState, replicas int) string {
@@ -50,10 +51,10 @@ func (s *State) localityAdvice(v *volumeState) string {
 }
 
 func (s *State) detachAdvice(v *volumeState, t Ticket) string {
-	return "detach it " + s.patchAdvice("volumeattachments", v.Name, prose.Patch(nil, "spec", "attachmentTickets", t.ID))
+	return "detach it " + s.patchAdvice("volumeattachments", v.Name, nil, "spec", "attachmentTickets", t.ID)
 }
 
 func (s *State) rebuildLimitAdvice() string {
 	return "raise the Longhorn setting " + settingRebuildLimit + " from 0 " +
-		s.patchAdvice("settings", settingRebuildLimit, prose.Patch(settingDefaults[settingRebuildLimit], "value"))
+		s.patchAdvice("settings", settingRebuildLimit, settingDefaults[settingRebuildLimit], "value")
 }

@@ -3,33 +3,76 @@
 package prose
 
 import (
-	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// Command quotes a command of the CLI for a message.
+// Command quotes a command of the CLI for a message. Pass that through ForCluster or WithFlags before a user sees it.
 func Command(words ...string) string { return "'clusterctl ichor " + ShellWords(words...) + "'" }
 
 // Talosctl quotes a command for one node. Without the address, it would reach the default nodes of the user's talosconfig.
 func Talosctl(address string, words ...string) string {
-	return "'talosctl " + ShellWords(words...) + " --nodes " + ShellWord(address) + "'"
+	return "'talosctl " + ShellWords(words...) + " " + ShellWords("--nodes", address) + "'"
 }
 
 var (
-	quotedCommand   = regexp.MustCompile(`'clusterctl ichor ([^']+)'`)
-	talosctlCommand = regexp.MustCompile(`talosctl ([a-z][^']*? --nodes )`)
+	quotedCommand   = regexp.MustCompile(`'clusterctl ichor ` + shellWord + `(?: ` + shellWord + `)*'`)
+	anyWord         = regexp.MustCompile(shellWord)
+	talosctlCommand = regexp.MustCompile(`talosctl ([a-z](?:\\.|[^'])*? --nodes )`)
 	kubectlCommand  = regexp.MustCompile(`(: |; |&& )kubectl `)
 )
 
-// WithFlags adds flags to each command in a message, and names the binary that works without clusterctl.
-func WithFlags(message, flags string) string {
-	if flags == "" {
+// ForCluster makes each Command in a message name its namespace, and its Cluster if that is known. Repeating it changes nothing.
+func ForCluster(message, namespace, cluster string) string {
+	var flags []string
+
+	if namespace != "" {
+		flags = append(flags, "--namespace", namespace)
+	}
+
+	if cluster != "" {
+		flags = append(flags, "--cluster", cluster)
+	}
+
+	return setFlags(message, "clusterctl ichor", flags)
+}
+
+// PlanOf quotes the command that shows the plan of one Cluster, or a row for each of several.
+func PlanOf(namespace string, clusters ...string) string {
+	if len(clusters) == 1 {
+		return ForCluster(Command("plan"), namespace, clusters[0])
+	}
+
+	return ForCluster(Command("plan"), namespace, "")
+}
+
+// WithFlags sets flags, which are pairs of a name and a value, in each Command of a message. It also names the binary that works without clusterctl.
+func WithFlags(message string, flags ...string) string {
+	return setFlags(message, "clusterctl-ichor", flags)
+}
+
+// supersedes has the flags that another one makes obsolete. A folder has one Cluster.
+var supersedes = map[string][]string{"--namespace": {"-n"}, "--dir": {"-n", "--namespace", "--cluster"}}
+
+func setFlags(message, binary string, flags []string) string {
+	if len(flags) == 0 || !strings.Contains(message, "'clusterctl ichor ") {
 		return message
 	}
 
-	return quotedCommand.ReplaceAllString(message, "'clusterctl-ichor $1 "+literal(flags)+"'")
+	return quotedCommand.ReplaceAllStringFunc(message, func(command string) string {
+		words := anyWord.FindAllString(command[len("'clusterctl ichor "):len(command)-1], -1)
+
+		for flag := range slices.Chunk(flags, 2) {
+			for _, name := range append([]string{flag[0]}, supersedes[flag[0]]...) {
+				if i := slices.Index(words, name); i >= 0 {
+					words = slices.Delete(words, i, min(i+2, len(words)))
+				}
+			}
+		}
+
+		return "'" + binary + " " + strings.Join(words, " ") + " " + ShellWords(flags...) + "'"
+	})
 }
 
 // WithCredentials makes the commands of talosctl and kubectl in a message use a workload cluster's files. A message that has commands for
@@ -37,40 +80,14 @@ func WithFlags(message, flags string) string {
 func WithCredentials(message, talosconfig, kubeconfig string) string {
 	const cluster = "workload cluster"
 
-	message = talosctlCommand.ReplaceAllString(message, "talosctl --talosconfig "+literal(ShellWord(talosconfig))+" $1")
+	message = talosctlCommand.ReplaceAllString(message, literal(ShellWords("talosctl", "--talosconfig", talosconfig))+" $1")
 
 	before, commands, found := strings.Cut(message, cluster)
 	if !found {
 		return message
 	}
 
-	return before + cluster + kubectlCommand.ReplaceAllString(commands, "${1}kubectl --kubeconfig "+literal(ShellWord(kubeconfig))+" ")
+	return before + cluster + kubectlCommand.ReplaceAllString(commands, "${1}"+literal(ShellWords("kubectl", "--kubeconfig", kubeconfig))+" ")
 }
 
 func literal(replacement string) string { return strings.ReplaceAll(replacement, "$", "$$") }
-
-var special = regexp.MustCompile(`[^\pL\pN_@%+=:,./-]`)
-
-// ShellWord escapes an argument for a POSIX shell. It adds no quotes, because a message quotes the whole command.
-func ShellWord(argument string) string { return special.ReplaceAllString(argument, `\$0`) }
-
-// ShellWords escapes each argument, and joins them.
-func ShellWords(arguments ...string) string {
-	words := make([]string, len(arguments))
-	for i, argument := range arguments {
-		words[i] = ShellWord(argument)
-	}
-
-	return strings.Join(words, " ")
-}
-
-// Patch returns the merge patch that sets a nested field, as a quoted argument for a POSIX shell.
-func Patch(value any, path ...string) string {
-	for _, key := range slices.Backward(path) {
-		value = map[string]any{key: value}
-	}
-
-	encoded, _ := json.Marshal(value) // Callers pass plain values.
-
-	return "'" + Printable(strings.ReplaceAll(string(encoded), "'", `\u0027`)) + "'"
-}

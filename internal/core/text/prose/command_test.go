@@ -5,6 +5,8 @@ package prose_test
 import (
 	"testing"
 
+	. "github.com/onsi/gomega"
+
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -18,4 +20,18 @@ func TestCommandsGetTheCredentialsOfTheWorkloadCluster(t *testing.T) {
 	} {
 		check.Equal(t, want, prose.WithCredentials(message, "my lab/t", "k"))
 	}
+}
+
+func TestCommandsNameTheirClusterOnce(t *testing.T) {
+	g := NewWithT(t)
+	message := "run " + prose.Command("retry", "it's") + ", or " + prose.Command("etcd", "list", "--cluster", "c", "-n", "team")
+	named := prose.ForCluster(message, "team", "c")
+
+	g.Expect(named).To(Equal(`run 'clusterctl ichor retry it\'s --namespace team --cluster c', or 'clusterctl ichor etcd list --namespace team --cluster c'`))
+	g.Expect(prose.ForCluster(named, "team", "c")).To(Equal(named))
+	g.Expect(prose.ForCluster(message, "team", "")).To(HaveSuffix("'clusterctl ichor etcd list --cluster c --namespace team'"))
+	g.Expect(prose.WithFlags(named, "--context", "a b", "--namespace", "team")).To(HaveSuffix(`'clusterctl-ichor etcd list --cluster c --context a\ b --namespace team'`))
+	g.Expect(prose.WithFlags(named, "--dir", "lab")).To(HaveSuffix("'clusterctl-ichor etcd list --dir lab'"))
+	g.Expect(prose.PlanOf("team", "c")).To(Equal("'clusterctl ichor plan --namespace team --cluster c'"))
+	g.Expect(prose.PlanOf("team", "c", "d")).To(Equal("'clusterctl ichor plan --namespace team'"))
 }

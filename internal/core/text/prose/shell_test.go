@@ -14,11 +14,11 @@ import (
 )
 
 func TestShellPassesTheArgumentsOfACommandOnUnchanged(t *testing.T) {
-	for _, text := range []string{"plain", "two words", "it's", `"quoted"`, "x'$(echo ran)'", "`echo ran`; echo", `back\slash`, "*"} {
+	for _, text := range []string{"plain", "two words", "it's", `"quoted"`, "x'$(echo ran)'", "`echo ran`; echo", `back\slash`, "*", "", `{"a": "$(echo ran)"}`, `{"a'$(echo ran)`} {
 		t.Run(text, func(t *testing.T) {
 			g := NewWithT(t)
 
-			output, err := exec.CommandContext(t.Context(), "sh", "-c", `printf '%s\n' `+prose.ShellWords(text)+" "+prose.Patch(nil, "spec", text)).Output()
+			output, err := exec.CommandContext(t.Context(), "sh", "-c", `printf '%s\n' `+prose.ShellWords(text, prose.Patch(nil, "spec", text))).Output()
 			g.Expect(err).NotTo(HaveOccurred())
 
 			word, patch, _ := strings.Cut(string(output), "\n")

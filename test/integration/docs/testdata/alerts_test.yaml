@@ -49,7 +49,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, namespace: team, cluster: a, reason: OperationStuck}
       exp_annotations:
-        summary: A node operation in Cluster a has failed or is stuck. Run clusterctl ichor plan.
+        summary: A node operation in Cluster a has failed or is stuck. Run clusterctl ichor plan -n team --cluster a
 
 - name: a Longhorn volume needs the user
   interval: 1m
@@ -62,7 +62,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: team, cluster: a, reason: StorageBlocked}
       exp_annotations:
-        summary: Node operations in Cluster a are blocked (StorageBlocked). Run clusterctl ichor plan.
+        summary: Node operations in Cluster a are blocked (StorageBlocked). Run clusterctl ichor plan -n team --cluster a
 
 - name: an endpoint is down
   interval: 1m
@@ -78,7 +78,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, namespace: team, cluster: a}
       exp_annotations:
-        summary: The control-plane endpoint of Cluster a is down. Run clusterctl ichor plan.
+        summary: The control-plane endpoint of Cluster a is down. Run clusterctl ichor plan -n team --cluster a
 
 - name: no node can be assessed
   interval: 1m
@@ -92,7 +92,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: team, cluster: a}
       exp_annotations:
-        summary: Nodes of Cluster a cannot be assessed, so their operations do not advance. Run clusterctl ichor plan.
+        summary: Nodes of Cluster a cannot be assessed, so their operations do not advance. Run clusterctl ichor plan -n team --cluster a
 
 - name: an operation is postponed after every drain, and another only once
   interval: 1m
@@ -108,7 +108,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, namespace: team, cluster: a}
       exp_annotations:
-        summary: A node operation in Cluster a keeps being undone and retried. Run clusterctl ichor plan.
+        summary: A node operation in Cluster a keeps being undone and retried. Run clusterctl ichor plan -n team --cluster a
 
 - name: an evacuation stalls, and another advances
   interval: 1m
@@ -156,7 +156,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, namespace: team, cluster: c}
       exp_annotations:
-        summary: Another manager holds Cluster c, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan.
+        summary: Another manager holds Cluster c, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan -n team --cluster c
   - {eval_time: 20m, alertname: IchorClusterHeldElsewhere, exp_alerts: []}
 
 - name: a database stays near its quota, and another is defragmented in time
