@@ -152,3 +152,34 @@ func TestUpdateThatIsOnlyReportedWaitsUntilItIsSuperseded(t *testing.T) {
 		g.Expect(response.Message).To(ContainSubstring(test.wait), name)
 	}
 }
+
+func TestWorkerThatWaitsForItsWindowIsNotKeptUpdating(t *testing.T) {
+	never := []controlplanev1.MaintenanceWindow{{Name: "never", Cron: "0 0 30 2 *", DurationMinutes: 1}}
+	always := []controlplanev1.MaintenanceWindow{{Name: "always", Cron: "* * * * *", DurationMinutes: 60}}
+
+	for name, test := range map[string]struct {
+		cluster, pool []controlplanev1.MaintenanceWindow
+		staleCache    bool
+		updating      bool
+	}{
+		"a closed window":          {cluster: never},
+		"its pool's is closed":     {cluster: always, pool: never},
+		"its pool's is open":       {cluster: never, pool: always, updating: true},
+		"the spec is not seen yet": {cluster: never, staleCache: true, updating: true},
+	} {
+		g, s := NewWithT(t), newSituation()
+		s.tcp.Spec.NodeOperations.Windows = test.cluster
+		s.setPool(controlplanev1.NodeOperationsPool{Windows: test.pool})
+
+		desired := hooksv1.UpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: runtime.RawExtension{Raw: []byte("{}")}}
+		if test.staleCache {
+			desired.Machine.Spec.Version = "v1.37.0"
+		}
+
+		response := &hooksv1.UpdateMachineResponse{}
+		s.extension(t).UpdateMachine(t.Context(), &hooksv1.UpdateMachineRequest{Desired: desired}, response)
+
+		g.Expect(response.Status).To(Equal(hooksv1.ResponseStatusSuccess), name)
+		g.Expect(response.RetryAfterSeconds > 0).To(Equal(test.updating), name)
+	}
+}

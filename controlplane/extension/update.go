@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/utils/ptr"
@@ -57,6 +58,7 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 	cacheCurrent := machine.Spec.Version == desired.Machine.Spec.Version && equality.Semantic.DeepEqual(config.Spec, desiredConfig.Spec)
 	onlyReported := tcp != nil && inplace.OnlyReported(tcp, machine.Labels) && !state.Running()
 	plan := prose.PlanOf(machine.Namespace, machine.Spec.ClusterName)
+	awaitsWindow := tcp != nil && inplace.AwaitsWindow(tcp, machine.Labels, time.Now()) && !state.Running()
 
 	switch {
 	case state.Failure.Kind == nodeops.KindConfig:
@@ -67,6 +69,9 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 		return "", nil
 	case onlyReported:
 		return "Waiting, because node operations only report the changes of this Machine; " + plan + " names the setting", nil
+	case cacheCurrent && awaitsWindow:
+		// Cluster API counts an updating Machine as unavailable. The node still gets the change, because the specs already have it.
+		return "", nil
 	default:
 		return "Waiting for the node to run the new config; see " + plan, nil
 	}

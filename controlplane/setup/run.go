@@ -131,9 +131,13 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	}
 
 	settings := &rolledout.Reconciler{Client: mgr.GetClient(), Inputs: inputs.NewReader(mgr.GetClient(), mgr.GetAPIReader(), metadata), WatchFilter: options.WatchFilter}
+	topologies := &rolledout.ClusterReconciler{Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), WatchFilter: options.WatchFilter}
 	concurrency := controller.Options{MaxConcurrentReconciles: options.Concurrency}
 
-	if err := errors.Join(addNodeOperations(mgr, reconciler, options), addFormerMembers(mgr, reconciler, concurrency), settings.SetupWithManager(mgr, concurrency)); err != nil {
+	if err := errors.Join(
+		addNodeOperations(mgr, reconciler, options), addFormerMembers(mgr, reconciler, concurrency),
+		settings.SetupWithManager(mgr, concurrency), topologies.SetupWithManager(mgr, concurrency),
+	); err != nil {
 		return err
 	}
 

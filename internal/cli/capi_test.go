@@ -152,7 +152,11 @@ func TestDiffPredictsRollouts(t *testing.T) {
 		"scaled down":         {after: pairs("replicas: 4", "replicas: 1"), want: "workers: Deleted.*3 Machines deleted"},
 		"renamed":             {after: pairs("{name: workers}", "{name: others}"), want: "4 Machines deleted"},
 		"stuck control plane": {before: controlPlane("{type: InPlace}"), after: pairs("cp-a", "cp-b"), exit: 1, want: "cp: Impossible.*fallback"},
-		"fallback":            {before: controlPlane("{type: InPlace, inPlace: {fallback: Replace}}"), after: pairs("cp-a", "cp-b"), want: "3 Machines replaced"},
+		"equal control-plane template": {
+			extra: "{apiVersion: infrastructure.cluster.x-k8s.io/v1alpha2, kind: ProxmoxMachineTemplate, metadata: {name: cp-a}, spec: {template: {spec: {numCores: 2}}}}",
+			after: pairs("cp-a", "cp-b"), want: "0 of 2 change",
+		},
+		"fallback": {before: controlPlane("{type: InPlace, inPlace: {fallback: Replace}}"), after: pairs("cp-a", "cp-b"), want: "3 Machines replaced"},
 		"on delete with a patch": {
 			before: workers("{strategy: {type: OnDelete}}"), extra: workerPatch("{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '7'}}}"),
 			after: append(pairs("'7'", "'8'"), hostname...), want: `workers: Immediate.*HostnameConfig[^\n]*NewMachinesOnly`,

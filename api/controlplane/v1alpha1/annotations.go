@@ -42,6 +42,14 @@ const EtcdMembersAnnotation = "controlplane.ichor.maesh.dev/etcd-members"
 // waits until every such Machine reports no data, even after a move drops its status.
 const HadAddressAnnotation = "controlplane.ichor.maesh.dev/had-address"
 
+// InfrastructureTemplateAnnotation on a control-plane Machine is NAME/DIGEST: the last infrastructure template that it matched, and a
+// digest of that template's content. A template with another name and the same content does not make the Machine outdated.
+const InfrastructureTemplateAnnotation = "controlplane.ichor.maesh.dev/infrastructure-template"
+
+// SkipsPreflightChecksAnnotation, with any value, records that Ichor has set Cluster API's skip-preflight-checks annotation on a
+// MachineSet while a Kubernetes upgrade waits. Ichor removes both when the wait ends.
+const SkipsPreflightChecksAnnotation = "controlplane.ichor.maesh.dev/skips-preflight-checks"
+
 // Annotations that follow a remediation, as JSON: {"machine":"cp-x7k2p","timestamp":"2026-01-02T03:04:05Z","retryCount":1}.
 const (
 	// RemediationInProgressAnnotation on the TalosControlPlane specifies which Machine is being replaced because it was

@@ -28,7 +28,7 @@ const (
 	// MachinesUpToDateCondition is true when every machine is up to date.
 	MachinesUpToDateCondition = clusterv1.MachinesUpToDateCondition
 
-	// RollingOutCondition is true while machines are not up to date.
+	// RollingOutCondition is true while control-plane Machines are not up to date, or any node lacks its Talos version or config.
 	RollingOutCondition = clusterv1.RollingOutCondition
 
 	// ScalingUpCondition is true while there are fewer machines than replicas.

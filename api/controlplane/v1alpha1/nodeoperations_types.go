@@ -30,8 +30,8 @@ type NodeOperationsSpec struct {
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 1 : self.matches('^([1-9]|[1-9][0-9]|100)%$')",message="maxUnavailableWorkers must be at least 1, or a percentage from 1% to 100%"
 	MaxUnavailableWorkers *intstr.IntOrString `json:"maxUnavailableWorkers,omitempty"`
 
-	// windows restrict when an operation may start. Running operations are never interrupted. By default there is no
-	// restriction.
+	// windows restrict when an operation, or the replacement of an outdated control-plane Machine, may start. Running
+	// operations are never interrupted. By default there is no restriction.
 	// +optional
 	// +listType=map
 	// +listMapKey=name

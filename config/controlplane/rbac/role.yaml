@@ -82,6 +82,22 @@ rules:
 - apiGroups:
   - cluster.x-k8s.io
   resources:
+  - clusters/status
+  - machines/status
+  verbs:
+  - patch
+- apiGroups:
+  - cluster.x-k8s.io
+  resources:
+  - machinedeployments
+  - machinesets
+  verbs:
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - cluster.x-k8s.io
+  resources:
   - machinedrainrules
   verbs:
   - create
@@ -106,12 +122,6 @@ rules:
   - list
   - patch
   - watch
-- apiGroups:
-  - cluster.x-k8s.io
-  resources:
-  - machines/status
-  verbs:
-  - patch
 - apiGroups:
   - controlplane.ichor.maesh.dev
   resources:

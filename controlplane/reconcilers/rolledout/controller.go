@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rolledout sets the RolledOut condition of the settings: TalosClusterConfigs, TalosConfigPatches and TalosStorages.
+// Package rolledout sets the RolledOut condition of the settings: TalosClusterConfigs, TalosConfigPatches and TalosStorages. It also
+// sets that of a Cluster with a ClusterClass.
 //
 // A GitOps tool assesses each object alone, right after it has applied a commit. The TalosControlPlane still reports the previous rollout
 // then, and only the edited object shows by its generation that its status is stale. That object therefore has to report the rollout.
@@ -21,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
@@ -75,8 +77,15 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		Watches(&bootstrapv1.TalosConfigPatch{}, namespace).
 		Watches(&bootstrapv1.TalosStorage{}, namespace).
 		Watches(&controlplanev1.TalosControlPlane{}, namespace).
+		Watches(&clusterv1.Cluster{}, namespace, builder.WithPredicates(predicate.Funcs{UpdateFunc: rolledOutChanged})).
 		Watches(&corev1.ConfigMap{}, namespace, builder.WithPredicates(notLease)).
 		Complete(r)
+}
+
+func rolledOutChanged(e event.UpdateEvent) bool {
+	before, after := e.ObjectOld.(object), e.ObjectNew.(object)
+
+	return conditions.IsTrue(before, controlplanev1.RolledOutCondition) != conditions.IsTrue(after, controlplanev1.RolledOutCondition)
 }
 
 // Reconcile updates the settings in the namespace that the request names.
@@ -213,7 +222,9 @@ func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane,
 		reason = controlplane.RolledOut(plan.Reason, "").Reason
 	}
 
-	if reason != controlplanev1.RolledOutReason && conditions.IsTrue(tcp, controlplanev1.RolledOutCondition) && !annotations.IsPaused(cluster, tcp) {
+	unreported := conditions.IsTrue(tcp, controlplanev1.RolledOutCondition) || reportsOn(cluster) && conditions.IsTrue(cluster, controlplanev1.RolledOutCondition)
+
+	if reason != controlplanev1.RolledOutReason && unreported && !annotations.IsPaused(cluster, tcp) {
 		return controlplanev1.RolloutPendingReason
 	}
 

@@ -27,7 +27,7 @@ func (r reporter) setConditions(ctx context.Context, seen *observation, decision
 		certificatesCondition(seen),
 		etcdCondition(seen, members),
 		componentsCondition(machines),
-		rollingOutCondition(machines),
+		withNodeOperations(rollingOutCondition(machines), seen),
 		scalingUpCondition(seen, decision),
 		scalingDownCondition(seen, decision),
 		remediatingCondition(machines, decision),
@@ -40,7 +40,7 @@ func (r reporter) setConditions(ctx context.Context, seen *observation, decision
 		setCondition(tcp, condition, maxMessage)
 	}
 
-	setCondition(tcp, availableCondition(seen, members), maxMessage)
+	setCondition(tcp, withRollout(availableCondition(seen, members), seen), maxMessage)
 }
 
 // Message limits in bytes. The API server rejects the whole status if one message exceeds 32768 characters, and Cluster

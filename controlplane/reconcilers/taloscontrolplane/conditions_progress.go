@@ -51,6 +51,46 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 	return trueCondition(controlplanev1.RollingOutCondition, controlplanev1.RollingOutReason, message)
 }
 
+// pendingNodes describes the nodes that lack their Talos version or config, workers included, or returns "". Cluster API cannot see that
+// from their Machines. A node that is only unreachable or being deleted does not count.
+func (o *observation) pendingNodes() string {
+	summary, deleting := o.operations, 0
+
+	for i := range o.all {
+		if !o.all[i].DeletionTimestamp.IsZero() {
+			deleting++
+		}
+	}
+
+	onlyMissing := summary.Reason == controlplanev1.NodesUnknownReason || summary.Reason == controlplanev1.PlanMachineDeletingReason
+	failed := summary.Reason == controlplanev1.OperationFailedReason
+
+	if !failed && (onlyMissing || summary.UpToDate+deleting >= summary.Total) {
+		return ""
+	}
+
+	return "Not all nodes are up to date. " + controlplane.Headline(summary.Reason, summary.Message)
+}
+
+// withNodeOperations adds the pending nodes to the RollingOut condition, which Cluster API copies to the Cluster.
+func withNodeOperations(rollingOut metav1.Condition, seen *observation) metav1.Condition {
+	pending := seen.pendingNodes()
+	if pending == "" {
+		return rollingOut
+	}
+
+	return trueCondition(rollingOut.Type, controlplanev1.RollingOutReason, prose.JoinNonEmpty("\n", rollingOut.Message, pending))
+}
+
+// withRollout adds the pending nodes to a true Available condition, the only one whose message clusterctl describe prints by default.
+func withRollout(available metav1.Condition, seen *observation) metav1.Condition {
+	if available.Status == metav1.ConditionTrue {
+		available.Message = seen.pendingNodes()
+	}
+
+	return available
+}
+
 // desiredReplicas returns the desired number of Machines.
 func (o *observation) desiredReplicas() int {
 	if o.snapshot.ControlPlane.Deleting {

@@ -23,7 +23,9 @@ const (
 )
 
 // preservedAnnotations are Ichor's Machine annotations that an apply must preserve.
-var preservedAnnotations = []string{controlplanev1.PreTerminateHookAnnotation, controlplanev1.RemediationForAnnotation}
+var preservedAnnotations = []string{
+	controlplanev1.PreTerminateHookAnnotation, controlplanev1.RemediationForAnnotation, controlplanev1.InfrastructureTemplateAnnotation,
+}
 
 // labelsFor are the labels of a control plane's Machines, TalosConfigs and infrastructure machines.
 func labelsFor(tcp *controlplanev1.TalosControlPlane, cluster string) map[string]string {

@@ -3,6 +3,7 @@
 package taloscontrolplane
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,7 +51,7 @@ func (r creator) createMachine(ctx context.Context, seen *observation, action co
 func (r creator) createNamed(ctx context.Context, seen *observation, action controlplane.CreateMachine, name string) error {
 	tcp := seen.controlPlane
 
-	infrastructure, err := r.newInfrastructure(ctx, seen, name)
+	infrastructure, template, err := r.newInfrastructure(ctx, seen, name)
 	if err != nil {
 		return err
 	}
@@ -73,7 +74,8 @@ func (r creator) createNamed(ctx context.Context, seen *observation, action cont
 	}
 
 	machine := newMachine(tcp, seen.clusterName, name, action)
-	machine.Spec.Version = seen.path.ControlPlaneSpec(&tcp.Spec, "").Version
+	machine.Spec.Version = cmp.Or(action.Version, seen.path.ControlPlaneSpec(&tcp.Spec, "").Version)
+	machine.Annotations[controlplanev1.InfrastructureTemplateAnnotation] = template.String()
 	machine.Spec.InfrastructureRef = infrastructureRef
 	machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: bootstrapv1.GroupVersion.Group, Kind: talosConfigKind, Name: name,

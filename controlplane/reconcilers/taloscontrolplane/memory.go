@@ -63,6 +63,9 @@ type plane struct {
 	openedSecret types.UID
 	openedAt     string
 
+	// templateDigest identifies the content of the infrastructure template, which was last read at templateVersion.
+	templateDigest, templateVersion string
+
 	// settled is true when there was nothing to do the last time.
 	settled bool
 }

@@ -50,7 +50,7 @@ func (r observer) observeNodeOperations(ctx context.Context, seen *observation) 
 		}
 	}
 
-	seen.snapshot.ControlPlane.OutsideWindow = schedule.CheckWindows(seen.controlPlane.Spec.NodeOperations.Windows, seen.snapshot.Now).Blocks()
+	seen.snapshot.ControlPlane.ClosedWindow = schedule.CheckWindows(seen.controlPlane.Spec.NodeOperations.Windows, seen.snapshot.Now).Message
 
 	// The bootstrap provider reports invalid settings.
 	config, configErr := talos.ClusterConfig(ctx, r.Client, seen.cluster)
@@ -108,6 +108,9 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 	idle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason
 	expected := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
 		slices.ContainsFunc(seen.snapshot.Machines, func(m controlplane.Machine) bool { return m.Operation != "" })
+
+	// A replacement that waits for its window is reported only if the nodes merely wait too.
+	idle = idle || reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait
 
 	if condition.Status != metav1.ConditionFalse || !idle && !expected {
 		return decision

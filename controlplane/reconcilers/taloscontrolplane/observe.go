@@ -81,6 +81,9 @@ type observation struct {
 	// template is the infrastructure template's metadata, or nil if it does not exist.
 	template *metav1.PartialObjectMetadata
 
+	// templateDigest identifies the template's content, or is empty if that is unknown.
+	templateDigest string
+
 	// missing describes a missing or unreadable infrastructure template.
 	missing string
 
@@ -354,10 +357,8 @@ func (o *observation) readMachines() {
 	}
 
 	for _, m := range o.machines {
-		stored := controlplane.Stored{Machine: m.object, Config: m.config, Contract: contract}
-		if m.infrastructure != nil {
-			stored.InfrastructureAnnotations = m.infrastructure.Annotations
-		}
+		stored := o.storedOf(m)
+		stored.Contract = contract
 
 		out, err := controlplane.MachineOf(o.path.ControlPlaneSpec(&o.controlPlane.Spec, m.object.Spec.Version), o.controlPlane.UID, stored, o.snapshot.Now)
 		if err != nil {
@@ -373,6 +374,15 @@ func (o *observation) readMachines() {
 		out.ForwardFailed = o.plane.forwards[m.object.UID] >= maxForwards
 		o.snapshot.Machines = append(o.snapshot.Machines, out)
 	}
+}
+
+func (o *observation) storedOf(m *machine) controlplane.Stored {
+	stored := controlplane.Stored{Machine: m.object, Config: m.config, TemplateDigest: o.templateDigest}
+	if m.infrastructure != nil {
+		stored.InfrastructureAnnotations = m.infrastructure.Annotations
+	}
+
+	return stored
 }
 
 // machine finds a control-plane Machine by its name.

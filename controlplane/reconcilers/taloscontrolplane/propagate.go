@@ -22,6 +22,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
@@ -49,7 +50,12 @@ func (r maintainer) propagate(ctx context.Context, seen *observation) error {
 }
 
 func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machine) error {
-	wanted, err := toUnstructured(r.Client.Scheme(), machineFor(seen.controlPlane, seen.clusterName, m.stored))
+	desired := machineFor(seen.controlPlane, seen.clusterName, m.stored)
+	if record, ok := controlplane.MatchedTemplate(seen.controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef, seen.storedOf(m)); ok {
+		desired.Annotations[controlplanev1.InfrastructureTemplateAnnotation] = record.String()
+	}
+
+	wanted, err := toUnstructured(r.Client.Scheme(), desired)
 	if err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -119,7 +120,7 @@ func (r observer) infrastructure(ctx context.Context, seen *observation, machine
 	return metadata, nil
 }
 
-// observeTemplate records whether the infrastructure template exists.
+// observeTemplate records whether the infrastructure template exists, and what it contains.
 func (r observer) observeTemplate(ctx context.Context, seen *observation) error {
 	tcp := seen.controlPlane
 	if seen.cluster == nil || !tcp.DeletionTimestamp.IsZero() || !seen.cluster.DeletionTimestamp.IsZero() {
@@ -129,6 +130,10 @@ func (r observer) observeTemplate(ctx context.Context, seen *observation) error 
 	ref := tcp.Spec.MachineTemplate.Spec.InfrastructureRef
 
 	template, err := r.metadata(ctx, seen, ref, tcp.Namespace)
+	if template != nil {
+		seen.templateDigest, err = r.readDigest(ctx, seen.plane, template)
+	}
+
 	if err != nil {
 		seen.missing = fmt.Sprintf("%s %s cannot be read (spec.machineTemplate.spec.infrastructureRef): %s", ref.Kind, ref.Name, err)
 
@@ -142,6 +147,32 @@ func (r observer) observeTemplate(ctx context.Context, seen *observation) error 
 	seen.template = template
 
 	return nil
+}
+
+// readDigest returns the digest of a template's content. Only its metadata is cached, so it is read again whenever that has changed.
+func (r observer) readDigest(ctx context.Context, memory *plane, metadata *metav1.PartialObjectMetadata) (string, error) {
+	current := metadata.Name + "/" + string(metadata.UID) + "/" + metadata.ResourceVersion
+	if memory.templateVersion == current {
+		return memory.templateDigest, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, kindReadTimeout)
+	defer cancel()
+
+	template := &unstructured.Unstructured{}
+	template.SetGroupVersionKind(metadata.GroupVersionKind())
+
+	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(metadata), template); err != nil {
+		return "", err
+	}
+
+	memory.templateDigest, memory.templateVersion = contentDigest(template), current
+
+	return memory.templateDigest, nil
+}
+
+func contentDigest(template *unstructured.Unstructured) string {
+	return digest(template.Object["spec"])
 }
 
 // infrastructureKind returns the kind of the objects that are made from the template, which must exist.
@@ -184,19 +215,19 @@ func (r maintainer) ownTemplate(ctx context.Context, seen *observation) error {
 	return nil
 }
 
-// newInfrastructure builds an infrastructure machine from the current template.
-func (r creator) newInfrastructure(ctx context.Context, seen *observation, name string) (*unstructured.Unstructured, error) {
+// newInfrastructure builds an infrastructure machine from the current template, and returns the record of that template.
+func (r creator) newInfrastructure(ctx context.Context, seen *observation, name string) (*unstructured.Unstructured, controlplane.TemplateRecord, error) {
 	tcp := seen.controlPlane
 	ref := tcp.Spec.MachineTemplate.Spec.InfrastructureRef
 
 	template, err := external.GetObjectFromContractVersionedRef(ctx, r.Client, ref, tcp.Namespace)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", ref.Kind, ref.Name, err)
+		return nil, controlplane.TemplateRecord{}, fmt.Errorf("%s %s: %w", ref.Kind, ref.Name, err)
 	}
 
-	owner := referenceTo(tcp)
+	owner, record := referenceTo(tcp), controlplane.TemplateRecord{Name: ref.Name, Digest: contentDigest(template)}
 
-	return external.GenerateTemplate(&external.GenerateTemplateInput{
+	infrastructure, err := external.GenerateTemplate(&external.GenerateTemplateInput{
 		Template: template,
 		TemplateRef: &corev1.ObjectReference{
 			APIVersion: template.GetAPIVersion(), Kind: ref.Kind, Namespace: tcp.Namespace, Name: ref.Name,
@@ -204,4 +235,6 @@ func (r creator) newInfrastructure(ctx context.Context, seen *observation, name 
 		Namespace: tcp.Namespace, Name: name, ClusterName: seen.clusterName, OwnerRef: &owner,
 		Labels: labelsFor(tcp, seen.clusterName), Annotations: annotationsFor(tcp),
 	})
+
+	return infrastructure, record, err
 }

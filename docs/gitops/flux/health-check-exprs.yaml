@@ -53,10 +53,14 @@ healthCheckExprs:
     status.observedGeneration == metadata.generation &&
     ['replicas', 'upToDateReplicas', 'readyReplicas'].all(n, (n in status ? status[n] : 0) == spec.replicas) &&
     (!has(spec.template.spec.version) || !has(status.versions) || status.versions.all(v, v.version == spec.template.spec.version))
-# With a ClusterClass, the Cluster is the only one of these three that is in Git.
+# With a ClusterClass, the Cluster is the only one of these three that is in Git. Ichor copies the condition RolledOut to it.
 - apiVersion: cluster.x-k8s.io/v1beta2
   kind: Cluster
+  failed: >-
+    has(spec.topology) && (has(spec.paused) && spec.paused ||
+    status.conditions.exists(c, c.type == 'RolledOut' && c.observedGeneration == metadata.generation && c.reason in ['RolloutStopped', 'Paused']))
   current: >-
     !has(spec.topology) ||
-    ['Available', 'TopologyReconciled'].all(t, status.conditions.exists(c, c.type == t && c.status == 'True' && c.observedGeneration == metadata.generation)) &&
+    (['Available', 'TopologyReconciled'] + (spec.controlPlaneRef.kind == 'TalosControlPlane' ? ['RolledOut'] : [])).all(t,
+    status.conditions.exists(c, c.type == t && c.status == 'True' && c.observedGeneration == metadata.generation)) &&
     !status.conditions.exists(c, c.type in ['RollingOut', 'ScalingUp', 'ScalingDown'] && c.status == 'True')

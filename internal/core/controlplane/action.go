@@ -84,6 +84,9 @@ type (
 
 		// Remediation is the record to put on the Machine when it replaces an unhealthy one.
 		Remediation *RemediationRecord
+
+		// Version is the Kubernetes version of the Machine if it is not to get the desired one yet, or empty.
+		Version string
 	}
 
 	// DeleteMachine deletes a Machine. Its hook keeps its infrastructure until its etcd member has left.

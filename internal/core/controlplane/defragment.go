@@ -43,7 +43,7 @@ func planDefragmentation(p *planner) *Decision {
 	}
 
 	threshold := int64(nearlyFull)
-	if p.ControlPlane.OutsideWindow {
+	if p.ControlPlane.ClosedWindow != "" {
 		threshold = almostFull
 	}
 

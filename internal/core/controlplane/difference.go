@@ -40,6 +40,9 @@ type Stored struct {
 	// InfrastructureAnnotations are those of its infrastructure machine, or nil.
 	InfrastructureAnnotations map[string]string
 
+	// TemplateDigest identifies the content of the control plane's current infrastructure template. It is empty if unknown.
+	TemplateDigest string
+
 	// Contract is the cluster's config contract, used if the Machine has none recorded. It is empty if unknown.
 	Contract string
 }
@@ -69,20 +72,6 @@ func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now 
 	}
 
 	return out
-}
-
-func infrastructureDifference(want clusterv1.ContractVersionedObjectReference, stored Stored) *Difference {
-	name, known := stored.InfrastructureAnnotations[clusterv1.TemplateClonedFromNameAnnotation]
-	groupKind, alsoKnown := stored.InfrastructureAnnotations[clusterv1.TemplateClonedFromGroupKindAnnotation]
-
-	if !known || !alsoKnown || (name == want.Name && groupKind == want.GroupKind().String()) {
-		return nil
-	}
-
-	return &Difference{
-		"machineTemplate.spec.infrastructureRef",
-		fmt.Sprintf("Created from %s %s, %s %s required", groupKind, name, want.GroupKind(), want.Name), false,
-	}
 }
 
 // configDifferences compares field by field, since some can be changed on a running node and others not.

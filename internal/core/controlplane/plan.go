@@ -78,6 +78,7 @@ var steps = []step{
 	{"Outdated Machines are replaced before scaling, so that every new Machine is up to date.", planRollout},
 	{"The number of Machines must match spec.replicas.", planScaling},
 	{"The control plane is settled once every Machine is healthy.", awaitHealthy},
+	{"A wait for a maintenance window is reported last, because it can last for days and must hide no problem.", reportClosedWindow},
 }
 
 // Plan decides what happens next.

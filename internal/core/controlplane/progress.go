@@ -7,6 +7,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // RolledOut returns the RolledOut condition for the reason and message of a plan.
@@ -21,4 +22,14 @@ func RolledOut(reason, message string) metav1.Condition {
 	}
 
 	return condition
+}
+
+// Headline returns what the Cluster shows of a plan. It has the plan's message only for a lasting state, because the message of a running
+// rollout changes with each step, and every write to a Cluster wakes many controllers.
+func Headline(reason, message string) string {
+	if row := reasons.Of(reason); row.Class == reasons.NeedsUser || row.Scheduled {
+		return message
+	}
+
+	return "The rollout is in progress; see " + prose.Command("plan")
 }

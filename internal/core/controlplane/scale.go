@@ -17,7 +17,7 @@ func planRollout(p *planner) *Decision {
 	}
 
 	outdated := p.outdated()
-	if len(outdated) == 0 {
+	if len(outdated) == 0 || p.awaitsWindow() {
 		return nil
 	}
 
@@ -135,7 +135,7 @@ func planScaling(p *planner) *Decision {
 }
 
 func (p *planner) create() CreateMachine {
-	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.replaces()}
+	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.replaces(), Version: p.versionUntilWindow()}
 }
 
 // nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in the

@@ -92,8 +92,11 @@ type ControlPlane struct {
 	// SecondCluster says what serves other data than the members, or is empty.
 	SecondCluster string
 
-	// Activated is true once node operations are. OutsideWindow is true while all of the cluster's maintenance windows are closed.
-	Activated, OutsideWindow bool
+	// Activated is true once node operations are.
+	Activated bool
+
+	// ClosedWindow says when the next maintenance window opens. It is empty if one is open, or the cluster has none.
+	ClosedWindow string
 
 	// ClusterConfigProblem explains that the Cluster has lost its TalosClusterConfig, or is empty.
 	ClusterConfigProblem string

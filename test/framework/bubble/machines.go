@@ -47,7 +47,10 @@ type Template struct {
 // UseTemplate switches the control plane to an infrastructure template, which it creates if the name is new.
 func (p *ControlPlane) UseTemplate(name string, template Template) {
 	if _, exists := p.templates[name]; !exists {
-		p.Create(&infrav1.SimMachineTemplate{ObjectMeta: p.meta(name)})
+		// Equal templates would cause no rollout.
+		object := &infrav1.SimMachineTemplate{ObjectMeta: p.meta(name)}
+		object.Spec.Template.Spec.Hypervisor = name
+		p.Create(object)
 	}
 
 	p.templates[name] = template

@@ -16,6 +16,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/test/framework/check"
+	"github.com/maesh-dev/ichor/test/framework/healthchecks"
 )
 
 // verdicts holds how Argo CD, kstatus and Flux assess an object's health.
@@ -33,8 +34,9 @@ type verdicts struct {
 const (
 	healthy, progressing, degraded, suspended = "Healthy", "Progressing", "Degraded", "Suspended"
 
-	// unevaluated is Flux's result when an expression names a missing field. Flux retries.
-	unevaluated = "Unknown"
+	unevaluated = healthchecks.Unevaluated
+
+	group = "bootstrap.ichor.maesh.dev"
 )
 
 func condition(conditionType, status, reason, message string) string {
@@ -163,7 +165,10 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 // Argo CD distinguishes healthy, progressing, degraded and suspended. Flux with the expressions distinguishes waiting and failed. kstatus
 // alone never reports failure.
 func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
-	expressions := fluxExpressions(t)
+	expressions := healthchecks.FluxExpressions(t)
+	for kind, expression := range expressions {
+		check.EqualIn(t, kind, apiVersionOf(kind), expression.APIVersion)
+	}
 
 	for _, states := range []map[string]state{talosConfigs(), others(), settingRollouts(), clusterRollouts()} {
 		for name, each := range states {
@@ -173,9 +178,9 @@ func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
 				computed, err := status.Compute(object)
 				check.NoError(t, err)
 
-				got := verdicts{Argo: argoHealth(t, object), KStatus: computed.Status}
+				got := verdicts{Argo: healthchecks.ArgoHealth(t, object), KStatus: computed.Status}
 				if expression, ok := expressions[each.kind]; ok {
-					got.Flux = expression.status(t, object)
+					got.Flux = expression.Status(t, object)
 				}
 
 				check.Equal(t, each.want, got)
@@ -205,7 +210,7 @@ func TestEveryKindHasAHealthCheck(t *testing.T) {
 		want = append(want, fmt.Sprintf("resource.customizations.health.%s_%s=%s/%s/health.lua", group, crd.Spec.Names.Kind, group, crd.Spec.Names.Kind))
 	}
 
-	data, err := os.ReadFile(filepath.Join(argoDirectory, "kustomization.yaml"))
+	data, err := os.ReadFile(filepath.Join(healthchecks.ArgoDirectory, "kustomization.yaml"))
 	check.NoError(t, err)
 
 	var kustomization struct {

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
 var otherGroups = map[string]string{
@@ -82,7 +84,19 @@ func clusterRollouts() map[string]state {
 		return state{kind: "Cluster", status: "spec: {" + spec + "}\n" + statusOf(holding...), want: want}
 	}
 
-	const two, class = "replicas: 2, upToDateReplicas: 2, readyReplicas: 2", "topology: {version: v1.36.1}"
+	const (
+		two        = "replicas: 2, upToDateReplicas: 2, readyReplicas: 2"
+		class      = "topology: {version: v1.36.1}, controlPlaneRef: {kind: TalosControlPlane}"
+		otherClass = "topology: {version: v1.36.1}, controlPlaneRef: {kind: KubeadmControlPlane}"
+	)
+
+	topology := func(rollout string, want verdicts) state {
+		all := statusOf(condition("Available", "True", "Available", ""), condition("TopologyReconciled", "True", "ReconcileSucceeded", ""), rollout)
+
+		return state{kind: "Cluster", status: "spec: {" + class + "}\n" + all, want: want}
+	}
+	heldElsewhere := cluster(class+", paused: true", stopped, "Available")
+	heldElsewhere.metadata = "annotations: {" + controlplanev1.HeldElsewhereAnnotation + ": why}"
 
 	return map[string]state{
 		"a spare host that is off": {
@@ -107,9 +121,19 @@ func clusterRollouts() map[string]state {
 		"workers with stale counters": workers(2, two+", versions: [{version: v1.35.0}]", rolling),
 
 		"a Cluster without a class": cluster("", fine, "ControlPlaneAvailable"),
-		"a topology at rest":        cluster(class, fine, "Available", "TopologyReconciled"),
+		"a topology at rest":        topology(rolledOut("RolledOut"), fine),
 		"a new topology":            cluster(class, rolling, "TopologyReconciled"),
 		"a topology that upgrades":  cluster(class, rolling, "Available"),
-		"a topology that scales":    cluster(class, rolling, "Available", "TopologyReconciled", "ScalingUp"),
+		"a topology that scales":    cluster(class, rolling, "Available", "TopologyReconciled", "RolledOut", "ScalingUp"),
+
+		"a topology of another provider":       cluster(otherClass, fine, "Available", "TopologyReconciled"),
+		"a topology without Ichor's report":    cluster(class, rolling, "Available", "TopologyReconciled"),
+		"a topology with pending nodes":        topology(rolledOut("RolloutInProgress"), rolling),
+		"a topology with a failed change":      topology(rolledOut("RolloutStopped"), stopped),
+		"an edited topology":                   topology(stale(rolledOut("RolledOut")), rolling),
+		"a corrected topology":                 topology(stale(rolledOut("RolloutStopped")), rolling),
+		"a topology's control plane is paused": topology(rolledOut("Paused"), verdicts{suspended, status.CurrentStatus, "Failed"}),
+		"a paused topology":                    cluster(class+", paused: true", verdicts{suspended, status.CurrentStatus, "Failed"}, "Available"),
+		"a topology held elsewhere":            heldElsewhere,
 	}
 }

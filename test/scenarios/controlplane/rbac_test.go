@@ -75,9 +75,30 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	served.Create(builder.Patch(play.Cluster, "sysctls", builder.Sysctl("vm.max_map_count", "262144")))
 	served.AwaitCondition(&bootstrapv1.TalosConfigPatch{}, "sysctls", controlplanev1.RolledOutCondition, metav1.ConditionTrue)
 
+	newScenario(t).scaleDuringAnUpgrade()
+
 	unfit, err := s.MissingAndUnusedPermissions()
 	s.Expect(err).NotTo(HaveOccurred())
 	s.Expect(unfit).To(BeEmpty())
+}
+
+// scaleDuringAnUpgrade uses the permissions for a Cluster with a class: to report on it, and to unblock its workers while an upgrade waits.
+func (s *scenario) scaleDuringAnUpgrade() {
+	s.t.Helper()
+
+	s.class("InMemory", nil)
+	s.Create(ofClass(ladder[0], "v1.14.0"))
+	s.AwaitCondition(&clusterv1.Cluster{}, play.Cluster, controlplanev1.RolledOutCondition, metav1.ConditionTrue)
+
+	s.change(func(tcp *controlplanev1.TalosControlPlane) {
+		tcp.Spec.NodeOperations.Windows = []controlplanev1.MaintenanceWindow{{Name: "leap-day", Cron: "0 4 29 2 *", DurationMinutes: 1}}
+	})
+
+	s.Expect(s.topology(func(topology *clusterv1.Topology) {
+		topology.Version, topology.Workers.MachineDeployments[0].Replicas = ladder[1], new(int32(2))
+	})).To(Succeed())
+	s.Plans(controlplanev1.OutsideWindowReason)
+	s.Machines(3)
 }
 
 // protectStorage creates a TalosStorage and deletes a worker that it selects. That makes the storage controllers use their RBAC permissions

@@ -89,7 +89,7 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 		s.Expect(after[i].Spec.Version).To(Equal("v1.36.2"))
 	}
 
-	s.Create(builder.These{builder.Sim{}.Template("other")})
+	s.Create(builder.These{builder.Sim{MachineSpec: infrav1.SimMachineSpec{Hypervisor: "other"}}.Template("other")})
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {
 		tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "other"
 		tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = ptr.To[int32](0)

@@ -1043,8 +1043,8 @@ spec:
                             type: object
                           windows:
                             description: |-
-                              windows restrict when an operation may start. Running operations are never interrupted. By default there is no
-                              restriction.
+                              windows restrict when an operation, or the replacement of an outdated control-plane Machine, may start. Running
+                              operations are never interrupted. By default there is no restriction.
                             items:
                               description: MaintenanceWindow is a recurring time in
                                 which operations may begin.

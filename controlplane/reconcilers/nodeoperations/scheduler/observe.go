@@ -30,6 +30,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/unblock"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -60,6 +61,9 @@ type clusterView struct {
 
 	// queue is the queue of waiting work that the last call of admit has built. It may be nil.
 	queue *schedule.Queue
+
+	// unblocked is what has been decided about the workers of an upgrade that waits.
+	unblocked unblock.Decision
 }
 
 func (v *clusterView) admit() (admissions []schedule.Admission) {

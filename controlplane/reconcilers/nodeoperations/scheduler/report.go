@@ -60,8 +60,8 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 		return err
 	}
 
-	plan = plan.WithPath(&s.Path, v.Machines)
-	plan.Warnings = append(plan.Warnings, s.unprotectedData(ctx)...)
+	plan = plan.WithPath(&s.Path, v.Machines, v.unblocked.Waits)
+	plan.Warnings = slices.Concat(plan.Warnings, v.unblocked.Warnings, s.unprotectedData(ctx))
 	plan.Settings = s.SettingsRevision
 
 	if v.heldDeletion.Blocks() {

@@ -187,7 +187,10 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	default:
 		s.keepPass(v)
 
-		return poll, s.rotateAndReport(ctx, v, schedule.NewPlan(admissions).WithHealth(&v.Input))
+		plan := schedule.NewPlan(admissions).WithHealth(&v.Input)
+		v.unblocked, err = s.unblockWorkers(ctx, plan.Nodes)
+
+		return poll, cmp.Or(s.rotateAndReport(ctx, v, plan), err)
 	}
 }
 

@@ -44,7 +44,7 @@ func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, all []*inven
 	case kind == machineconfig.KindMachine || len(r.causes) == 0:
 		return groupRollout{}
 	case kind == inventory.KindTalosControlPlane:
-		r.ofControlPlane(old, subject, contract)
+		c.ofControlPlane(&r, old, subject, contract)
 	case kind == inventory.KindMachineSet || old.Replicas == 0 || subject.Replicas == 0:
 		r.treatment = controlplane.OnDelete
 	case kind == machineconfig.KindMachinePool:
@@ -77,15 +77,20 @@ func isForced(old, subject *inventory.Subject) bool {
 }
 
 // ofControlPlane asks the control plane's planner about a Machine that was created from the earlier spec.
-func (r *groupRollout) ofControlPlane(old, subject *inventory.Subject, contract string) {
+func (c *fileComparison) ofControlPlane(r *groupRollout, old, subject *inventory.Subject, contract string) {
+	template := old.Infrastructure
+	if same, _ := c.sameInfrastructureSpec(old, subject); same {
+		template = subject.Infrastructure
+	}
+
 	stored := controlplane.Stored{
 		Machine: &clusterv1.Machine{
 			ObjectMeta: metav1.ObjectMeta{CreationTimestamp: old.RolloutAfter}, Spec: clusterv1.MachineSpec{Version: old.ControlPlane.Spec.Version},
 		},
 		Config: old.TalosConfig, Contract: contract,
 		InfrastructureAnnotations: map[string]string{
-			clusterv1.TemplateClonedFromNameAnnotation:      old.Infrastructure.Name,
-			clusterv1.TemplateClonedFromGroupKindAnnotation: old.Infrastructure.GroupKind().String(),
+			clusterv1.TemplateClonedFromNameAnnotation:      template.Name,
+			clusterv1.TemplateClonedFromGroupKindAnnotation: template.GroupKind().String(),
 		},
 	}
 

@@ -4,6 +4,7 @@ package inplace
 
 import (
 	"slices"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -68,6 +69,11 @@ func Accepts(tcp *controlplanev1.TalosControlPlane, update Update) bool {
 // OnlyReported reports whether a worker's update waits for the user to activate node operations, or to end PlanOnly or Report.
 func OnlyReported(tcp *controlplanev1.TalosControlPlane, labels map[string]string) bool {
 	return !hasStrategyReplace(tcp, labels) && !nodeops.AppliesConfigs(tcp, machineWith(labels))
+}
+
+// AwaitsWindow reports whether all of a worker's maintenance windows are closed.
+func AwaitsWindow(tcp *controlplanev1.TalosControlPlane, labels map[string]string, now time.Time) bool {
+	return schedule.CheckWindows(nodeops.SettingsFor(tcp, machineWith(labels)).Windows, now).Blocks()
 }
 
 func hasStrategyReplace(tcp *controlplanev1.TalosControlPlane, labels map[string]string) bool {

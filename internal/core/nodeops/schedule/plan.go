@@ -326,7 +326,8 @@ func (r Row) Sentence() string {
 }
 
 // WithPath adds the upgrade path to a plan, with warnings about the releases ahead and about workers that nothing would replace.
-func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan {
+// While the upgrade waits, package unblock has those replaced, or warns itself.
+func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine, upgradeWaits bool) Plan {
 	p.Path = path.Route
 
 	var (
@@ -346,7 +347,7 @@ func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine) Plan 
 	slices.Sort(problems)
 	problems = slices.Compact(problems)
 
-	if warning := path.LostWorkersWarning(lost); warning != "" {
+	if warning := path.LostWorkersWarning(lost); warning != "" && !upgradeWaits {
 		problems = append(problems, warning)
 	}
 

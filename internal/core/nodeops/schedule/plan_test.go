@@ -48,13 +48,14 @@ func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
 	worker := nodeops.Machine{Name: "w", Assessment: nodeops.Assessment{Warnings: []string{"Talos v1.13.8 is bad"}}}
 	warnings := func(machines ...nodeops.Machine) []string {
-		return schedule.Plan{}.WithPath(j.Path(), machines).Warnings
+		return schedule.Plan{}.WithPath(j.Path(), machines, false).Warnings
 	}
 
 	g.Expect(warnings(worker, worker)).To(ConsistOf("Talos v1.13.8 is bad"))
 
 	worker.Assessment.Warnings, worker.Unavailable = nil, true
 	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)), "a lost worker whose replacement would be too new")
+	g.Expect(schedule.Plan{}.WithPath(j.Path(), []nodeops.Machine{worker}, true).Warnings).To(BeEmpty(), "the upgrade waits, so workers are replaced")
 
 	j.Spec.Version = "v1.35.4"
 	g.Expect(warnings(worker)).To(BeEmpty(), "the control plane is to stay at its version")

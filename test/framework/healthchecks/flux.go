@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package gitops_test
+package healthchecks
 
 import (
 	"os"
@@ -15,34 +15,34 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// fluxExpression is one entry of spec.healthCheckExprs.
-type fluxExpression struct{ APIVersion, Kind, Current, Failed, InProgress string }
+// Unevaluated is Flux's result when an expression names a missing field. Flux retries.
+const Unevaluated = "Unknown"
 
-func fluxExpressions(t *testing.T) map[string]fluxExpression {
+// FluxExpression is one entry of spec.healthCheckExprs.
+type FluxExpression struct{ APIVersion, Kind, Current, Failed, InProgress string }
+
+// FluxExpressions returns the shipped expressions by kind.
+func FluxExpressions(t *testing.T) map[string]FluxExpression {
 	t.Helper()
 
 	data, err := os.ReadFile(filepath.Join("..", "..", "..", "docs", "gitops", "flux", "health-check-exprs.yaml"))
 	check.NoError(t, err)
 
-	var file struct{ HealthCheckExprs []fluxExpression }
+	var file struct{ HealthCheckExprs []FluxExpression }
 	check.NoError(t, yaml.UnmarshalStrict(data, &file))
 
-	byKind := map[string]fluxExpression{}
+	byKind := map[string]FluxExpression{}
 
 	for _, expression := range file.HealthCheckExprs {
-		if want := apiVersionOf(expression.Kind); expression.APIVersion != want {
-			t.Errorf("%s: apiVersion is %s, not %s", expression.Kind, expression.APIVersion, want)
-		}
-
 		byKind[expression.Kind] = expression
 	}
 
 	return byKind
 }
 
-// status evaluates the expressions in Flux's order: unobserved generation (in progress), in progress, failed, current. No match means in
+// Status evaluates the expressions in Flux's order: unobserved generation (in progress), in progress, failed, current. No match means in
 // progress. On an error, Flux retries.
-func (e fluxExpression) status(t *testing.T, object *unstructured.Unstructured) string {
+func (e FluxExpression) Status(t *testing.T, object *unstructured.Unstructured) string {
 	t.Helper()
 
 	observed, found, err := unstructured.NestedInt64(object.Object, "status", "observedGeneration")
@@ -59,7 +59,7 @@ func (e fluxExpression) status(t *testing.T, object *unstructured.Unstructured) 
 
 		holds, err := evaluate(t, each.expression, object.Object)
 		if err != nil {
-			return unevaluated
+			return Unevaluated
 		}
 
 		if holds {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package gitops_test
+package healthchecks
 
 import (
 	"path/filepath"
@@ -13,13 +13,12 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-const group = "bootstrap.ichor.maesh.dev"
+// ArgoDirectory holds the shipped checks.
+var ArgoDirectory = filepath.Join("..", "..", "..", "docs", "gitops", "argocd")
 
-var argoDirectory = filepath.Join("..", "..", "..", "docs", "gitops", "argocd")
-
-// argoHealth runs the kind's health check as Argo CD does: with the object in obj, and without the Lua libraries that Argo CD disables by
+// ArgoHealth runs the kind's health check as Argo CD does: with the object in obj, and without the Lua libraries that Argo CD disables by
 // default, such as string.
-func argoHealth(t *testing.T, object *unstructured.Unstructured) string {
+func ArgoHealth(t *testing.T, object *unstructured.Unstructured) string {
 	t.Helper()
 
 	state := lua.NewState(lua.Options{SkipOpenLibs: true})
@@ -35,7 +34,7 @@ func argoHealth(t *testing.T, object *unstructured.Unstructured) string {
 
 	state.SetGlobal("obj", luaValue(state, object.Object))
 
-	check.NoError(t, state.DoFile(filepath.Join(argoDirectory, object.GroupVersionKind().Group, object.GetKind(), "health.lua")))
+	check.NoError(t, state.DoFile(filepath.Join(ArgoDirectory, object.GroupVersionKind().Group, object.GetKind(), "health.lua")))
 
 	result, ok := state.Get(-1).(*lua.LTable)
 	if !ok {
@@ -47,7 +46,7 @@ func argoHealth(t *testing.T, object *unstructured.Unstructured) string {
 	}
 
 	health := result.RawGetString("status").String()
-	if !slices.Contains([]string{healthy, progressing, degraded, suspended}, health) {
+	if !slices.Contains([]string{"Healthy", "Progressing", "Degraded", "Suspended"}, health) {
 		t.Errorf("the status %q is none of Argo CD's", health)
 	}
 

@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package scheduler
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/unblock"
+)
+
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedeployments;machinesets,verbs=list;watch;patch
+
+// unblockWorkers lets Cluster API scale and replace workers while a Kubernetes upgrade waits.
+func (s *pass) unblockWorkers(ctx context.Context, rows []schedule.Row) (unblock.Decision, error) {
+	deployments, sets := &clusterv1.MachineDeploymentList{}, &clusterv1.MachineSetList{}
+
+	for _, list := range []client.ObjectList{deployments, sets} {
+		err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: s.Key.Name}, client.UnsafeDisableDeepCopy)
+		if err != nil {
+			return unblock.Decision{}, err
+		}
+	}
+
+	decision := unblock.Decide(&unblock.Input{
+		Cluster: s.Cluster, ControlPlane: s.TCP, Deployments: deployments.Items, Sets: sets.Items, Nodes: rows, Now: s.Clock.Now(),
+	})
+
+	var errs []error
+
+	for i := range sets.Items {
+		if skip, changes := decision.Skip[sets.Items[i].Name]; changes {
+			errs = append(errs, s.skipPreflightChecks(ctx, &sets.Items[i], skip))
+		}
+	}
+
+	for i := range deployments.Items {
+		if replicas, changes := decision.Replicas[deployments.Items[i].Name]; changes {
+			errs = append(errs, s.scale(ctx, &deployments.Items[i], replicas))
+		}
+	}
+
+	return decision, errors.Join(errs...)
+}
+
+func (s *pass) skipPreflightChecks(ctx context.Context, set *clusterv1.MachineSet, skip bool) error {
+	var checks, record *string
+	if skip {
+		checks, record = new(unblock.SkippedChecks), new("")
+	}
+
+	err := objects.Annotate(ctx, s.Client, set.DeepCopy(), map[string]*string{
+		clusterv1.MachineSetSkipPreflightChecksAnnotation: checks, controlplanev1.SkipsPreflightChecksAnnotation: record,
+	})
+	if client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("annotate MachineSet %s: %w", set.Name, err)
+	}
+
+	return nil
+}
+
+// scale reads the Cluster again first, because the replicas of a stale one could delete Machines that the user wants.
+func (s *pass) scale(ctx context.Context, deployment *clusterv1.MachineDeployment, replicas int32) error {
+	live := &clusterv1.Cluster{}
+	if err := s.APIReader.Get(ctx, s.Key, live); err != nil || live.Generation != s.Cluster.Generation {
+		return client.IgnoreNotFound(err)
+	}
+
+	scaled := deployment.DeepCopy()
+	scaled.Spec.Replicas = &replicas
+
+	if err := s.Client.Patch(ctx, scaled, objects.IfUnchanged(deployment)); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("scale MachineDeployment %s: %w", deployment.Name, err)
+	}
+
+	return nil
+}

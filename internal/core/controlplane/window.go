@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controlplane
+
+import (
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// awaitsWindow reports whether no replacement of an outdated Machine may start. One that has already created its Machine finishes.
+func (p *planner) awaitsWindow() bool {
+	return p.ControlPlane.ClosedWindow != "" && len(p.live) <= p.replicas()
+}
+
+func reportClosedWindow(p *planner) *Decision {
+	outdated := filter(p.live, func(m *Machine) bool { return TreatmentOf(&p.ControlPlane.Spec, m.Differences) == Replace })
+	if len(outdated) == 0 || !p.initialized || !p.awaitsWindow() {
+		return nil
+	}
+
+	return wait(controlplanev1.OutsideWindowReason, "Waiting to replace %s: %s", described(outdated), p.ControlPlane.ClosedWindow)
+}
+
+// versionUntilWindow returns the newest Kubernetes version of the Machines while an upgrade waits for its window, and otherwise "".
+// A Machine that scaling or remediation creates must not begin that upgrade. With OnDelete, the user's deletion is what begins it.
+func (p *planner) versionUntilWindow() string {
+	wanted, err := version.ParseKubernetes(p.ControlPlane.Spec.Version)
+	if err != nil || !p.initialized || p.ControlPlane.ClosedWindow == "" || p.strategy().Type == controlplanev1.OnDeleteRollout {
+		return ""
+	}
+
+	var (
+		newest  version.Kubernetes
+		spelled string
+	)
+
+	for _, m := range p.ours {
+		if has, err := version.ParseKubernetes(m.Version); err == nil && (spelled == "" || has.Compare(newest) > 0) {
+			newest, spelled = has, m.Version
+		}
+	}
+
+	if spelled == "" || newest.Compare(wanted) >= 0 {
+		return ""
+	}
+
+	return spelled
+}

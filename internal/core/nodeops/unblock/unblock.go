@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package unblock
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// SkippedChecks are the preflight checks that compare with the control plane's spec. Decide compares with what it runs instead.
+const SkippedChecks = string(clusterv1.MachineSetPreflightCheckControlPlaneIsStable + "," + clusterv1.MachineSetPreflightCheckControlPlaneVersionSkew +
+	"," + clusterv1.MachineSetPreflightCheckKubernetesVersionSkew)
+
+// maxKubeletSkew is how many minor versions a kubelet may be older than an API server.
+const maxKubeletSkew = 3
+
+// Input is one Cluster. Decide modifies nothing in it.
+type Input struct {
+	Cluster      *clusterv1.Cluster
+	ControlPlane *controlplanev1.TalosControlPlane
+	Deployments  []clusterv1.MachineDeployment
+	Sets         []clusterv1.MachineSet
+
+	// Nodes are the rows of the plan.
+	Nodes []schedule.Row
+
+	Now time.Time
+}
+
+// Decision is what to change, by the objects' names.
+type Decision struct {
+	// Waits is true if an upgrade, if there is one, waits for a maintenance window or for the user.
+	Waits bool
+
+	// Skip is true for the MachineSets that are to skip SkippedChecks from now on, and false for those that are to stop that.
+	Skip map[string]bool
+
+	// Replicas has the topology's replicas for the MachineDeployments that have others.
+	Replicas map[string]int32
+
+	// Warnings name what Cluster API still holds, with the remedy.
+	Warnings []string
+}
+
+// Decide releases what is no part of the upgrade while that waits, and restores Cluster API's checks once it continues.
+func Decide(in *Input) Decision {
+	d := Decision{Waits: in.waits(), Skip: map[string]bool{}, Replicas: map[string]int32{}}
+
+	for i := range in.Sets {
+		set := &in.Sets[i]
+		skips := metav1.HasAnnotation(set.ObjectMeta, controlplanev1.SkipsPreflightChecksAnnotation)
+
+		if setByUser := !skips && set.Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation] != ""; setByUser {
+			continue
+		}
+
+		held := d.Waits && in.failsPreflight(set)
+		released := held && in.mayJoin(set) && !in.receivesRollout(set)
+
+		if released != skips {
+			d.Skip[set.Name] = released
+		}
+
+		if held && !released && ptr.Deref(set.Spec.Replicas, 0) > 0 {
+			d.Warnings = append(d.Warnings, in.heldWarning(set))
+		}
+	}
+
+	if d.Waits && in.Cluster.Spec.Topology.IsDefined() {
+		in.followTopology(&d)
+	}
+
+	slices.Sort(d.Warnings)
+	d.Warnings = slices.Compact(d.Warnings)
+
+	return d
+}
+
+// waits is false for a control plane without Machines, which has no upgrade.
+func (in *Input) waits() bool {
+	closed := schedule.CheckWindows(in.ControlPlane.Spec.NodeOperations.Windows, in.Now).Blocks()
+	poolClosed := slices.ContainsFunc(in.Nodes, func(row schedule.Row) bool { return row.Reason == controlplanev1.OutsideWindowReason })
+	stopped := conditions.GetReason(in.ControlPlane, controlplanev1.RolledOutCondition) == controlplanev1.RolloutStoppedReason
+
+	return in.running() != "" && (closed || poolClosed || stopped)
+}
+
+// running returns the oldest Kubernetes version of the control plane, or "".
+func (in *Input) running() string { return in.ControlPlane.Status.Version }
+
+func (in *Input) controlPlaneUpgrades() bool {
+	return isOlder(in.running(), in.ControlPlane.Spec.Version)
+}
+
+// isOlder compares two Kubernetes versions. It is false if either is missing.
+func isOlder(a, b string) bool {
+	one, oneErr := version.ParseKubernetes(a)
+	other, otherErr := version.ParseKubernetes(b)
+
+	return oneErr == nil && otherErr == nil && one.Compare(other) < 0
+}
+
+// failsPreflight follows SkippedChecks in Cluster API's machineset_preflight.go.
+func (in *Input) failsPreflight(set *clusterv1.MachineSet) bool {
+	topology, wanted := &in.Cluster.Spec.Topology, in.ControlPlane.Spec.Version
+	pending := topology.Version != wanted && in.Cluster.Annotations[clusterv1.ClusterTopologyUpgradeStepAnnotation] != wanted
+
+	return in.controlPlaneUpgrades() || topology.IsDefined() && (pending || set.Spec.Template.Spec.Version != wanted)
+}
+
+// mayJoin reports whether the kubelet of a new Machine would be within the skew policy. A Machine without a version gets that of the
+// control plane's spec.
+func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
+	own := set.Spec.Template.Spec.Version
+	if own == "" {
+		own = in.ControlPlane.Spec.Version
+	}
+
+	kubelet, kubeletErr := version.ParseKubernetes(own)
+	running, runningErr := version.ParseKubernetes(in.running())
+
+	return kubeletErr == nil && runningErr == nil && kubelet.Minor() <= running.Minor() && running.Minor() <= kubelet.Minor()+maxKubeletSkew
+}
+
+// receivesRollout reports whether a set would replace the Machines of an earlier one. That is planned work, which stays held.
+// Going back to an older version is not: it is the remedy for workers that are ahead, and needs the missing Machines to make progress.
+func (in *Input) receivesRollout(set *clusterv1.MachineSet) bool {
+	deployment := set.Labels[clusterv1.MachineDeploymentNameLabel]
+
+	return deployment != "" && slices.ContainsFunc(in.Sets, func(other clusterv1.MachineSet) bool {
+		sibling := other.Labels[clusterv1.MachineDeploymentNameLabel] == deployment
+		hasMachines := ptr.Deref(other.Status.Replicas, 0) > 0
+
+		return sibling && hasMachines && revisionOf(&other) < revisionOf(set) && !isOlder(set.Spec.Template.Spec.Version, other.Spec.Template.Spec.Version)
+	})
+}
+
+func revisionOf(set *clusterv1.MachineSet) int {
+	revision, _ := strconv.Atoi(set.Annotations[clusterv1.RevisionAnnotation])
+
+	return revision
+}
+
+func (in *Input) heldWarning(set *clusterv1.MachineSet) string {
+	owner := "MachineSet " + set.Name
+	if deployment := set.Labels[clusterv1.MachineDeploymentNameLabel]; deployment != "" {
+		owner = "MachineDeployment " + deployment
+	}
+
+	remedy := "revert the last change of its template"
+
+	switch {
+	case in.Cluster.Spec.Topology.IsDefined():
+		remedy = "let the upgrade continue"
+	case !in.mayJoin(set):
+		remedy = "set its version to " + in.running()
+	}
+
+	return fmt.Sprintf("Cluster API adds and remediates no Machine of %s until Kubernetes is upgraded. If you need one sooner, %s", owner, remedy)
+}
+
+// followTopology scales the MachineDeployments that the topology controller leaves as they are.
+func (in *Input) followTopology(d *Decision) {
+	topology := &in.Cluster.Spec.Topology
+
+	for i := range topology.Workers.MachineDeployments {
+		wanted := &topology.Workers.MachineDeployments[i]
+
+		switch deployment := in.deploymentOf(wanted.Name); {
+		case deployment == nil && in.controlPlaneUpgrades():
+			d.Warnings = append(d.Warnings, fmt.Sprintf("Cluster API does not create the topology's MachineDeployment %s until the control plane is upgraded. "+
+				"If you need workers sooner, raise the replicas of an existing one", wanted.Name))
+		case deployment != nil && wanted.Replicas != nil && awaitsVersion(deployment, topology) && !ptr.Equal(deployment.Spec.Replicas, wanted.Replicas):
+			d.Replicas[deployment.Name] = *wanted.Replicas
+		}
+	}
+}
+
+func (in *Input) deploymentOf(topologyName string) *clusterv1.MachineDeployment {
+	for i := range in.Deployments {
+		if in.Deployments[i].Labels[clusterv1.ClusterTopologyMachineDeploymentNameLabel] == topologyName {
+			return &in.Deployments[i]
+		}
+	}
+
+	return nil
+}
+
+func awaitsVersion(deployment *clusterv1.MachineDeployment, topology *clusterv1.Topology) bool {
+	return deployment.DeletionTimestamp.IsZero() && deployment.Spec.Template.Spec.Version != topology.Version
+}

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package unblock_test
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/unblock"
+)
+
+const running, nextPatch, nextMinor = "v1.35.4", "v1.35.5", "v1.36.1"
+
+func machineSet(name, revision, version string, replicas int32) clusterv1.MachineSet {
+	set := clusterv1.MachineSet{ObjectMeta: metav1.ObjectMeta{
+		Name: name, Labels: map[string]string{clusterv1.MachineDeploymentNameLabel: "md"}, Annotations: map[string]string{clusterv1.RevisionAnnotation: revision},
+	}}
+	set.Spec.Replicas, set.Status.Replicas, set.Spec.Template.Spec.Version = &replicas, &replicas, version
+
+	return set
+}
+
+// waitingUpgrade has no class, a control plane whose upgrade waits for its window, and a MachineDeployment that is unchanged.
+func waitingUpgrade() *unblock.Input {
+	tcp := &controlplanev1.TalosControlPlane{}
+	tcp.Spec.Version, tcp.Status.Version = nextMinor, running
+	tcp.Spec.NodeOperations.Windows = []controlplanev1.MaintenanceWindow{{Name: "saturday", Cron: "0 4 * * 6", DurationMinutes: 60}}
+
+	deployment := clusterv1.MachineDeployment{ObjectMeta: metav1.ObjectMeta{
+		Name: "md", Labels: map[string]string{clusterv1.ClusterTopologyMachineDeploymentNameLabel: "workers"},
+	}}
+	deployment.Spec.Replicas, deployment.Spec.Template.Spec.Version = new(int32(2)), running
+
+	return &unblock.Input{
+		Cluster: &clusterv1.Cluster{}, ControlPlane: tcp, Now: time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC),
+		Deployments: []clusterv1.MachineDeployment{deployment}, Sets: []clusterv1.MachineSet{machineSet("old", "9", running, 2)},
+	}
+}
+
+type edit func(*unblock.Input)
+
+func noWindows(in *unblock.Input)  { in.ControlPlane.Spec.NodeOperations.Windows = nil }
+func upgraded(in *unblock.Input)   { in.ControlPlane.Status.Version = in.ControlPlane.Spec.Version }
+func noMachines(in *unblock.Input) { in.ControlPlane.Status.Version = "" }
+func allMoved(in *unblock.Input)   { in.Sets[0].Status.Replicas = new(int32(0)) }
+func noVersion(in *unblock.Input)  { in.Sets[0].Spec.Template.Spec.Version = "" }
+func userSkips(in *unblock.Input) {
+	in.Sets[0].Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation] = "All"
+}
+
+func ichorSkips(in *unblock.Input) {
+	in.Sets[0].Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation] = unblock.SkippedChecks
+	in.Sets[0].Annotations[controlplanev1.SkipsPreflightChecksAnnotation] = ""
+}
+
+func stopped(in *unblock.Input) {
+	in.ControlPlane.Status.Conditions = []metav1.Condition{{Type: controlplanev1.RolledOutCondition, Reason: controlplanev1.RolloutStoppedReason}}
+}
+
+func poolWaits(in *unblock.Input) {
+	in.Nodes = []schedule.Row{{Blocker: nodeops.Blocker{Reason: controlplanev1.OutsideWindowReason}}}
+}
+
+func reverted(in *unblock.Input) { in.Sets[0].Annotations[clusterv1.RevisionAnnotation] = "11" }
+
+func newSetIsEmpty(in *unblock.Input) { in.Sets[1].Status.Replicas = nil }
+
+func rollsOut(version string) edit {
+	return func(in *unblock.Input) { in.Sets = append(in.Sets, machineSet("new", "10", version, 1)) }
+}
+
+func topology(name string, replicas *int32) edit {
+	return func(in *unblock.Input) {
+		in.Cluster.Spec.Topology = clusterv1.Topology{ClassRef: clusterv1.ClusterClassRef{Name: "class"}, Version: nextMinor}
+		in.Cluster.Spec.Topology.Workers.MachineDeployments = []clusterv1.MachineDeploymentTopology{{Name: name, Replicas: replicas}}
+	}
+}
+
+func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
+	t.Parallel()
+
+	old, scaled := map[string]bool{"old": true}, topology("workers", new(int32(5)))
+
+	for name, test := range map[string]struct {
+		edits    []edit
+		skip     map[string]bool
+		replicas int32
+		warning  string
+	}{
+		"the window is closed":           {skip: old},
+		"the rollout waits for the user": {edits: []edit{noWindows, stopped}, skip: old},
+		"already released":               {edits: []edit{ichorSkips}},
+		"the upgrade runs":               {edits: []edit{noWindows}},
+		"the upgrade continues":          {edits: []edit{ichorSkips, noWindows}, skip: map[string]bool{"old": false}},
+		"no upgrade":                     {edits: []edit{upgraded}},
+		"no control plane":               {edits: []edit{noMachines}},
+		"the user's annotation stays":    {edits: []edit{userSkips, noWindows}},
+		"workers follow the spec":        {edits: []edit{noVersion}, warning: "set its version to " + running},
+
+		"a new template is planned work":     {edits: []edit{rollsOut(running)}, skip: old, warning: "revert the last change of its template"},
+		"a new minor version is too new":     {edits: []edit{rollsOut(nextMinor), allMoved}, skip: old, warning: "set its version to " + running},
+		"its version is set back":            {edits: []edit{rollsOut(nextPatch), reverted}, skip: map[string]bool{"old": true, "new": true}},
+		"its template is reverted":           {edits: []edit{rollsOut(running), newSetIsEmpty, reverted}, skip: map[string]bool{"old": true, "new": true}},
+		"a patch release replaces no others": {edits: []edit{rollsOut(nextPatch), allMoved}, skip: map[string]bool{"old": true, "new": true}},
+
+		"a topology scales":                  {edits: []edit{scaled}, skip: old, replicas: 5},
+		"it scales while another pool waits": {edits: []edit{scaled, upgraded, noWindows, poolWaits}, skip: old, replicas: 5},
+		"it is left alone while it upgrades": {edits: []edit{scaled, noWindows}},
+		"the autoscaler has the replicas":    {edits: []edit{topology("workers", nil)}, skip: old},
+		"a topology's new MachineDeployment": {edits: []edit{topology("gpu", nil)}, skip: old, warning: "raise the replicas of an existing one"},
+	} {
+		g, in := NewWithT(t), waitingUpgrade()
+		for _, change := range test.edits {
+			change(in)
+		}
+
+		d := unblock.Decide(in)
+		g.Expect(maps.Equal(d.Skip, test.skip)).To(BeTrue(), "%s: %v", name, d.Skip)
+		g.Expect(d.Replicas["md"]).To(Equal(test.replicas), name)
+
+		if test.warning == "" {
+			g.Expect(d.Warnings).To(BeEmpty(), name)
+		} else {
+			g.Expect(d.Warnings).To(ConsistOf(HaveSuffix(test.warning)), name)
+		}
+	}
+}
