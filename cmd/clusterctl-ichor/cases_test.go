@@ -34,6 +34,7 @@ func TestRealWorldInputsYieldTheExpectedOutputAndExitCode(t *testing.T) {
 		{file: "json-documents-with-dashes", command: "validate --strict", code: 1, want: `:9: document 4.*parms`},
 		{file: "longhorn-default-path", command: worker, want: "/var/lib/longhorn", unwanted: "warning"},
 		{file: "worker-taint-before-1.14", command: "validate", code: 1, want: `spec.taints.*registerWithTaints.*rule: worker-taint`},
+		{file: "tainted-pool", command: "render --machine storage", want: `registerWithTaints:\s+- effect: NoSchedule\s+key: example.com/storage`},
 		{file: "unfilled-variables", command: worker, want: `warning.*serial.*BOOT_DISK_SERIAL.*\nwarning.*hugepages.*HUGEPAGES`},
 		{file: "empty-install-image", command: "validate", want: `warning.*/machine/install/image`},
 		{file: "key-in-extension-file", command: worker, want: `warning.*/configFiles/0/content.*possible-secret`},

@@ -120,7 +120,7 @@ type Machine struct {
 	// InfrastructureName is the name of the infrastructure machine object.
 	InfrastructureName string
 
-	// Taints is spec.taints. A worker registers its Node with the OnInitialization taints.
+	// Taints is spec.taints. A worker registers its Node with them.
 	Taints []clusterv1.MachineTaint
 
 	// ControlPlane reports whether the machine carries the control-plane label.

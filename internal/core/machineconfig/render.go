@@ -230,6 +230,7 @@ func prepare(in *Input) (*render, error) {
 
 	err = r.addPatches(r.patches)
 	r.addEndpointSANs()
+	r.addPermanentTaints()
 
 	return r, err
 }

@@ -155,6 +155,7 @@ var settings = map[string]setting{
 		want: fixed([]any{
 			map[string]any{"key": "gpu", "value": "a100", "effect": "NoExecute"},
 			map[string]any{"key": "gpu", "effect": "NoSchedule"},
+			map[string]any{"key": "always", "effect": "NoSchedule"},
 		}),
 		effective: onWorkers,
 	},

@@ -114,7 +114,7 @@ func (s *Server) flagsOf(p provider) []string {
 
 	return map[provider][]string{
 		core: {
-			"--feature-gates=RuntimeSDK=true,InPlaceUpdates=true",
+			"--feature-gates=RuntimeSDK=true,InPlaceUpdates=true,MachineTaintPropagation=true",
 			"--runtime-extension-client-cert-file=" + certificate, "--runtime-extension-client-key-file=" + key,
 		},
 		bootstrap:      loopback,
