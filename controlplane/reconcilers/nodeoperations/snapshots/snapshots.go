@@ -21,7 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 const (
@@ -135,6 +137,7 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 func (s *Taker) take(ctx context.Context, upgrade string) error {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	info := snapshot.InfoOf(s.Connection.Bundle, controlplane.BootstrapMarkOf(s.TCP.Annotations).Record.Machine, s.TCP, s.Clock.Now())
+	info.Talos = cmp.Or(info.Talos, s.reportedTalos(ctx))
 	next := record.With(info.Name(), info.Taken, upgrade)
 
 	saved, err := s.save(ctx, info, next.Pinned)
@@ -154,6 +157,22 @@ func (s *Taker) take(ctx context.Context, upgrade string) error {
 	}
 
 	return s.AnnotateTCP(ctx, controlplanev1.EtcdSnapshotAnnotation, string(encoded))
+}
+
+// reportedTalos returns the oldest version in the Machines' statuses, or "". The TalosControlPlane has none right after the manager starts,
+// which is when up takes its snapshot.
+func (s *Taker) reportedTalos(ctx context.Context) string {
+	machines, _ := s.Machines(ctx) // A snapshot without the version is better than none.
+
+	var oldest version.Talos
+
+	for i := range machines {
+		if talos := upgradepath.ReportedVersions(&machines[i]).Talos; !talos.IsZero() && (oldest.IsZero() || talos.Compare(oldest) < 0) {
+			oldest = talos
+		}
+	}
+
+	return oldest.String()
 }
 
 func (s *Taker) save(ctx context.Context, info snapshot.Info, pinned []string) (bool, error) {

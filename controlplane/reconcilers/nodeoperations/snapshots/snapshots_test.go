@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -22,4 +23,16 @@ func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
 	f.TCP.Annotations[controlplanev1.EtcdSnapshotAnnotation] = string(nodeopstest.Must(json.Marshal(record)))
 
 	g.Expect(New(f.Scope, nil, "").Check(t.Context(), &nodeops.Machine{Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}})).To(BeZero(), "nothing blocks the upgrade")
+}
+
+func TestTheMachinesSupplyTheTalosVersionOfASnapshot(t *testing.T) {
+	g, f := NewWithT(t), scopetest.New()
+
+	for name, image := range map[string]string{"a": "Talos (v1.14.1)", "b": "Talos (v1.13.9)", "c": ""} {
+		machine := scopetest.NewMachine(name)
+		machine.Status.NodeInfo = &corev1.NodeSystemInfo{OSImage: image}
+		g.Expect(f.Client.Create(t.Context(), machine)).To(Succeed())
+	}
+
+	g.Expect(New(f.Scope, nil, "").reportedTalos(t.Context())).To(Equal("v1.13.9"))
 }
