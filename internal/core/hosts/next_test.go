@@ -223,7 +223,7 @@ func TestProvisionedHostIsResetOnlyAfterItsDrainAndIfItsPolicyAllows(t *testing.
 		"a container's Cluster is too": {given{deletedAndDrained, clusterDeleted, inContainer}, retainedBecause("delete the container")},
 		"Cluster is deleted, Reset":    {given{deletedAndDrained, clusterDeleted, releasePolicy(infrastructurev1.ReleaseReset)}, resets},
 		"Retain":                       {given{deletedAndDrained, releasePolicy(infrastructurev1.ReleaseRetain)}, retainedBecause("policy is Retain")},
-		"container":                    {given{deletedAndDrained, inContainer}, step{enters: infrastructurev1.HostRetained, call: hosts.ShutDown, reason: infrastructurev1.RetainedReason, message: "container"}},
+		"container":                    {given{deletedAndDrained, inContainer}, step{enters: infrastructurev1.HostReleasing, call: hosts.ShutDown, reason: infrastructurev1.ReleasingReason, message: "shut down"}},
 		"Machine was removed by force": {given{func(s *hosts.Snapshot) { s.Claimant = hosts.Claimant{HostMachine: hosts.Deleting} }}, retainedBecause("was removed")},
 		"moved ahead of its Machine":   {given{machineGone}, step{reason: infrastructurev1.RetainedReason, message: "hm does not exist"}},
 		"abandoned, then reset":        {given{machineGone, inMaintenanceMode}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},
@@ -232,6 +232,9 @@ func TestProvisionedHostIsResetOnlyAfterItsDrainAndIfItsPolicyAllows(t *testing.
 
 // Unless a case says otherwise, the Machine is deleted and drained, and its node still runs because no reset has reached it.
 func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
+	containerWasShutDown := func(s *hosts.Snapshot) { s.Record.Container, s.Record.LastCall = true, s.Record.Released }
+	aMinuteLater := func(s *hosts.Snapshot) { s.Now = s.Now.Add(time.Minute) }
+
 	checkNextStep(t, infrastructurev1.HostReleasing, stepCases{
 		"call was lost":          {given{}, step{call: hosts.Reset, reason: infrastructurev1.ReleasingReason}},
 		"call was just made":     {given{calledASecondAgo}, step{reason: infrastructurev1.ReleasingReason}},
@@ -247,6 +250,8 @@ func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
 		"does not respond":       {given{unreachable}, step{reason: infrastructurev1.ReleasingReason, message: "retained unless it returns by 00:05:00 UTC"}},
 		"dead, with a spare":     {given{unreachable, withSpareAMinuteLater}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
 		"resets, with a spare":   {given{unreachable, withSpareAMinuteLater, calledASecondAgo}, step{reason: infrastructurev1.ReleasingReason}},
+		"container stops":        {given{unreachable, containerWasShutDown}, step{reason: infrastructurev1.ReleasingReason, message: "shut down"}},
+		"container has stopped":  {given{unreachable, containerWasShutDown, aMinuteLater}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason, message: "delete the container"}},
 		"came back too late":     {given{releaseTimedOut}, step{enters: infrastructurev1.HostRetained, reason: infrastructurev1.RetainedReason}},
 		"wiped, old Node exists": {given{inMaintenanceMode}, step{reason: infrastructurev1.ReleasingReason, message: "when Machine m is gone"}},
 		"wiped, Machine is gone": {given{inMaintenanceMode, machineGone}, step{enters: infrastructurev1.HostAvailable, reason: infrastructurev1.AvailableReason}},

@@ -40,6 +40,10 @@ func (s Snapshot) releasing() Decision {
 		return s.retain(why)
 	}
 
+	if s.Record.Container && s.calledSinceRelease() {
+		return s.retainOnceStopped()
+	}
+
 	if s.unconfigured() {
 		return s.finishReset()
 	}
@@ -77,14 +81,29 @@ func (s Snapshot) releasing() Decision {
 
 // UnreachableSinceRelease reports whether a releasing host has been unreachable for the time of a call, without a reset that would explain it.
 func (s Snapshot) UnreachableSinceRelease() bool {
-	resetWasSent := !s.Record.LastCall.Before(s.Record.Released)
 	waited := s.Now.Sub(s.Record.Released) >= s.Timing.Retry
 
-	return s.Record.Phase == infrastructurev1.HostReleasing && s.Node.Mode == Unreachable && waited && !resetWasSent && s.Record.Problem == ""
+	return s.Record.Phase == infrastructurev1.HostReleasing && s.Node.Mode == Unreachable && waited && !s.calledSinceRelease() && s.Record.Problem == ""
 }
+
+func (s Snapshot) calledSinceRelease() bool { return !s.Record.LastCall.Before(s.Record.Released) }
 
 func (s Snapshot) releaseTimedOut() bool {
 	return s.Now.Sub(s.Record.Released) >= s.Timing.ReleaseTimeout
+}
+
+// retainOnceStopped holds the Machine while its container stops. The API server outlives the Talos API, and without a Machine it would
+// look like that of another control plane.
+func (s Snapshot) retainOnceStopped() Decision {
+	if !s.settled() {
+		return s.stay(s.stopping())
+	}
+
+	return s.retain("Talos cannot wipe a container, and only shuts it down")
+}
+
+func (s Snapshot) stopping() Status {
+	return s.status(infrastructurev1.ReleasingReason, "is being shut down")
 }
 
 // reset takes the config from a host that responds as its Machine's node.
@@ -94,10 +113,9 @@ func (s Snapshot) reset(status Status) Decision {
 
 	// Left running, a container could keep the virtual IP, or serve an etcd that a restore has replaced.
 	if s.Node.InContainer() {
-		decision := s.retain("Talos cannot wipe a container, and only shuts it down")
-		decision.Call = ShutDown
+		s.Record.Container = true
 
-		return decision
+		return s.call(ShutDown, s.stopping())
 	}
 
 	// Without an installation, the config is only in memory, and there is nothing that Talos could wipe.
