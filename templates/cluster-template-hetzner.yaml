@@ -1,4 +1,4 @@
-# A cluster on Hetzner Cloud (API v1beta1) with public addresses and a load balancer. Use a snapshot of Talos' hcloud image.
+# A cluster on Hetzner Cloud (API v1beta1) with public addresses, a private network and a load balancer. Use a snapshot of Talos' hcloud image.
 # clusterctl generate cluster NAME --from cluster-template-hetzner.yaml
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
@@ -32,7 +32,19 @@ spec:
   controlPlaneLoadBalancer:
     region: ${HCLOUD_REGION:=fsn1}
   hcloudNetwork:
-    enabled: false
+    enabled: true
+    # The cloud controller manager adds a route for each node's pods, so the network includes their subnet.
+    cidrBlock: 10.0.0.0/8
+    subnetCidrBlock: ${NODE_CIDR:=10.0.0.0/24}
+    # The last line selects the region's zone.
+    <<:
+    - networkZone: &fsn1 eu-central
+    - networkZone: &hel1 eu-central
+    - networkZone: &nbg1 eu-central
+    - networkZone: &ash us-east
+    - networkZone: &hil us-west
+    - networkZone: &sin ap-southeast
+    networkZone: *${HCLOUD_REGION:=fsn1}
   sshKeys: {}
   # Create this Secret. The provider copies the token to the workload cluster, for the cloud controller manager.
   hetznerSecretRef:
@@ -71,6 +83,9 @@ spec:
     installer:
       platform: hcloud
     cloudProvider: External
+  # The management cluster is not in the private network.
+  talosAPI:
+    addressTypes: [ExternalIP]
 ---
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
@@ -95,6 +110,64 @@ spec:
 apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata:
+  name: ${CLUSTER_NAME}-network
+spec:
+  layer: Cluster
+  clusterName: ${CLUSTER_NAME}
+  # Talos 1.12 and 1.13 lack the Kube* kinds. Their anchors replace the first one, and the last line selects the list for TALOS_VERSION.
+  <<:
+  - documents: &talos${TALOS_VERSION:3:2}
+    - kind: KubeNodeConfig
+      kubeNodeConfig:
+        nodeIP: &nodeIP
+          validSubnets: ["${NODE_CIDR:=10.0.0.0/24}"]
+    # Only the two APIs and the node ports are public.
+    - &block
+      kind: NetworkDefaultActionConfig
+      networkDefaultActionConfig:
+        ingress: block
+    - &publicTCP
+      kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: public-tcp
+        portSelector: {protocol: tcp, ports: [6443, 30000-32767, 50000]}
+        ingress: &public [{subnet: 0.0.0.0/0}, {subnet: "::/0"}]
+    - &publicUDP
+      kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: public-udp
+        portSelector: {protocol: udp, ports: [30000-32767]}
+        ingress: *public
+    - &clusterTCP
+      kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: cluster-tcp
+        portSelector: {protocol: tcp, ports: [1-65535]}
+        ingress: &cluster [{subnet: "${NODE_CIDR:=10.0.0.0/24}"}, {subnet: "${POD_CIDR:=10.244.0.0/16}"}]
+    - &clusterUDP
+      kind: NetworkRuleConfig
+      networkRuleConfig:
+        name: cluster-udp
+        portSelector: {protocol: udp, ports: [1-65535]}
+        ingress: *cluster
+  - documents: &talos12
+    - &kubelet
+      kind: Config
+      config:
+        machine:
+          kubelet:
+            nodeIP: *nodeIP
+    - *block
+    - *publicTCP
+    - *publicUDP
+    - *clusterTCP
+    - *clusterUDP
+  - documents: &talos13 [*kubelet, *block, *publicTCP, *publicUDP, *clusterTCP, *clusterUDP]
+  documents: *talos${TALOS_VERSION:3:2}
+---
+apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+kind: TalosConfigPatch
+metadata:
   name: ${CLUSTER_NAME}-control-plane
 spec:
   layer: Role
@@ -106,13 +179,27 @@ spec:
     - kind: KubeExternalManifestConfig
       kubeExternalManifestConfig:
         name: ccm
-        url: &ccm ${HCLOUD_CCM_URL:=https://raw.githubusercontent.com/hetznercloud/hcloud-cloud-controller-manager/v1.35.0/deploy/ccm.yaml}
+        url: &ccm ${HCLOUD_CCM_URL:=https://raw.githubusercontent.com/hetznercloud/hcloud-cloud-controller-manager/v1.35.0/deploy/ccm-networks.yaml}
+    # etcd and Flannel use the private network.
+    - kind: Config
+      config:
+        cluster:
+          etcd: &etcd
+            advertisedSubnets: ["${NODE_CIDR:=10.0.0.0/24}"]
+    - kind: KubeFlannelCNIConfig
+      kubeFlannelCNIConfig: &flannel
+        extraArgs: [--iface=eth1]
   - documents: &talos12
     - &legacy
       kind: Config
       config:
         cluster:
           extraManifests: [*ccm]
+          etcd: *etcd
+          network:
+            cni:
+              name: flannel
+              flannel: *flannel
   - documents: &talos13 [*legacy]
   documents: *talos${TALOS_VERSION:3:2}
 ---
@@ -135,6 +222,7 @@ spec:
       source: InfrastructureMachineName
     patchRefs:
     - name: ${CLUSTER_NAME}-nodes
+    - name: ${CLUSTER_NAME}-network
     - name: ${CLUSTER_NAME}-control-plane
   rollout:
     strategy:
@@ -172,6 +260,7 @@ spec:
         source: InfrastructureMachineName
       patchRefs:
       - name: ${CLUSTER_NAME}-nodes
+      - name: ${CLUSTER_NAME}-network
 ---
 # Replaces a failed VM. More than two failures at once suggest a common cause, which new VMs would not fix.
 apiVersion: cluster.x-k8s.io/v1beta2

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 	"github.com/siderolabs/crypto/x509"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/validation"
+	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
 	"sigs.k8s.io/cluster-api/cmd/clusterctl/client/yamlprocessor"
 	utilyaml "sigs.k8s.io/cluster-api/util/yaml"
@@ -83,6 +85,36 @@ func TestCloudTemplatesKeepPodsFromTheUserData(t *testing.T) {
 				if minor != "v1.12" {
 					g.Expect(machine.Config).To(MatchRegexp(`src: 10.244.0.0/16\s+dst: 169.254.169.254/32\s+(table: .*\s+)?action: prohibit`), "%s on %s", flavor, minor)
 				}
+			}
+		}
+	}
+}
+
+func TestHetznerNodesAdmitOnlyTheirPrivateNetworkExceptOnPublicPorts(t *testing.T) {
+	for _, first := range version.Minors() {
+		g, minor := NewWithT(t), first.MinorName()
+
+		for _, machine := range render(t, generate(t, read(t, folder+"cluster-template-hetzner.yaml"), minor+".1")) {
+			config, err := configloader.NewFromBytes([]byte(machine.Config))
+			g.Expect(err).NotTo(HaveOccurred())
+
+			var open []string
+			for _, rule := range config.NetworkRules().Rules() {
+				open = append(open, fmt.Sprint(rule.Protocol(), rule.PortRanges(), rule.Subnets()))
+			}
+
+			g.Expect(config.NetworkRules().DefaultAction()).To(Equal(nethelpers.DefaultActionBlock), minor)
+			g.Expect(open).To(ConsistOf(
+				"tcp [[6443 6443] [30000 32767] [50000 50000]] [0.0.0.0/0 ::/0]", "udp [[30000 32767]] [0.0.0.0/0 ::/0]",
+				"tcp [[1 65535]] [10.0.0.0/24 10.244.0.0/16]", "udp [[1 65535]] [10.0.0.0/24 10.244.0.0/16]",
+			), minor)
+			g.Expect(config.K8sNodeConfig().NodeIP().ValidSubnets()).To(ConsistOf("10.0.0.0/24"), minor)
+			g.Expect(config.RunDefaultDHCPOperators()).To(BeTrue(), "the private link's address on %s", minor)
+
+			if config.Machine().Type().IsControlPlane() {
+				g.Expect(config.Cluster().Etcd().AdvertisedSubnets()).To(ConsistOf("10.0.0.0/24"), minor)
+				g.Expect(config.K8sFlannelCNIConfig().ExtraArgs()).To(ConsistOf("--iface=eth1"), minor)
+				g.Expect(machine.Config).To(ContainSubstring("/ccm-networks.yaml"), minor)
 			}
 		}
 	}

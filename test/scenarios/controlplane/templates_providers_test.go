@@ -61,7 +61,10 @@ var providerTemplates = []providerTemplate{
 	},
 	{
 		name: "hetzner", platform: "hcloud", onlyRendered: true, cloudController: "/hcloud-cloud-controller-manager/",
-		inObjects: []string{`"controlPlaneEndpoint":{"host":"","port":6443}`, `"source":"InfrastructureMachineName"`},
+		inObjects: []string{
+			`"controlPlaneEndpoint":{"host":"","port":6443}`, `"source":"InfrastructureMachineName"`,
+			`"enabled":true,"networkZone":"eu-central","subnetCidrBlock":"10.0.0.0/24"`, `"addressTypes":["ExternalIP"]`,
+		},
 	},
 	{
 		name: "kubevirt", platform: "openstack", onlyRendered: true,
