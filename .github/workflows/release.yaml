@@ -22,8 +22,8 @@ jobs:
       matrix:
         platform: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64]
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version: "1.26" # its latest patch release, as for govulncheck
           check-latest: true
@@ -31,13 +31,13 @@ jobs:
       - run: make cli-archives VERSION="$VERSION" CLI_PLATFORMS="$PLATFORM" RELEASE_DIR=dist
         env:
           PLATFORM: ${{ matrix.platform }}
-      - uses: anchore/sbom-action@v0
+      - uses: anchore/sbom-action@e22c389904149dbc22b58101806040fa8d37a610 # v0.24.0
         with:
           path: bin/archives
           output-file: dist/clusterctl-ichor_${{ env.VERSION }}_${{ matrix.platform }}.spdx.json
           upload-artifact: false
           upload-release-assets: false
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: ${{ matrix.platform }}
           path: |
@@ -49,20 +49,20 @@ jobs:
   managers-sbom:
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version: "1.26"
           check-latest: true
           cache: false
       - run: make images VERSION="$VERSION" REGISTRY="ghcr.io/${GITHUB_REPOSITORY,,}"
-      - uses: anchore/sbom-action@v0
+      - uses: anchore/sbom-action@e22c389904149dbc22b58101806040fa8d37a610 # v0.24.0
         with:
           path: bin/images
           output-file: ichor-managers_${{ env.VERSION }}.spdx.json
           upload-artifact: false
           upload-release-assets: false
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: managers-sbom
           path: "*.spdx.json"
@@ -79,13 +79,13 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-go@v6
+      - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
+      - uses: actions/setup-go@924ae3a1cded613372ab5595356fb5720e22ba16 # v6.5.0
         with:
           go-version: "1.26" # its latest patch release, as for govulncheck
           check-latest: true
           cache: false
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
         with:
           path: dist
           merge-multiple: true
@@ -104,7 +104,7 @@ jobs:
             digest=$(jq -er .digest <<<"$manifest")
             echo "${digest#sha256:}  $image" >>"$RUNNER_TEMP/subjects"
           done
-      - uses: actions/attest-build-provenance@v3
+      - uses: actions/attest-build-provenance@96278af6caaf10aea03fd8d33a09a777ca52d62f # v3.2.0
         with:
           subject-checksums: ${{ runner.temp }}/subjects
       - name: Create the release

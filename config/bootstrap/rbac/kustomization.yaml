@@ -8,3 +8,4 @@ resources:
 - leader_election_role_binding.yaml
 - aggregated_role.yaml
 - move_label_role.yaml
+- user_roles.yaml

@@ -10,3 +10,4 @@ resources:
 - infrastructure_role.yaml
 - infrastructure_role_binding.yaml
 - known_infrastructure_role.yaml
+- user_roles.yaml

@@ -7,3 +7,4 @@ resources:
 - leader_election_role.yaml
 - leader_election_role_binding.yaml
 - aggregated_role.yaml
+- user_roles.yaml

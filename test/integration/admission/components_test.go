@@ -3,6 +3,7 @@
 package admission_test
 
 import (
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"slices"
 	"strings"
 	"testing"
@@ -223,4 +224,25 @@ func TestBuiltInRoleCoversProvidersWithoutATemplate(t *testing.T) {
 				HaveField("Resources", ContainElement(prefix+suffix)), HaveField("Verbs", strings.Fields(verbs)))))
 		}
 	}
+}
+
+// An editor is root on the nodes, so nobody gets these roles without a binding of their own.
+func TestViewerAndEditorRolesCoverEveryKindAndAreNotAggregated(t *testing.T) {
+	forEach(t, func(t *testing.T, p *provider) {
+		g := NewWithT(t)
+
+		var kinds []string
+		for _, crd := range p.all("CustomResourceDefinition") {
+			plural, _, _ := strings.Cut(crd.GetName(), ".")
+			kinds = append(kinds, plural)
+		}
+
+		for suffix, verbs := range map[string]string{"-viewer": "get list watch", "-editor": "create delete get list patch update watch"} {
+			var roles []*unstructured.Unstructured
+
+			g.Expect(p.all("ClusterRole")).To(ContainElement(HaveField("GetName()", HaveSuffix(suffix)), &roles))
+			g.Expect(roles[0].GetLabels()).NotTo(HaveKey(ContainSubstring("aggregate-to")))
+			g.Expect(convert[rbacv1.ClusterRole](t, roles[0]).Rules).To(ConsistOf(And(HaveField("Resources", ConsistOf(kinds)), HaveField("Verbs", strings.Fields(verbs)))))
+		}
+	})
 }
