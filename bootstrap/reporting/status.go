@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // conflictDelay is the requeue delay after a write conflict.
@@ -25,7 +26,7 @@ const conflictDelay = time.Second
 
 // Condition returns a condition for conditions.Set, which fills in generation and time.
 func Condition(conditionType string, status metav1.ConditionStatus, reason, message string) metav1.Condition {
-	return metav1.Condition{Type: conditionType, Status: status, Reason: reason, Message: message}
+	return metav1.Condition{Type: conditionType, Status: status, Reason: reason, Message: prose.Message(message)}
 }
 
 // Object is an API object with conditions.

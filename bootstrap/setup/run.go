@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 )
 
 // managerName is the manager's name in user agents, events and leases.
@@ -100,7 +101,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		return err
 	}
 
-	recorder := mgr.GetEventRecorder(managerName)
+	recorder := launch.Recorder(mgr, managerName)
 	keeper := clustersecrets.New(mgr.GetClient(), mgr.GetAPIReader(), metadata, recorder, clock.RealClock{}, options.Bundle...)
 	keeper.Made = metrics.BundleCreated
 
@@ -147,7 +148,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		Settle: options.Settle, WatchFilter: options.WatchFilter,
 	}
 
-	if err := clusterConfigs.SetupWithManager(ctx, mgr, controller.Options{MaxConcurrentReconciles: reporters}); err != nil {
+	if err := clusterConfigs.SetupWithManager(ctx, mgr, fairqueue.Options(reporters)); err != nil {
 		return err
 	}
 
@@ -165,5 +166,5 @@ const settle = 5 * time.Second
 // patchReporters is small, so that status renders do not take CPU from renders that block machines.
 const patchReporters = 2
 
-// reporters is the number of concurrent TalosClusterConfig reconciles.
+// reporters is the number of concurrent TalosClusterConfig reconciles in one namespace.
 const reporters = 10

@@ -36,6 +36,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 )
 
 // managerName is the manager's name in user agents, events and leases.
@@ -112,7 +113,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 		return fmt.Errorf("connections to nodes: %w", err)
 	}
 
-	recorder := mgr.GetEventRecorder(managerName)
+	recorder := launch.Recorder(mgr, managerName)
 
 	reconciler := &taloscontrolplane.Reconciler{
 		DefaultSnapshots: options.defaultSnapshots(),
@@ -132,7 +133,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 
 	settings := &rolledout.Reconciler{Client: mgr.GetClient(), Inputs: inputs.NewReader(mgr.GetClient(), mgr.GetAPIReader(), metadata), WatchFilter: options.WatchFilter}
 	topologies := &rolledout.ClusterReconciler{Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), WatchFilter: options.WatchFilter}
-	concurrency := controller.Options{MaxConcurrentReconciles: options.Concurrency}
+	concurrency := fairqueue.Options(options.Concurrency)
 
 	if err := errors.Join(
 		addNodeOperations(mgr, reconciler, options), addFormerMembers(mgr, reconciler, concurrency),
@@ -155,7 +156,7 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 		Client: clustercache.ClientOptions{
 			QPS: options.ClusterCacheQPS, Burst: options.ClusterCacheBurst, UserAgent: remote.DefaultClusterAPIUserAgent(managerName),
 		},
-	}, controller.Options{MaxConcurrentReconciles: options.ClusterCacheConcurrency})
+	}, fairqueue.Options(options.ClusterCacheConcurrency))
 	if err != nil {
 		return nil, fmt.Errorf("connections to workload clusters: %w", err)
 	}
@@ -168,7 +169,7 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 	// All controllers that use the connections share one cache of Longhorn's objects.
 	cache := longhornapi.NewCache(longhornCacheIdle)
 
-	return workload.Clusters{ClusterCache: clusters, Longhorn: cache}, mgr.Add(cache)
+	return workload.Clusters{ClusterCache: workload.Limited(clusters), Longhorn: cache}, mgr.Add(cache)
 }
 
 // addNodeOperations shares the control-plane reconciler's caches. It has its own Talos pool, because a pool closes the connections to
@@ -207,7 +208,7 @@ func addFormerMembers(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, op
 // addHolding names the management cluster by what a manager knows without further permissions.
 func addHolding(mgr ctrl.Manager, clusters workload.Clients, options *Options) error {
 	reconciler := &holding.Reconciler{
-		Client: mgr.GetClient(), Clusters: clusters, Recorder: mgr.GetEventRecorder(managerName), Name: "the management cluster at " + mgr.GetConfig().Host,
+		Client: mgr.GetClient(), Clusters: clusters, Recorder: launch.Recorder(mgr, managerName), Name: "the management cluster at " + mgr.GetConfig().Host,
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval, Clock: clock.RealClock{},
 	}
 
@@ -215,7 +216,7 @@ func addHolding(mgr ctrl.Manager, clusters workload.Clients, options *Options) e
 		reconciler.Name = fmt.Sprintf("the management cluster that ran Pod %s/%s", options.Pod.Namespace, options.Pod.Name)
 	}
 
-	return reconciler.SetupWithManager(mgr, controller.Options{MaxConcurrentReconciles: options.Concurrency})
+	return reconciler.SetupWithManager(mgr, fairqueue.Options(options.Concurrency))
 }
 
 // longhornCacheIdle is how long a cluster's Longhorn objects stay cached after their last use.
@@ -224,12 +225,12 @@ const longhornCacheIdle = 10 * time.Minute
 func addStorageReconcilers(mgr ctrl.Manager, clusters clustercache.ClusterCache, options *Options) error {
 	deletions := &evacuation.Reconciler{
 		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), ClusterCache: clusters,
-		Recorder: mgr.GetEventRecorder(managerName), Clock: clock.RealClock{},
+		Recorder: launch.Recorder(mgr, managerName), Clock: clock.RealClock{},
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
 	}
 
 	status := &talosstorage.Reconciler{Client: mgr.GetClient(), Clusters: clusters, WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval}
-	concurrency := controller.Options{MaxConcurrentReconciles: options.Concurrency}
+	concurrency := fairqueue.Options(options.Concurrency)
 
 	return errors.Join(deletions.SetupWithManager(mgr, concurrency), status.SetupWithManager(mgr, concurrency))
 }

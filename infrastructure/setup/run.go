@@ -31,6 +31,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 )
 
 // RBAC permissions to authenticate and authorize requests to the diagnostics endpoint.
@@ -130,7 +131,7 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 	}
 
 	hostReconciler := &taloshost.Reconciler{
-		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Recorder: mgr.GetEventRecorder(managerName), Talos: nodes, Clock: clock.RealClock{},
+		Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Recorder: launch.Recorder(mgr, managerName), Talos: nodes, Clock: clock.RealClock{},
 		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval, Timing: options.Timing,
 		ConfirmedAtAdmission: options.ConfirmedAtAdmission,
 	}
@@ -146,8 +147,9 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 }
 
 func (o *Options) controller() controller.Options {
-	return controller.Options{
-		MaxConcurrentReconciles: o.Concurrency, ReconciliationTimeout: reconcileTimeout,
-		RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, o.PollInterval),
-	}
+	options := fairqueue.Options(o.Concurrency)
+	options.ReconciliationTimeout = reconcileTimeout
+	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, o.PollInterval)
+
+	return options
 }

@@ -33,6 +33,11 @@ func TestInputsThatWouldExpandOrCopyKeysAreRejected(t *testing.T) {
 		"aliases in a manifest": {
 			fmt.Sprintf(patch, "{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: m, manifest: '"+aliases+"'}}"), "/manifest: its YAML aliases expand",
 		},
+		"aliases in a referenced pod": {
+			fmt.Sprintf(source, "ConfigMap", "pod", "data: {k: '"+aliases+"'}") +
+				fmt.Sprintf(patch, "{kind: KubeStaticPodConfig, kubeStaticPodConfig: {name: p, podFrom: {configMapKeyRef: {name: pod, key: k}}}}"),
+			"which TalosConfigPatch p refers to: its YAML aliases expand",
+		},
 		"repeated references": {
 			fmt.Sprintf(source, "ConfigMap", "large", "data: {k: "+large+"}") + fmt.Sprintf(patch, files.String()), "add up to 5120000 bytes",
 		},
@@ -47,4 +52,30 @@ func TestInputsThatWouldExpandOrCopyKeysAreRejected(t *testing.T) {
 			g.Expect(outputOf("validate", "-f", plainCluster, "-f", input)).To(ContainSubstring(test.want))
 		})
 	}
+}
+
+func TestEveryReaderOfFilesLimitsAliases(t *testing.T) {
+	directory := t.TempDir()
+	input := filepath.Join(directory, "input.yaml")
+
+	for name, content := range map[string]string{
+		"input.yaml":         "{machine: {env: {a: &a " + strings.Repeat("x", 500<<10) + "}, certSANs: [" + strings.Repeat("*a,", 40) + "]}}",
+		"kustomization.yaml": "resources: [input.yaml]",
+	} {
+		NewWithT(t).Expect(os.WriteFile(filepath.Join(directory, name), []byte(content), 0o600)).To(Succeed())
+	}
+
+	for _, command := range [][]string{{"validate", "-k", directory}, {"convert", "-f", input}} {
+		NewWithT(t).Expect(outputOf(command...)).To(ContainSubstring("limit of 16 MiB"), command[0])
+	}
+}
+
+func TestTerminalEscapesInAPatchAreShownAsText(t *testing.T) {
+	const patch = "apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosConfigPatch\nmetadata: {name: p, namespace: default}\n" +
+		`spec: {clusterName: lab, layer: Cluster, documents: [{kind: EtcFileConfig, etcFileConfig: {name: f, contents: "a\e[2J"}}]}`
+
+	g, input := NewWithT(t), filepath.Join(t.TempDir(), "input.yaml")
+
+	g.Expect(os.WriteFile(input, []byte(patch), 0o600)).To(Succeed())
+	g.Expect(outputOf("explain", "-f", plainCluster, "-f", input, "--machine", "lab-workers", "--show-secrets")).To(And(ContainSubstring(`a\u001b[2J`), Not(ContainSubstring("\x1b"))))
 }

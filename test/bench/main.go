@@ -91,6 +91,8 @@ var parts = []part{
 	{"rollouts", measureRollouts},
 	{"upgrades", measureUpgrades},
 	{"fleet", measureFleet},
+	{"idle", measureIdle},
+	{"tenant", measureTenant},
 	{"snapshot", measureSnapshot},
 	{"bucket", measureBucket},
 	{"clusters", measureClusters},
@@ -121,7 +123,7 @@ func main() {
 	var s sizes
 
 	patches := flag.String("patches", "", "hostile: regular expression that selects patches by name (default all)")
-	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, upgrades, fleet, snapshot, bucket, clusters, hosts, adopt, nodes, scenario, overview, ui, up")
+	only := flag.String("run", "", "measure only the parts whose name matches the regular expression: render, machines, memory, start, hostile, plan, storage-verdicts, storage-reads, storage-dump, admit, operations, rollouts, upgrades, fleet, idle, tenant, snapshot, bucket, clusters, hosts, adopt, nodes, scenario, overview, ui, up")
 
 	flag.IntVar(&s.renderRounds, "rounds", 15, "render: number of interleaved rounds per comparison")
 	flag.IntVar(&s.renderCalls, "calls", 40, "render: number of renders per round")
@@ -131,7 +133,7 @@ func main() {
 	flag.IntVar(&s.configs, "configs", 10_000, "memory: number of TalosConfigs")
 	flag.IntVar(&s.hostileTries, "tries", 3, "hostile: number of requests per patch")
 	flag.DurationVar(&s.settling, "settling", 10*time.Second, "how long memory must be stable before a process counts as idle")
-	flag.StringVar(&s.profiles, "profiles", "", "adopt, memory, rollouts, upgrades: directory to write pprof profiles to")
+	flag.StringVar(&s.profiles, "profiles", "", "adopt, idle, memory, rollouts, upgrades: directory to write pprof profiles to")
 	flag.IntVar(&s.planMachines, "plan-machines", 1000, "plan, admit: number of Machines")
 	flag.IntVar(&s.adoptFiles, "adopt-files", 50, "adopt: number of config files, which is compared with ten times as many")
 	flag.IntVar(&s.planRounds, "plan-rounds", 25, "plan, admit: number of rounds")

@@ -236,7 +236,7 @@ func setCondition(config *bootstrapv1.TalosConfig, conditionType string, v verdi
 		return
 	}
 
-	conditions.Set(config, metav1.Condition{Type: conditionType, Status: v.status, Reason: v.reason, Message: v.message})
+	conditions.Set(config, metav1.Condition{Type: conditionType, Status: v.status, Reason: v.reason, Message: prose.Message(v.message)})
 }
 
 func summarize(config *bootstrapv1.TalosConfig) error {

@@ -62,7 +62,7 @@ func (m *memo) markStalled(now time.Time, deletions []storage.Deletion, steps []
 func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, step storage.Step) error {
 	condition := metav1.Condition{
 		Type: controlplanev1.MachineStorageEvacuatedCondition, Status: metav1.ConditionFalse,
-		Reason: step.Reason, Message: step.Message, ObservedGeneration: machine.Generation,
+		Reason: step.Reason, Message: prose.Message(step.Message), ObservedGeneration: machine.Generation,
 	}
 
 	switch step.Reason {

@@ -41,6 +41,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 )
 
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;update
@@ -104,10 +105,11 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	reader, tasks := inputs.NewReader(r.Client, r.APIReader, r.Metadata), scope.NewTasks()
 
 	options := func() controller.Options {
-		return controller.Options{
-			MaxConcurrentReconciles: concurrency, ReconciliationTimeout: reconcileTimeout,
-			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, r.PollInterval),
-		}
+		fair := fairqueue.Options(concurrency)
+		fair.ReconciliationTimeout = reconcileTimeout
+		fair.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, r.PollInterval)
+
+		return fair
 	}
 	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})
 	specChanged := builder.WithPredicates(objects.Edited)

@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 )
 
 // nodes is the part of internal/adapter/talos that the reconciler uses.
@@ -265,7 +266,7 @@ func (r observer) connect(ctx context.Context, seen *observation) error {
 		}
 	}
 
-	readers := talos.Readers{Objects: r.Client, Metadata: r.Metadata, Live: r.APIReader}
+	readers := talos.Readers{Objects: r.Client, Metadata: r.Metadata, Live: r.APIReader, SecretValues: inputs.NewReader(r.Client, r.APIReader, r.Metadata).SecretValues}
 
 	nodes, err := r.Talos.Connect(ctx, readers, seen.cluster, bundle, rotation, machines)
 	if err != nil {

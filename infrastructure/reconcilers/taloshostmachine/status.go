@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // report writes the status if it has changed.
@@ -31,7 +32,7 @@ func (s *scope) report(ctx context.Context) error {
 			status = metav1.ConditionTrue
 		}
 
-		conditions.Set(updated, metav1.Condition{Type: infrastructurev1.NodeLinkedCondition, Status: status, Reason: s.link.Reason, Message: s.link.Message})
+		conditions.Set(updated, metav1.Condition{Type: infrastructurev1.NodeLinkedCondition, Status: status, Reason: s.link.Reason, Message: prose.Message(s.link.Message)})
 	}
 
 	if s.host != nil {

@@ -19,6 +19,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 const (
@@ -73,7 +74,7 @@ func (a api) list(ctx context.Context, k kind) (resourceVersion string, err erro
 	var page metav1.ListMeta
 
 	for {
-		body, err := a.request(a.lists, k).Param("limit", strconv.Itoa(pageSize)).Param("continue", page.Continue).Stream(ctx)
+		body, err := a.request(a.lists, k).Param("limit", strconv.Itoa(pageSize)).Param("continue", page.Continue).Stream(bounded.Streamed(ctx))
 		if err != nil {
 			return "", err
 		}
@@ -146,7 +147,7 @@ func (e event) applyTo(items collection) (changed bool, err error) {
 // empty version starts with the existing objects.
 func (a api) watch(ctx context.Context, k kind, resourceVersion string, duration time.Duration, handle func(event) error) (string, error) {
 	body, err := a.request(a.watches, k).Param("watch", "true").Param("resourceVersion", resourceVersion).
-		Param("allowWatchBookmarks", "true").Param("timeoutSeconds", strconv.Itoa(int(duration.Seconds()))).Stream(ctx)
+		Param("allowWatchBookmarks", "true").Param("timeoutSeconds", strconv.Itoa(int(duration.Seconds()))).Stream(bounded.Streamed(ctx))
 	if err != nil {
 		return resourceVersion, err
 	}

@@ -3,6 +3,7 @@
 package longhornapi
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"context"
 	"fmt"
 	"slices"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // Source is a connection to a cluster.
@@ -154,9 +156,8 @@ func notServed(err error) bool { return meta.IsNoMatchError(err) || apierrors.Is
 
 // forEach lists objects one page at a time, so that they are never all in memory.
 func forEach(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, visit func(*unstructured.Unstructured) error) error {
-	for next := ""; ; {
-		page := newList(gvk)
-		if err := reader.List(ctx, page, client.Limit(pageSize), client.Continue(next)); err != nil {
+	for page, err := range bounded.Pages(ctx, bounded.From(reader, newList(gvk), ""), metav1.ListOptions{}) {
+		if err != nil {
 			return fmt.Errorf("list %s: %w", gvk.GroupKind(), err)
 		}
 
@@ -165,9 +166,7 @@ func forEach(ctx context.Context, reader client.Reader, gvk schema.GroupVersionK
 				return err
 			}
 		}
-
-		if next = page.GetContinue(); next == "" {
-			return nil
-		}
 	}
+
+	return nil
 }

@@ -18,6 +18,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/inframachine"
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // timeout limits one request to a workload cluster.
@@ -78,7 +79,7 @@ func Connect(ctx context.Context, management client.Reader, machine *clusterv1.M
 
 // FindIn lists a cluster's Nodes, and returns the Machine's or nil.
 func (i Identity) FindIn(ctx context.Context, nodes corev1client.NodeInterface) (*corev1.Node, error) {
-	list, err := nodes.List(ctx, metav1.ListOptions{})
+	list, err := bounded.List(ctx, nodes.List, metav1.ListOptions{})
 	if err != nil {
 		return nil, err
 	}

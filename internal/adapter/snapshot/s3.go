@@ -18,10 +18,14 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // partSize is the upload buffer. With S3's limit of 10,000 parts, it allows snapshots of 80 GB.
 const partSize = 8 << 20
+
+// maxObjects limits a listing. It allows hourly snapshots for eleven years.
+const maxObjects = 100_000
 
 const defaultRegion = "us-east-1"
 
@@ -42,8 +46,17 @@ func NewBucket(target controlplanev1.S3Target, secret *corev1.Secret, cluster ty
 
 	scheme, host, _ := strings.Cut(target.Endpoint, "://")
 
+	secure := scheme == "https"
+
 	clientIn := func(region string) (*minio.Client, error) {
-		return minio.New(host, &minio.Options{Creds: credentials.NewStaticV4(id, key, ""), Secure: scheme == "https", Region: region, MaxRetries: 3})
+		transport, err := minio.DefaultTransport(secure)
+		if err != nil {
+			return nil, err
+		}
+
+		return minio.New(host, &minio.Options{
+			Creds: credentials.NewStaticV4(id, key, ""), Secure: secure, Region: region, MaxRetries: 3, Transport: bounded.Transport(transport),
+		})
 	}
 
 	bucket := Bucket{name: target.Bucket, prefix: path.Join("/", target.Prefix, cluster.Namespace, cluster.Name)[1:] + "/"}
@@ -80,7 +93,7 @@ func (b Bucket) Put(ctx context.Context, name string, content io.Reader) error {
 
 // Get implements Store.
 func (b Bucket) Get(ctx context.Context, name string, to io.Writer) error {
-	object, err := b.inRegion(ctx).GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	object, err := b.inRegion(ctx).GetObject(bounded.Streamed(ctx), b.name, b.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
 		return b.describe(err)
 	}
@@ -98,6 +111,10 @@ func (b Bucket) List(ctx context.Context) ([]Object, error) {
 	for object := range b.inRegion(ctx).ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix}) {
 		if object.Err != nil {
 			return nil, b.describe(object.Err)
+		}
+
+		if len(objects) == maxObjects {
+			return nil, fmt.Errorf("bucket %s has more than the limit of %d objects below %s; delete some, or change etcdSnapshot.s3.prefix", b.name, maxObjects, b.prefix)
 		}
 
 		objects = append(objects, Object{Name: strings.TrimPrefix(object.Key, b.prefix), Size: object.Size})

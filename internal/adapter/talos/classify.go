@@ -16,6 +16,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // classify assigns a class to a call error, using the connection trace and the route taken.
@@ -168,7 +170,7 @@ func describeConnectionError(err error) string {
 func messageOf(err error) string {
 	const most = 256
 
-	text := strings.Join(strings.Fields(status.Convert(err).Message()), " ")
+	text := prose.Printable(strings.Join(strings.Fields(status.Convert(err).Message()), " "))
 	if runes := []rune(text); len(runes) > most {
 		text = string(runes[:most/2-1]) + "…" + string(runes[len(runes)-most/2:])
 	}

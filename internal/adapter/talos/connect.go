@@ -29,6 +29,9 @@ type Readers struct {
 
 	// Metadata reads the version of a Secret. Live reads its data, once for each version.
 	Metadata, Live client.Reader
+
+	// SecretValues reads what the patches of a namespace take from Secrets. A caller that reports quoted logs must set it.
+	SecretValues func(ctx context.Context, namespace string) ([]string, error)
 }
 
 // Connect returns a client for the nodes of a Cluster's Machines, with the routes and accepted CAs of its TalosClusterConfig. It dials
@@ -61,7 +64,14 @@ func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Clu
 		return nil, fmt.Errorf("connect to the nodes: %w", err)
 	}
 
-	return opened.Nodes(reach, machines), nil
+	nodes := opened.Nodes(reach, machines)
+	namespace := cluster.Namespace
+
+	if from.SecretValues != nil {
+		nodes.secretValues = func(ctx context.Context) ([]string, error) { return from.SecretValues(ctx, namespace) }
+	}
+
+	return nodes, nil
 }
 
 // ConnectDirectly is Connect for a cluster without a TalosClusterConfig. It may dial any address that only one Machine has.

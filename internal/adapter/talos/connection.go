@@ -59,6 +59,9 @@ func dial(open Dialer, address string, config *tls.Config, until time.Time, time
 			Backoff: backoff.Config{BaseDelay: time.Minute, Multiplier: 1, MaxDelay: time.Minute}, MinConnectTimeout: timeout / 3,
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(constants.GRPCMaxMessageSize)),
+		grpc.WithStreamInterceptor(limitStream),
+		// Most connections last for one poll, and TLS already buffers what it reads.
+		grpc.WithReadBufferSize(0), grpc.WithSharedWriteBuffer(true),
 		// Host names come from users, so do not look up service configs for them.
 		grpc.WithDisableServiceConfig(),
 	)

@@ -2,7 +2,10 @@
 
 package talos
 
-import "k8s.io/apimachinery/pkg/types"
+import (
+	"context"
+	"k8s.io/apimachinery/pkg/types"
+)
 
 // Open returns a cluster's client without reading its settings.
 func (p *Pool) Open(key types.NamespacedName, credentials Credentials) (*Cluster, error) {
@@ -28,3 +31,6 @@ func (c *Cluster) ConnectionTo(address string) any {
 
 	return nil
 }
+
+// SetSecretValues does what Pool.Connect does with Readers.SecretValues.
+func (n *Nodes) SetSecretValues(read func(context.Context) ([]string, error)) { n.secretValues = read }

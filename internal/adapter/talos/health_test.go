@@ -3,6 +3,8 @@
 package talos_test
 
 import (
+	"errors"
+	"context"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -59,4 +61,23 @@ func TestQuotedNodeErrorsHideSecretValues(t *testing.T) {
 	w.Eventually(quoted, waitTimeout).Should(HaveSuffix(`unknown policy: "hunter"`))
 	w.open().Conceal("hunter")
 	w.Expect(quoted()).To(HaveSuffix(`unknown policy: "********"`))
+}
+
+// After a restart, a manager quotes a log before it has rendered any config.
+func TestQuotedNodeErrorsHideTheValuesOfReferencedSecrets(t *testing.T) {
+	t.Parallel()
+
+	w := newWorld(t, talos.Options{})
+	config := w.config(machine.TypeControlPlane, "apiVersion: v1alpha1\nkind: KubeletConfig\nconfig: {cpuManagerPolicy: hunter}\n")
+	w.nodes = append(w.nodes, w.boot(talossim.NodeOptions{Name: "cp1"}, config))
+
+	quoted := func(readErr error) string {
+		nodes := w.open()
+		nodes.SetSecretValues(func(context.Context) ([]string, error) { return []string{"hunter"}, readErr })
+
+		return nodes.Inspect(w.ctx, "cp1").ServiceError()
+	}
+
+	w.Eventually(func() string { return quoted(nil) }, waitTimeout).Should(HaveSuffix(`unknown policy: "********"`))
+	w.Expect(quoted(errors.New("the Secrets are unreadable"))).To(BeEmpty())
 }

@@ -78,6 +78,15 @@ func (s *session) redactor(ctx context.Context) (func(string) string, error) {
 		return nil, err
 	}
 
+	if s.nodes.secretValues != nil {
+		values, err := s.nodes.secretValues(ctx)
+		if err != nil {
+			return nil, err
+		}
+
+		s.nodes.Conceal(values...)
+	}
+
 	cluster := s.nodes.cluster
 	cluster.mu.Lock()
 	concealed := slices.Collect(maps.Keys(cluster.concealed))

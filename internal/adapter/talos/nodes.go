@@ -69,6 +69,9 @@ type Nodes struct {
 	// behindEndpoints are the addresses of the control-plane Machines, if the cluster is reached through endpoints.
 	behindEndpoints []string
 
+	// secretValues, if set, reads further values to conceal.
+	secretValues func(context.Context) ([]string, error)
+
 	// idle is set by Sharing.
 	idle *idleSession
 }

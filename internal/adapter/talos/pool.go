@@ -103,6 +103,7 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 	made := &Cluster{
 		dial: p.dial, clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: signs,
 		connections: map[string]*connection{}, last: map[string]candidate{}, silences: map[string]silence{},
+		images: map[string]bootedImage{},
 	}
 	p.clusters[key] = made
 
@@ -161,6 +162,8 @@ type Cluster struct {
 	last map[string]candidate
 	// silences holds the Machines whose last observation timed out.
 	silences map[string]silence
+	// images holds what each Machine has booted.
+	images map[string]bootedImage
 	// concealed holds the values of Conceal.
 	concealed map[string]bool
 	// lastLeave is when a member last left etcd.
@@ -234,6 +237,7 @@ func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) 
 
 	maps.DeleteFunc(c.last, func(name string, _ candidate) bool { return machines[name] == nil })
 	maps.DeleteFunc(c.silences, func(name string, _ silence) bool { return machines[name] == nil })
+	maps.DeleteFunc(c.images, func(name string, _ bootedImage) bool { return machines[name] == nil })
 	c.mu.Unlock()
 
 	for _, conn := range stale {

@@ -3,6 +3,7 @@
 package talos
 
 import (
+	"fmt"
 	"context"
 	"errors"
 	"io"
@@ -18,12 +19,16 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Probe reads what node operations need to know about a node. Unless it follows another call with Sharing, it uses a new
 // connection, and so also proves that the node accepts one.
 func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error) {
-	var node nodeops.Node
+	var (
+		node  nodeops.Node
+		image bootedImage
+	)
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		node.Version, node.Platform, node.GoingDown, node.NotReady = s.facts.version, s.facts.platform, s.facts.goingDown(), s.facts.notReady()
@@ -33,20 +38,18 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 
 		reads.Go(func() (err error) { node.BootID, err = s.bootID(ctx); return err })
 		reads.Go(func() (err error) { node.Active, node.Persistent, err = s.configs(ctx); return err })
-		reads.Go(func() error { return s.readExtensions(ctx, &node) })
+		reads.Go(func() (err error) { image, err = s.bootedImage(ctx); return err })
 		reads.Go(func() error { return s.readVolumes(ctx, &node) })
 		reads.Go(func() error { node.KubeletCertificateExpires = s.kubeletCertificateExpires(ctx); return nil })
-		reads.Go(func() error {
-			return read(ctx, s, runtimeres.NewSecurityStateSpec(runtimeres.NamespaceName), func(r *runtimeres.SecurityState) {
-				node.SecureBoot, node.UKI = r.TypedSpec().SecureBoot, r.TypedSpec().BootedWithUKI
-			})
-		})
 
 		return reads.Wait()
 	})
 	if err != nil {
 		return nodeops.Node{}, err
 	}
+
+	node.Schematic, node.SchematicYAML, node.Extensions = image.schematic, image.schematicYAML, slices.Clone(image.extensions)
+	node.SecureBoot, node.UKI = image.secureBoot, image.uki
 
 	return node, nil
 }
@@ -127,25 +130,16 @@ func (s *session) config(ctx context.Context, id string) ([]byte, error) {
 			return err
 		}
 
-		return proto.Unmarshal(response.GetResource().GetSpec().GetProtoSpec(), spec)
+		if err := proto.Unmarshal(response.GetResource().GetSpec().GetProtoSpec(), spec); err != nil {
+			return err
+		}
+
+		if err := yamlsyntax.CheckAliases(spec.GetYamlMarshalled()); err != nil {
+			return fmt.Errorf("the node's config: %w", err)
+		}
+
+		return nil
 	})
 
 	return spec.GetYamlMarshalled(), err
-}
-
-// schematicExtension is the virtual extension that the Image Factory adds. Its version is the schematic's ID.
-const schematicExtension = "schematic"
-
-func (s *session) readExtensions(ctx context.Context, node *nodeops.Node) error {
-	extensions, err := readAll[*runtimeres.ExtensionStatus](ctx, s)
-
-	for _, extension := range extensions {
-		if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
-			node.Schematic, node.SchematicYAML = metadata.Version, metadata.ExtraInfo
-		} else {
-			node.Extensions = append(node.Extensions, metadata.Name)
-		}
-	}
-
-	return err
 }

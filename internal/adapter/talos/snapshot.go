@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/maesh-dev/ichor/internal/core/etcd"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 const (
@@ -63,7 +64,7 @@ func (n *Nodes) download(ctx context.Context, machine string, as role.Role, open
 	go func() {
 		writer.CloseWithError(n.operate(ctx, machine, as, func(ctx context.Context, s *session) error {
 			return s.call(ctx, snapshotTimeout, func(ctx context.Context) error {
-				stream, err := open(ctx, s)
+				stream, err := open(bounded.Streamed(ctx), s)
 				if err != nil {
 					return err
 				}

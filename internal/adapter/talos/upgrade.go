@@ -17,6 +17,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // imageTimeout bounds a pull or an install. Talos itself retries a pull for 20 minutes.
@@ -136,8 +137,10 @@ func (n *Nodes) RemoveImage(ctx context.Context, machine, image string, system b
 
 // pull returns the name under which the node stores the image.
 func (s *session) pull(ctx context.Context, image string, store *common.ContainerdInstance) (name string, err error) {
+	request := &machineapi.ImageServicePullRequest{Containerd: store, ImageRef: image}
+
 	err = s.call(ctx, imageTimeout, func(ctx context.Context) error {
-		stream, err := machineapi.NewImageServiceClient(s.conn.grpc).Pull(ctx, &machineapi.ImageServicePullRequest{Containerd: store, ImageRef: image})
+		stream, err := machineapi.NewImageServiceClient(s.conn.grpc).Pull(bounded.Streamed(ctx), request)
 
 		for err == nil && name == "" {
 			var response *machineapi.ImageServicePullResponse

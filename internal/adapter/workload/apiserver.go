@@ -21,6 +21,8 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // APIServer is a client for the probes of a changed node. Its errors have stable messages without secrets.
@@ -175,7 +177,7 @@ func (a *APIServer) Node(ctx context.Context, name string) (*corev1.Node, error)
 
 // Pods lists the pods that match a field selector, from the API server's cache. An empty namespace means all.
 func (a *APIServer) Pods(ctx context.Context, namespace, fields string) ([]corev1.Pod, error) {
-	list, err := a.client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{FieldSelector: fields, ResourceVersion: "0"})
+	list, err := bounded.List(ctx, a.client.CoreV1().Pods(namespace).List, metav1.ListOptions{FieldSelector: fields, ResourceVersion: "0"})
 	if err != nil {
 		return nil, a.failed("list Pods", err)
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // CanaryRun is one run of the canary on a Node. It consists of up to three Jobs, which expire by themselves if nothing stops them.
@@ -225,7 +226,7 @@ func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 		return "", nil
 	}
 
-	list, err := r.Client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{ResourceVersion: "0"})
+	list, err := bounded.List(ctx, r.Client.CoreV1().PersistentVolumes().List, metav1.ListOptions{ResourceVersion: "0"})
 	if err != nil {
 		return "", fmt.Errorf("failed to list PersistentVolumes: %w", err)
 	}
@@ -269,7 +270,7 @@ func (r CanaryRun) mainChecks(ctx context.Context, pod *corev1.Pod) []nodeops.Ca
 	defer cancel()
 
 	log := nodeops.CanaryCheck{Name: nodeops.CanaryLog}
-	if _, err := r.Client.CoreV1().Pods(r.Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{Container: roleMain}).DoRaw(ctx); err != nil {
+	if _, err := r.Client.CoreV1().Pods(r.Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{Container: roleMain, LimitBytes: new(int64(1))}).DoRaw(ctx); err != nil {
 		log.Problem = "the API server cannot read a pod's log from the kubelet; check the kubelet's serving certificate and port"
 	}
 

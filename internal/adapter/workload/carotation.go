@@ -12,14 +12,13 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/tools/pager"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/carotation"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 const (
@@ -33,8 +32,8 @@ const (
 // SystemPods reads the CA that new pods in kube-system get, and the workloads there that Restart has an effect on.
 func (a *APIServer) SystemPods(ctx context.Context) carotation.Pods {
 	published, publishedErr := a.client.CoreV1().ConfigMaps(metav1.NamespaceSystem).Get(ctx, rootCAConfigMap, metav1.GetOptions{})
-	sets, setsErr := a.client.AppsV1().DaemonSets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
-	deployments, deploymentsErr := a.client.AppsV1().Deployments(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
+	sets, setsErr := bounded.List(ctx, a.client.AppsV1().DaemonSets(metav1.NamespaceSystem).List, metav1.ListOptions{})
+	deployments, deploymentsErr := bounded.List(ctx, a.client.AppsV1().Deployments(metav1.NamespaceSystem).List, metav1.ListOptions{})
 
 	// Without the ConfigMap, no pod can start with the old CA.
 	if err := cmp.Or(client.IgnoreNotFound(publishedErr), setsErr, deploymentsErr); err != nil {
@@ -96,27 +95,26 @@ func StalePods(ctx context.Context, management client.Reader, cluster client.Obj
 
 	var names []string
 
-	pages := pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
-		return a.client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, options)
-	})
-
-	err = pages.EachListItem(ctx, metav1.ListOptions{}, func(object runtime.Object) error {
-		pod := object.(*corev1.Pod)
-		running := pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp.IsZero()
-
-		// The annotation does not depend on the API server's clock.
-		older := pod.CreationTimestamp.Time.Before(switched) && restartTime(pod.Annotations).Before(switched)
-
-		if running && older && slices.ContainsFunc(pod.Spec.Volumes, hasRootCA) {
-			names = append(names, pod.Namespace+"/"+pod.Name)
+	for page, err := range bounded.Pages(ctx, a.client.CoreV1().Pods(metav1.NamespaceAll).List, metav1.ListOptions{}) {
+		if err != nil {
+			return nil, a.failed("list Pods", err)
 		}
 
-		return nil
-	})
+		for _, pod := range page.Items {
+			running := pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp.IsZero()
+
+			// The annotation does not depend on the API server's clock.
+			older := pod.CreationTimestamp.Time.Before(switched) && restartTime(pod.Annotations).Before(switched)
+
+			if running && older && slices.ContainsFunc(pod.Spec.Volumes, hasRootCA) {
+				names = append(names, pod.Namespace+"/"+pod.Name)
+			}
+		}
+	}
 
 	slices.Sort(names)
 
-	return names, a.failed("list Pods", err)
+	return names, nil
 }
 
 func hasRootCA(volume corev1.Volume) bool {

@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // workloadOf returns the workload that a Pod belongs to.
@@ -55,14 +56,15 @@ func operatedPods(ctx context.Context, c kubernetes.Interface, w nodeops.Workloa
 		return 0, nil
 	}
 
-	list, err := c.CoreV1().Pods(w.Namespace).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return 0, err
-	}
+	for page, err := range bounded.Pages(ctx, c.CoreV1().Pods(w.Namespace).List, metav1.ListOptions{}) {
+		if err != nil {
+			return 0, err
+		}
 
-	for i := range list.Items {
-		if pod := &list.Items[i]; operatorOf(pod) == w.Operator && serving(pod) {
-			ready++
+		for i := range page.Items {
+			if pod := &page.Items[i]; operatorOf(pod) == w.Operator && serving(pod) {
+				ready++
+			}
 		}
 	}
 
@@ -149,7 +151,7 @@ func (c controller) pods(ctx context.Context, client kubernetes.Interface, names
 		return nil, err
 	}
 
-	list, err := client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{LabelSelector: selector.String(), FieldSelector: fields, ResourceVersion: "0"})
+	list, err := bounded.List(ctx, client.CoreV1().Pods(namespace).List, metav1.ListOptions{LabelSelector: selector.String(), FieldSelector: fields, ResourceVersion: "0"})
 	if err != nil {
 		return nil, fmt.Errorf("failed to list the Pods in namespace %s: %w", namespace, err)
 	}

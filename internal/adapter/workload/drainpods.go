@@ -15,6 +15,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/core/storage/ceph"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // drainedPod is a pod that the drain evicts or waits for.
@@ -61,7 +62,7 @@ func (d *Drain) namespaceLabels(ctx context.Context) (map[string]labels.Set, err
 		return byName, nil
 	}
 
-	list, err := d.Client.CoreV1().Namespaces().List(ctx, metav1.ListOptions{})
+	list, err := bounded.List(ctx, d.Client.CoreV1().Namespaces().List, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("failed to list the Namespaces that MachineDrainRules select: %w", err)
 	}

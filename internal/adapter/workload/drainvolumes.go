@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // pendingVolumes waits for the volumes that no remaining pod uses.
@@ -47,7 +48,7 @@ type attachment struct {
 }
 
 func (d *Drain) attachments(ctx context.Context) ([]attachment, error) {
-	list, err := d.Client.StorageV1().VolumeAttachments().List(ctx, metav1.ListOptions{})
+	list, err := bounded.List(ctx, d.Client.StorageV1().VolumeAttachments().List, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("failed to list the volumes of Node %s: %w", d.Node.Name, err)
 	}

@@ -13,17 +13,18 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // CheckGates returns the first gate that is closed. A gate whose objects cannot be read is closed.
 func CheckGates(ctx context.Context, reader client.Reader, gates []controlplanev1.Gate) nodeops.Blocker {
 	for _, gate := range gates {
-		objects, err := gateObjects(ctx, reader, gate.Object)
+		blocker, err := checkGate(ctx, reader, gate)
 		if err != nil {
 			return nodeops.Blocked(controlplanev1.GateClosedReason, "gate %s is closed because it is unreadable; correct or remove it: %v", gate.Name, err)
 		}
 
-		if blocker := schedule.CheckGate(gate, objects); blocker.Blocks() {
+		if blocker.Blocks() {
 			return blocker
 		}
 	}
@@ -31,23 +32,43 @@ func CheckGates(ctx context.Context, reader client.Reader, gates []controlplanev
 	return nodeops.Blocker{}
 }
 
-func gateObjects(ctx context.Context, reader client.Reader, ref controlplanev1.GateObject) ([]unstructured.Unstructured, error) {
+// checkGate keeps one page of objects at a time, because the expression may use any of their fields.
+func checkGate(ctx context.Context, reader client.Reader, gate controlplanev1.Gate) (nodeops.Blocker, error) {
+	ref := gate.Object
+
 	if ref.Selector == nil {
 		object := unstructured.Unstructured{}
 		object.SetGroupVersionKind(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind))
-		err := reader.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, &object)
 
-		return []unstructured.Unstructured{object}, err
+		if err := reader.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, &object); err != nil {
+			return nodeops.Blocker{}, err
+		}
+
+		return schedule.CheckGate(gate, []unstructured.Unstructured{object}), nil
 	}
 
 	selector, err := metav1.LabelSelectorAsSelector(ref.Selector)
 	if err != nil {
-		return nil, err
+		return nodeops.Blocker{}, err
 	}
 
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind+"List"))
-	err = reader.List(ctx, list, client.InNamespace(ref.Namespace), client.MatchingLabelsSelector{Selector: selector})
+	blocker := schedule.CheckGate(gate, nil)
 
-	return list.Items, err
+	for page, err := range bounded.Pages(ctx, bounded.From(reader, list, ref.Namespace), metav1.ListOptions{LabelSelector: selector.String()}) {
+		if err != nil {
+			return blocker, err
+		}
+
+		if len(page.Items) == 0 {
+			continue
+		}
+
+		if blocker = schedule.CheckGate(gate, page.Items); blocker.Blocks() {
+			break
+		}
+	}
+
+	return blocker, nil
 }

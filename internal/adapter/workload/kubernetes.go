@@ -3,6 +3,8 @@
 package workload
 
 import (
+	"cmp"
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -23,6 +25,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // ReadNode reads a Node and the mirror pods of some control-plane components. What does not exist is left out.
@@ -72,7 +75,9 @@ func RemovedAPIsAt(ctx context.Context, config *rest.Config, removes func(minor 
 
 // RemovedAPIs returns the APIs that clients have requested since the API server started, and that the selected minor versions remove.
 func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor uint64) bool) ([]string, error) {
-	text, err := c.Discovery().RESTClient().Get().AbsPath("/metrics").DoRaw(ctx)
+	const family = "apiserver_requested_deprecated_apis"
+
+	text, err := readMetric(ctx, c, family)
 	if err != nil {
 		return nil, fmt.Errorf("read the API server's metrics: %w", err)
 	}
@@ -86,7 +91,7 @@ func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor
 
 	var apis []string
 
-	for _, metric := range families["apiserver_requested_deprecated_apis"].GetMetric() {
+	for _, metric := range families[family].GetMetric() {
 		labels := map[string]string{}
 		for _, label := range metric.GetLabel() {
 			labels[label.GetName()] = label.GetValue()
@@ -100,4 +105,25 @@ func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor
 	slices.Sort(apis)
 
 	return slices.Compact(apis), nil
+}
+
+// readMetric returns the samples of one family. All metrics of a large cluster exceed the limit of a response.
+func readMetric(ctx context.Context, c kubernetes.Interface, family string) ([]byte, error) {
+	body, err := c.Discovery().RESTClient().Get().AbsPath("/metrics").Stream(bounded.Streamed(ctx))
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close() //nolint:errcheck // It is only read.
+
+	var samples bounded.Buffer
+
+	lines, prefix := bufio.NewScanner(body), []byte(family+"{")
+
+	for err == nil && lines.Scan() {
+		if bytes.HasPrefix(lines.Bytes(), prefix) {
+			_, err = fmt.Fprintln(&samples, lines.Text())
+		}
+	}
+
+	return []byte(samples.String()), cmp.Or(err, lines.Err())
 }

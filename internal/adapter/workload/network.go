@@ -16,8 +16,10 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
+	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 )
 
 // configMap returns the data of a ConfigMap in kube-system, or nil if it does not exist.
@@ -55,11 +57,6 @@ const inClusterKubeconfig = "kubeconfig-in-cluster"
 
 // LocalAPIUsers returns the DaemonSets that reach the Kubernetes API at their node's loopback address, each with its port.
 func (a *APIServer) LocalAPIUsers(ctx context.Context) (map[string]int, error) {
-	list, err := a.client.AppsV1().DaemonSets("").List(ctx, metav1.ListOptions{ResourceVersion: "0"})
-	if err != nil {
-		return nil, a.failed("list DaemonSets", err)
-	}
-
 	data, err := a.configMap(ctx, inClusterKubeconfig)
 	if err != nil {
 		return nil, err
@@ -67,12 +64,17 @@ func (a *APIServer) LocalAPIUsers(ctx context.Context) (map[string]int, error) {
 
 	users := map[string]int{}
 
-	for i := range list.Items {
-		set := &list.Items[i]
-		host, port := apiAddressOf(&set.Spec.Template.Spec, data["kubeconfig"])
+	for page, err := range bounded.Pages(ctx, a.client.AppsV1().DaemonSets("").List, metav1.ListOptions{ResourceVersion: "0"}) {
+		if err != nil {
+			return nil, a.failed("list DaemonSets", err)
+		}
 
-		if number, err := strconv.Atoi(port); err == nil && (host == "localhost" || host == "127.0.0.1") {
-			users[set.Namespace+"/"+set.Name] = number
+		for _, set := range page.Items {
+			host, port := apiAddressOf(&set.Spec.Template.Spec, data["kubeconfig"])
+
+			if number, err := strconv.Atoi(port); err == nil && (host == "localhost" || host == "127.0.0.1") {
+				users[set.Namespace+"/"+set.Name] = number
+			}
 		}
 	}
 
@@ -83,7 +85,7 @@ func (a *APIServer) LocalAPIUsers(ctx context.Context) (map[string]int, error) {
 func apiAddressOf(pod *corev1.PodSpec, kubeconfig string) (host, port string) {
 	mountsKubeconfig := slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool { return v.ConfigMap != nil && v.ConfigMap.Name == inClusterKubeconfig })
 
-	if config, err := clientcmd.Load([]byte(kubeconfig)); err == nil && mountsKubeconfig {
+	if config, err := restconfig.Parse([]byte(kubeconfig)); err == nil && mountsKubeconfig {
 		for _, cluster := range config.Clusters {
 			if server, err := url.Parse(cluster.Server); err == nil {
 				return server.Hostname(), server.Port()

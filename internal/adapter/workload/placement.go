@@ -17,6 +17,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // mayRunOn reports whether a Node's labels and taints admit a pod. The taints of the Node's conditions pass, so they do not count.
@@ -60,7 +61,7 @@ func (a Availability) Stranded(
 		return nil, err
 	}
 
-	nodes, err := a.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	nodes, err := bounded.List(ctx, a.Client.CoreV1().Nodes().List, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("failed to list the Nodes: %w", err)
 	}

@@ -3,6 +3,7 @@
 package workload
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"cmp"
 	"context"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // Storage reads the storage of one workload cluster. Its cached reads need Clients to be a Clusters, and are live otherwise.
@@ -71,21 +73,21 @@ func StorageSource(ctx context.Context, management client.Reader, cluster client
 }
 
 // Nodes returns the cluster's Nodes, from the ClusterCache if that is connected. They must not be modified.
-func (s Storage) Nodes(ctx context.Context) (_ []corev1.Node, err error) {
-	var reader client.Reader
+func (s Storage) Nodes(ctx context.Context) ([]corev1.Node, error) {
+	list := &corev1.NodeList{}
 
 	if clusters, hasCache := s.Clients.(Clusters); hasCache {
-		reader, err = clusters.GetReader(ctx, s.Cluster)
-	}
+		if cached, err := clusters.GetReader(ctx, s.Cluster); err == nil {
+			err = cached.List(ctx, list, client.UnsafeDisableDeepCopy)
 
-	if reader == nil || err != nil {
-		if reader, err = Connect(ctx, s.Management, s.Clients, s.Cluster); err != nil {
-			return nil, err
+			return list.Items, err
 		}
 	}
 
-	list := &corev1.NodeList{}
-	err = reader.List(ctx, list, client.UnsafeDisableDeepCopy)
+	live, err := Connect(ctx, s.Management, s.Clients, s.Cluster)
+	if err == nil {
+		list, err = bounded.List(ctx, bounded.From(live, list, ""), metav1.ListOptions{})
+	}
 
 	return list.Items, err
 }

@@ -3,17 +3,16 @@
 package workload
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -23,14 +22,10 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
-const (
-	execTimeout = 20 * time.Second
-
-	// listPageSize keeps each request within the client's timeout.
-	listPageSize = 500
-)
+const execTimeout = 20 * time.Second
 
 // liveSource implements storage.Source.
 type liveSource struct {
@@ -55,32 +50,21 @@ func NewStorageSource(ctx context.Context, connect func() (longhornapi.Source, e
 func (s *liveSource) Nodes() ([]corev1.Node, error) { return s.nodes() }
 
 func (s *liveSource) List(into runtime.Object, selector string) error {
-	connection, connectErr := s.connect()
-	parsed, parseErr := labels.Parse(selector)
-
-	if err := cmp.Or(connectErr, parseErr); err != nil {
+	connection, err := s.connect()
+	if err != nil {
 		return err
 	}
 
-	var items []runtime.Object
+	empty, _ := into.(client.ObjectList)
 
-	for next := ""; ; {
-		page, _ := into.DeepCopyObject().(client.ObjectList)
-		if err := connection.Reader.List(s.ctx, page, client.MatchingLabelsSelector{Selector: parsed}, client.Limit(listPageSize), client.Continue(next)); err != nil {
-			return err
-		}
-
-		listed, err := meta.ExtractList(page)
-		if err != nil {
-			return err
-		}
-
-		items = append(items, listed...)
-
-		if next = page.GetContinue(); next == "" {
-			return meta.SetList(into, items)
-		}
+	list, err := bounded.List(s.ctx, bounded.From(connection.Reader, empty, ""), metav1.ListOptions{LabelSelector: selector})
+	if err != nil {
+		return err
 	}
+
+	items, err := meta.ExtractList(list)
+
+	return cmp.Or(err, meta.SetList(into, items))
 }
 
 func (s *liveSource) Exec(pod *corev1.Pod, container string, command []string) (storage.Output, error) {
@@ -93,12 +77,12 @@ func (s *liveSource) Exec(pod *corev1.Pod, container string, command []string) (
 	defer cancel()
 
 	var (
-		stdout, stderr strings.Builder
+		stdout, stderr bounded.Buffer
 		exit           utilexec.CodeExitError
 	)
 
 	err = executor.StreamWithContext(ctx, remotecommand.StreamOptions{Stdout: &stdout, Stderr: &stderr})
-	if err != nil && !errors.As(err, &exit) {
+	if err = cmp.Or(stdout.Err, stderr.Err, err); err != nil && !errors.As(err, &exit) {
 		return storage.Output{}, err
 	}
 

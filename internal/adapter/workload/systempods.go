@@ -14,6 +14,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // AwaitedSystemPods returns what the DaemonSets and Deployments in a cluster's namespace kube-system wait for, or "" if all are available.
@@ -56,12 +57,12 @@ func awaitedSystemPods(ctx context.Context, c kubernetes.Interface) (string, err
 }
 
 func systemControllers(ctx context.Context, c kubernetes.Interface) (map[string]controller, error) {
-	sets, err := c.AppsV1().DaemonSets(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
+	sets, err := bounded.List(ctx, c.AppsV1().DaemonSets(metav1.NamespaceSystem).List, metav1.ListOptions{})
 	if err != nil {
 		return nil, err
 	}
 
-	deployments, err := c.AppsV1().Deployments(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
+	deployments, err := bounded.List(ctx, c.AppsV1().Deployments(metav1.NamespaceSystem).List, metav1.ListOptions{})
 	if err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@
 package workload
 
 import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"context"
 	"fmt"
 	"net/netip"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // timeout limits one request.
@@ -34,7 +36,7 @@ func Nodes(ctx context.Context, clients Clients, cluster client.ObjectKey) ([]co
 
 	c, err := clients.GetUncachedClient(ctx, cluster)
 	if err == nil {
-		err = c.List(ctx, list)
+		list, err = bounded.List(ctx, bounded.From(c, list, ""), metav1.ListOptions{})
 	}
 
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Format is a value of the -o flag.
@@ -38,8 +39,13 @@ func CheckChoice(flag, value string, choices []string) error {
 	return nil
 }
 
-// Write writes a result as JSON or YAML. In any other format, it writes the text.
-func (f Format) Write(out io.Writer, result any, text string) (err error) {
+// Write writes a result as JSON or YAML. In any other format, it writes the text, with its control characters escaped.
+func (f Format) Write(out io.Writer, result any, text string) error {
+	return f.WriteExactly(out, result, prose.Printable(text))
+}
+
+// WriteExactly is Write for a text that is data, such as a machine config.
+func (f Format) WriteExactly(out io.Writer, result any, text string) (err error) {
 	data := []byte(text)
 
 	if f == JSON || f == YAML {
@@ -101,6 +107,6 @@ func Width(out io.Writer) int {
 // PrintMessages writes lines such as "note: ..." to stderr. Write errors are ignored, because there is nowhere to report them.
 func PrintMessages(stderr io.Writer, severity string, messages ...string) {
 	for _, message := range messages {
-		_, _ = fmt.Fprintf(stderr, "%s: %s\n", severity, message)
+		_, _ = fmt.Fprintf(stderr, "%s: %s\n", severity, prose.Printable(message))
 	}
 }

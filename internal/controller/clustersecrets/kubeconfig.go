@@ -8,7 +8,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 	"k8s.io/client-go/util/cert"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -16,11 +15,12 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 )
 
 // KubeconfigRenewalReason returns the reason to renew a kubeconfig, or "".
 func KubeconfigRenewalReason(content []byte, cluster *clusterv1.Cluster, authority *corev1.Secret, rotation secrets.CARotation, now time.Time) string {
-	config, err := clientcmd.Load(content)
+	config, err := restconfig.Parse(content)
 	if err != nil {
 		return "it cannot be read"
 	}

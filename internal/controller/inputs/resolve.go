@@ -82,6 +82,29 @@ func (r *Reader) Live(ctx context.Context, namespace string) Lookup {
 	}
 }
 
+// SecretValues returns the values of all Secrets that the settings of a namespace refer to, so that a quoted log can be masked.
+func (r *Reader) SecretValues(ctx context.Context, namespace string) ([]string, error) {
+	_, referenced, err := r.Revision(ctx, namespace)
+	if err != nil {
+		return nil, err
+	}
+
+	lookup := r.Live(ctx, namespace)
+	objects := map[machineconfig.ObjectKey]machineconfig.Object{}
+
+	for _, key := range referenced {
+		if key.Kind != machineconfig.KindSecret {
+			continue
+		}
+
+		if objects[key], _, err = lookup(key); err != nil {
+			return nil, err
+		}
+	}
+
+	return machineconfig.NewReferences(objects).SecretValues(), nil
+}
+
 func (r *Reader) get(ctx context.Context, namespace string, object machineconfig.ObjectKey) (machineconfig.Object, error) {
 	key := client.ObjectKey{Namespace: namespace, Name: object.Name}
 

@@ -19,6 +19,9 @@ const (
 	// maxNodes and maxDepth limit alias expansion. They match the limits in package merge.
 	maxNodes = 1 << 18
 	maxDepth = 128
+
+	// bytesPerNode makes a long string count as several nodes.
+	bytesPerNode = 64
 )
 
 // expander copies a YAML tree, expanding aliases and merge keys.
@@ -30,14 +33,14 @@ type expander struct {
 }
 
 var (
-	errTooComplex = errors.New("the document is nested too deeply, or too large once aliases are expanded")
+	errTooComplex = errors.New("the document is nested too deeply, or too large once aliases are expanded, for the limit of 16 MiB")
 	errBraces     = errors.New("contains template braces ({{ }}) instead of a value: render the template first, and convert the output")
 	errKey        = errors.New("a key must be a string")
 	errMergeNode  = errors.New("the merge key << needs a map")
 )
 
 func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
-	e.nodes++
+	e.nodes += 1 + len(node.Value)/bytesPerNode
 	e.line = node.Line
 
 	if e.nodes > maxNodes || depth > maxDepth {

@@ -7,6 +7,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // deleteForMoveAnnotation replaces all annotations of an object that clusterctl move is about to delete from the source cluster.
@@ -35,7 +36,7 @@ func (s Status) Condition() metav1.Condition {
 		status = metav1.ConditionTrue
 	}
 
-	return metav1.Condition{Type: infrastructurev1.ReadyCondition, Status: status, Reason: s.Reason, Message: s.Message}
+	return metav1.Condition{Type: infrastructurev1.ReadyCondition, Status: status, Reason: s.Reason, Message: prose.Message(s.Message)}
 }
 
 func (s Status) isSet() bool { return s.Reason != "" }

@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 const (
@@ -51,6 +52,14 @@ func (r *render) checkReferences() error {
 			for _, reference := range patch.object.Spec.Documents[i].References() {
 				value, _ := r.in.References.value(reference.Source) // Resolving reports a missing one.
 				total += len(value)
+
+				if isYAML := reference.Pod || reference.Object; !isYAML || total > limit {
+					continue
+				}
+
+				if err := yamlsyntax.CheckAliases([]byte(value)); err != nil {
+					return &Error{Reason: ReasonInvalidReference, Err: fmt.Errorf("%s, which %s %s refers to: %w", reference.Source, KindTalosConfigPatch, patch.object.Name, err)}
+				}
 			}
 		}
 	}

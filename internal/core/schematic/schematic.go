@@ -14,6 +14,7 @@ import (
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // document has the factory's field order, on which the ID depends.
@@ -62,6 +63,10 @@ func digest(canonical []byte) string {
 // Parse returns the schematic that has the ID, from the YAML that a node reports. It returns false if that has fields that Schematic
 // lacks.
 func Parse(id, content string) (bootstrapv1.Schematic, bool) {
+	if yamlsyntax.CheckAliases([]byte(content)) != nil {
+		return bootstrapv1.Schematic{}, false
+	}
+
 	var d document[string]
 
 	err := yaml.Unmarshal([]byte(content), &d)

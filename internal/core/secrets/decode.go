@@ -10,6 +10,8 @@ import (
 	"io"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // field is a node in the bundle's schema: a mapping or a leaf.
@@ -72,6 +74,10 @@ func Decode(data []byte, clock Clock) (bundle *Bundle, err error) {
 }
 
 func onlyDocument(data []byte) (*yaml.Node, error) {
+	if err := yamlsyntax.CheckAliases(data); err != nil {
+		return nil, err
+	}
+
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	document := yaml.Node{}
 

@@ -14,6 +14,8 @@ import (
 	clientconfig "github.com/siderolabs/talos/pkg/machinery/client/config"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	"github.com/siderolabs/talos/pkg/machinery/role"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // clockSkew backdates client certificates for nodes with slow clocks, but never to before their CA is valid.
@@ -140,6 +142,10 @@ func readTalosconfig(talosconfig []byte, cluster string) (parsed *clientconfig.C
 			parsed, err = nil, errUnusable
 		}
 	}()
+
+	if yamlsyntax.CheckAliases(talosconfig) != nil {
+		return nil, "", errUnusable
+	}
 
 	parsed, err = clientconfig.FromBytes(talosconfig)
 	if err != nil || parsed == nil {

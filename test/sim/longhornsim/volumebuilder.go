@@ -81,7 +81,12 @@ func (b *VolumeBuilder) AttachedTo(node string) *VolumeBuilder {
 
 // AttachedInUI attaches the volume to a node as Longhorn's UI does.
 func (b *VolumeBuilder) AttachedInUI(node string) *VolumeBuilder {
-	b.spec.Tickets = append(b.spec.Tickets, lh.AttachmentTicket{ID: "longhorn-ui", Type: lh.AttacherAPI, NodeID: node})
+	return b.AttachedByAPI("longhorn-ui", node)
+}
+
+// AttachedByAPI attaches the volume to a node through Longhorn's API, whose caller chooses the ID of the ticket.
+func (b *VolumeBuilder) AttachedByAPI(id, node string) *VolumeBuilder {
+	b.spec.Tickets = append(b.spec.Tickets, lh.AttachmentTicket{ID: id, Type: lh.AttacherAPI, NodeID: node})
 
 	return b
 }

@@ -396,7 +396,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		}
 	}
 
-	readers := talos.Readers{Objects: s.Client, Metadata: s.deps.Metadata, Live: s.APIReader}
+	readers := talos.Readers{Objects: s.Client, Metadata: s.deps.Metadata, Live: s.APIReader, SecretValues: s.deps.Inputs.SecretValues}
 
 	c.Talos, err = s.deps.Pool.Connect(ctx, readers, s.Cluster, c.Bundle, c.CARotation, known)
 	if err != nil {

@@ -87,6 +87,7 @@ func (s reporter) untilPublishing(rows int) time.Duration {
 func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 	plan = plan.ForCluster(s.Key.Namespace, s.Key.Name)
 	plan.Leader = s.leaderLease
+	plan.Message = prose.Message(plan.Message)
 
 	summary, err := disruption.ReadSummary(ctx, s.Client, s.Cluster)
 	if err != nil {

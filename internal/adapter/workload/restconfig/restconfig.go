@@ -16,6 +16,9 @@ import (
 	"sigs.k8s.io/cluster-api/util/kubeconfig"
 	"sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // ErrInvalid means that a kubeconfig has to be corrected. The error never quotes its content.
@@ -31,10 +34,19 @@ func Read(ctx context.Context, reader client.Reader, cluster client.ObjectKey) (
 	return load(secret.Name(cluster.Name, secret.Kubeconfig), content)
 }
 
+// Parse reads a kubeconfig without using it. The error may quote it.
+func Parse(content []byte) (*clientcmdapi.Config, error) {
+	if err := yamlsyntax.CheckAliases(content); err != nil {
+		return nil, err
+	}
+
+	return clientcmd.Load(content)
+}
+
 func load(name string, content []byte) (*rest.Config, error) {
 	unreadable := fmt.Errorf("%w in Secret %s: it cannot be read", ErrInvalid, name)
 
-	parsed, err := clientcmd.Load(content)
+	parsed, err := Parse(content)
 	if err != nil {
 		return nil, unreadable
 	}
@@ -47,6 +59,8 @@ func load(name string, content []byte) (*rest.Config, error) {
 	if err != nil {
 		return nil, unreadable
 	}
+
+	config.Wrap(bounded.Transport)
 
 	return config, nil
 }

@@ -99,7 +99,7 @@ func (o *RenderOptions) Run(ctx context.Context) error {
 	}
 
 	if len(result.Machines) > 0 {
-		if err = o.Output.Write(o.Out, result, result.text()); err != nil {
+		if err = o.Output.WriteExactly(o.Out, result, result.text()); err != nil {
 			return err
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // finishIfSettled ends a run that has nothing to do, from the cluster's copy of the state. Otherwise, it returns why the run needs a
@@ -140,8 +141,8 @@ func (r *run) nodesAgree(ctx context.Context, now snapshot, cluster client.Reade
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 
-	nodes := &corev1.NodeList{}
-	if cluster.List(ctx, nodes) != nil {
+	nodes, err := bounded.List(ctx, bounded.From(cluster, &corev1.NodeList{}, ""), metav1.ListOptions{})
+	if err != nil {
 		return false
 	}
 

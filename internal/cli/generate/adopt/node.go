@@ -25,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Node is a running node. One that is known only from a file has a Source, a Config and perhaps an Address.
@@ -88,6 +89,10 @@ func (m *Member) errorf(format string, args ...any) error {
 // load parses a node's config, and determines its Talos version.
 func load(node Node, options Options) (*Member, error) {
 	m := &Member{Node: node, values: map[string]string{}}
+
+	if err := yamlsyntax.CheckAliases(node.Config); err != nil {
+		return nil, fmt.Errorf("%s: %w", m.Source, err)
+	}
 
 	provider, err := configloader.NewFromBytes(node.Config)
 	if err != nil || provider.RawV1Alpha1() == nil || provider.Machine().Security().IssuingCA() == nil {

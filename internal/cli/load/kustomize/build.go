@@ -12,6 +12,8 @@ import (
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Builder builds kustomizations. The zero value reads the files that kubectl would.
@@ -73,6 +75,12 @@ func (l *localFiles) ReadFile(file string) (data []byte, err error) {
 		if data, err = l.FileSystem.ReadFile(file); err != nil {
 			return nil, err
 		}
+	}
+
+	if err := yamlsyntax.CheckAliases(data); err != nil {
+		l.rejected = fmt.Errorf("%s: %w", file, err)
+
+		return nil, l.rejected
 	}
 
 	for _, each := range referencesIn(file, data) {

@@ -15,6 +15,8 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/kustomize/api/types"
 	sigsyaml "sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // IsKustomization reports whether a file has a name that kustomize looks for.
@@ -70,11 +72,16 @@ func Inputs(kustomization string) []Input {
 	add(kustomization, true)
 
 	var head struct{ Kind string }
-	if len(inputs) > 0 && sigsyaml.Unmarshal(inputs[0].Data, &head) == nil && head.Kind == types.ComponentKind {
+	if len(inputs) > 0 && unmarshal(inputs[0].Data, &head) && head.Kind == types.ComponentKind {
 		return nil
 	}
 
 	return inputs
+}
+
+// unmarshal leaves the report of an error to the build.
+func unmarshal(data []byte, into any) bool {
+	return yamlsyntax.CheckAliases(data) == nil && sigsyaml.Unmarshal(data, into) == nil
 }
 
 // reference is a path or a URL. Its field is in lowercase, because kustomize ignores the case.
@@ -108,7 +115,7 @@ func referencesIn(file string, data []byte) (found []reference) {
 	for _, document := range separator.Split(string(data), -1) {
 		// Kustomize uses the same decoder, and reports a syntax error.
 		var content any
-		if sigsyaml.Unmarshal([]byte(document), &content) == nil {
+		if unmarshal([]byte(document), &content) {
 			found = append(found, referencesBelow("", content, isKustomization)...)
 		}
 	}

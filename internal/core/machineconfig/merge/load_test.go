@@ -246,3 +246,8 @@ func FuzzMerge(f *testing.F) {
 		encodeAll(t, c) // what was loaded can be written
 	})
 }
+
+func TestAliasesOfALongValueAreRejected(t *testing.T) {
+	_, err := Load([]byte("machine: {certSANs: [&a " + strings.Repeat("x", 1<<20) + strings.Repeat(", *a", 16) + "]}"))
+	check.ErrorContains(t, err, "limit of 16 MiB")
+}

@@ -42,6 +42,9 @@ func (s *presence) hasField(p *plan, name string) bool {
 const (
 	maxNodes = 1 << 18
 	maxDepth = 128
+
+	// bytesPerNode makes a long string count as several nodes.
+	bytesPerNode = 64
 )
 
 // reader records the explicitly set fields of YAML nodes.
@@ -58,10 +61,10 @@ func (r *reader) enter(node *yaml.Node) (*yaml.Node, error) {
 		node = node.Alias
 	}
 
-	r.nodes++
+	r.nodes += 1 + len(node.Value)/bytesPerNode
 
 	if r.nodes > maxNodes || r.depth > maxDepth {
-		return nil, at(node, errors.New("the document is nested too deeply, or too large once aliases are expanded"))
+		return nil, at(node, errors.New("the document is nested too deeply, or too large once aliases are expanded, for the limit of 16 MiB"))
 	}
 
 	return node, nil

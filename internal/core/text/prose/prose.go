@@ -20,17 +20,20 @@ const (
 	ellipsis = "..."
 )
 
-// Shorten truncates text to 1024 bytes at a character boundary. Truncated text ends with "...".
+// Shorten makes text Printable, and truncates it to 1024 bytes at a character boundary. Truncated text ends with "...".
 func Shorten(text string) string { return ShortenTo(text, maxLength) }
 
 // ShortenTo is like Shorten with a custom byte limit, which must be at least 3 to fit the ellipsis.
 func ShortenTo(text string, limit int) string {
-	if len(text) <= limit {
+	if text = Printable(text); len(text) <= limit {
 		return text
 	}
 
 	return strings.ToValidUTF8(text[:limit-len(ellipsis)], "") + ellipsis
 }
+
+// Message is Shorten for the whole message of a condition. The API server would reject a status with a longer one.
+func Message(text string) string { return ShortenTo(text, 32768) }
 
 // InLine is like Printable but also escapes newlines. Use it for user-supplied names and keys.
 func InLine(text string) string { return strings.ReplaceAll(Printable(text), "\n", `\n`) }

@@ -18,7 +18,7 @@ var ErrAliasesTooLarge = fmt.Errorf("its YAML aliases expand to more than the li
 // CheckAliases measures what the aliases of some YAML documents expand to, without expanding them. Call it before decoding the text into
 // values. It ignores a syntax error, which that decoding reports.
 func CheckAliases(text []byte) error {
-	if !bytes.ContainsRune(text, '*') || !bytes.ContainsRune(text, '&') {
+	if !bytes.ContainsRune(text, '&') || !mayHaveAlias(text) {
 		return nil
 	}
 
@@ -34,6 +34,24 @@ func CheckAliases(text []byte) error {
 	}
 
 	return ErrAliasesTooLarge
+}
+
+// mayHaveAlias reports whether a * and a & are followed by the same character. Most scripts and manifests then need no parsing.
+func mayHaveAlias(text []byte) bool {
+	var startsAnchor [256]bool
+
+	for i := 1; i < len(text); i++ {
+		switch next := text[i]; text[i-1] {
+		case '&':
+			startsAnchor[next] = next > ' '
+		case '*':
+			if startsAnchor[next] {
+				return true
+			}
+		}
+	}
+
+	return false
 }
 
 func addedByAliases(node *yaml.Node, sizes map[*yaml.Node]int) (added int) {

@@ -3,6 +3,7 @@
 package yamlsyntax_test
 
 import (
+	sigsyaml "sigs.k8s.io/yaml"
 	"fmt"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/test/framework/mutants"
 )
 
 func TestAliasesAreLimitedByWhatTheyExpandTo(t *testing.T) {
@@ -39,4 +41,24 @@ func TestAliasesAreLimitedByWhatTheyExpandTo(t *testing.T) {
 			NewWithT(t).Expect(yamlsyntax.CheckAliases([]byte(test.text)) != nil).To(Equal(test.rejected))
 		})
 	}
+}
+
+// Whatever aliases a text has, the check sees them: if one is repeated until the limit is exceeded, it fails.
+func FuzzCheckAliases(f *testing.F) {
+	mutants.Add(f, "a: &b X\nc: [ALIASES]\n", "- &b {k: X}\n- {<<: *b}\n- [ALIASES]\n", "a: &c [&b X]\n---\nb: &b X\nc: [*b, ALIASES]\n")
+
+	const value, aliases = 4 << 10, 4200
+
+	expand := strings.NewReplacer("X", strings.Repeat("x", value), "ALIASES", strings.Repeat("*b,", aliases))
+
+	f.Fuzz(func(t *testing.T, template string) {
+		text := []byte(expand.Replace(template))
+		if len(template) > 200 || yamlsyntax.CheckAliases(text) != nil {
+			return
+		}
+
+		// This is the reader of Kubernetes, which has another parser. JSON escapes a character in six at most.
+		expanded, _ := sigsyaml.YAMLToJSON(text)
+		NewWithT(t).Expect(len(expanded)).To(BeNumerically("<", 16<<20+6*len(text)))
+	})
 }

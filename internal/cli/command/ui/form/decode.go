@@ -12,6 +12,8 @@ import (
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	"k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/yaml"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // maxDepth exceeds the nesting of every schema, and bounds the work for a name with many parts.
@@ -186,6 +188,12 @@ func (s *Submission) scalar(schema *apiextensions.JSONSchemaProps, in *input) an
 		return nil
 	case schema.Type != "object":
 		return in.text
+	}
+
+	if err := yamlsyntax.CheckAliases([]byte(in.text)); err != nil {
+		s.Faults = append(s.Faults, Fault{in.name, err.Error()})
+
+		return nil
 	}
 
 	var object map[string]any

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package bounded
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+const (
+	pageSize = 500
+
+	// MaxKept is the limit of what one read keeps in memory.
+	MaxKept = 64 << 20
+)
+
+// ErrTooMuch names that limit.
+var ErrTooMuch = fmt.Errorf("the result exceeds the limit of %d MiB", MaxKept>>20)
+
+// Lister is the List method of one of client-go's typed clients.
+type Lister[L client.ObjectList] = func(context.Context, metav1.ListOptions) (L, error)
+
+// From returns the Lister of an uncached reader. Each page is a copy of the empty list.
+func From[L client.ObjectList](reader client.Reader, empty L, namespace string) Lister[L] {
+	return func(ctx context.Context, options metav1.ListOptions) (L, error) {
+		page, _ := empty.DeepCopyObject().(L)
+
+		selector, err := labels.Parse(options.LabelSelector)
+		if err != nil {
+			return page, err
+		}
+
+		return page, reader.List(ctx, page, client.InNamespace(namespace), client.MatchingLabelsSelector{Selector: selector},
+			client.Limit(options.Limit), client.Continue(options.Continue))
+	}
+}
+
+// Pages reads a list one page at a time, and ends after an error. If a page exceeds MaxResponse, it continues with smaller ones.
+func Pages[L client.ObjectList](ctx context.Context, list Lister[L], options metav1.ListOptions) iter.Seq2[L, error] {
+	return func(yield func(L, error) bool) {
+		for options.Limit = pageSize; ; {
+			page, err := list(ctx, options)
+			options.ResourceVersion = "" // With "0", the API server ignores the limit.
+
+			if errors.Is(err, ErrResponseTooLarge) && options.Limit > 1 {
+				options.Limit = max(options.Limit/8, 1)
+
+				continue
+			}
+
+			if !yield(page, err) || err != nil || page.GetContinue() == "" {
+				return
+			}
+
+			options.Continue = page.GetContinue()
+		}
+	}
+}
+
+// List joins the pages of a built-in kind, without the large fields that Ichor never uses. It fails above MaxKept.
+func List[L client.ObjectList](ctx context.Context, list Lister[L], options metav1.ListOptions) (last L, _ error) {
+	var (
+		items []runtime.Object
+		size  int
+	)
+
+	keep := func(item runtime.Object) error {
+		trim(item)
+		items = append(items, item)
+
+		if encodable, ok := item.(interface{ Size() int }); ok {
+			size += encodable.Size()
+		}
+
+		if size > MaxKept {
+			return ErrTooMuch
+		}
+
+		return nil
+	}
+
+	for page, err := range Pages(ctx, list, options) {
+		if last = page; err == nil {
+			err = meta.EachListItem(page, keep)
+		}
+
+		if err != nil {
+			return last, err
+		}
+	}
+
+	return last, meta.SetList(last, items)
+}
+
+func trim(item runtime.Object) {
+	if object, ok := item.(metav1.Object); ok {
+		object.SetManagedFields(nil)
+		delete(object.GetAnnotations(), corev1.LastAppliedConfigAnnotation)
+	}
+
+	if node, ok := item.(*corev1.Node); ok {
+		node.Status.Images = nil
+	}
+}

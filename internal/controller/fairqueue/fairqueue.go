@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package fairqueue keeps the reconciles of one namespace from taking all workers of a controller, as they would while they wait for a
+// server that does not respond.
+package fairqueue
+
+import (
+	"sigs.k8s.io/cluster-api/feature"
+	"maps"
+	"slices"
+	"sync"
+
+	"k8s.io/client-go/util/workqueue"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+)
+
+// Options returns the options of a controller in which one namespace can reconcile that many objects at once. As many workers again are
+// left for the others. That needs the feature gate PriorityQueue, which is on by default.
+func Options(concurrency int) controller.Options {
+	if !feature.Gates.Enabled(feature.PriorityQueue) {
+		return controller.Options{MaxConcurrentReconciles: concurrency}
+	}
+
+	workers := 2 * concurrency
+
+	return controller.Options{
+		MaxConcurrentReconciles: workers,
+		NewQueue: func(name string, limiter workqueue.TypedRateLimiter[reconcile.Request]) workqueue.TypedRateLimitingInterface[reconcile.Request] {
+			all := priorityqueue.New(name, func(o *priorityqueue.Opts[reconcile.Request]) {
+				o.Log, o.RateLimiter = ctrl.Log.WithValues("controller", name), limiter
+			})
+
+			return &queue{PriorityQueue: all, free: workers, running: map[string]int{}, waiting: map[string]*backlog{}}
+		},
+	}
+}
+
+// queue gives a namespace another worker only while it has fewer than are free. So several slow namespaces together leave some too.
+type queue struct {
+	priorityqueue.PriorityQueue[reconcile.Request]
+
+	mu   sync.Mutex
+	free int
+
+	// A namespace has a backlog only while one of its reconciles runs or is queued, whose end wakes the next.
+	running map[string]int
+	waiting map[string]*backlog
+}
+
+// GetWithPriority returns the next request whose namespace may have a worker.
+func (q *queue) GetWithPriority() (reconcile.Request, int, bool) {
+	for {
+		request, priority, shutdown := q.PriorityQueue.GetWithPriority()
+		if shutdown || q.admit(request, priority) {
+			return request, priority, shutdown
+		}
+	}
+}
+
+func (q *queue) admit(request reconcile.Request, priority int) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	namespace := request.Namespace
+
+	if q.running[namespace] < q.free {
+		q.running[namespace]++
+		q.free--
+
+		return true
+	}
+
+	if q.waiting[namespace] == nil {
+		q.waiting[namespace] = &backlog{priorities: map[reconcile.Request]int{}, byPriority: map[int][]reconcile.Request{}}
+	}
+
+	q.waiting[namespace].add(request, priority)
+	q.PriorityQueue.Done(request)
+
+	return false
+}
+
+// Done frees a worker, and queues one waiting request of each namespace that may now have it.
+func (q *queue) Done(request reconcile.Request) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+
+	q.PriorityQueue.Done(request)
+	q.free++
+
+	if q.running[request.Namespace]--; q.running[request.Namespace] == 0 {
+		delete(q.running, request.Namespace)
+	}
+
+	for namespace, waiting := range q.waiting {
+		if q.running[namespace] >= q.free {
+			continue
+		}
+
+		next, priority := waiting.take()
+		q.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, next)
+
+		if len(waiting.priorities) == 0 {
+			delete(q.waiting, namespace)
+		}
+	}
+}
+
+// backlog holds each request once, in the order of the priority queue.
+type backlog struct {
+	priorities map[reconcile.Request]int
+	byPriority map[int][]reconcile.Request
+}
+
+func (b *backlog) add(request reconcile.Request, priority int) {
+	if before, waits := b.priorities[request]; !waits || priority > before {
+		b.priorities[request] = priority
+		b.byPriority[priority] = append(b.byPriority[priority], request)
+	}
+}
+
+// take must not be called on an empty backlog. It skips the entries of requests whose priority has risen.
+func (b *backlog) take() (reconcile.Request, int) {
+	for {
+		priority := slices.Max(slices.Collect(maps.Keys(b.byPriority)))
+		request := b.byPriority[priority][0]
+
+		if b.byPriority[priority] = b.byPriority[priority][1:]; len(b.byPriority[priority]) == 0 {
+			delete(b.byPriority, priority)
+		}
+
+		if current, waits := b.priorities[request]; waits && current == priority {
+			delete(b.priorities, request)
+
+			return request, priority
+		}
+	}
+}

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package fairqueue_test
+
+import (
+	"fmt"
+	"maps"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
+)
+
+// workers reconcile like a controller's. Those in a namespace other than fast wait for release.
+type workers struct {
+	priorityqueue.PriorityQueue[reconcile.Request]
+
+	release chan struct{}
+
+	mu      sync.Mutex
+	started map[string]int
+	last    string
+}
+
+func start(t *testing.T, concurrency int) *workers {
+	t.Helper()
+
+	options := fairqueue.Options(concurrency)
+	w := &workers{release: make(chan struct{}), started: map[string]int{}}
+	w.PriorityQueue, _ = options.NewQueue("", nil).(priorityqueue.PriorityQueue[reconcile.Request])
+
+	t.Cleanup(w.ShutDown)
+
+	for range options.MaxConcurrentReconciles {
+		go func() {
+			for request, _, down := w.GetWithPriority(); !down; request, _, down = w.GetWithPriority() {
+				w.mu.Lock()
+				w.started[request.Namespace]++
+				w.last = request.Name
+				w.mu.Unlock()
+
+				if request.Namespace != "fast" {
+					<-w.release
+				}
+
+				w.Done(request)
+			}
+		}()
+	}
+
+	return w
+}
+
+func (w *workers) add(namespace, prefix string, count, priority int) {
+	for i := range count {
+		w.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, reconcile.Request{NamespacedName: types.NamespacedName{Namespace: namespace, Name: fmt.Sprint(prefix, i)}})
+	}
+
+	synctest.Wait()
+}
+
+func (w *workers) counts() map[string]int {
+	synctest.Wait()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	return maps.Clone(w.started)
+}
+
+func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, w := NewWithT(t), start(t, 10)
+
+		w.add("first", "", 50, 0)
+		w.add("second", "", 50, 0)
+		w.add("fast", "", 100, 0)
+		g.Expect(w.counts()).To(Equal(map[string]int{"first": 10, "second": 5, "fast": 100}))
+
+		close(w.release)
+		g.Expect(w.counts()).To(Equal(map[string]int{"first": 50, "second": 50, "fast": 100}))
+	})
+}
+
+func TestWaitingRequestsKeepTheirPriorityAndRunOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, w := NewWithT(t), start(t, 1)
+
+		w.add("slow", "running", 1, 0)
+		w.add("slow", "resync", 5, -100)
+		w.add("slow", "resync", 5, -100)
+		w.add("slow", "edited", 1, -100)
+		w.add("slow", "edited", 1, 0)
+
+		w.release <- struct{}{}
+
+		g.Expect(w.counts()).To(HaveKeyWithValue("slow", 2))
+		g.Expect(w.last).To(Equal("edited0"))
+
+		close(w.release)
+		g.Expect(w.counts()).To(HaveKeyWithValue("slow", 7))
+	})
+}
