@@ -23,10 +23,10 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/talosconfigpatch"
 	"github.com/maesh-dev/ichor/bootstrap/webhooks"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
-	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 )
 
 // managerName is the manager's name in user agents, events and leases.

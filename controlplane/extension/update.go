@@ -56,14 +56,15 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 	}
 
 	cacheCurrent := machine.Spec.Version == desired.Machine.Spec.Version && equality.Semantic.DeepEqual(config.Spec, desiredConfig.Spec)
-	onlyReported := tcp != nil && inplace.OnlyReported(tcp, machine.Labels) && !state.Running()
+	idle := tcp != nil && !state.Running()
+	onlyReported := idle && inplace.OnlyReported(tcp, machine.Labels)
+	awaitsWindow := idle && inplace.AwaitsWindow(tcp, machine.Labels, time.Now())
 	plan := prose.PlanOf(machine.Namespace, machine.Spec.ClusterName)
-	awaitsWindow := tcp != nil && inplace.AwaitsWindow(tcp, machine.Labels, time.Now()) && !state.Running()
 
 	switch {
 	case state.Failure.Kind == nodeops.KindConfig:
 		return "", fmt.Errorf("the update of Machine %s failed; see %s", machine.Name, plan)
-	case cacheCurrent && runs(machine, machineconfig.KindMachine, machine) && runs(machine, machineconfig.KindTalosConfig, config):
+	case cacheCurrent && runsSpecs(machine, config):
 		return "", nil
 	case cacheCurrent && onlyReported && isSuperseded(machine):
 		return "", nil
@@ -86,6 +87,10 @@ func isSuperseded(machine *clusterv1.Machine) bool {
 
 	return conditions.IsTrue(machine, clusterv1.MachineUpdatingCondition) &&
 		upToDate != nil && upToDate.Reason == clusterv1.MachineNotUpToDateReason && upToDate.ObservedGeneration == machine.Generation
+}
+
+func runsSpecs(machine *clusterv1.Machine, config *bootstrapv1.TalosConfig) bool {
+	return runs(machine, machineconfig.KindMachine, machine) && runs(machine, machineconfig.KindTalosConfig, config)
 }
 
 // runs reports whether a Machine's node runs a config that was rendered from the current generation of an object.

@@ -28,10 +28,10 @@ import (
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostcluster"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostmachine"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
-	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 )
 
 // RBAC permissions to authenticate and authorize requests to the diagnostics endpoint.

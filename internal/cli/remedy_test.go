@@ -60,8 +60,8 @@ func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(command.Flag("dir")).NotTo(BeNil(), name)
 
-		// A snapshot only reads, and a restore starts the managers, which serve the webhooks.
-		if !strings.HasPrefix(name, "etcd ") {
+		// A plan and a snapshot only read, and a restore starts the managers, which serve the webhooks.
+		if name != "plan" && !strings.HasPrefix(name, "etcd ") {
 			g.Expect(command.Annotations).To(HaveKey(writesAnnotation), name)
 		}
 	}

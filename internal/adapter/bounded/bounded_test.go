@@ -57,11 +57,11 @@ func TestListKeepsOnlyWhatFitsTheLimits(t *testing.T) {
 		count int
 		want  error
 	}{
-		"several pages":             {node: used("a"), count: 1201},
-		"more than one response":    {node: used(megabyte), count: 20},
-		"large fields are dropped":  {node: unused, count: 70},
-		"too much to keep":          {node: used(megabyte), count: 70, want: bounded.ErrTooMuch},
-		"one object is too large":   {node: used(strings.Repeat(megabyte, 17)), count: 1, want: bounded.ErrResponseTooLarge},
+		"several pages":            {node: used("a"), count: 1201},
+		"more than one response":   {node: used(megabyte), count: 20},
+		"large fields are dropped": {node: unused, count: 70},
+		"too much to keep":         {node: used(megabyte), count: 70, want: bounded.ErrTooMuch},
+		"one object is too large":  {node: used(strings.Repeat(megabyte, 17)), count: 1, want: bounded.ErrResponseTooLarge},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-
 )
 
 // MaxResponse is the limit of one response. Kubernetes stores no object of a tenth of that size.

@@ -18,8 +18,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
-	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
+	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
 const (

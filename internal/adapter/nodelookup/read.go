@@ -16,9 +16,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 	"github.com/maesh-dev/ichor/internal/adapter/inframachine"
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
-	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // timeout limits one request to a workload cluster.

@@ -61,7 +61,7 @@ func dial(open Dialer, address string, config *tls.Config, until time.Time, time
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(constants.GRPCMaxMessageSize)),
 		grpc.WithStreamInterceptor(limitStream),
 		// Most connections last for one poll, and TLS already buffers what it reads.
-		grpc.WithReadBufferSize(0), grpc.WithSharedWriteBuffer(true),
+		grpc.WithReadBufferSize(0),
 		// Host names come from users, so do not look up service configs for them.
 		grpc.WithDisableServiceConfig(),
 	)

@@ -4,6 +4,7 @@ package talos
 
 import (
 	"context"
+
 	"k8s.io/apimachinery/pkg/types"
 )
 

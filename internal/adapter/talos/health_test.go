@@ -3,8 +3,8 @@
 package talos_test
 
 import (
-	"errors"
 	"context"
+	"errors"
 	"testing"
 
 	. "github.com/onsi/gomega"

@@ -3,9 +3,9 @@
 package talos
 
 import (
-	"fmt"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"

@@ -17,8 +17,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/role"
 	"google.golang.org/grpc"
 
-	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
+	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
 const (

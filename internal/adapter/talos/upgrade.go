@@ -15,9 +15,9 @@ import (
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
 
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
-	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // imageTimeout bounds a pull or an install. Talos itself retries a pull for 20 minutes.

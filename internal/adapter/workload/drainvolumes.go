@@ -11,8 +11,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // pendingVolumes waits for the volumes that no remaining pod uses.

@@ -12,9 +12,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
-	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
 // AwaitedSystemPods returns what the DaemonSets and Deployments in a cluster's namespace kube-system wait for, or "" if all are available.

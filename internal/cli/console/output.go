@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Format is a value of the -o flag.

@@ -5,12 +5,12 @@
 package fairqueue
 
 import (
-	"sigs.k8s.io/cluster-api/feature"
 	"maps"
 	"slices"
 	"sync"
 
 	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/cluster-api/feature"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"

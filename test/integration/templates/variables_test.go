@@ -88,7 +88,9 @@ func expand(t *testing.T, template, variables string) topology.Result {
 		cluster.Spec.Topology.Variables = append(cluster.Spec.Topology.Variables, clusterv1.ClusterVariable{Name: name, Value: value})
 	}
 
-	return topology.Expand(cluster, class, func(ref clusterv1.ClusterClassTemplateReference) *unstructured.Unstructured { return find(ref.Kind, ref.Name) })
+	return topology.Expand(cluster, class, func(ref clusterv1.ClusterClassTemplateReference) *unstructured.Unstructured {
+		return find(ref.Kind, ref.Name)
+	})
 }
 
 // takeNodeOperations removes that field from the control plane, and returns it as JSON.

@@ -306,7 +306,9 @@ func TestWorkerThatIsAheadOfAWaitingControlPlaneStaysAvailableAndThePlanHasAReme
 	})
 	c.available(1, nextKubernetes)
 
-	c.Patch(deployment, "workers", func() { deployment.Spec.Template.Spec.Version, deployment.Spec.Replicas = kubernetesVersion, new(int32(2)) })
+	c.Patch(deployment, "workers", func() {
+		deployment.Spec.Template.Spec.Version, deployment.Spec.Replicas = kubernetesVersion, new(int32(2))
+	})
 	c.available(2, kubernetesVersion)
 	c.Expect(c.all()).To(ContainElements(first))
 	c.Expect(c.runKubernetes(kubernetesVersion, c.all()...)).To(BeTrue())

@@ -24,8 +24,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/installer"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
-	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // Node is a running node. One that is known only from a file has a Source, a Config and perhaps an Address.

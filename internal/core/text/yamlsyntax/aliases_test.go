@@ -3,12 +3,12 @@
 package yamlsyntax_test
 
 import (
-	sigsyaml "sigs.k8s.io/yaml"
 	"fmt"
 	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
+	sigsyaml "sigs.k8s.io/yaml"
 
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/test/framework/mutants"
