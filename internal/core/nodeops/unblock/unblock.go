@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,9 +23,6 @@ import (
 const SkippedChecks = string(clusterv1.MachineSetPreflightCheckControlPlaneIsStable + "," + clusterv1.MachineSetPreflightCheckControlPlaneVersionSkew +
 	"," + clusterv1.MachineSetPreflightCheckKubernetesVersionSkew)
 
-// maxKubeletSkew is how many minor versions a kubelet may be older than an API server.
-const maxKubeletSkew = 3
-
 // Input is one Cluster. Decide modifies nothing in it.
 type Input struct {
 	Cluster      *clusterv1.Cluster
@@ -40,7 +38,7 @@ type Input struct {
 
 // Decision is what to change, by the objects' names.
 type Decision struct {
-	// Waits is true if an upgrade, if there is one, waits for a maintenance window or for the user.
+	// Waits is true if an upgrade, if there is one, waits for a maintenance window, a gate or the user.
 	Waits bool
 
 	// Skip is true for the MachineSets that are to skip SkippedChecks from now on, and false for those that are to stop that.
@@ -58,23 +56,7 @@ func Decide(in *Input) Decision {
 	d := Decision{Waits: in.waits(), Skip: map[string]bool{}, Replicas: map[string]int32{}}
 
 	for i := range in.Sets {
-		set := &in.Sets[i]
-		skips := metav1.HasAnnotation(set.ObjectMeta, controlplanev1.SkipsPreflightChecksAnnotation)
-
-		if setByUser := !skips && set.Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation] != ""; setByUser {
-			continue
-		}
-
-		held := d.Waits && in.failsPreflight(set)
-		released := held && in.mayJoin(set) && !in.receivesRollout(set)
-
-		if released != skips {
-			d.Skip[set.Name] = released
-		}
-
-		if held && !released && ptr.Deref(set.Spec.Replicas, 0) > 0 {
-			d.Warnings = append(d.Warnings, in.heldWarning(set))
-		}
+		in.decideOn(&in.Sets[i], &d)
 	}
 
 	if d.Waits && in.Cluster.Spec.Topology.IsDefined() {
@@ -87,13 +69,47 @@ func Decide(in *Input) Decision {
 	return d
 }
 
+// decideOn never changes an annotation that the user has set, even over Ichor's.
+func (in *Input) decideOn(set *clusterv1.MachineSet, d *Decision) {
+	checks := set.Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation]
+	recorded := metav1.HasAnnotation(set.ObjectMeta, controlplanev1.SkipsPreflightChecksAnnotation)
+	setByIchor := recorded && checks == SkippedChecks
+	setByUser := checks != "" && !setByIchor
+
+	held := d.Waits && in.failsPreflight(set)
+	releasable := held && in.mayJoin(set) && !in.receivesRollout(set)
+
+	if !setByUser && (releasable && !setByIchor || !releasable && recorded) {
+		d.Skip[set.Name] = releasable
+	}
+
+	switch {
+	case !held || ptr.Deref(set.Spec.Replicas, 0) == 0 || setByUser && in.suffices(checks):
+	case !releasable:
+		d.Warnings = append(d.Warnings, heldWarning(set, in.remedyFor(set)))
+	case setByUser:
+		d.Warnings = append(d.Warnings, heldWarning(set, "remove its annotation "+clusterv1.MachineSetSkipPreflightChecksAnnotation))
+	}
+}
+
+// suffices reports whether a MachineSet that skips these checks gets Machines during an upgrade.
+func (in *Input) suffices(checks string) bool {
+	skips := func(check clusterv1.MachineSetPreflightCheck) bool { return strings.Contains(checks, string(check)) }
+	mayLag := !in.Cluster.Spec.Topology.IsDefined() || skips(clusterv1.MachineSetPreflightCheckControlPlaneVersionSkew)
+
+	return skips(clusterv1.MachineSetPreflightCheckAll) || skips(clusterv1.MachineSetPreflightCheckControlPlaneIsStable) && mayLag
+}
+
 // waits is false for a control plane without Machines, which has no upgrade.
 func (in *Input) waits() bool {
 	closed := schedule.CheckWindows(in.ControlPlane.Spec.NodeOperations.Windows, in.Now).Blocks()
-	poolClosed := slices.ContainsFunc(in.Nodes, func(row schedule.Row) bool { return row.Reason == controlplanev1.OutsideWindowReason })
+	nodeWaits := slices.ContainsFunc(in.Nodes, func(row schedule.Row) bool {
+		// A gate may be closed because of the very worker that needs a replacement.
+		return row.Reason == controlplanev1.OutsideWindowReason || row.Reason == controlplanev1.GateClosedReason
+	})
 	stopped := conditions.GetReason(in.ControlPlane, controlplanev1.RolledOutCondition) == controlplanev1.RolloutStoppedReason
 
-	return in.running() != "" && (closed || poolClosed || stopped)
+	return in.running() != "" && (closed || nodeWaits || stopped)
 }
 
 // running returns the oldest Kubernetes version of the control plane, or "".
@@ -130,7 +146,7 @@ func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
 	kubelet, kubeletErr := version.ParseKubernetes(own)
 	running, runningErr := version.ParseKubernetes(in.running())
 
-	return kubeletErr == nil && runningErr == nil && kubelet.Minor() <= running.Minor() && running.Minor() <= kubelet.Minor()+maxKubeletSkew
+	return kubeletErr == nil && runningErr == nil && version.CheckSkew(running, kubelet) == nil
 }
 
 // receivesRollout reports whether a set would replace the Machines of an earlier one. That is planned work, which stays held.
@@ -138,11 +154,18 @@ func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
 func (in *Input) receivesRollout(set *clusterv1.MachineSet) bool {
 	deployment := set.Labels[clusterv1.MachineDeploymentNameLabel]
 
-	return deployment != "" && slices.ContainsFunc(in.Sets, func(other clusterv1.MachineSet) bool {
+	return deployment != "" && !in.replacesOnDelete(deployment) && slices.ContainsFunc(in.Sets, func(other clusterv1.MachineSet) bool {
 		sibling := other.Labels[clusterv1.MachineDeploymentNameLabel] == deployment
 		hasMachines := ptr.Deref(other.Status.Replicas, 0) > 0
 
 		return sibling && hasMachines && revisionOf(&other) < revisionOf(set) && !isOlder(set.Spec.Template.Spec.Version, other.Spec.Template.Spec.Version)
+	})
+}
+
+// replacesOnDelete reports whether a MachineDeployment replaces only the Machines that are deleted, so that no rollout runs by itself.
+func (in *Input) replacesOnDelete(name string) bool {
+	return slices.ContainsFunc(in.Deployments, func(deployment clusterv1.MachineDeployment) bool {
+		return deployment.Name == name && deployment.Spec.Rollout.Strategy.Type == clusterv1.OnDeleteMachineDeploymentStrategyType
 	})
 }
 
@@ -152,27 +175,34 @@ func revisionOf(set *clusterv1.MachineSet) int {
 	return revision
 }
 
-func (in *Input) heldWarning(set *clusterv1.MachineSet) string {
+func (in *Input) remedyFor(set *clusterv1.MachineSet) string {
+	switch {
+	case in.Cluster.Spec.Topology.IsDefined():
+		return "let the upgrade continue"
+	case !in.mayJoin(set):
+		return "set its version to " + in.running()
+	default:
+		return "revert the last change of its template"
+	}
+}
+
+func heldWarning(set *clusterv1.MachineSet, remedy string) string {
 	owner := "MachineSet " + set.Name
 	if deployment := set.Labels[clusterv1.MachineDeploymentNameLabel]; deployment != "" {
 		owner = "MachineDeployment " + deployment
 	}
 
-	remedy := "revert the last change of its template"
-
-	switch {
-	case in.Cluster.Spec.Topology.IsDefined():
-		remedy = "let the upgrade continue"
-	case !in.mayJoin(set):
-		remedy = "set its version to " + in.running()
-	}
-
 	return fmt.Sprintf("Cluster API adds and remediates no Machine of %s until Kubernetes is upgraded. If you need one sooner, %s", owner, remedy)
 }
 
-// followTopology scales the MachineDeployments that the topology controller leaves as they are.
+// followTopology scales the MachineDeployments that the topology controller leaves as they are, and warns of what else that holds.
 func (in *Input) followTopology(d *Decision) {
 	topology := &in.Cluster.Spec.Topology
+
+	if step := in.Cluster.Annotations[clusterv1.ClusterTopologyUpgradeStepAnnotation]; step == in.ControlPlane.Spec.Version && step != topology.Version {
+		d.Warnings = append(d.Warnings, fmt.Sprintf("Cluster API passes no edit of the topology to the control plane until its upgrade to the next version begins, "+
+			"not even a pause or a window. If you need one sooner, make it in TalosControlPlane %s too", in.ControlPlane.Name))
+	}
 
 	for i := range topology.Workers.MachineDeployments {
 		wanted := &topology.Workers.MachineDeployments[i]

@@ -52,8 +52,11 @@ func upgraded(in *unblock.Input)   { in.ControlPlane.Status.Version = in.Control
 func noMachines(in *unblock.Input) { in.ControlPlane.Status.Version = "" }
 func allMoved(in *unblock.Input)   { in.Sets[0].Status.Replicas = new(int32(0)) }
 func noVersion(in *unblock.Input)  { in.Sets[0].Spec.Template.Spec.Version = "" }
-func userSkips(in *unblock.Input) {
-	in.Sets[0].Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation] = "All"
+
+func userSkips(checks string) edit {
+	return func(in *unblock.Input) {
+		in.Sets[0].Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation] = checks
+	}
 }
 
 func ichorSkips(in *unblock.Input) {
@@ -67,6 +70,19 @@ func stopped(in *unblock.Input) {
 
 func poolWaits(in *unblock.Input) {
 	in.Nodes = []schedule.Row{{Blocker: nodeops.Blocker{Reason: controlplanev1.OutsideWindowReason}}}
+}
+
+func gateClosed(in *unblock.Input) {
+	in.Nodes = []schedule.Row{{Blocker: nodeops.Blocker{Reason: controlplanev1.GateClosedReason}}}
+}
+
+func onDelete(in *unblock.Input) {
+	in.Deployments[0].Spec.Rollout.Strategy.Type = clusterv1.OnDeleteMachineDeploymentStrategyType
+}
+
+func firstOfTwoSteps(in *unblock.Input) {
+	in.ControlPlane.Name, in.Cluster.Spec.Topology.Version = "cp", "v1.37.0"
+	in.Cluster.Annotations = map[string]string{clusterv1.ClusterTopologyUpgradeStepAnnotation: nextMinor}
 }
 
 func reverted(in *unblock.Input) { in.Sets[0].Annotations[clusterv1.RevisionAnnotation] = "11" }
@@ -87,6 +103,8 @@ func topology(name string, replicas *int32) edit {
 func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 	t.Parallel()
 
+	const removeAnnotation = "remove its annotation " + clusterv1.MachineSetSkipPreflightChecksAnnotation
+
 	old, scaled := map[string]bool{"old": true}, topology("workers", new(int32(5)))
 
 	for name, test := range map[string]struct {
@@ -97,14 +115,23 @@ func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 	}{
 		"the window is closed":           {skip: old},
 		"the rollout waits for the user": {edits: []edit{noWindows, stopped}, skip: old},
+		"a gate is closed":               {edits: []edit{noWindows, gateClosed}, skip: old},
 		"already released":               {edits: []edit{ichorSkips}},
 		"the upgrade runs":               {edits: []edit{noWindows}},
 		"the upgrade continues":          {edits: []edit{ichorSkips, noWindows}, skip: map[string]bool{"old": false}},
 		"no upgrade":                     {edits: []edit{upgraded}},
 		"no control plane":               {edits: []edit{noMachines}},
-		"the user's annotation stays":    {edits: []edit{userSkips, noWindows}},
+		"the user's annotation stays":    {edits: []edit{userSkips("All"), noWindows}},
 		"workers follow the spec":        {edits: []edit{noVersion}, warning: "set its version to " + running},
 
+		"the user's annotation replaces Ichor's": {edits: []edit{ichorSkips, userSkips("All"), noWindows}},
+		"it is removed during the wait":          {edits: []edit{ichorSkips, userSkips("")}, skip: old},
+		"it is removed after the wait":           {edits: []edit{ichorSkips, userSkips(""), noWindows}, skip: map[string]bool{"old": false}},
+		"it suffices":                            {edits: []edit{userSkips("ControlPlaneIsStable")}},
+		"it skips another check":                 {edits: []edit{userSkips("KubeadmVersionSkew")}, warning: removeAnnotation},
+		"it skips too little for a topology":     {edits: []edit{userSkips("ControlPlaneIsStable"), topology("workers", nil)}, warning: removeAnnotation},
+
+		"with OnDelete, nothing rolls out":   {edits: []edit{rollsOut(running), onDelete}, skip: map[string]bool{"old": true, "new": true}},
 		"a new template is planned work":     {edits: []edit{rollsOut(running)}, skip: old, warning: "revert the last change of its template"},
 		"a new minor version is too new":     {edits: []edit{rollsOut(nextMinor), allMoved}, skip: old, warning: "set its version to " + running},
 		"its version is set back":            {edits: []edit{rollsOut(nextPatch), reverted}, skip: map[string]bool{"old": true, "new": true}},
@@ -115,6 +142,7 @@ func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 		"it scales while another pool waits": {edits: []edit{scaled, upgraded, noWindows, poolWaits}, skip: old, replicas: 5},
 		"it is left alone while it upgrades": {edits: []edit{scaled, noWindows}},
 		"the autoscaler has the replicas":    {edits: []edit{topology("workers", nil)}, skip: old},
+		"it has another step ahead":          {edits: []edit{topology("workers", nil), firstOfTwoSteps}, skip: old, warning: "make it in TalosControlPlane cp too"},
 		"a topology's new MachineDeployment": {edits: []edit{topology("gpu", nil)}, skip: old, warning: "raise the replicas of an existing one"},
 	} {
 		g, in := NewWithT(t), waitingUpgrade()
