@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -77,4 +78,15 @@ func TestPlanPrintsACommandOnOneLineWithItsOwnFlags(t *testing.T) {
 	plan.Message = strings.Repeat("word ", 12) + "run 'clusterctl ichor retry worker'"
 
 	NewWithT(t).Expect(planText(plan, 80, inFleet)).To(ContainSubstring("'clusterctl-ichor retry worker --namespace fleet'"))
+}
+
+func TestPlanShowsAWaitingReplacementBesideNodesThatWaitToo(t *testing.T) {
+	const nodes, replacement = "Machine worker: maintenance window saturday is closed", "Waiting to replace Machine cp"
+
+	for _, own := range []string{nodes, replacement} {
+		plan := &analysis.ClusterPlan{ControlPlane: nodeops.Blocker{Reason: controlplanev1.OutsideWindowReason, Message: own}}
+		plan.Reason, plan.Message = controlplanev1.OutsideWindowReason, nodes
+
+		NewWithT(t).Expect(strings.Count(planText(plan, math.MaxInt, strings.Clone), own)).To(Equal(1), own)
+	}
 }

@@ -62,12 +62,17 @@ func (p *ClusterPlan) Headline() string {
 
 // Remark returns what else holds up the cluster: a pause, or the control plane's own plan. It is empty if nothing does.
 func (p *ClusterPlan) Remark() string {
-	switch own := p.ControlPlane; {
+	own := p.ControlPlane
+
+	// A window can hold both the nodes and the replacement of a Machine.
+	repeatsNodes := own.Reason == p.Reason && (own.Reason != controlplanev1.OutsideWindowReason || own.Message == p.Message)
+
+	switch {
 	case own.Reason == controlplanev1.PlanHeldElsewhereReason:
 		return own.Message
 	case p.Paused:
 		return "The Cluster is paused. This is the last plan before the pause; unpause it to continue"
-	case own.Blocks() && own.Reason != p.Reason && own.Reason != controlplanev1.PlanUpToDateReason:
+	case own.Blocks() && !repeatsNodes && own.Reason != controlplanev1.PlanUpToDateReason:
 		return "The TalosControlPlane reports: " + own.Message
 	default:
 		return ""
