@@ -18,6 +18,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
 	"github.com/maesh-dev/ichor/test/framework/scenario"
 	"github.com/maesh-dev/ichor/test/framework/site"
@@ -95,7 +96,11 @@ func TestOneTeamWorksWhileAnotherBringsOversizedAndSlowInputs(t *testing.T) {
 		quiet.Expect(conditions.Has(last, bootstrapv1.SchematicsRegisteredCondition)).To(BeFalse())
 	})
 	quiet.Step("change the config", func() {
-		quiet.Create(builder.Patch(cluster, "sysctl", builder.Sysctl("vm.max_map_count", "262145")).Role(bootstrapv1.MachineRoleWorker))
+		sysctl := machineconfigv1alpha1.Document{Kind: "Config", Config: &machineconfigv1alpha1.Config{
+			Machine: &machineconfigv1alpha1.V1alpha1MachineConfig{Sysctls: map[string]string{"vm.max_map_count": "262145"}},
+		}}
+
+		quiet.Create(builder.Patch(cluster, "sysctl", sysctl).Role(bootstrapv1.MachineRoleWorker))
 		quiet.Eventually(func() string { return string(quiet.nodes[worker].Config()) }).Should(ContainSubstring("262145"))
 		quiet.UpToDate(2)
 	})

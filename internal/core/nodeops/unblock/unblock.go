@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
@@ -107,7 +107,8 @@ func (in *Input) waits() bool {
 		// A gate may be closed because of the very worker that needs a replacement.
 		return row.Reason == controlplanev1.OutsideWindowReason || row.Reason == controlplanev1.GateClosedReason
 	})
-	stopped := conditions.GetReason(in.ControlPlane, controlplanev1.RolledOutCondition) == controlplanev1.RolloutStoppedReason
+	rolledOut := meta.FindStatusCondition(in.ControlPlane.Status.Conditions, controlplanev1.RolledOutCondition)
+	stopped := rolledOut != nil && rolledOut.Reason == controlplanev1.RolloutStoppedReason
 
 	return in.running() != "" && (closed || nodeWaits || stopped)
 }
