@@ -33,7 +33,9 @@ func Options(concurrency int) controller.Options {
 				o.Log, o.RateLimiter = ctrl.Log.WithValues("controller", name), limiter
 			})
 
-			return &queue{PriorityQueue: all, free: workers, running: map[string]int{}, waiting: map[string]*backlog{}}
+			return &queue{
+				PriorityQueue: all, free: workers, running: map[string]int{}, waiting: map[string]*backlog{}, reserved: map[reconcile.Request]bool{},
+			}
 		},
 	}
 }
@@ -45,9 +47,12 @@ type queue struct {
 	mu   sync.Mutex
 	free int
 
-	// A namespace has a backlog only while one of its reconciles runs or is queued, whose end wakes the next.
+	// A namespace has a backlog only while it may have no further worker. The end of any reconcile may change that.
 	running map[string]int
 	waiting map[string]*backlog
+
+	// reserved has the requests that have left a backlog. They count as running, so that no later request takes their worker.
+	reserved map[reconcile.Request]bool
 }
 
 // GetWithPriority returns the next request whose namespace may have a worker.
@@ -64,12 +69,15 @@ func (q *queue) admit(request reconcile.Request, priority int) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
+	if q.reserved[request] {
+		delete(q.reserved, request)
+
+		return true
+	}
+
 	namespace := request.Namespace
 
-	if q.running[namespace] < q.free {
-		q.running[namespace]++
-		q.free--
-
+	if q.takeWorker(namespace) {
 		return true
 	}
 
@@ -81,6 +89,18 @@ func (q *queue) admit(request reconcile.Request, priority int) bool {
 	q.PriorityQueue.Done(request)
 
 	return false
+}
+
+// takeWorker reports whether the namespace gets another worker.
+func (q *queue) takeWorker(namespace string) bool {
+	if q.running[namespace] >= q.free {
+		return false
+	}
+
+	q.running[namespace]++
+	q.free--
+
+	return true
 }
 
 // Done frees a worker, and queues one waiting request of each namespace that may now have it.
@@ -96,11 +116,12 @@ func (q *queue) Done(request reconcile.Request) {
 	}
 
 	for namespace, waiting := range q.waiting {
-		if q.running[namespace] >= q.free {
+		if !q.takeWorker(namespace) {
 			continue
 		}
 
 		next, priority := waiting.take()
+		q.reserved[next] = true
 		q.AddWithOpts(priorityqueue.AddOpts{Priority: &priority}, next)
 
 		if len(waiting.priorities) == 0 {

@@ -106,3 +106,40 @@ func TestWaitingRequestsKeepTheirPriorityAndRunOnce(t *testing.T) {
 		g.Expect(w.counts()).To(HaveKeyWithValue("slow", 7))
 	})
 }
+
+// An event during a reconcile queues its object again, which must then wait for its turn.
+func TestBusyObjectDoesNotStarveTheOthersOfItsNamespace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, w := NewWithT(t), start(t, 1)
+		defer close(w.release)
+
+		w.add("slow", "busy", 1, 0)
+
+		for round := range 100 {
+			w.add("slow", "waiting", 2, 0)
+			w.add("slow", "busy", 1, 0)
+
+			for _, next := range []string{"waiting0", "waiting1", "busy0"} {
+				w.release <- struct{}{}
+
+				synctest.Wait()
+				g.Expect(w.last).To(Equal(next), "round %d", round)
+			}
+		}
+	})
+}
+
+// More slow namespaces than workers must not lose a request.
+func TestEveryRequestOfManyNamespacesRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, want := start(t, 2), map[string]int{}
+
+		for i := range 20 {
+			w.add(fmt.Sprint(i), "", 30, -(i % 2))
+			want[fmt.Sprint(i)] = 30
+		}
+
+		close(w.release)
+		NewWithT(t).Expect(w.counts()).To(Equal(want))
+	})
+}
