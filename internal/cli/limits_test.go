@@ -17,6 +17,7 @@ func TestInputsThatWouldExpandOrCopyKeysAreRejected(t *testing.T) {
 		patch = "---\napiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosConfigPatch\nmetadata: {name: p, namespace: default}\n" +
 			"spec: {clusterName: lab, layer: Cluster, documents: [%s]}\n"
 		source = "apiVersion: v1\nkind: %s\nmetadata: {name: %s, namespace: default}\n%s\n"
+		pod    = "{kind: KubeStaticPodConfig, kubeStaticPodConfig: {name: %s, podFrom: {configMapKeyRef: {name: pod, key: k}}}},"
 		file   = "{kind: EtcFileConfig, etcFileConfig: {name: f%d, contentsFrom: {%sKeyRef: {name: %s, key: k}}}},"
 	)
 
@@ -36,6 +37,10 @@ func TestInputsThatWouldExpandOrCopyKeysAreRejected(t *testing.T) {
 		"aliases in a referenced pod": {
 			fmt.Sprintf(source, "ConfigMap", "pod", "data: {k: '"+aliases+"'}") +
 				fmt.Sprintf(patch, "{kind: KubeStaticPodConfig, kubeStaticPodConfig: {name: p, podFrom: {configMapKeyRef: {name: pod, key: k}}}}"),
+			"which TalosConfigPatch p refers to: its YAML aliases expand",
+		},
+		"aliases in several referenced pods": {
+			fmt.Sprintf(source, "ConfigMap", "pod", "data: {k: '"+strings.Replace(aliases, "*a,", "", 20)+"'}") + fmt.Sprintf(patch, fmt.Sprintf(pod+pod, "a", "b")),
 			"which TalosConfigPatch p refers to: its YAML aliases expand",
 		},
 		"repeated references": {
@@ -72,7 +77,7 @@ func TestEveryReaderOfFilesLimitsAliases(t *testing.T) {
 
 func TestTerminalEscapesInAPatchAreShownAsText(t *testing.T) {
 	const patch = "apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosConfigPatch\nmetadata: {name: p, namespace: default}\n" +
-		`spec: {clusterName: lab, layer: Cluster, documents: [{kind: EtcFileConfig, etcFileConfig: {name: f, contents: "a\e[2J"}}]}`
+		`spec: {clusterName: lab, layer: Cluster, documents: [{kind: EnvironmentConfig, environmentConfig: {variables: {V: "a\e[2J"}}}]}`
 
 	g, input := NewWithT(t), filepath.Join(t.TempDir(), "input.yaml")
 

@@ -87,9 +87,10 @@ func stringOf(value any) string {
 	return text
 }
 
-// Objects returns the objects of an inline manifest as Talos reads them. The error has nothing of the content.
-func (m Manifest) Objects() ([]map[string]any, error) {
-	if err := yamlsyntax.CheckAliases([]byte(m.content)); err != nil {
+// Objects returns the objects of an inline manifest as Talos reads them. The error has nothing of the content. Manifests whose
+// objects are kept together must share a budget.
+func (m Manifest) Objects(aliases *yamlsyntax.AliasBudget) ([]map[string]any, error) {
+	if err := aliases.Spend([]byte(m.content)); err != nil {
 		return nil, fmt.Errorf("inline manifest %s: %w", m.Name, err)
 	}
 
@@ -206,10 +207,10 @@ func ManifestNotes(running, desired Config, talos version.Talos, prune bool) []s
 
 // objectsByName skips a manifest that cannot be read, which validation reports.
 func objectsByName(manifests ...Manifest) map[string]map[string]any {
-	byName := map[string]map[string]any{}
+	byName, aliases := map[string]map[string]any{}, &yamlsyntax.AliasBudget{}
 
 	for _, manifest := range manifests {
-		objects, _ := manifest.Objects()
+		objects, _ := manifest.Objects(aliases)
 
 		for _, fields := range objects {
 			object := unstructured.Unstructured{Object: fields}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
@@ -69,4 +70,15 @@ func TestManifestIsAppliedAndNotedOnlyIfItsObjectsOrItsURLChange(t *testing.T) {
 		check.EqualIn(t, name, tc.ids, ids)
 		check.EqualIn(t, name, tc.notes, configchange.ManifestNotes(from, to, tc.talos, pruneManifests))
 	}
+}
+
+func TestManifestsShareTheLimitOfAliases(t *testing.T) {
+	content := "{apiVersion: v1, kind: ConfigMap, a: [&a " + strings.Repeat("x", 100_000) + strings.Repeat(", *a", 100) + "]}"
+	config := must(configchange.Parse(fmt.Appendf(nil, "cluster: {inlineManifests: [{name: a, contents: %q}, {name: b, contents: %[1]q}]}", content)))
+	manifests, aliases := config.ExtraManifests(talos114), &yamlsyntax.AliasBudget{}
+
+	must(manifests[0].Objects(aliases))
+
+	_, err := manifests[1].Objects(aliases)
+	check.ErrorContains(t, err, "inline manifest b: its YAML aliases expand to more than the limit of 16 MiB")
 }

@@ -45,7 +45,7 @@ func (r *render) checkReferences() error {
 		return nil
 	}
 
-	total := 0
+	total, aliases := 0, yamlsyntax.AliasBudget{}
 
 	for _, patch := range r.patches {
 		for i := range patch.object.Spec.Documents {
@@ -57,7 +57,7 @@ func (r *render) checkReferences() error {
 					continue
 				}
 
-				if err := yamlsyntax.CheckAliases([]byte(value)); err != nil {
+				if err := aliases.Spend([]byte(value)); err != nil {
 					return &Error{Reason: ReasonInvalidReference, Err: fmt.Errorf("%s, which %s %s refers to: %w", reference.Source, KindTalosConfigPatch, patch.object.Name, err)}
 				}
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -71,13 +72,14 @@ func (o manifestSyncer) readManifests(ctx context.Context, selects func(configch
 	}
 
 	byID := func(a, b configchange.Manifest) int { return cmp.Compare(a.ID, b.ID) }
+	aliases := &yamlsyntax.AliasBudget{}
 
 	for _, manifest := range slices.SortedFunc(slices.Values(active.ExtraManifests(talos)), byID) {
 		if !selects(manifest) {
 			continue
 		}
 
-		objects, err := o.objectsOf(ctx, manifest)
+		objects, err := o.objectsOf(ctx, manifest, aliases)
 
 		switch {
 		case err != nil:
@@ -96,9 +98,9 @@ func (o manifestSyncer) readManifests(ctx context.Context, selects func(configch
 	return content, nil
 }
 
-func (o manifestSyncer) objectsOf(ctx context.Context, manifest configchange.Manifest) ([]map[string]any, error) {
+func (o manifestSyncer) objectsOf(ctx context.Context, manifest configchange.Manifest, aliases *yamlsyntax.AliasBudget) ([]map[string]any, error) {
 	if manifest.URL == "" {
-		return manifest.Objects()
+		return manifest.Objects(aliases)
 	}
 
 	return o.scope.Talos.Manifests(ctx, o.machine.Name, []string{manifest.ID})

@@ -36,7 +36,7 @@ func Read(ctx context.Context, reader client.Reader, cluster client.ObjectKey) (
 
 // Parse reads a kubeconfig without using it. The error may quote it.
 func Parse(content []byte) (*clientcmdapi.Config, error) {
-	if err := yamlsyntax.CheckAliases(content); err != nil {
+	if err := new(yamlsyntax.AliasBudget).Spend(content); err != nil {
 		return nil, err
 	}
 

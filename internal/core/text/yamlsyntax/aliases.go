@@ -4,36 +4,73 @@ package yamlsyntax
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io"
+	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v4"
 )
 
-// maxAliasBytes limits what the aliases of one text add to it. Kubernetes stores no object of a tenth of that size.
+// maxAliasBytes limits what aliases add to a text. Kubernetes stores no object of a tenth of that size.
 const maxAliasBytes = 16 << 20
 
-// ErrAliasesTooLarge names the limit.
-var ErrAliasesTooLarge = fmt.Errorf("its YAML aliases expand to more than the limit of %d MiB: repeat less, or split it", maxAliasBytes>>20)
+var (
+	// ErrAliasesTooLarge names the limit.
+	ErrAliasesTooLarge = fmt.Errorf("its YAML aliases expand to more than the limit of %d MiB: repeat less", maxAliasBytes>>20)
+
+	errAmbiguousAnchor = errors.New("the name of one of its YAML anchors has a question mark, on which parsers disagree: remove it")
+	errInvalid         = errors.New("it is not valid YAML")
+)
 
 // CheckAliases measures what the aliases of some YAML documents expand to, without expanding them. Call it before decoding the text into
 // values. It ignores a syntax error, which that decoding reports.
 func CheckAliases(text []byte) error {
+	if err := new(AliasBudget).Spend(text); !errors.Is(err, errInvalid) {
+		return err
+	}
+
+	return nil
+}
+
+// AliasBudget is one limit for several texts whose values are kept together. The zero value is ready to use.
+type AliasBudget struct{ spent int }
+
+// Spend is CheckAliases for the next text. It also rejects a text that it cannot measure, because the parser of Kubernetes may accept that.
+func (b *AliasBudget) Spend(text []byte) (err error) {
 	if !bytes.ContainsRune(text, '&') || !mayHaveAlias(text) {
 		return nil
 	}
 
-	added := 0
+	// The parser has been known to panic on malformed input.
+	defer func() {
+		if recover() != nil {
+			err = errInvalid
+		}
+	}()
 
-	for decoder := yaml.NewDecoder(bytes.NewReader(text)); added <= maxAliasBytes; {
+	for decoder := yaml.NewDecoder(bytes.NewReader(text)); b.spent <= maxAliasBytes; {
 		root := &yaml.Node{}
-		if decoder.Decode(root) != nil {
-			return nil //nolint:nilerr // The text has ended, or the caller's decoding reports the error.
+
+		switch err := decoder.Decode(root); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return errInvalid
+		case hasAmbiguousAnchor(root):
+			return errAmbiguousAnchor
 		}
 
-		added += addedByAliases(root, map[*yaml.Node]int{})
+		b.spent += addedByAliases(root, map[*yaml.Node]int{})
 	}
 
 	return ErrAliasesTooLarge
+}
+
+// hasAmbiguousAnchor finds an anchor such as &a?b, which the parser of Kubernetes reads as the anchor a of the value ?b.
+func hasAmbiguousAnchor(node *yaml.Node) bool {
+	return strings.Contains(node.Anchor, "?") || slices.ContainsFunc(node.Content, hasAmbiguousAnchor)
 }
 
 // mayHaveAlias reports whether a * and a & are followed by the same character. Most scripts and manifests then need no parsing.
@@ -43,7 +80,7 @@ func mayHaveAlias(text []byte) bool {
 	for i := 1; i < len(text); i++ {
 		switch next := text[i]; text[i-1] {
 		case '&':
-			startsAnchor[next] = next > ' '
+			startsAnchor[next] = next > ' ' || next == 0 // In UTF-16, a zero follows.
 		case '*':
 			if startsAnchor[next] {
 				return true

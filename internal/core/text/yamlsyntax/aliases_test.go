@@ -36,6 +36,8 @@ func TestAliasesAreLimitedByWhatTheyExpandTo(t *testing.T) {
 		"over several documents": {text: repeated(10) + "---\n" + repeated(10), rejected: true},
 		"nested":                 {text: nested.String(), rejected: true},
 		"invalid":                {text: "a: &a [*b"},
+		"in UTF-16":              {text: "\xff\xfe" + strings.Join(strings.Split(repeated(20), ""), "\x00") + "\x00", rejected: true},
+		"an ambiguous anchor":    {text: "c: &a x\n" + strings.Replace(repeated(20), "&a ", "&a?", 1), rejected: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			NewWithT(t).Expect(yamlsyntax.CheckAliases([]byte(test.text)) != nil).To(Equal(test.rejected))
@@ -45,6 +47,8 @@ func TestAliasesAreLimitedByWhatTheyExpandTo(t *testing.T) {
 
 // Whatever aliases a text has, the check sees them: if one is repeated until the limit is exceeded, it fails.
 func FuzzCheckAliases(f *testing.F) {
+	f.Add("a: &b?X\nc: [ALIASES]\n")
+	f.Add("d: &b x\na: &b?X\nc: [ALIASES]\n")
 	mutants.Add(f, "a: &b X\nc: [ALIASES]\n", "- &b {k: X}\n- {<<: *b}\n- [ALIASES]\n", "a: &c [&b X]\n---\nb: &b X\nc: [*b, ALIASES]\n")
 
 	const value, aliases = 4 << 10, 4200
@@ -53,7 +57,7 @@ func FuzzCheckAliases(f *testing.F) {
 
 	f.Fuzz(func(t *testing.T, template string) {
 		text := []byte(expand.Replace(template))
-		if len(template) > 200 || yamlsyntax.CheckAliases(text) != nil {
+		if len(template) > 200 || new(yamlsyntax.AliasBudget).Spend(text) != nil {
 			return
 		}
 
@@ -61,4 +65,14 @@ func FuzzCheckAliases(f *testing.F) {
 		expanded, _ := sigsyaml.YAMLToJSON(text)
 		NewWithT(t).Expect(len(expanded)).To(BeNumerically("<", 16<<20+6*len(text)))
 	})
+}
+
+func TestTextsShareABudget(t *testing.T) {
+	g, budget := NewWithT(t), yamlsyntax.AliasBudget{}
+	text := []byte("[&a " + strings.Repeat("x", 1<<20) + strings.Repeat(", *a", 10) + "]")
+
+	g.Expect(budget.Spend([]byte("not: valid: YAML"))).To(Succeed())
+	g.Expect(budget.Spend([]byte("[&a?x, *a]"))).To(MatchError("it is not valid YAML"))
+	g.Expect(budget.Spend(text)).To(Succeed())
+	g.Expect(budget.Spend(text)).To(MatchError(yamlsyntax.ErrAliasesTooLarge))
 }
