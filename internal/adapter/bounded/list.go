@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -44,15 +45,30 @@ func From[L client.ObjectList](reader client.Reader, empty L, namespace string) 
 	}
 }
 
+// Pods returns a Lister that keeps only some pods of each page. All pods of one DaemonSet can exceed MaxKept in a large cluster.
+func Pods(list Lister[*corev1.PodList], keep func(*corev1.Pod) bool) Lister[*corev1.PodList] {
+	return func(ctx context.Context, options metav1.ListOptions) (*corev1.PodList, error) {
+		page, err := list(ctx, options)
+		if err == nil {
+			page.Items = xslices.Filter(page.Items, func(pod corev1.Pod) bool { return keep(&pod) })
+		}
+
+		return page, err
+	}
+}
+
 // Pages reads a list one page at a time, and ends after an error. If a page exceeds MaxResponse, it continues with smaller ones.
 func Pages[L client.ObjectList](ctx context.Context, list Lister[L], options metav1.ListOptions) iter.Seq2[L, error] {
 	return func(yield func(L, error) bool) {
 		for options.Limit = pageSize; ; {
 			page, err := list(ctx, options)
-			options.ResourceVersion = "" // With "0", the API server ignores the limit.
+			limitIgnored := options.ResourceVersion == "0"
+			options.ResourceVersion = ""
 
 			if errors.Is(err, ErrResponseTooLarge) && options.Limit > 1 {
-				options.Limit = max(options.Limit/8, 1)
+				if !limitIgnored {
+					options.Limit = max(options.Limit/8, 1)
+				}
 
 				continue
 			}

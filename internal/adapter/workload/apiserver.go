@@ -175,12 +175,17 @@ func (a *APIServer) Node(ctx context.Context, name string) (*corev1.Node, error)
 	return node, a.failed("read its Node", err)
 }
 
-// Pods lists the pods that match a field selector, from the API server's cache. An empty namespace means all.
-func (a *APIServer) Pods(ctx context.Context, namespace, fields string) ([]corev1.Pod, error) {
-	list, err := bounded.List(ctx, a.client.CoreV1().Pods(namespace).List, metav1.ListOptions{FieldSelector: fields, ResourceVersion: "0"})
-	if err != nil {
-		return nil, a.failed("list Pods", err)
+// PodTargets returns the health checks of the pods that match a field selector. An empty namespace means all.
+func (a *APIServer) PodTargets(ctx context.Context, namespace, fields string) ([]PodTarget, error) {
+	var targets []PodTarget
+
+	for page, err := range bounded.Pages(ctx, a.client.CoreV1().Pods(namespace).List, metav1.ListOptions{FieldSelector: fields, ResourceVersion: "0"}) {
+		if err != nil {
+			return nil, a.failed("list Pods", err)
+		}
+
+		targets = append(targets, PodTargets(page.Items)...)
 	}
 
-	return list.Items, nil
+	return targets, nil
 }

@@ -203,7 +203,7 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 		return nodeops.Outage{}, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
 	}
 
-	unplaced, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=")
+	unplaced, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=", func(*corev1.Pod) bool { return true })
 	if err != nil || perNode && !mayRunOn(found.pod, node) {
 		return nodeops.Outage{}, err
 	}
@@ -231,8 +231,7 @@ func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, fou
 		return outage, nil
 	}
 
-	pods, err := found.pods(ctx, a.Client, w.Namespace, "")
-	replacements := slices.DeleteFunc(pods, func(pod corev1.Pod) bool { return !a.available(&pod) || pod.CreationTimestamp.Unix() < w.Seen })
+	replacements, err := found.pods(ctx, a.Client, w.Namespace, "", func(pod *corev1.Pod) bool { return a.available(pod) && pod.CreationTimestamp.Unix() >= w.Seen })
 	outage.Blamed = len(replacements) < int(w.OnNode)
 
 	return outage, err

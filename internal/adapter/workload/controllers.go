@@ -144,14 +144,16 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 	return found, nil
 }
 
-// pods lists the controller's Pods that match a field selector.
-func (c controller) pods(ctx context.Context, client kubernetes.Interface, namespace, fields string) ([]corev1.Pod, error) {
+// pods lists the controller's Pods that match a field selector, and that keep selects.
+func (c controller) pods(ctx context.Context, client kubernetes.Interface, namespace, fields string, keep func(*corev1.Pod) bool) ([]corev1.Pod, error) {
 	selector, err := metav1.LabelSelectorAsSelector(c.selector)
 	if err != nil {
 		return nil, err
 	}
 
-	list, err := bounded.List(ctx, client.CoreV1().Pods(namespace).List, metav1.ListOptions{LabelSelector: selector.String(), FieldSelector: fields, ResourceVersion: "0"})
+	options := metav1.ListOptions{LabelSelector: selector.String(), FieldSelector: fields, ResourceVersion: "0"}
+
+	list, err := bounded.List(ctx, bounded.Pods(client.CoreV1().Pods(namespace).List, keep), options)
 	if err != nil {
 		return nil, fmt.Errorf("failed to list the Pods in namespace %s: %w", namespace, err)
 	}

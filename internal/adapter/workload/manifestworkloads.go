@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/siderolabs/gen/xslices"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -97,11 +96,9 @@ func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, foun
 }
 
 func (a Availability) failingPods(ctx context.Context, w nodeops.Workload, found controller) ([]corev1.Pod, error) {
-	pods, err := found.pods(ctx, a.Client, w.Namespace, "")
+	return found.pods(ctx, a.Client, w.Namespace, "", func(pod *corev1.Pod) bool {
+		wanted := !finished(pod) && pod.DeletionTimestamp == nil
 
-	return xslices.Filter(pods, func(pod corev1.Pod) bool {
-		wanted := !finished(&pod) && pod.DeletionTimestamp == nil
-
-		return wanted && (containerProblem(&pod) != "" || unschedulable(&pod) || a.restarted(&pod))
-	}), err
+		return wanted && (containerProblem(pod) != "" || unschedulable(pod) || a.restarted(pod))
+	})
 }

@@ -3,11 +3,14 @@
 package workload
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	. "github.com/onsi/gomega"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 )
 
 // updateProxy gives the DaemonSet of nine pods a new spec.
@@ -59,6 +62,17 @@ func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 		"the first pod crashes": {
 			func(w *workloads) { w.updateProxy(1, 8); w.crash("proxy", "w2") }, "proxy: Pod proxy has a container in CrashLoopBackOff, blamed",
 		},
+		"one of very many pods crashes": {func(w *workloads) {
+			w.updateProxy(1, 8)
+			w.crash("proxy", "w2")
+
+			containers := []corev1.Container{{Args: []string{strings.Repeat("x", 16_000)}}}
+
+			for i := range 5000 {
+				pod := w.add(fmt.Sprint("proxy", i), "DaemonSet", "proxy")
+				pod.Labels, pod.Spec = w.pods["proxy"].Labels, corev1.PodSpec{NodeName: pod.Name, Containers: containers}
+			}
+		}, "proxy: Pod proxy has a container in CrashLoopBackOff, blamed"},
 		"the first pod does not fit": {
 			func(w *workloads) { w.updateProxy(1, 8); w.unschedulable("proxy") }, "proxy: Pod proxy is unschedulable: 0/3 nodes are available: 1 Insufficient cpu, blamed",
 		},

@@ -8,6 +8,10 @@ import (
 	"encoding/pem"
 	"net/http"
 	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -144,4 +148,40 @@ func TestCertificateIsVerifiedForTheEndpointName(t *testing.T) {
 		g.Expect(certificate).NotTo(BeNil())
 		g.Expect(valid).To(Equal(want), name)
 	}
+}
+
+// Four DaemonSets on 2,500 nodes have 80 MB of pods.
+func TestSystemPodsOfALargeClusterAreRead(t *testing.T) {
+	t.Parallel()
+
+	const count = 10_000
+
+	check := &corev1.Probe{ProbeHandler: corev1.ProbeHandler{HTTPGet: &corev1.HTTPGetAction{Port: intstr.FromInt32(80)}}}
+	pod := corev1.Pod{
+		Spec:   corev1.PodSpec{Containers: []corev1.Container{{Args: []string{strings.Repeat("x", 8000)}, ReadinessProbe: check}}},
+		Status: corev1.PodStatus{Phase: corev1.PodRunning},
+	}
+
+	var requests atomic.Int32
+
+	api, _ := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+
+		from, _ := strconv.Atoi(r.FormValue("continue"))
+		limit, _ := strconv.Atoi(r.FormValue("limit"))
+		page := corev1.PodList{Items: slices.Repeat([]corev1.Pod{pod}, count-from)}
+
+		if limit < len(page.Items) && r.FormValue("resourceVersion") != "0" {
+			page.Items, page.Continue = page.Items[:limit], strconv.Itoa(from+limit)
+		}
+
+		respond(w, http.StatusOK, page)
+	})
+
+	g := NewWithT(t)
+
+	targets, err := api.PodTargets(t.Context(), metav1.NamespaceSystem, "")
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(len(targets)).To(Equal(count))
+	g.Expect(requests.Load()).To(BeEquivalentTo(21), "one for the whole list, and 20 pages")
 }

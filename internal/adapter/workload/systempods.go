@@ -5,7 +5,6 @@ package workload
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -40,14 +39,14 @@ func awaitedSystemPods(ctx context.Context, c kubernetes.Interface) (string, err
 			continue
 		}
 
-		pods, err := found.pods(ctx, c, metav1.NamespaceSystem, "")
+		pods, err := found.pods(ctx, c, metav1.NamespaceSystem, "", func(pod *corev1.Pod) bool { return !serving(pod) })
 		if err != nil {
 			return "", err
 		}
 
 		cause := "its controller has not created all Pods"
-		if i := slices.IndexFunc(pods, func(pod corev1.Pod) bool { return !serving(&pod) }); i >= 0 {
-			cause = describePod(&pods[i])
+		if len(pods) > 0 {
+			cause = describePod(&pods[0])
 		}
 
 		awaited = append(awaited, name+": "+cause)

@@ -202,8 +202,8 @@ func (p *Prober) routesTo(ctx context.Context, from, namespace, fields string) (
 
 	var routes []podRoute
 
-	pods, err := server.Pods(ctx, namespace, fields)
-	for _, target := range workload.PodTargets(pods) {
+	targets, err := server.PodTargets(ctx, namespace, fields)
+	for _, target := range targets {
 		routes = append(routes, podRoute{from, target})
 	}
 
