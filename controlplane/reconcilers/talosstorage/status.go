@@ -130,7 +130,7 @@ func (s *survey) diskProblem(c cluster, m machine) string {
 }
 
 func (s *survey) checkVolumes(c cluster) {
-	const maxDetail = 2048 // the limit of the field; a longer value would fail every write of the status
+	const maxNamespace, maxName, maxDetail = 63, 253, 2048 // the limits of the fields; a longer value would fail every write of the status
 
 	if reason, message := c.state.Unavailable(); reason != "" && reason != storage.ReasonNotInstalled {
 		s.safety.recordUnknown(c.name, string(reason), message)
@@ -172,8 +172,8 @@ func (s *survey) checkVolumes(c cluster) {
 			listed[v.Name] = true
 			s.safety.record("Node "+verdict.Node, v.String())
 			s.blocking = append(s.blocking, bootstrapv1.BlockingVolume{
-				Volume: v.Name, ClusterName: c.name, Node: verdict.Node, Namespace: v.Namespace, PVC: v.PVC, Reason: string(v.Reason),
-				Detail: prose.ShortenTo(prose.Printable(v.Detail), maxDetail),
+				Volume: v.Name, ClusterName: c.name, Node: verdict.Node, Reason: string(v.Reason),
+				Namespace: prose.ShortenTo(v.Namespace, maxNamespace), PVC: prose.ShortenTo(v.PVC, maxName), Detail: prose.ShortenTo(v.Detail, maxDetail),
 			})
 		}
 	}

@@ -3,6 +3,7 @@
 package talosstorage
 
 import (
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -58,11 +59,9 @@ func TestMisconfiguredNodeIsReported(t *testing.T) {
 	}
 }
 
-// Node a has the only replica of a volume, and node b has space for it.
-func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
-	g := NewWithT(t)
-
-	model, err := longhornsim.Offline([]string{"a", "b"}, longhornsim.NewVolume("data").On("a"))
+// withVolume returns a cluster with the nodes a and b, in which only a has a Machine.
+func withVolume(g *WithT, volume *longhornsim.VolumeBuilder) []cluster {
+	model, err := longhornsim.Offline([]string{"a", "b"}, volume)
 	g.Expect(err).NotTo(HaveOccurred())
 	data, err := longhornsim.Dump(model)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -80,11 +79,25 @@ func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
 
 	a := &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "a"}}}
 
+	return []cluster{{name: "c", machines: []machine{{Machine: a}}, state: dump.State()}}
+}
+
+func TestBlockingVolumeFitsTheLimitsOfItsFields(t *testing.T) {
+	g, object, long := NewWithT(t), &bootstrapv1.TalosStorage{}, strings.Repeat("x", 50_000)
+
+	setStatus(object, withVolume(g, longhornsim.NewVolume("data").On("a", "b").Claim(long, long).AttachedByAPI(long, "a")))
+	g.Expect(object.Status.BlockingVolumes).To(ConsistOf(And(HaveField("Namespace", HaveLen(63)), HaveField("PVC", HaveLen(253)), HaveField("Detail", HaveLen(2048)))))
+}
+
+// Node a has the only replica of a volume, and node b has space for it.
+func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
+	g := NewWithT(t)
+
 	for strategy, safe := range map[bootstrapv1.StorageStrategy]bool{bootstrapv1.StorageStrategyWaitHealthy: false, bootstrapv1.StorageStrategyEvict: true} {
 		object := &bootstrapv1.TalosStorage{}
 		object.Spec.Reboot.Strategy = strategy
 
-		setStatus(object, []cluster{{name: "c", machines: []machine{{Machine: a}}, state: dump.State()}})
+		setStatus(object, withVolume(g, longhornsim.NewVolume("data").On("a")))
 		g.Expect(conditions.IsTrue(object, bootstrapv1.StorageSafeCondition)).To(Equal(safe), string(strategy))
 	}
 }

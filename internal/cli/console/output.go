@@ -87,7 +87,7 @@ func AlignColumns(text string, padding int) string {
 	var out strings.Builder
 
 	table := tabwriter.NewWriter(&out, 0, 0, padding, ' ', 0)
-	_, _ = io.WriteString(table, text) // Writing to memory cannot fail.
+	_, _ = io.WriteString(table, prose.Printable(text)) // Writing to memory cannot fail.
 	_ = table.Flush()
 
 	return out.String()

@@ -55,7 +55,7 @@ type Etcd struct {
 func (e *Etcd) report(format string, args ...any) {
 	if message := e.forTarget(fmt.Sprintf(format, args...)); message != e.lastMessage {
 		e.lastMessage = message
-		_, _ = fmt.Fprintln(e.Out, message) // a closed terminal must not abort a restore
+		_, _ = fmt.Fprintln(e.Out, prose.Printable(message)) // a closed terminal must not abort a restore
 	}
 }
 

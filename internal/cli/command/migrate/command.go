@@ -115,7 +115,7 @@ func (o *CommandOptions) printPlan(plan *Plan) error {
 }
 
 func (o *CommandOptions) resume(ctx context.Context, journal *Journal, cluster *clusterv1.Cluster) (err error) {
-	journal.Report = func(message string) { _, _ = fmt.Fprintln(o.Out, message) } // A closed terminal must not stop a migration.
+	journal.Report = func(message string) { _, _ = fmt.Fprintln(o.Out, prose.Printable(message)) } // A closed terminal must not stop a migration.
 
 	var result string
 

@@ -50,7 +50,7 @@ func (o *Options) Run(ctx context.Context, request Request, argument string) err
 		return err
 	}
 
-	_, err = fmt.Fprintln(o.Out, result)
+	_, err = fmt.Fprintln(o.Out, prose.Printable(result))
 
 	return err
 }

@@ -352,4 +352,6 @@ func (r *run) converge(ctx context.Context, forever bool) error {
 }
 
 // printf ignores errors, because a closed terminal must not stop an upgrade.
-func (r *run) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.Out, format, args...) }
+func (r *run) printf(format string, args ...any) {
+	_, _ = fmt.Fprint(r.Out, prose.Printable(fmt.Sprintf(format, args...)))
+}

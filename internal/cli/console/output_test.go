@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package console_test
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/maesh-dev/ichor/internal/cli/console"
+)
+
+// A table of init shows what a host reports about its disks.
+func TestTableShowsTerminalEscapesAsText(t *testing.T) {
+	NewWithT(t).Expect(console.AlignColumns("disk\t\x1b[2J\n", 2)).To(Equal(`disk  \u001b[2J` + "\n"))
+}
