@@ -4,6 +4,7 @@ package talos_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -135,4 +136,33 @@ func TestTryModeApplyOnASharedConnectionFailsIfTheNodeRebooted(t *testing.T) {
 
 	w.Expect(nodes.Try(w.ctx, "w1", probed.Active, nil, waitTimeout, once)).NotTo(Succeed())
 	w.Expect(claimed).To(BeFalse())
+}
+
+func TestProbeReportsTheImageOfEachBoot(t *testing.T) {
+	t.Parallel()
+
+	first, second := strings.Repeat("a", 64), strings.Repeat("b", 64)
+	installer := func(schematic string) string { return "factory.talos.dev/metal-installer/" + schematic + ":v1.14.1" }
+
+	w := newWorld(t, talos.Options{})
+	w.growBare(1)
+
+	node := w.boot(talossim.NodeOptions{Name: "w1", Image: installer(first)}, w.config(machine.TypeWorker))
+	worker := machineOf(node)
+	worker.ControlPlane = false
+	nodes := w.open(machineOf(w.nodes[0]), worker)
+	once := talos.Once{BootID: node.BootID(), Claim: func(context.Context) error { return nil }}
+
+	runs := func(schematic string) {
+		w.Eventually(nodes.Probe, waitTimeout, "20ms").WithArguments(w.ctx, "w1").Should(HaveField("NotReady", ""))
+		w.Expect(nodes.Probe(w.ctx, "w1")).To(HaveField("Schematic", schematic))
+	}
+
+	runs(first)
+	w.Expect(nodes.InstallUpgrade(w.ctx, "w1", installer(second), "v1.14.1", once)).To(Succeed())
+	runs(first)
+	w.Expect(node.Crash(w.ctx)).To(Succeed())
+	runs(second)
+	w.Expect(node.BootOtherEntry(w.ctx)).To(Succeed())
+	runs(first)
 }
