@@ -106,7 +106,10 @@ func TestOneTeamWorksWhileAnotherBringsOversizedAndSlowInputs(t *testing.T) {
 	})
 	quiet.Step("replace the worker", func() {
 		quiet.addHost(spare)
-		quiet.editHost(spare, func(host *infrastructurev1.TalosHost) { host.Labels = quiet.Host(worker).Labels })
+		quiet.editHost(spare, func(host *infrastructurev1.TalosHost) {
+			host.Labels = quiet.Host(worker).Labels
+			host.Spec.Values = quiet.Host(worker).Spec.Values
+		})
 		quiet.HostIs(spare, available, infrastructurev1.AvailableReason)
 
 		old := quiet.MachineOn(worker)
