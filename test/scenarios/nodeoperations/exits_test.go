@@ -7,8 +7,6 @@ import (
 
 	. "github.com/onsi/gomega"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/conditions"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/test/framework/builder"
@@ -18,6 +16,26 @@ import (
 
 func TestWorkerThatIsLostDuringAnUpgradePathCanBeReplaced(t *testing.T) {
 	t.Parallel()
+
+	c, lost := loseWorkerDuringUpgradePath(t)
+	tcp := &controlplanev1.TalosControlPlane{}
+
+	c.Patch(tcp, "cp", func() { tcp.Spec.Version = kubernetesVersion })
+	c.deleteAndAwaitReplacement(lost)
+}
+
+// Without the lost worker, the path waits for allowDowntime.
+func TestLostWorkerIsReplacedWhileAnUpgradePathWaitsForTheUser(t *testing.T) {
+	t.Parallel()
+
+	c, lost := loseWorkerDuringUpgradePath(t)
+
+	c.deleteAndAwaitReplacement(lost)
+	c.Expect(scenario.Get(c, "cp", &controlplanev1.TalosControlPlane{}).Status.Version).To(Equal(kubernetesVersion))
+}
+
+func loseWorkerDuringUpgradePath(t *testing.T) (*cluster, string) {
+	t.Helper()
 
 	created := suite.New(t)
 	s := create(created, shape{})
@@ -40,16 +58,12 @@ func TestWorkerThatIsLostDuringAnUpgradePathCanBeReplaced(t *testing.T) {
 		})
 	})
 
-	c.Step("deleting the Machine is not enough", func() {
-		c.Annotate(&clusterv1.Machine{}, lost, clusterv1.ExcludeNodeDrainingAnnotation, "")
-		c.Delete(&clusterv1.Machine{}, lost)
-		c.eventually(func(g Gomega) {
-			sets := &clusterv1.MachineSetList{}
-			g.Expect(c.Client.List(c.Ctx, sets, client.InNamespace(c.Namespace))).To(Succeed())
-			g.Expect(conditions.GetMessage(&sets.Items[0], clusterv1.MachineSetScalingUpCondition)).To(ContainSubstring("ControlPlaneIsStable"))
-		})
-	})
+	return c, lost
+}
 
-	c.Patch(tcp, "cp", func() { tcp.Spec.Version = kubernetesVersion })
+func (c *cluster) deleteAndAwaitReplacement(lost string) {
+	c.Annotate(&clusterv1.Machine{}, lost, clusterv1.ExcludeNodeDrainingAnnotation, "")
+	c.Delete(&clusterv1.Machine{}, lost)
+	c.Gone(&clusterv1.Machine{}, lost)
 	c.Expect(c.Machines(2)).NotTo(ContainElement(HaveField("Name", lost)))
 }
