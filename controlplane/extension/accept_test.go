@@ -94,7 +94,7 @@ func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 		"another bootstrap provider": {func(s *situation) { s.machine.Spec.Bootstrap.ConfigRef.APIGroup = "example.com" }, false},
 		"a pool with Replace":        {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{Strategy: controlplanev1.ReplacePool}) }, false},
 		"an impossible change":       {func(s *situation) { s.row.Reason = controlplanev1.ConfigNotApplicableReason }, false},
-		"another install disk":       {func(s *situation) { s.desired = `{"install": {"disk": "/dev/sdb"}}` }, false},
+		"an install section":         {func(s *situation) { s.desired = `{"install": {"disk": "/dev/sdb"}}` }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, s := NewWithT(t), newSituation()

@@ -16,7 +16,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -42,23 +41,8 @@ func (a *adoption) written(more ...string) *manifest.Set {
 
 var ruleInMessage = regexp.MustCompile(`\[rule: ([a-z-]+)\]`)
 
-// unrecordable matches the warnings of validate that have no rule: those of Talos, and those about hosts and installers.
-const unrecordable = `^Talos warns|neither DHCP nor the static address|installer image`
-
 func (a *adoption) hasOnlyRecordedFindings() {
-	ignore := func(string) {}
-	result := analysis.Validate(a.written(), analysis.Notes{Important: ignore, Verbose: ignore})
-
-	for _, finding := range result.Findings {
-		a.Expect(finding.Severity).To(Equal(analysis.SeverityWarning), finding.String())
-
-		switch match := ruleInMessage.FindStringSubmatch(finding.Message); {
-		case match == nil:
-			a.Expect(finding.Message).To(MatchRegexp(unrecordable), finding.String())
-		case rules.ID(match[1]).Severity() != rules.SeverityInstall && rules.ID(match[1]).Severity() != rules.SeverityOutage:
-			a.Expect(a.allFiles()).To(MatchRegexp(`/allow: \S*`+match[1]), finding.String())
-		}
-	}
+	a.Expect(analysis.Quietly(a.written()).Findings).To(BeEmpty())
 }
 
 // renderedNode is the outcome of rendering an adopted node.

@@ -85,7 +85,7 @@ func TestAdoptPreservesUnusualButValidNodeSettings(t *testing.T) {
 		"etcd on its own disk": {minor: 12, rendered: "mountpoint: /var/lib/etcd", inGit: "allow: data-loss", noted: "rule: data-loss", prepare: func(a *adoption) {
 			a.add("cp1", "machine: {disks: [{device: /dev/sdb, partitions: [{mountpoint: /var/lib/etcd}]}]}")
 		}},
-		"an outage rule": {minor: 12, rendered: "vm.overcommit_memory", inGit: "allow: kubelet-sysctl", noted: "rule: kubelet-sysctl", prepare: func(a *adoption) {
+		"an outage rule": {minor: 12, rendered: "vm.overcommit_memory", inGit: "accept: kubelet-sysctl", noted: "rule: kubelet-sysctl", prepare: func(a *adoption) {
 			a.add("cp1", `machine: {sysctls: {vm.overcommit_memory: "2"}}`)
 		}},
 		"a stray field in a static pod": {minor: 12, rendered: "path: /sys", inGit: "example.com/sensors:1", prepare: func(a *adoption) {

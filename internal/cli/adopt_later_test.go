@@ -103,3 +103,61 @@ func TestAdoptNotesThatAFileDoesNotShowLonghorn(t *testing.T) {
 	a.add("cp1", `machine: {nodeLabels: {node.longhorn.io/create-default-disk: "true"}}`)
 	a.Expect(a.succeeds()).NotTo(ContainSubstring(note))
 }
+
+func TestOutageRulesGuardTheLaterChangesOfAnAdoptedSetting(t *testing.T) {
+	t.Parallel()
+
+	for rule, test := range map[string]struct{ adopted, old, changed string }{
+		"token-issuer": {
+			"cluster: {apiServer: {extraArgs: {service-account-issuer: 'https://first.example.com'}}}",
+			"first.example.com", "second.example.com",
+		},
+		"kubelet-sysctl": {"machine: {sysctls: {vm.overcommit_memory: '2'}}", "vm.overcommit_memory", "vm.panic_on_oom"},
+	} {
+		t.Run(rule, func(t *testing.T) {
+			t.Parallel()
+
+			a := newAdoption(t, 13)
+			a.add("cp1", test.adopted)
+			a.Expect(a.succeeds()).To(MatchRegexp("accepted: .*rule: " + rule))
+
+			changed := filepath.Join(t.TempDir(), "lab")
+			a.Expect(os.CopyFS(changed, os.DirFS(a.folder))).To(Succeed())
+
+			files, err := os.ReadDir(changed)
+			a.Expect(err).NotTo(HaveOccurred())
+
+			for _, file := range files {
+				name := file.Name()
+				a.Expect(os.WriteFile(filepath.Join(changed, name), []byte(strings.ReplaceAll(a.file(name), test.old, test.changed)), 0o600)).To(Succeed())
+			}
+
+			out, errOut := exits(a, ExitFindings, "diff", "--fail-on-impossible", "--from", a.folder, "--from", a.secrets, "-f", changed, "-f", a.secrets)
+			a.Expect(out + errOut).To(ContainSubstring("rule: " + rule))
+		})
+	}
+}
+
+func TestStrictValidationFailsOnlyOnFindingsThatAreNotAccepted(t *testing.T) {
+	t.Parallel()
+
+	const mount = "machine: {kubelet: {extraMounts: [{type: bind, source: /var/mnt/a, destination: /var/mnt/a, options: [bind]}]}}"
+
+	for annotation, want := range map[string]int{
+		"accept: kubelet-mount": ExitFine,
+		"allow: kubelet-mount":  ExitFine,
+		"accept: risky-flag":    ExitFindings,
+	} {
+		t.Run(annotation, func(t *testing.T) {
+			t.Parallel()
+
+			a := newAdoption(t, 13)
+			a.add("cp1")
+			a.succeeds()
+
+			patch := edited(t, a.laterPatch("layer: Cluster, "+legacyDocument(mount)), "name: added", "name: added, annotations: {bootstrap.ichor.maesh.dev/"+annotation+"}")
+			out, _ := exits(a, want, "validate", "--strict", "-f", a.folder, "-f", a.secrets, "-f", patch)
+			a.Expect(strings.Contains(out, "rule: kubelet-mount")).To(Equal(want == ExitFindings), out)
+		})
+	}
+}

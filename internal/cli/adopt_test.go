@@ -65,7 +65,7 @@ func (a *adoption) succeeds(flags ...string) string {
 	a.Expect(code).To(BeZero(), output)
 
 	exits(a, ExitFine, "validate", "-f", a.folder)
-	exits(a, ExitFine, "validate", "-f", a.folder, "-f", a.secrets)
+	exits(a, ExitFine, "validate", "--strict", "-f", a.folder, "-f", a.secrets)
 
 	return output
 }

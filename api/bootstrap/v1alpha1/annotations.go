@@ -75,8 +75,12 @@ const (
 )
 
 // AllowAnnotation on a TalosConfigPatch is a comma-separated list of validation rule IDs. Errors that the patch causes under these rules
-// become warnings. Talos' own validation and the protection of secrets cannot be overridden.
+// no longer block, and count as accepted. Talos' own validation and the protection of secrets cannot be overridden.
 const AllowAnnotation = "bootstrap.ichor.maesh.dev/allow"
+
+// AcceptAnnotation on a TalosConfigPatch is a comma-separated list of validation rule IDs. It marks what these rules find in the patch as
+// known, so that validate passes. The rules still guard changes of running nodes.
+const AcceptAnnotation = "bootstrap.ichor.maesh.dev/accept"
 
 // ClusterConfigAnnotation on a Cluster names the TalosClusterConfig that has last targeted it. While none does, Ichor renders no config for
 // the Cluster. Remove it to accept Talos' defaults.

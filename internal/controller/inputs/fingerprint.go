@@ -32,8 +32,8 @@ type Version struct {
 	// ResourceVersion is set for objects without a generation.
 	ResourceVersion string `json:",omitempty"`
 
-	// Allow is the allow annotation of a TalosConfigPatch, which can change without a new generation.
-	Allow string `json:",omitempty"`
+	// Allow and Accept are annotations of a TalosConfigPatch, which can change without a new generation.
+	Allow, Accept string `json:",omitempty"`
 }
 
 // ContentVersion returns a Version that changes with every write to the Secret. It is zero for nil.

@@ -20,9 +20,12 @@ type patchCache struct {
 // parsedPatches holds the patches of one list by name. It is not modified once it is cached.
 type parsedPatches map[string]*machineconfig.Patch
 
-// PatchVersion identifies one state of a patch: its spec and its allow annotation. Other metadata does not affect rendering.
+// PatchVersion identifies one state of a patch: its spec and its allow and accept annotations. Other metadata does not affect rendering.
 func PatchVersion(patch *bootstrapv1.TalosConfigPatch) Version {
-	return Version{UID: patch.UID, Generation: patch.Generation, Allow: patch.Annotations[bootstrapv1.AllowAnnotation]}
+	return Version{
+		UID: patch.UID, Generation: patch.Generation,
+		Allow: patch.Annotations[bootstrapv1.AllowAnnotation], Accept: patch.Annotations[bootstrapv1.AcceptAnnotation],
+	}
 }
 
 func newPatchCache() *patchCache {

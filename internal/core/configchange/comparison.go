@@ -26,6 +26,9 @@ type comparison struct {
 
 	beforeValues, afterValues values
 
+	// mayMove is false if nothing is removed. It saves the search for moved settings.
+	mayMove bool
+
 	// respelled returns the running and the desired config in Talos' own encoding.
 	respelled func() (Config, Config)
 }
@@ -83,16 +86,27 @@ func (c Config) load() config.Config {
 	return loaded
 }
 
-// matters reports whether a change has the effect of its rule. An Immediate change is applied unless it is only another spelling, because
-// the accessors do not show all of these settings.
-func (c *comparison) matters(change Change, effect Effect) bool {
-	if effect != Immediate {
+// matters reports whether a change has the effect of its rule. An Immediate change is applied unless it is only another spelling or a
+// move, because the accessors do not show all of these settings.
+func (c *comparison) matters(change Change, r rule) bool {
+	if r.effect != Immediate || r.byValue {
 		return c.alters(change)
 	}
 
 	running, desired := c.respelled()
 
-	return len(compare(nil, change, running.Value(change), desired.Value(change))) > 0
+	return len(compare(nil, change, running.Value(change), desired.Value(change))) > 0 && !c.onlyMoves(change)
+}
+
+// onlyMoves reports whether Talos reads values that depend on a change, and all of them are equal in both configs.
+func (c *comparison) onlyMoves(change Change) bool {
+	if !c.mayMove || !c.loaded() {
+		return false
+	}
+
+	affected, known := c.affected(change)
+
+	return known && len(affected) > 0 && !slices.ContainsFunc(affected, c.differs)
 }
 
 // respelled returns the config in Talos' own encoding, which has one spelling for each value and omits empty lists. It returns the config
@@ -116,9 +130,8 @@ func (c Config) respelled() Config {
 	return respelled
 }
 
-// alters reports whether a change contributes to a difference in what Talos reads. It makes the change alone in the running config, and
-// undoes it alone in the desired one, to find the values that depend on it. Spelling out a default affects no value. Each half of a moved
-// field affects some, but those are equal in both configs.
+// alters reports whether a change contributes to a difference in what Talos reads. Spelling out a default affects no value. Each half of a
+// moved field affects some, but those are equal in both configs.
 func (c *comparison) alters(change Change) bool {
 	// Machinery's default images are those of its own release, not the node's.
 	pinsImage := change.under("/cluster/etcd/image", "/cluster/coreDNS/image", "KubeCoreDNSConfig/image")
@@ -127,20 +140,26 @@ func (c *comparison) alters(change Change) bool {
 		return true
 	}
 
-	return c.affectsDifference(c.beforeValues, c.running.with(change, c.desired)) ||
-		c.affectsDifference(c.afterValues, c.desired.with(change, c.running))
+	affected, known := c.affected(change)
+
+	return !known || slices.ContainsFunc(affected, c.differs)
 }
 
-// affectsDifference reports whether a variant of a config departs from it in a value that differs between the running and desired ones.
-func (c *comparison) affectsDifference(original values, variant Config) bool {
-	loaded := variant.load()
-	if loaded == nil {
-		return true
+// affected returns the paths of the values that depend on a change. It makes the change alone in the running config, and undoes it alone in
+// the desired one. known is false if Talos cannot load either result.
+func (c *comparison) affected(change Change) (paths []string, known bool) {
+	made := c.running.with(change, c.desired).load()
+	undone := c.desired.with(change, c.running).load()
+
+	if made == nil || undone == nil {
+		return nil, false
 	}
 
-	return slices.ContainsFunc(original.differences(c.valuesOf(loaded)), func(path string) bool {
-		return !reflect.DeepEqual(c.beforeValues[path], c.afterValues[path])
-	})
+	return slices.Concat(c.beforeValues.differences(c.valuesOf(made)), c.afterValues.differences(c.valuesOf(undone))), true
+}
+
+func (c *comparison) differs(path string) bool {
+	return !reflect.DeepEqual(c.beforeValues[path], c.afterValues[path])
 }
 
 // lists returns both states of a field that is a list.

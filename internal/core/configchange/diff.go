@@ -154,6 +154,8 @@ func Diff(running, desired Config, talos version.Talos, node Node) Changes {
 	}
 
 	c := newComparison(running, desired, talos, node)
+	c.mayMove = len(changes) > 1 && slices.ContainsFunc(changes, func(change Change) bool { return change.Type == Removed })
+
 	for i, change := range changes {
 		changes[i] = c.classify(change)
 	}

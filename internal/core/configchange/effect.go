@@ -44,7 +44,7 @@ func (c *comparison) classify(change Change) Change {
 	change.Effect, change.nominal = None, c.ruleFor(change).effect
 
 	for _, part := range c.partsOf(change) {
-		if r := c.ruleFor(part); r.effect > change.Effect && c.matters(part, r.effect) {
+		if r := c.ruleFor(part); r.effect > change.Effect && c.matters(part, r) {
 			change.Effect, change.nominal, change.obstacle = r.effect, r.effect, r.obstacle
 			change.erases = r.erases
 		}

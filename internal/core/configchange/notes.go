@@ -64,6 +64,13 @@ var notes = []struct {
 		"the Node offers the new number of huge pages only after its kubelet restarts, so request a reboot afterwards",
 	},
 	{
+		installSettings,
+		func(c *comparison, _ Change) bool {
+			return c.changesValue("/Machine/Install/Disk") || c.changesValue("/Machine/Install/Zero")
+		},
+		"Talos stays on its disk, because only a first install reads the install disk and wipe. To move it, replace the Machine",
+	},
+	{
 		volumeSizes,
 		(*comparison).growsPastShare,
 		"Talos ignores a maxSize in percent when it grows a volume, and takes all the free space that follows it",
@@ -76,8 +83,11 @@ func editsLonghornDefaults(_ *comparison, change Change) bool {
 	return change.Type == Modified && (key == storage.LonghornDisksConfigAnnotation || key == storage.LonghornNodeTagsAnnotation)
 }
 
-func (c *comparison) setsHugePages(change Change) bool {
-	return slices.ContainsFunc(c.partsOf(change), func(part Change) bool { return strings.HasSuffix(part.pointer(), "nr_hugepages") })
+func (c *comparison) setsHugePages(Change) bool { return c.changesValue("nr_hugepages") }
+
+// changesValue reports whether Talos reads another value at a path with the suffix, whichever document sets it.
+func (c *comparison) changesValue(suffix string) bool {
+	return slices.ContainsFunc(c.beforeValues.differences(c.afterValues), func(path string) bool { return strings.HasSuffix(path, suffix) })
 }
 
 func (c *comparison) onControlPlane(Change) bool { return !c.desired.isWorker() }

@@ -19,6 +19,9 @@ type rule struct {
 	// obstacle completes a sentence that begins with the location of an Impossible change.
 	obstacle string
 
+	// byValue is true if the accessors show all settings of an Immediate rule, so that a change that alters no value has no effect.
+	byValue bool
+
 	// erases is true if the change needs its volume to be created again.
 	erases bool
 }
@@ -33,6 +36,7 @@ const (
 )
 
 var (
+	installSettings = []string{"/machine/install", "UnattendedInstallConfig"}
 	installerImages = []string{"/machine/install/image", "UnattendedInstallConfig/installer"}
 	kernelArguments = []string{"/machine/install/extraKernelArgs", "/machine/install/grubUseUKICmdline"}
 	kernelModules   = []string{"/machine/kernel", "KernelModuleConfig"}
@@ -90,7 +94,7 @@ var installRules = []rule{
 	{effect: Immediate, at: []string{"/machine/install/extraKernelArgs"}, when: (*comparison).keepsImageArguments},
 	{effect: Immediate, at: kernelArguments, when: (*comparison).bootsUKI},
 	{effect: Reinstall, at: kernelArguments},
-	{effect: Impossible, obstacle: fixedAtInstall, at: []string{"/machine/install", "UnattendedInstallConfig"}},
+	{effect: Immediate, at: installSettings, byValue: true},
 }
 
 // Talos grows, unlocks and mounts a volume once per boot, and never shrinks or reformats one.

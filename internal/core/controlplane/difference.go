@@ -88,6 +88,10 @@ func configDifferences(spec *bootstrapv1.TalosConfigSpec, stored Stored) []Diffe
 
 	var out []Difference
 
+	if installs(&have) != installs(&want) {
+		out = append(out, Difference{"talosConfigSpec.install", "TalosConfig differs in whether it installs Talos", false})
+	}
+
 	for _, field := range configFields {
 		if !apiequality.Semantic.DeepEqual(field.get(&have), field.get(&want)) {
 			out = append(out, Difference{"talosConfigSpec." + field.name, "TalosConfig differs in " + field.name, field.inPlace})
@@ -104,12 +108,12 @@ type configField struct {
 	get     func(*bootstrapv1.TalosConfigSpec) any
 }
 
-// configFields lists every field; a test checks that. Disk, contract, hostname and addresses cannot change in place.
+// configFields lists every field; a test checks that. Contract, hostname and addresses cannot change in place.
 var configFields = []configField{
 	{"platform", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Platform }},
-	{"install.disk", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.Disk }},
-	{"install.diskSelector", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.DiskSelector }},
-	{"install.wipe", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.Wipe }},
+	{"install.disk", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.Disk }},
+	{"install.diskSelector", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.DiskSelector }},
+	{"install.wipe", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.Wipe }},
 	{"install.image", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.Image }},
 	{"install.extraKernelArgs", true, func(s *bootstrapv1.TalosConfigSpec) any { return s.Install.ExtraKernelArgs }},
 	{"hostname.source", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.Hostname.Source }},
@@ -118,13 +122,15 @@ var configFields = []configField{
 	{"addressClaims", false, func(s *bootstrapv1.TalosConfigSpec) any { return s.AddressClaims }},
 }
 
+func installs(spec *bootstrapv1.TalosConfigSpec) bool {
+	return spec.Install.Disk != "" || spec.Install.DiskSelector != ""
+}
+
 // withDefaults fills in the defaults.
 func withDefaults(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec {
-	installs := spec.Install.Disk != "" || spec.Install.DiskSelector != ""
-
 	if spec.Platform == "" {
 		spec.Platform = bootstrapv1.PlatformCloud
-		if installs {
+		if installs(&spec) {
 			spec.Platform = bootstrapv1.PlatformMetal
 		}
 	}

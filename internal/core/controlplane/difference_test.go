@@ -100,7 +100,7 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 		"another platform, but no TalosConfig to compare": {change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Platform = "Container"; s.Config = nil }},
 		"disk": {
 			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Disk = "/dev/sdb" },
-			want:   []controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "TalosConfig differs in install.disk"}},
+			want:   []controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "TalosConfig differs in install.disk", InPlace: true}},
 		},
 		"image": {
 			change: func(s *storedObjects) { s.Spec.TalosConfigSpec.Install.Image = "example.com/installer:v1.14.1" },

@@ -130,9 +130,11 @@ func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	}
 }
 
-// equalsAbsent reports whether a value is an empty list or map that Talos does not tell from a missing one.
+// equalsAbsent reports whether a value is an empty list or map that Talos does not tell from a missing one. Inside a free-form value, it does.
 func (d *differ) equalsAbsent(value *yaml.Node, tokens []string) bool {
-	return value.Kind != yaml.ScalarNode && len(value.Content) == 0 && !merge.IsFreeForm(d.document, tokens)
+	parent := tokens[:max(len(tokens)-1, 0)]
+
+	return value.Kind != yaml.ScalarNode && len(value.Content) == 0 && !merge.IsFreeForm(d.document, parent)
 }
 
 // items reduces a list that patches append to: it deletes the base items that want does not start with, and keeps the rest of want.

@@ -41,11 +41,11 @@ func (r *render) addressing() rules.Addressing {
 	}
 }
 
-// check validates the merged config. It returns either the warnings or all errors, each attributed to the object that caused it.
-func (r *render) check(merged *merge.Config) ([]string, error) {
+// check validates the merged config. It records the warnings, and returns all errors, each attributed to the object that caused it.
+func (r *render) check(merged *merge.Config) error {
 	talos, err := r.talos()
 	if err != nil {
-		return nil, err
+		return err
 	}
 
 	r.machine = rules.Machine{
@@ -77,19 +77,19 @@ func (r *render) check(merged *merge.Config) ([]string, error) {
 	findings, talosWarnings := r.machine.Check(merged)
 
 	if blocking := r.blocking(findings); len(blocking) > 0 {
-		return nil, errors.Join(r.attributeAll(blocking)...)
+		return errors.Join(r.attributeAll(blocking)...)
 	}
 
-	warnings := r.describe(findings)
+	r.describe(findings)
 
 	for _, warning := range talosWarnings {
 		// A deprecated field is correct on Talos versions that lack its replacement. rules.OldForms covers the other versions.
 		if !strings.Contains(warning, "deprecated") {
-			warnings = append(warnings, "Talos warns: "+warning)
+			r.warn(Source{}, rules.Finding{Rule: rules.TalosWarning, Err: errors.New("Talos warns: " + warning)})
 		}
 	}
 
-	return warnings, nil
+	return nil
 }
 
 // blocking returns the findings that are errors. An override on one patch does not cover errors that another patch causes.
@@ -138,7 +138,8 @@ func (r *render) allowedWithPort(found rules.Finding) bool {
 // dropFindingsInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster can still replace its
 // machines.
 func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
-	if len(r.in.InUse) == 0 {
+	accepted := func(found rules.Finding) bool { return accepts(r.patches, found.Rule, Source{}) }
+	if len(r.in.InUse) == 0 && !slices.ContainsFunc(findings, accepted) {
 		return findings
 	}
 
@@ -151,7 +152,7 @@ func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 		}
 
 		inUse := findings[i].Enforced && r.in.InUse[cause] && r.sharedWithJoinedNode(findings[i])
-		if !inUse && !r.mayHaveRun(findings[i], cause) {
+		if !inUse && !r.mayHaveRun(findings[i], cause) && !r.acceptedAsRunning(findings[i], cause) {
 			kept = append(kept, findings[i])
 		}
 	}
@@ -168,23 +169,17 @@ func (r *render) findings(merged *merge.Config) []rules.Finding {
 	return findings
 }
 
-// describe formats findings as warnings that name the object that last set the field. This is much cheaper than blame.
-func (r *render) describe(findings []rules.Finding) []string {
+// describe records findings as warnings that name the object that last set the field. This is much cheaper than blame.
+func (r *render) describe(findings []rules.Finding) {
 	if len(findings) == 0 {
-		return nil
+		return
 	}
 
 	setters := r.setters()
-	warnings := make([]string, 0, len(findings))
 
 	for _, found := range findings {
-		source := setters[address{found.Document, found.Field}]
-
-		warnings = append(warnings, newError(ReasonValidationFailed, source, withTwin(found, setters)).Error())
-		r.warned = append(r.warned, Warned{found.Rule, source})
+		r.warn(setters[address{found.Document, found.Field}], withTwin(found, setters))
 	}
-
-	return warnings
 }
 
 // withTwin names the source of the field that a finding conflicts with, unless both fields have the same.

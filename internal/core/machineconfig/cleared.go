@@ -51,6 +51,8 @@ func (r *render) warnOfCleared(merged *merge.Config, next step) {
 }
 
 func (r *render) warn(source Source, found rules.Finding) {
-	r.warnings = append(r.warnings, newError(ReasonValidationFailed, source, found).Error())
-	r.warned = append(r.warned, Warned{found.Rule, source})
+	text := newError(ReasonValidationFailed, source, found).Error()
+
+	r.warnings = append(r.warnings, text)
+	r.warned = append(r.warned, Warned{found.Rule, source, text})
 }

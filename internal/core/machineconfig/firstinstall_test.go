@@ -174,3 +174,36 @@ func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
 		}
 	}
 }
+
+func TestAcceptedOutageRulePassesANewMachineOnlyIfNoNodeCanShowOtherwise(t *testing.T) {
+	t.Parallel()
+
+	worker := input(t, "v1.13", false)
+	worker.FirstInstall = true
+	worker.Patches = []*machineconfig.Patch{patch(t, "{metadata: {name: harm, annotations: {"+bootstrapv1.AcceptAnnotation+": kubelet-sysctl}}, "+
+		"spec: {layer: Role, clusterName: c1, role: Worker, "+legacySpec("machine: {sysctls: {vm.overcommit_memory: '2'}}")+"}}")}
+
+	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", true).Machine, TalosConfig: worker.TalosConfig}
+	otherWorker := machineconfig.Peer{Machine: worker.Machine, TalosConfig: worker.TalosConfig}
+	noPatch, thePatch := map[machineconfig.ObjectKey]bool{}, map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindTalosConfigPatch, Name: "harm"}: true}
+
+	for name, test := range map[string]struct {
+		joined   []machineconfig.Peer
+		inUse    map[machineconfig.ObjectKey]bool
+		rejected bool
+	}{
+		"the nodes have not been read":   {nil, nil, true},
+		"the first adopted node":         {nil, noPatch, false},
+		"the first adopted worker":       {[]machineconfig.Peer{controlPlane}, noPatch, false},
+		"a worker runs the patch":        {[]machineconfig.Peer{otherWorker}, thePatch, false},
+		"a worker runs an earlier patch": {[]machineconfig.Peer{otherWorker}, noPatch, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in := worker
+			in.Joined, in.InUse = test.joined, test.inUse
+
+			_, err := machineconfig.Render(in)
+			NewWithT(t).Expect(err != nil).To(Equal(test.rejected), "%v", err)
+		})
+	}
+}

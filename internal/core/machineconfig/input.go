@@ -84,7 +84,7 @@ type Input struct {
 	// causes it is in InUse.
 	FirstInstall bool
 
-	// InUse are the objects that a node of the cluster runs in their current generation.
+	// InUse are the objects that a node of the cluster runs in their current generation. It is nil until the nodes have been read.
 	InUse map[ObjectKey]bool
 
 	// Joined are the machines that have a Node. An install rule is no error if one of them works with the same finding.

@@ -5,6 +5,7 @@ package machineconfig
 import (
 	"errors"
 	"fmt"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"maps"
 	"slices"
 	"strings"
@@ -212,9 +213,10 @@ func (p *Patch) findPlaceholders(i int) []error {
 
 	if !p.takesValues() {
 		literal := fmt.Errorf("$(%s) stays as it is written: to replace it, set spec.values to Enabled", fields[0].Names[0])
-		p.warnings = append(p.warnings, p.fieldError(ReasonRenderFailed, i, fields[0], literal).Error())
+		id := merge.ID{Kind: string(p.object.Spec.Documents[i].Kind)}
+		found := rules.Finding{Rule: rules.UnfilledVariable, Document: id, Field: fields[0].Pointer, Err: literal}
 
-		return nil
+		return p.record(p.source(documentPath(i)), []rules.Finding{found})
 	}
 
 	var errs []error

@@ -124,7 +124,7 @@ func TestPlaceholdersStayTextUnlessThePatchEnablesValues(t *testing.T) {
 
 	rendered := mustRender(t, in)
 	g.Expect(string(rendered.Bytes)).To(ContainSubstring("example.com/note: $(host.name) $(host.typo)\n"))
-	g.Expect(rendered.Warnings).To(ContainElement(HaveSuffix("$(host.name) stays as it is written: to replace it, set spec.values to Enabled")))
+	g.Expect(rendered.Warnings).To(ContainElement(HaveSuffix("$(host.name) stays as it is written: to replace it, set spec.values to Enabled [rule: unfilled-variable]")))
 }
 
 func TestValueStaysOneString(t *testing.T) {

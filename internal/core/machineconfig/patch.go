@@ -29,6 +29,7 @@ type Patch struct {
 	fields    map[int][]values.Field // the strings with placeholders in each document
 	secrets   []machineconfigv1alpha1.Source
 	policy    rules.Policy
+	accepted  []rules.ID
 	variables bool             // whether any document contains "${"
 	emptied   map[int][]string // pointers of the empty strings in each document
 	warnings  []string
@@ -44,10 +45,8 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch.selects = targeting.Machines(object.Spec.MachineTargeting)
 	patch.emptied, patch.fields = map[int][]string{}, map[int][]values.Field{}
 
-	allowed, err := rules.ParseAllowed(object.Annotations[bootstrapv1.AllowAnnotation])
-	if patch.policy.Allowed = allowed; err != nil {
-		patch.warnings = append(patch.warnings, patch.fault("metadata.annotations["+bootstrapv1.AllowAnnotation+"]", err).Error())
-	}
+	patch.policy.Allowed = patch.rulesIn(bootstrapv1.AllowAnnotation)
+	patch.accepted = patch.rulesIn(bootstrapv1.AcceptAnnotation)
 
 	var errs []error
 
@@ -73,6 +72,16 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch.err = errors.Join(slices.Concat(errs, patch.checkDeletions(), patch.checkDeletionValues())...)
 
 	return patch
+}
+
+// rulesIn returns the rules that an annotation lists, and warns of any other entry.
+func (p *Patch) rulesIn(annotation string) []rules.ID {
+	ids, err := rules.ParseAllowed(p.object.Annotations[annotation])
+	if err != nil {
+		p.warnings = append(p.warnings, p.fault("metadata.annotations["+annotation+"]", err).Error())
+	}
+
+	return ids
 }
 
 func (p *Patch) checkDeletions() []error {
@@ -105,7 +114,8 @@ func (p *Patch) record(source Source, findings []rules.Finding) []error {
 
 	for _, found := range findings {
 		if err := newError(ReasonRenderFailed, source, found); !p.policy.Blocks(found) {
-			p.warnings, p.warned = append(p.warnings, err.Error()), append(p.warned, Warned{found.Rule, source})
+			p.warnings = append(p.warnings, err.Error())
+			p.warned = append(p.warned, Warned{found.Rule, source, err.Error()})
 		} else if !failed[found.Field] {
 			errs, failed[found.Field] = append(errs, err), true
 		}

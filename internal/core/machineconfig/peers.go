@@ -122,9 +122,13 @@ func (r *render) mayHaveRun(finding rules.Finding, cause ObjectKey) bool {
 		return false
 	}
 
+	return len(r.in.InUse) > 0 && !r.appliesToJoinedNode(cause)
+}
+
+func (r *render) appliesToJoinedNode(cause ObjectKey) bool {
 	isCause := func(source Source) bool { return source.Kind == cause.Kind && source.Name == cause.Name }
 
-	return !slices.ContainsFunc(r.in.Joined, func(peer Peer) bool {
+	return slices.ContainsFunc(r.in.Joined, func(peer Peer) bool {
 		if peer.TalosConfig.Name == "" {
 			return false
 		}

@@ -41,13 +41,17 @@ type Config struct {
 	// Provenance records what set each value. It is nil unless Input.Provenance is set.
 	Provenance *Provenance
 
-	merged *merge.Config
+	merged  *merge.Config
+	patches []*Patch
 }
 
 // Warned is a rule that warns about an object. The source is zero if no single object is responsible.
 type Warned struct {
 	Rule   rules.ID
 	Source Source
+
+	// Text is the entry of Config.Warnings.
+	Text string
 }
 
 // step is one change that an object makes to the config.
@@ -76,6 +80,10 @@ func Render(in Input) (Config, error) {
 		for i, warning := range config.Warnings {
 			config.Warnings[i] = hidden.Replace(warning)
 		}
+
+		for i, warned := range config.Warned {
+			config.Warned[i].Text = hidden.Replace(warned.Text)
+		}
 	}
 
 	return config, in.References.hide(err, in.Patches)
@@ -97,8 +105,7 @@ func renderConfig(in *Input) (Config, error) {
 	r.warnOfUnsuitableInstaller(merged)
 	merged.Reuse(in.Previous.merged)
 
-	warnings, err := r.check(merged)
-	if err != nil {
+	if err = r.check(merged); err != nil {
 		return Config{}, err
 	}
 
@@ -111,7 +118,7 @@ func renderConfig(in *Input) (Config, error) {
 		return Config{}, err
 	}
 
-	warnings = append(warnings, infrastructureWarnings(in.Cluster, merged, in.Machine, len(encoded))...)
+	r.warnings = append(r.warnings, infrastructureWarnings(in.Cluster, merged, in.Machine, len(encoded))...)
 	hash := sha256.Sum256(encoded)
 
 	return Config{
@@ -119,10 +126,11 @@ func renderConfig(in *Input) (Config, error) {
 		Hash:       hex.EncodeToString(hash[:]),
 		Contract:   in.Contract,
 		Inputs:     r.inputs(),
-		Warnings:   append(r.warnings, warnings...),
+		Warnings:   r.warnings,
 		Warned:     r.warned,
 		Provenance: provenance,
 		merged:     merged,
+		patches:    r.patches,
 	}, nil
 }
 

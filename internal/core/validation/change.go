@@ -28,13 +28,7 @@ func ChangeOfRenderedConfig(was, is bootstrapv1.TalosConfigSpec, pinned string) 
 		}
 	}
 
-	install := path.Child("install")
-
-	const installed = "Talos is already installed and cannot be moved to another disk: replace the machine"
-
-	refuse(install.Child("disk"), was.Install.Disk == is.Install.Disk, installed)
-	refuse(install.Child("diskSelector"), was.Install.DiskSelector == is.Install.DiskSelector, installed)
-	refuse(install.Child("wipe"), isTrue(was.Install.Wipe) == isTrue(is.Install.Wipe), installed)
+	refuse(path.Child("install"), installs(was) == installs(is), "the disk can be edited, but the section cannot be added or removed: replace the machine")
 	refuse(path.Child("hostname", "source"), hostnameSource(was) == hostnameSource(is),
 		"the machine's Node cannot be renamed: replace the machine")
 
@@ -48,8 +42,10 @@ func ChangeOfRenderedConfig(was, is bootstrapv1.TalosConfigSpec, pinned string) 
 	return errs
 }
 
+func installs(spec bootstrapv1.TalosConfigSpec) bool {
+	return spec.Install.Disk != "" || spec.Install.DiskSelector != ""
+}
+
 func hostnameSource(spec bootstrapv1.TalosConfigSpec) bootstrapv1.HostnameSource {
 	return cmp.Or(spec.Hostname.Source, bootstrapv1.HostnameSourceAutomatic)
 }
-
-func isTrue(value *bool) bool { return value != nil && *value }

@@ -47,7 +47,7 @@ func (r *Report) configSpec(path *field.Path, spec *bootstrapv1.TalosConfigSpec)
 	install := path.Child("install")
 	r.addConfigErrors(machineconfig.CheckInstall(machineconfig.Source{Path: install.String()}, spec.Install, contract))
 
-	hasDisk := spec.Install.Disk != "" || spec.Install.DiskSelector != ""
+	hasDisk := installs(*spec)
 	if hasDisk && spec.Platform != "" && spec.Platform != bootstrapv1.PlatformMetal {
 		r.warn(path.Child("platform"), fmt.Sprintf(
 			"is %s, which does not install Talos, but install is set: remove one of them", spec.Platform))

@@ -27,6 +27,7 @@ You set or remove these. Ichor's other annotations hold its state: do not edit t
 // userKeys lists the constants of the keys that users set or remove.
 var userKeys = []struct{ group, constant, object string }{
 	{"bootstrap", "AllowAnnotation", "TalosConfigPatch"},
+	{"bootstrap", "AcceptAnnotation", "TalosConfigPatch"},
 	{"controlplane", "NodeOperationsAnnotation", "TalosControlPlane"},
 	{"controlplane", "InsistAnnotation", "TalosControlPlane"},
 	{"controlplane", "RotateTalosCAAnnotation", "TalosControlPlane"},

@@ -77,19 +77,18 @@ func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 	pool := metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "MachinePool", Name: "m", UID: "1", Controller: new(true)}
 
 	tests := map[string]struct{ patch, want string }{
-		"patches":           {"{spec: {patchRefs: [{name: gpu}]}}", ""},
-		"installer image":   {"{spec: {install: {image: 'registry.example.com/installer:v1'}}}", ""},
-		"kernel arguments":  {"{spec: {install: {extraKernelArgs: [a]}}}", ""},
-		"platform":          {"{spec: {platform: Metal}}", ""},
-		"disk":              {"{spec: {install: {disk: /dev/sdb}}}", "spec.install.disk: Forbidden: Talos is already installed"},
-		"no install":        {"{spec: {install: null}}", "spec.install.disk: Forbidden"},
-		"wipe":              {"{spec: {install: {wipe: true}}}", "spec.install.wipe: Forbidden"},
-		"no wipe, as it is": {"{spec: {install: {wipe: false}}}", ""},
-		"hostname":          {"{spec: {hostname: {source: Automatic}}}", "spec.hostname.source: Forbidden: the machine's Node cannot be renamed"},
-		"contract":          {"{spec: {configContract: v1.14}}", "spec.configContract: Forbidden: the machine's config contract is pinned to v1.13"},
-		"contract unset":    {"{spec: {configContract: null}}", ""},
-		"unknown contract":  {"{spec: {configContract: v1.99}}", "not known to this release"},
-		"labels":            {"{metadata: {labels: {a: b}}}", ""},
+		"patches":          {"{spec: {patchRefs: [{name: gpu}]}}", ""},
+		"installer image":  {"{spec: {install: {image: 'registry.example.com/installer:v1'}}}", ""},
+		"kernel arguments": {"{spec: {install: {extraKernelArgs: [a]}}}", ""},
+		"platform":         {"{spec: {platform: Metal}}", ""},
+		"disk":             {"{spec: {install: {disk: /dev/sdb}}}", ""},
+		"no install":       {"{spec: {install: null}}", "spec.install: Forbidden"},
+		"wipe":             {"{spec: {install: {wipe: true}}}", ""},
+		"hostname":         {"{spec: {hostname: {source: Automatic}}}", "spec.hostname.source: Forbidden: the machine's Node cannot be renamed"},
+		"contract":         {"{spec: {configContract: v1.14}}", "spec.configContract: Forbidden: the machine's config contract is pinned to v1.13"},
+		"contract unset":   {"{spec: {configContract: null}}", ""},
+		"unknown contract": {"{spec: {configContract: v1.99}}", "not known to this release"},
+		"labels":           {"{metadata: {labels: {a: b}}}", ""},
 	}
 
 	for _, owner := range []metav1.OwnerReference{machine, pool} {

@@ -105,10 +105,9 @@ func TestConfigChangesAreAppliedRevertedAndCheckedForDrift(t *testing.T) {
 		c.configured(ContainSubstring("SITE: north"), c.all()...)
 		c.Expect(c.changes()).To(ConsistOf(each(c.all(), "STAGED", "Reboot")))
 	})
-	c.Step("change the install disk", func() {
-		c.Create(c.patch("disk", `{kind: UnattendedInstallConfig, unattendedInstallConfig: {
-installer: {image: "registry.example.com/installer:v1.14.1"}, provisioning: {diskSelector: {match: 'disk.dev_path == "/dev/sdb"'}}}}`))
-		c.reports(controlplanev1.ConfigNotApplicableReason, "UnattendedInstallConfig cannot be changed on a running node", "replace the Machine")
+	c.Step("change the Node's name", func() {
+		c.Create(c.patch("name", "{kind: KubeNodeConfig, kubeNodeConfig: {registerWithFQDN: true}}"))
+		c.reports(controlplanev1.ConfigNotApplicableReason, "registerWithFQDN cannot be changed on a running node", "replace the Machine")
 		c.Steady()
 		c.Expect(c.changes()).To(BeEmpty())
 	})

@@ -26,8 +26,7 @@ apiVersion: pod-security.admission.config.k8s.io/v1alpha1, kind: PodSecurityConf
 	// wrongEtcdSubnet needs a reboot, after which etcd does not start.
 	wrongEtcdSubnet = "{kind: Config, config: {cluster: {etcd: {advertisedSubnets: [10.99.0.0/24]}}}}"
 
-	otherInstallDisk = `{kind: UnattendedInstallConfig, unattendedInstallConfig: {
-installer: {image: "registry.example.com/installer:v1.14.0"}, provisioning: {diskSelector: {match: 'disk.dev_path == "/dev/sdb"'}}}}`
+	otherNodeName = "{kind: KubeNodeConfig, kubeNodeConfig: {registerWithFQDN: true}}"
 
 	unconfirmed = "Ichor's manager did not confirm the change in time; check whether the change stops the manager"
 )
@@ -41,10 +40,10 @@ var configStories = map[string]bubble.Story{
 		c.Patch("environment", "", bubble.Environment)
 		c.Converge()
 
-		c.Patch("disk", "", otherInstallDisk)
-		c.Reports(controlplanev1.ConfigNotApplicableReason, "UnattendedInstallConfig cannot be changed on a running node", "replace the Machine")
+		c.Patch("name", "", otherNodeName)
+		c.Reports(controlplanev1.ConfigNotApplicableReason, "registerWithFQDN cannot be changed on a running node", "replace the Machine")
 		c.StaysPut()
-		c.DeletePatch("disk")
+		c.DeletePatch("name")
 	}),
 	"api-server-crashes": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
 		c.Patch("harm", "cp", crashingAPIServer)

@@ -70,7 +70,7 @@ func Rewrite(original *manifest.Set, load Loader) (Result, error) {
 		}
 	}
 
-	v := &verifier{load: load, original: inventory.NewPreviewRenderer(original), knownErrors: analysis.Errors(original)}
+	v := &verifier{load: load, original: inventory.NewPreviewRenderer(original), knownErrors: analysis.Quietly(original).ErrorMessages()}
 
 	var err error
 	if v.configs, err = renderConfigs(original, v.original); err != nil {
@@ -154,7 +154,7 @@ func (v *verifier) verify(files Files) (*manifest.Set, error) {
 	}
 
 	// The message of a known error changes when its setting moves, so only an additional one counts.
-	if found := analysis.Errors(set); len(found) > len(v.knownErrors) {
+	if found := analysis.Quietly(set).ErrorMessages(); len(found) > len(v.knownErrors) {
 		added := slices.DeleteFunc(slices.Clone(found), func(message string) bool { return slices.Contains(v.knownErrors, message) })
 
 		return nil, fmt.Errorf("validate would report: %s", append(added, found...)[0])

@@ -51,7 +51,12 @@ func validateText(r analysis.ValidateResult) string {
 		fmt.Fprintf(&b, "%s: %s\n", finding.Severity, finding)
 	}
 
-	fmt.Fprintf(&b, "%s, %s; %s valid\n", prose.Plural(r.Errors, "error"), prose.Plural(r.Warnings, "warning"), prose.Plural(len(r.Machines), "machine config"))
+	counts := prose.Plural(r.Errors, "error") + ", " + prose.Plural(r.Warnings, "warning")
+	if len(r.Accepted) > 0 {
+		counts += fmt.Sprintf(", %d accepted", len(r.Accepted))
+	}
+
+	fmt.Fprintf(&b, "%s; %s valid\n", counts, prose.Plural(len(r.Machines), "machine config"))
 
 	return b.String()
 }

@@ -255,7 +255,7 @@ func (model *Model) patch(name string, nodes []*Member, settings []setting, spec
 	patch := &bootstrapv1.TalosConfigPatch{TypeMeta: TypeOf(bootstrapv1.GroupVersion, "TalosConfigPatch"), ObjectMeta: model.Meta(name), Spec: spec}
 
 	for _, rule := range model.Allow {
-		allow(patch, rule)
+		annotate(patch, bootstrapv1.AllowAnnotation, rule)
 	}
 
 	for _, m := range nodes {

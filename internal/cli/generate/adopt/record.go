@@ -3,6 +3,7 @@
 package adopt
 
 import (
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"slices"
 	"strings"
 
@@ -14,38 +15,44 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// recordAllowedRules allows the rules that the nodes' configs break, each on the patch that causes the finding. An error can hide
-// others, so it repeats until nothing is added.
-func (p *verifier) recordAllowedRules() {
+// recordErrors annotates the patches that cause errors in the nodes' configs. An error can hide others, so it repeats until nothing is added.
+func (p *verifier) recordErrors() {
 	for added := true; added; {
 		added = false
 		renderer := p.renderer()
 
 		for _, patch := range renderer.AllPatches()[p.model.Namespace] {
 			for _, fault := range machineconfig.Errors(patch.Check()) {
-				added = p.allow(patch.Object().Name, fault.Rule) || added
-			}
-
-			if len(patch.UnfilledVariables()) > 0 {
-				p.allow(patch.Object().Name, rules.UnfilledVariable)
+				added = p.record(patch.Object().Name, annotationFor(fault.Rule), fault.Rule) || added
 			}
 		}
 
 		for _, m := range p.model.Members {
-			rendered, err := renderer.Render(p.machines[m.Name], false)
+			_, err := renderer.Render(p.machines[m.Name], false)
 
 			for _, fault := range machineconfig.Errors(err) {
-				added = p.allow(m.patchFor(fault.Source), fault.Rule) || added
-			}
-
-			// The other severities also guard later changes and new machines, which an allowed rule would not.
-			for _, each := range rendered.Warned {
-				if each.Rule.Severity() == rules.SeverityWarning {
-					p.allow(m.patchFor(each.Source), each.Rule)
-				}
+				added = p.record(m.patchFor(fault.Source), annotationFor(fault.Rule), fault.Rule) || added
 			}
 		}
 	}
+}
+
+// annotationFor returns the annotation that ends an error. An allowed outage rule would no longer guard later changes.
+func annotationFor(rule rules.ID) string {
+	if rule.Severity() == rules.SeverityOutage {
+		return bootstrapv1.AcceptAnnotation
+	}
+
+	return bootstrapv1.AllowAnnotation
+}
+
+// recordWarnings accepts what validate warns of, and returns whether that changed anything.
+func (p *verifier) recordWarnings(findings []*analysis.Finding) (added bool) {
+	for _, finding := range findings {
+		added = p.record(finding.Patch, bootstrapv1.AcceptAnnotation, finding.Rule) || added
+	}
+
+	return added
 }
 
 // patchFor returns the patch that allows a finding: its source, or else the narrowest patch of the node. It is empty if there is none.
@@ -60,30 +67,30 @@ func (m *Member) patchFor(source machineconfig.Source) string {
 	}
 }
 
-// allow adds a rule to a patch, both in the model and in the loaded manifests. It reports whether that changed anything.
-func (p *verifier) allow(name string, rule rules.ID) (added bool) {
+// record adds a rule to an annotation of a patch, both in the model and in the loaded manifests. It reports whether that changed anything.
+func (p *verifier) record(name, annotation string, rule rules.ID) (added bool) {
 	if rule.Severity() == rules.SeverityProtected || rule == rules.PlaintextSecret {
 		return false
 	}
 
 	inModel := xslices.FlatMap(p.model.Members, func(m *Member) []*bootstrapv1.TalosConfigPatch { return m.patches })
 	for _, patch := range slices.Concat(p.set.TalosConfigPatches, inModel) {
-		added = patch.Name == name && allow(patch, rule) || added
+		added = patch.Name == name && annotate(patch, annotation, rule) || added
 	}
 
 	return added
 }
 
-// allow adds a rule to the annotation of a patch, and reports whether it was missing.
-func allow(patch *bootstrapv1.TalosConfigPatch, rule rules.ID) bool {
-	allowed := strings.FieldsFunc(patch.Annotations[bootstrapv1.AllowAnnotation], func(r rune) bool { return r == ',' })
-	if slices.Contains(allowed, string(rule)) {
+// annotate adds a rule to an annotation, and reports whether it was missing.
+func annotate(patch *bootstrapv1.TalosConfigPatch, annotation string, rule rules.ID) bool {
+	listed := strings.FieldsFunc(patch.Annotations[annotation], func(r rune) bool { return r == ',' })
+	if slices.Contains(listed, string(rule)) {
 		return false
 	}
 
-	allowed = append(allowed, string(rule))
-	slices.Sort(allowed)
-	metav1.SetMetaDataAnnotation(&patch.ObjectMeta, bootstrapv1.AllowAnnotation, strings.Join(allowed, ","))
+	listed = append(listed, string(rule))
+	slices.Sort(listed)
+	metav1.SetMetaDataAnnotation(&patch.ObjectMeta, annotation, strings.Join(listed, ","))
 
 	return true
 }

@@ -78,7 +78,7 @@ func (model *Model) Verify(manifests []byte, accepted []string, schemas *admissi
 	return p.check(accepted)
 }
 
-// VerifiedFolder returns a Folder that passes Verify and the validate command. What a validation rule finds in the nodes' configs is recorded as allowed.
+// VerifiedFolder returns a Folder that passes Verify and the validate command. What a rule finds in the nodes' configs is recorded as accepted.
 func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
 	draft, err := model.folder()
 	if err != nil {
@@ -90,28 +90,43 @@ func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) 
 		return nil, err
 	}
 
-	p.recordAllowedRules()
+	p.recordErrors()
 
 	if err := p.check(accepted); err != nil {
 		return nil, err
 	}
 
-	folder, err := model.folder()
-	if err != nil {
-		return nil, err
+	folder, result, err := model.validate(schemas)
+	if err == nil && p.recordWarnings(result.Findings) {
+		folder, result, err = model.validate(schemas)
 	}
 
-	return folder, model.validate(folder, schemas)
+	for _, finding := range result.Accepted {
+		model.note("accepted: %s", finding)
+	}
+
+	for _, finding := range result.Findings {
+		model.note("%s", finding)
+	}
+
+	return folder, err
 }
 
-// validate returns the errors that the validate command would report for the folder.
-func (model *Model) validate(folder *Folder, schemas *admission.Rules) error {
-	set, err := model.load(folder.manifests(), schemas)
+// validate returns the folder as it is now, with the result of the validate command. Errors in that are returned as such.
+func (model *Model) validate(schemas *admission.Rules) (*Folder, analysis.ValidateResult, error) {
+	folder, err := model.folder()
 	if err != nil {
-		return err
+		return nil, analysis.ValidateResult{}, err
 	}
 
-	return errors.Join(xslices.Map(analysis.Errors(set), func(finding string) error {
+	set, err := model.load(folder.manifests(), schemas)
+	if err != nil {
+		return nil, analysis.ValidateResult{}, err
+	}
+
+	result := analysis.Quietly(set)
+
+	return folder, result, errors.Join(xslices.Map(result.ErrorMessages(), func(finding string) error {
 		return fmt.Errorf("validate would reject the manifests, so correct this with talosctl first: %s", finding)
 	})...)
 }
@@ -135,10 +150,6 @@ func (p *verifier) check(accepted []string) error {
 			errs = append(errs, m.errorf("%w%s", err, m.remedyFor(err)))
 
 			continue
-		}
-
-		for _, warning := range rendered.Warnings {
-			p.model.note("%s", warning)
 		}
 
 		errs = append(errs, found.compare(m, rendered.Bytes))

@@ -16,7 +16,7 @@ import (
 )
 
 // lastingChoices are Ichor's annotations that a user sets for good. All others are records or one-time requests.
-var lastingChoices = []string{bootstrapv1.AllowAnnotation, controlplanev1.NodeOperationsAnnotation}
+var lastingChoices = []string{bootstrapv1.AllowAnnotation, bootstrapv1.AcceptAnnotation, controlplanev1.NodeOperationsAnnotation}
 
 // bookkeeping are the annotations that kubectl and Cluster API write.
 var bookkeeping = []string{

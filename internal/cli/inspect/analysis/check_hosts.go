@@ -4,6 +4,7 @@ package analysis
 
 import (
 	"fmt"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
@@ -45,13 +46,13 @@ func (fs *Findings) checkHost(subject *inventory.Subject, rendered inventory.Res
 	}
 
 	if !hosts.HasServiceFamily(cluster, address) {
-		fs.warn(ref, "spec.address", "", "no service subnet of Cluster %s has the IP family of %s, so the kubelet needs another address: "+
-			"set spec.clusterNetwork to subnets of this family", cluster.Name, address)
+		fs.warnByRule(subject, rendered, rules.HostAddress, ref, "spec.address", fmt.Sprintf("no service subnet of Cluster %s has the IP family of %s, so the kubelet needs another address: "+
+			"set spec.clusterNetwork to subnets of this family", cluster.Name, address))
 	}
 
 	if rendered.LacksAddress(address) {
-		fs.warn(ref, "spec.address", "", "the config has neither DHCP nor the static address %s, so the host would not respond at it: "+
-			"correct the address, or add a DHCPv4Config for its link", address)
+		fs.warnByRule(subject, rendered, rules.HostAddress, ref, "spec.address", fmt.Sprintf("the config has neither DHCP nor the static address %s, so the host would not respond at it: "+
+			"correct the address, or add a DHCPv4Config for its link", address))
 	}
 
 	fs.checkStaticAddresses(host, rendered)

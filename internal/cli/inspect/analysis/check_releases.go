@@ -3,6 +3,8 @@
 package analysis
 
 import (
+	"fmt"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"regexp"
 
 	"k8s.io/utils/ptr"
@@ -24,8 +26,8 @@ func (fs *Findings) checkReleases(subject *inventory.Subject, rendered inventory
 	if match := releasedInstaller.FindSubmatch(rendered.Bytes); match != nil {
 		if talos, err := version.ParseTalos(string(match[2])); err == nil && talos.Contract().AtLeast(lastWithInstaller+1) {
 			ref, path := installerOrigin(subject, ptr.Deref(rendered.Provenance, machineconfig.Provenance{}).Leaves)
-			fs.warn(ref, path, subject.Machine.Name, "%s is not published for Talos %s: use an installer of the Image Factory, "+
-				"or remove the image and set spec.talos of the TalosClusterConfig", match[1], talos)
+			fs.warnByRule(subject, rendered, rules.InstallerImage, ref, path, fmt.Sprintf("%s is not published for Talos %s: use an installer of the Image Factory, "+
+				"or remove the image and set spec.talos of the TalosClusterConfig", match[1], talos))
 		}
 	}
 
@@ -40,7 +42,7 @@ func (fs *Findings) checkReleases(subject *inventory.Subject, rendered inventory
 			if defect.Severity == defects.Nuisance || defect.Accepted {
 				fs.remarks = append(fs.remarks, defect.Message)
 			} else {
-				fs.warn(manifest.Ref{Kind: kind, Namespace: subject.Ref.Namespace, Name: name}, path, subject.Machine.Name, "%s", defect.Message)
+				fs.warnByRule(subject, rendered, rules.KnownDefect, manifest.Ref{Kind: kind, Namespace: subject.Ref.Namespace, Name: name}, path, defect.Message)
 			}
 		}
 	}

@@ -5,6 +5,7 @@ package analysis
 import (
 	"cmp"
 	"fmt"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"slices"
 
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
@@ -30,7 +31,7 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 
 	for _, conflict := range installerConflicts(assess.PinnedInstallerOf(config, settings), settings) {
 		ref, path := installerOrigin(subject, rendered.Provenance.Leaves)
-		fs.warn(ref, path, subject.Machine.Name, "%s", conflict)
+		fs.warnByRule(subject, rendered, rules.InstallerImage, ref, path, conflict)
 	}
 
 	if err := checkTalosStep(fs.set, subject, settings); err != nil {
@@ -44,7 +45,7 @@ func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory
 
 	if err := checkWorkerSkew(subject, subject.ControlPlane.Spec.Version); err != nil {
 		ref, path := subject.Object(machineconfig.Source{Kind: subject.Machine.Kind, Name: subject.Machine.Name, Path: "spec.version"})
-		fs.warn(ref, path, subject.Machine.Name, "%v", err)
+		fs.warnByRule(subject, rendered, rules.KubernetesVersion, ref, path, err.Error())
 	}
 }
 

@@ -15,7 +15,7 @@ func (fs *Findings) checkFiles(renderer *inventory.Renderer, subjects []*invento
 
 	for _, patches := range renderer.AllPatches() {
 		for _, patch := range patches {
-			fs.addWarnings(patch.UnfilledVariables(), "")
+			fs.addUnfilledVariables(patch)
 		}
 	}
 

@@ -5,6 +5,7 @@ package analysis
 import (
 	"errors"
 	"fmt"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"slices"
 	"strings"
 
@@ -57,6 +58,11 @@ type Finding struct {
 
 	// Machines lists the affected machines, sorted. It is omitted if the finding does not depend on a machine.
 	Machines []string `json:"machines,omitempty"`
+
+	// Rule is the ID by which Patch can accept a warning, and Accepted is set if a patch does.
+	Rule     rules.ID `json:"-"`
+	Patch    string   `json:"-"`
+	Accepted bool     `json:"-"`
 }
 
 // String formats the finding for text output, without the severity. It is one line unless the message has several.
@@ -117,7 +123,7 @@ func (fs *Findings) Add(finding Finding, machine string) {
 		bare := *each
 		bare.Machines = nil
 
-		if each.Severity == finding.Severity && bare.String() == known {
+		if each.Severity == finding.Severity && each.Accepted == finding.Accepted && bare.String() == known {
 			if machine != "" && len(each.Machines) > 0 && !slices.Contains(each.Machines, machine) {
 				each.Machines = append(each.Machines, machine)
 				slices.Sort(each.Machines)
@@ -211,7 +217,7 @@ func findingFromError(subject *inventory.Subject, fault *machineconfig.Error) Fi
 // addPatches validates each patch on its own, whether or not it selects a machine.
 func (fs *Findings) addPatches(namespace string, patches []*machineconfig.Patch) {
 	for _, patch := range patches {
-		fs.addWarnings(patch.UnfilledVariables(), "")
+		fs.addUnfilledVariables(patch)
 
 		for _, fault := range machineconfig.Errors(patch.Check()) {
 			fs.Add(Finding{
@@ -220,6 +226,14 @@ func (fs *Findings) addPatches(namespace string, patches []*machineconfig.Patch)
 				Path:   fault.Source.Path, Document: fault.Document, Field: fault.Field, Message: fault.Err.Error(),
 			}, "")
 		}
+	}
+}
+
+func (fs *Findings) addUnfilledVariables(patch *machineconfig.Patch) {
+	const rule = rules.UnfilledVariable
+
+	for _, warning := range patch.UnfilledVariables() {
+		fs.Add(Finding{Severity: SeverityWarning, Message: warning, Rule: rule, Patch: patch.Object().Name, Accepted: patch.Accepts(rule)}, "")
 	}
 }
 
@@ -235,13 +249,30 @@ func (fs *Findings) warn(ref manifest.Ref, path, machine, format string, args ..
 
 // AddWarnings adds the warnings of a rendered config.
 func (fs *Findings) AddWarnings(subject *inventory.Subject, rendered inventory.Result) {
-	fs.addWarnings(rendered.Warnings, subject.Machine.Name)
+	for _, warning := range rendered.Warnings {
+		var warned machineconfig.Warned
+		if i := slices.IndexFunc(rendered.Warned, func(each machineconfig.Warned) bool { return each.Text == warning }); i >= 0 {
+			warned = rendered.Warned[i]
+		}
+
+		fs.addAcceptable(subject, rendered, warned, Finding{Message: warning})
+	}
 }
 
-func (fs *Findings) addWarnings(warnings []string, machine string) {
-	for _, warning := range warnings {
-		fs.Add(Finding{Severity: SeverityWarning, Message: warning}, machine)
-	}
+// warnByRule adds a warning about an object that depends on a machine's config, and that a patch of the machine can accept.
+func (fs *Findings) warnByRule(subject *inventory.Subject, rendered inventory.Result, rule rules.ID, ref manifest.Ref, path, message string) {
+	warned := machineconfig.Warned{Rule: rule, Source: machineconfig.Source{Kind: ref.Kind, Name: ref.Name}}
+
+	fs.addAcceptable(subject, rendered, warned, Finding{Object: &ref, Path: path, Message: fmt.Sprintf("%s [rule: %s]", message, rule)})
+}
+
+func (fs *Findings) addAcceptable(subject *inventory.Subject, rendered inventory.Result, warned machineconfig.Warned, finding Finding) {
+	finding.Severity = SeverityWarning
+	finding.Rule = warned.Rule
+	finding.Patch = rendered.AcceptingPatch(warned.Source)
+	finding.Accepted = rendered.Accepts(warned.Rule, warned.Source)
+
+	fs.Add(finding, subject.Machine.Name)
 }
 
 // AddSamples warns about each sample in a rendered config.

@@ -4,6 +4,7 @@ package analysis
 
 import (
 	"fmt"
+	"github.com/siderolabs/gen/xslices"
 	"slices"
 	"strings"
 
@@ -28,6 +29,9 @@ type ValidateResult struct {
 
 	// Findings in the order of the input.
 	Findings []*Finding `json:"findings"`
+
+	// Accepted are the warnings that a patch accepts. They are neither counted nor among the findings.
+	Accepted []*Finding `json:"accepted,omitempty"`
 }
 
 // Notes receives remarks that are not findings.
@@ -36,19 +40,23 @@ type Notes struct {
 	Important, Verbose func(message string)
 }
 
-// Errors returns the errors that Validate finds, without their position in the input.
-func Errors(set *manifest.Set) []string {
-	var messages []string
-
+// Quietly is Validate for generated input: it prints no notes, and its findings have no position.
+func Quietly(set *manifest.Set) ValidateResult {
 	ignore := func(string) {}
+	result := Validate(set, Notes{Important: ignore, Verbose: ignore})
 
-	for _, finding := range Validate(set, Notes{Important: ignore, Verbose: ignore}).Findings {
-		if finding.Location = nil; finding.Severity == SeverityError {
-			messages = append(messages, finding.String())
-		}
+	for _, finding := range slices.Concat(result.Findings, result.Accepted) {
+		finding.Location = nil
 	}
 
-	return messages
+	return result
+}
+
+// ErrorMessages returns the findings that are errors.
+func (r ValidateResult) ErrorMessages() []string {
+	errs := xslices.Filter(r.Findings, func(finding *Finding) bool { return finding.Severity == SeverityError })
+
+	return xslices.Map(errs, (*Finding).String)
 }
 
 // Validate runs admission's checks on every object, and renders and checks the config of every machine. What blocks only a new machine
@@ -72,6 +80,14 @@ func Validate(set *manifest.Set, notes Notes) ValidateResult {
 
 	for _, remark := range slices.Compact(slices.Sorted(slices.Values(found.remarks))) {
 		notes.Important(remark)
+	}
+
+	isAccepted := func(finding *Finding) bool { return finding.Accepted }
+	result.Accepted = xslices.Filter(found.all, isAccepted)
+	found.all = slices.DeleteFunc(found.all, isAccepted)
+
+	for _, finding := range result.Accepted {
+		notes.Verbose("accepted: " + finding.String())
 	}
 
 	result.Findings = slices.Concat([]*Finding{}, found.all)

@@ -49,6 +49,7 @@ const (
 	KubePrism           ID = "kubeprism"
 	KubernetesDiscovery ID = "kubernetes-discovery"
 	KubernetesVersion   ID = "kubernetes-version"
+	KnownDefect         ID = "known-defect"
 	LonghornSetting     ID = "longhorn-setting"
 	MachineFile         ID = "machine-file"
 	NetworkLink         ID = "network-link"
@@ -65,6 +66,7 @@ const (
 	RiskyFlag           ID = "risky-flag"
 	StaticPod           ID = "static-pod"
 	TalosVersion        ID = "talos-version"
+	TalosWarning        ID = "talos-warning"
 	TemplateSyntax      ID = "template-syntax"
 	TokenIssuer         ID = "token-issuer"
 	UnfilledVariable    ID = "unfilled-variable"
@@ -150,11 +152,13 @@ var severities = map[ID]Severity{
 	FlagTypo:            SeverityWarning,
 	IneffectiveValue:    SeverityWarning,
 	InstallerImage:      SeverityWarning,
+	KnownDefect:         SeverityWarning,
 	KubeletMount:        SeverityWarning,
 	KubernetesDiscovery: SeverityWarning,
 	LonghornSetting:     SeverityWarning,
 	PossibleSecret:      SeverityWarning,
 	RiskyFlag:           SeverityWarning,
+	TalosWarning:        SeverityWarning,
 	UnfilledVariable:    SeverityWarning,
 	UnpinnedProxy:       SeverityWarning,
 	UnusableVolume:      SeverityWarning,

@@ -57,6 +57,10 @@ func raiseTalos(s *assess.Subject) { s.Input.ClusterConfig.Spec.Talos.Version = 
 
 func changeDisk(s *assess.Subject) { s.Input.TalosConfig.Spec.Install.Disk = "/dev/sdb" }
 
+func changeHostname(s *assess.Subject) {
+	s.Input.TalosConfig.Spec.Hostname.Source = bootstrapv1.HostnameSourceMachineName
+}
+
 func addKernelArgs(s *assess.Subject) {
 	s.Input.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"quiet"}
 }
@@ -104,7 +108,8 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 		"unreadable config":             {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Active = []byte("{") }, problem: "failed to read the node's config"},
 		"own image":                     {change: upgradeWithImage("r.example/own:v1.14.1"), work: "r.example/own:v1.14.1"},
 		"outdated own image":            {change: upgradeWithImage("r.example/own:v1.13.9"), problem: "not tagged v1.14.1"},
-		"install disk":                  {change: changeDisk, problem: "/machine/install/disk cannot be changed"},
+		"install disk":                  {change: changeDisk, work: "Talos stays on its disk"},
+		"hostname":                      {change: changeHostname, problem: "cannot be changed on a running node"},
 		"kernel arguments reinstall":    {change: addKernelArgs, work: ":v1.13.9"},
 		"kernel arguments on a UKI":     {change: func(s *assess.Subject) { addKernelArgs(s); s.Node.UKI = true }, problem: "move the arguments to the schematic"},
 		"Secure Boot with own keys":     {change: func(s *assess.Subject) { raiseTalos(s); s.Node.SecureBoot = true }, problem: "signed with those keys"}, // as it has no schematic

@@ -45,7 +45,7 @@ func TestForecastHasTheCombinedEffectOfAllPendingOperations(t *testing.T) {
 		"only the renderer changed": {changes: []change{runWithDebug, recordAsRendered}, finalTalos: before, effect: configchange.None, paths: BeEmpty()},
 		"staged by hand":            {changes: []change{stageDebug}, finalTalos: before, effect: configchange.Immediate, paths: ConsistOf("Config:/debug")},
 		"config with a reboot":      {changes: []change{addKernelArgs}, finalTalos: before, effect: configchange.Reinstall, reboot: true, paths: include("extraKernelArgs")},
-		"config is blocked":         {changes: []change{addKernelArgs, changeDisk}, finalTalos: before, effect: configchange.Impossible, problem: "ConfigNotApplicable"},
+		"config is blocked":         {changes: []change{addKernelArgs, changeHostname}, finalTalos: before, effect: configchange.Impossible, problem: "ConfigNotApplicable"},
 		"config and upgrade":        {changes: []change{runWithDebug, raiseTalos}, finalTalos: target, effect: configchange.Reinstall, reboot: true, paths: include("Config:/debug")},
 		"upgrade is blocked":        {changes: []change{raiseTalos, unlistedExtension}, finalTalos: target, effect: configchange.Impossible, problem: "UpgradeUnsupported.*system extensions"},
 		"Kubernetes goes first":     {changes: []change{kubeFromTo("v1.31.0", "v1.35.4"), raiseTalos}, finalTalos: target, effect: configchange.Reinstall, reboot: true, paths: include("kubelet")},

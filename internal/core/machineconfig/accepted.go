@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig
+
+import (
+	"slices"
+
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+)
+
+// Accepts reports whether the patch's annotations accept or allow a rule.
+func (p *Patch) Accepts(rule rules.ID) bool {
+	return slices.Contains(p.accepted, rule) || slices.Contains(p.policy.Allowed, rule)
+}
+
+// Accepts reports whether the user has accepted what a rule finds in an object.
+func (c Config) Accepts(rule rules.ID, source Source) bool { return accepts(c.patches, rule, source) }
+
+// AcceptingPatch returns the name of a patch that can accept a finding about an object. It is empty if the machine has no patch.
+func (c Config) AcceptingPatch(source Source) string {
+	if patches := answerable(c.patches, source); len(patches) > 0 {
+		return patches[0].object.Name
+	}
+
+	return ""
+}
+
+func accepts(patches []*Patch, rule rules.ID, source Source) bool {
+	return slices.ContainsFunc(answerable(patches, source), func(patch *Patch) bool { return patch.Accepts(rule) })
+}
+
+// answerable returns the patch that a source names, or all of them for any other object.
+func answerable(patches []*Patch, source Source) []*Patch {
+	if source.Kind != KindTalosConfigPatch {
+		return patches
+	}
+
+	return slices.DeleteFunc(slices.Clone(patches), func(patch *Patch) bool { return patch.object.Name != source.Name })
+}
+
+// acceptedAsRunning reports whether the user's word that nodes already run a setting decides. It does only where no node can show otherwise.
+func (r *render) acceptedAsRunning(found rules.Finding, cause ObjectKey) bool {
+	switch {
+	case !found.Enforced, found.Rule == rules.DuplicateHostname, r.in.Running != nil:
+		return false
+	case !accepts(r.patches, found.Rule, Source{Kind: cause.Kind, Name: cause.Name}):
+		return false
+	case r.in.FirstInstall:
+		return r.in.InUse != nil && !r.appliesToJoinedNode(cause)
+	default:
+		return true
+	}
+}
