@@ -48,6 +48,9 @@ type secretUse struct {
 	source Source
 	field  string
 	name   string
+
+	// fills are the pointers that get the Secret's values, in the documents of source.
+	fills []string
 }
 
 func (u secretUse) fault(err error) error {
@@ -58,9 +61,9 @@ func (u secretUse) fault(err error) error {
 func secretUses(config *bootstrapv1.TalosClusterConfig) []secretUse {
 	var uses []secretUse
 
-	add := func(layer Layer, path, field string, ref *corev1.LocalObjectReference) {
+	add := func(layer Layer, path, field string, ref *corev1.LocalObjectReference, fills ...string) {
 		if ref != nil {
-			uses = append(uses, secretUse{clusterConfigSource(layer, config, path), field, ref.Name})
+			uses = append(uses, secretUse{clusterConfigSource(layer, config, path), field, ref.Name, fills})
 		}
 	}
 
@@ -68,13 +71,13 @@ func secretUses(config *bootstrapv1.TalosClusterConfig) []secretUse {
 		registry := &config.Spec.Registries[i]
 		path := fmt.Sprintf("spec.registries[%s]", registry.Host)
 
-		add(LayerSystem, path, "authSecretRef", registry.AuthSecretRef)
-		add(LayerSystem, path, "tls.caSecretRef", registry.TLS.CASecretRef)
-		add(LayerSystem, path, "tls.clientCertificateSecretRef", registry.TLS.ClientCertificateSecretRef)
+		add(LayerSystem, path, "authSecretRef", registry.AuthSecretRef, "/password", "/auth", "/identityToken")
+		add(LayerSystem, path, "tls.caSecretRef", registry.TLS.CASecretRef, "/ca")
+		add(LayerSystem, path, "tls.clientCertificateSecretRef", registry.TLS.ClientCertificateSecretRef, "/clientIdentity")
 	}
 
-	add(LayerBase, "spec.acceptedCAsSecretRef", "", config.Spec.AcceptedCAsSecretRef)
-	add(LayerBase, keyDocumentsPath, "", config.Spec.KeyDocumentsSecretRef)
+	add(LayerBase, "spec.acceptedCAsSecretRef", "", config.Spec.AcceptedCAsSecretRef, "")
+	add(LayerBase, keyDocumentsPath, "", config.Spec.KeyDocumentsSecretRef, "")
 
 	return uses
 }

@@ -5,6 +5,7 @@ package machineconfig
 import (
 	"net/netip"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -160,6 +161,38 @@ func (p *Provenance) fieldsBehind(leaf *Leaf, fields []values.Field) []values.Fi
 		return !sameText || fieldName(field.Pointer) != fieldName(leaf.Path)
 	})
 }
+
+// ObjectsBehind returns the object that set a value, and the Secrets and ConfigMaps from which that object reads it.
+func (p *Provenance) ObjectsBehind(leaf *Leaf) []ObjectKey {
+	objects := []ObjectKey{{leaf.SetBy.Kind, leaf.SetBy.Name}}
+
+	// A merge moves list items.
+	within := func(field string) bool {
+		return merge.Within(listIndex.ReplaceAllString(leaf.Path, ""), listIndex.ReplaceAllString(field, ""))
+	}
+
+	if p.in.ClusterConfig != nil {
+		for _, use := range secretUses(p.in.ClusterConfig) {
+			if use.source == leaf.SetBy && slices.ContainsFunc(use.fills, within) {
+				objects = append(objects, ObjectKey{KindSecret, use.name})
+			}
+		}
+	}
+
+	for _, patch := range p.in.Patches {
+		for _, i := range patch.waiting {
+			for _, reference := range patch.object.Spec.Documents[i].References() {
+				if patch.source(documentPath(i)) == leaf.SetBy && within(reference.Field) {
+					objects = append(objects, ObjectKey{reference.Source.Kind, reference.Source.Name})
+				}
+			}
+		}
+	}
+
+	return objects
+}
+
+var listIndex = regexp.MustCompile(`/\d+\b`)
 
 // fieldName returns the last token of a pointer that is not an index.
 func fieldName(pointer string) string { return path.Base(strings.TrimRight(pointer, "/0123456789")) }

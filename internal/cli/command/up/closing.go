@@ -124,8 +124,8 @@ func (f *Folder) describeOrigins(origins []manifest.Ref) string {
 	for _, ref := range origins {
 		if object := f.Set.Object(ref); object != nil {
 			names = append(names, fmt.Sprintf("%s %s (%s:%d)", ref.Kind, ref.Name, manifest.DisplayName(object.File), object.Line))
-		} else if ref.Kind == machineconfig.KindTalosConfigPatch {
-			names = append(names, fmt.Sprintf("%s %s (no longer in the folder)", ref.Kind, ref.Name))
+		} else if ref.Kind != machineconfig.KindMachine && ref.Kind != machineconfig.KindTalosConfig {
+			names = append(names, fmt.Sprintf("%s %s (not in the folder)", ref.Kind, ref.Name))
 		}
 	}
 

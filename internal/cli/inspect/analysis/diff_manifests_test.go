@@ -4,7 +4,10 @@ package analysis
 
 import (
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -31,7 +35,13 @@ func controlPlaneWith(g Gomega, texts ...string) Side {
 		object := &unstructured.Unstructured{}
 		g.Expect(yaml.Unmarshal([]byte(text), object)).To(Succeed())
 		object.SetNamespace("ns")
-		objects = append(objects, object)
+
+		// A given object replaces the default one.
+		if !slices.ContainsFunc(objects, func(other *unstructured.Unstructured) bool {
+			return other.GetKind() == object.GetKind() && other.GetName() == object.GetName()
+		}) {
+			objects = append(objects, object)
+		}
 	}
 
 	found := NewFindings(manifest.FromObjects(objects))
@@ -99,22 +109,62 @@ Modified Secret app in the manifests
 	g.Expect(yaml.Marshal(diff)).To(And(ContainSubstring("app:2"), Not(MatchRegexp("app:1|hunter"))))
 }
 
-func TestOriginsAreThePatchesThatChangeTheConfig(t *testing.T) {
-	const inputs = `[{"kind": "TalosConfigPatch", "name": "app", "generation": 1}, {"kind": "TalosConfigPatch", "name": "old", "generation": 1}]`
-
+func TestOriginsAreOnlyTheEditedObjects(t *testing.T) {
 	g := NewWithT(t)
-	sysctl := func(name, key string) string {
-		return patchWith(name, "{kind: SysctlConfig, sysctlConfig: {params: {"+key+": '1'}}}")
+	sysctl := func(name, key, value string) string {
+		return patchWith(name, fmt.Sprintf("{kind: SysctlConfig, sysctlConfig: {params: {%s: '%s'}}}", key, value))
 	}
-	old := sysctl("old", "vm.swappiness")
-	previous := rendered(g, controlPlaneWith(g, append(secretApp("1"), old)...)).config
+	file := func(name string) string {
+		return patchWith(name, fmt.Sprintf("{kind: Config, config: {machine: {files: [{path: /var/%s, op: create, permissions: 420, contentFrom: {configMapKeyRef: {name: %[1]s, key: k}}}]}}}", name))
+	}
+	content := func(name, value string) string {
+		return fmt.Sprintf("{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}, data: {k: %s}}", name, value)
+	}
+	password := func(value string) string {
+		return fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: mirror}, data: {password: %s}}", base64.StdEncoding.EncodeToString([]byte(value)))
+	}
+	clusterConfig := func(generation int, user string) string {
+		return fmt.Sprintf(`{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosClusterConfig, metadata: {name: lab, generation: %d}, spec: {clusterName: lab,
+		  talos: {version: v1.14.1}, registries: [{host: mirror.example.com, username: %s, authSecretRef: {name: mirror}}]}}`, generation, user)
+	}
+	objects := map[string]string{
+		"TalosClusterConfig lab": clusterConfig(1, "pull"), "Secret mirror": password("hunter22"),
+		"TalosConfigPatch app": secretApp("1")[0], "Secret app": secretApp("1")[1],
+		"TalosConfigPatch base": sysctl("base", "vm.swappiness", "1"), "TalosConfigPatch cover": sysctl("cover", "vm.swappiness", "2"),
+		"TalosConfigPatch a": file("a"), "ConfigMap a": content("a", "one"),
+		"TalosConfigPatch b": file("b"), "ConfigMap b": content("b", "two"),
+	}
 
-	for want, objects := range map[string][]string{
-		"new": append(secretApp("1"), old, sysctl("new", "fs.aio-max-nr")),
-		"app": append(secretApp("2"), old),
-		"old": secretApp("1"),
+	var inputs []bootstrapv1.RenderedInput
+
+	previous := rendered(g, controlPlaneWith(g, slices.Collect(maps.Values(objects))...))
+	for _, source := range previous.result.Inputs {
+		input := bootstrapv1.RenderedInput{Kind: source.Kind, Name: source.Name}
+		if strings.Contains(objects[source.Kind+" "+source.Name], "generation") {
+			input.Generation = new(int64(1))
+		}
+
+		inputs = append(inputs, input)
+	}
+
+	recorded, err := json.Marshal(inputs)
+	g.Expect(err).NotTo(HaveOccurred())
+
+	for want, text := range map[string]string{
+		"TalosConfigPatch new":   sysctl("new", "fs.aio-max-nr", "1"),
+		"TalosConfigPatch cover": "",
+		"TalosClusterConfig lab": clusterConfig(2, "push"),
+		"Secret mirror":          password("hunter2"),
+		"Secret app":             secretApp("2")[1],
+		"ConfigMap b":            content("b", "three"),
 	} {
-		side := controlPlaneWith(g, objects...)
-		g.Expect(Origins(side.Findings.Set(), side.Subjects[0], previous, inputs)).To(ConsistOf(HaveField("Name", want)))
+		edited := maps.Clone(objects)
+		if edited[want] = text; text == "" {
+			delete(edited, want)
+		}
+
+		side := controlPlaneWith(g, slices.Collect(maps.Values(edited))...)
+		kind, name, _ := strings.Cut(want, " ")
+		g.Expect(Origins(side.Findings.Set(), side.Subjects[0], previous.config, string(recorded))).To(ConsistOf(manifest.Ref{Kind: kind, Namespace: "ns", Name: name}))
 	}
 }

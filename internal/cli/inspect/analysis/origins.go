@@ -4,6 +4,8 @@ package analysis
 
 import (
 	"encoding/json"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// Origins returns the objects that make a machine's desired config differ from a previous one. previousInputs is the running-inputs
-// annotation of that config.
+// Origins returns the objects whose edits make a machine's desired config differ from a previous one. previousInputs is the
+// running-inputs annotation of that config.
 func Origins(set *manifest.Set, subject *inventory.Subject, previous []byte, previousInputs string) []manifest.Ref {
 	subject.Running = previous
 
@@ -26,12 +28,40 @@ func Origins(set *manifest.Set, subject *inventory.Subject, previous []byte, pre
 		return nil
 	}
 
-	var origins []manifest.Ref
+	var inputs []bootstrapv1.RenderedInput
+
+	_ = json.Unmarshal([]byte(previousInputs), &inputs) // An invalid annotation names none.
+
+	refTo := func(kind, name string) manifest.Ref {
+		return manifest.Ref{Kind: kind, Namespace: subject.Ref.Namespace, Name: name}
+	}
+
+	var origins, edited, untouched []manifest.Ref
+
+	for _, input := range inputs {
+		switch ref := refTo(input.Kind, input.Name); {
+		case input.Generation == nil: // Only its values show an edit.
+		case *input.Generation == set.Generation(ref):
+			untouched = append(untouched, ref)
+		default:
+			edited = append(edited, ref)
+		}
+	}
 
 	for _, change := range configchange.Diff(before, desired.parsed, desired.result.Contract.Talos(), configchange.Node{}).Effective() {
-		found := settersOf(change, desired.result.Provenance, subject.Ref.Namespace)
+		var found []manifest.Ref
+
+		for _, leaf := range newLeaves(change, before, desired.result.Provenance) {
+			for _, object := range desired.result.Provenance.ObjectsBehind(&leaf) {
+				isInput := func(input machineconfig.Source) bool { return input.Kind == object.Kind && input.Name == object.Name }
+				if ref := refTo(object.Kind, object.Name); slices.ContainsFunc(desired.result.Inputs, isInput) && !slices.Contains(untouched, ref) {
+					found = append(found, ref)
+				}
+			}
+		}
+
 		if len(found) == 0 {
-			found = editedSince(previousInputs, set, subject.Ref.Namespace) // Nothing sets a value that was removed.
+			found = edited // An edit or a deletion has removed a value, or uncovered one.
 		}
 
 		origins = append(origins, found...)
@@ -42,37 +72,25 @@ func Origins(set *manifest.Set, subject *inventory.Subject, previous []byte, pre
 	return slices.Compact(origins)
 }
 
-// settersOf returns the patches that set a value at or below the path of a change.
-func settersOf(change configchange.Change, provenance *machineconfig.Provenance, namespace string) []manifest.Ref {
-	var setters []manifest.Ref
+// newLeaves returns the values at or below the path of a change that the previous config does not have there.
+func newLeaves(change configchange.Change, before configchange.Config, provenance *machineconfig.Provenance) []machineconfig.Leaf {
+	path, old := change.String(), before.Value(change)
 
-	path := change.String()
+	return slices.DeleteFunc(slices.Clone(provenance.Leaves), func(leaf machineconfig.Leaf) bool {
+		below := leaf.Document == path || strings.HasPrefix(leaf.Document+":"+leaf.Path+"/", path+"/")
 
-	for _, leaf := range provenance.Leaves {
-		changed := leaf.Document == path || strings.HasPrefix(leaf.Document+":"+leaf.Path+"/", path+"/")
-		if changed && leaf.SetBy.Kind == machineconfig.KindTalosConfigPatch {
-			setters = append(setters, manifest.Ref{Kind: leaf.SetBy.Kind, Namespace: namespace, Name: leaf.SetBy.Name})
-		}
-	}
-
-	return setters
+		return !below || hasScalar(old, leaf.Value.Reveal())
+	})
 }
 
-// editedSince returns the inputs that have another generation now, or no longer exist.
-func editedSince(recorded string, set *manifest.Set, namespace string) []manifest.Ref {
-	var (
-		inputs []bootstrapv1.RenderedInput
-		edited []manifest.Ref
-	)
-
-	_ = json.Unmarshal([]byte(recorded), &inputs) // An invalid annotation names none.
-
-	for _, input := range inputs {
-		ref := manifest.Ref{Kind: input.Kind, Namespace: namespace, Name: input.Name}
-		if object := set.Object(ref); input.Generation != nil && (object == nil || object.Unstructured().GetGeneration() != *input.Generation) {
-			edited = append(edited, ref)
-		}
+// hasScalar searches a decoded YAML value at any depth, because an edit can move the items of a list.
+func hasScalar(value any, text string) bool {
+	switch value := value.(type) {
+	case map[string]any:
+		return hasScalar(slices.Collect(maps.Values(value)), text)
+	case []any:
+		return slices.ContainsFunc(value, func(item any) bool { return hasScalar(item, text) })
+	default:
+		return fmt.Sprint(value) == text
 	}
-
-	return edited
 }

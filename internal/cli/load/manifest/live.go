@@ -33,7 +33,7 @@ var liveKinds = []struct {
 
 // LoadLive reads a namespace of a management cluster. If Secrets may not be listed, it calls note and treats them as absent.
 func LoadLive(ctx context.Context, c client.Reader, namespace string, note func(message string)) (*Set, error) {
-	set := &Set{Live: true}
+	set := &Set{Live: true, generations: map[Ref]int64{}}
 
 	for _, group := range liveKinds {
 		for _, kind := range group.kinds {
@@ -62,13 +62,13 @@ func LoadLive(ctx context.Context, c client.Reader, namespace string, note func(
 
 // FromObjects returns a Set that is treated like one from files, of objects that an API server has accepted.
 func FromObjects(items []*unstructured.Unstructured) *Set {
-	set := &Set{objects: map[Ref]*Object{}}
+	set := &Set{objects: map[Ref]*Object{}, generations: map[Ref]int64{}}
 
 	for _, item := range items {
 		object := objectOf(item)
 
 		if _, relevant := kindOf(object.GVK); relevant {
-			set.objects[object.Ref] = object
+			set.objects[object.Ref], set.generations[object.Ref] = object, item.GetGeneration()
 			set.decode(object, false)
 		}
 	}
@@ -83,7 +83,9 @@ func (s *Set) addLive(item *unstructured.Unstructured) {
 		return
 	}
 
-	s.decode(objectOf(item), false)
+	object := objectOf(item)
+	s.generations[object.Ref] = item.GetGeneration()
+	s.decode(object, false)
 }
 
 func objectOf(item *unstructured.Unstructured) *Object {

@@ -71,10 +71,13 @@ type Set struct {
 	// Live is set if the objects come from a cluster. They have no locations, and Object does not return them.
 	Live bool
 
-	all       []*Object
-	objects   map[Ref]*Object
-	files     []string
-	encrypted []*Object
+	all     []*Object
+	objects map[Ref]*Object
+
+	// generations is filled only for objects from an API server.
+	generations map[Ref]int64
+	files       []string
+	encrypted   []*Object
 
 	generated   []*Object
 	resolutions map[Ref]Resolution
@@ -88,6 +91,9 @@ func (s *Set) All() []*Object { return s.all }
 
 // Object finds an object that was read or generated, with or without problems.
 func (s *Set) Object(ref Ref) *Object { return s.objects[ref] }
+
+// Generation returns the metadata.generation of an object from an API server, or 0 if the set does not have it.
+func (s *Set) Generation(ref Ref) int64 { return s.generations[ref] }
 
 // Locate returns the position of an object's field in the files, or nil if they do not have the object.
 func (s *Set) Locate(ref Ref, path string) *Location {
