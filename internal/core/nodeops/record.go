@@ -355,6 +355,9 @@ type Failure struct {
 	// NewImages is true if the work upgraded Kubernetes components.
 	NewImages bool `json:"newImages,omitempty"`
 
+	// IntroducedImages is true if any other config change named a new image. See Work.Introduces.
+	IntroducedImages bool `json:"introducedImages,omitempty"`
+
 	// From names the deleted Machine on which the work failed, if this one has taken the failure over.
 	From string `json:"from,omitempty"`
 
@@ -362,8 +365,10 @@ type Failure struct {
 	KeepsImages bool `json:"keepsImages,omitempty"`
 }
 
-// PulledImages reports whether the failed work was a Talos or Kubernetes upgrade, so that a faulty image may be the cause.
-func (f Failure) PulledImages() bool { return f.NewImages || f.Kind == KindUpgrade }
+// PulledImages reports whether the failed work brought new images to the node, so that a faulty one may be the cause.
+func (f Failure) PulledImages() bool {
+	return f.NewImages || f.IntroducedImages || f.Kind == KindUpgrade
+}
 
 // RetryAdvice returns the command that retries the work on a node, followed by the ImageAdvice, if any.
 func (f Failure) RetryAdvice(node string) string {

@@ -97,6 +97,7 @@ func (r Retries) Delay(first time.Duration) time.Duration {
 func (s State) WithFailure(format string, args ...any) State {
 	if work := &s.Record.Work; s.Failure.Kind != work.Kind || s.Failure.Goal != work.Goal {
 		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...)), NewImages: work.Component != ""}
+		s.Failure.IntroducedImages = work.Introduces.Any()
 		s.Failure.KeepsImages = s.Failure.PulledImages() && !s.Record.Before.System.RemovesImages()
 	}
 

@@ -56,6 +56,9 @@ type Trial struct {
 	// Contained is true if no stage so far can affect pods or the cluster. See health.Risk.
 	Contained bool `json:"contained,omitempty"`
 
+	// IntroducedImages is true if a stage named a new image. See Work.Introduces.
+	IntroducedImages bool `json:"introducedImages,omitempty"`
+
 	// Interruptible is true for a worker that its provider may reclaim at any time.
 	Interruptible bool `json:"interruptible,omitempty"`
 
@@ -101,7 +104,7 @@ func (t Trial) MayBeReclaimed() bool {
 func (t Trial) Failure(cause string) Failure {
 	message := prose.Shorten(fmt.Sprintf(HarmFormat, t.Summary, cause))
 
-	return Failure{Kind: KindConfig, Goal: t.Goal, Message: message, Rollout: t.Rollout, Check: health.CheckTalos}
+	return Failure{Kind: KindConfig, Goal: t.Goal, Message: message, Rollout: t.Rollout, Check: health.CheckTalos, IntroducedImages: t.IntroducedImages}
 }
 
 // HarmFormat is the message of a Failure that a config change has caused. It takes the summary of the change and the cause.

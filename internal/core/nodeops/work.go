@@ -98,6 +98,15 @@ const (
 	PurposeRepair
 )
 
+// Images are those of Talos' services, and those that the CRI runs.
+type Images struct {
+	System []string `json:"system,omitempty"`
+	Pod    []string `json:"pod,omitempty"`
+}
+
+// Any reports whether there is an image.
+func (i Images) Any() bool { return len(i.System)+len(i.Pod) > 0 }
+
 // Work is what one operation does. It holds no config values.
 type Work struct {
 	Kind Kind `json:"kind"`
@@ -139,6 +148,10 @@ type Work struct {
 	Component string            `json:"component,omitempty"`
 	Along     []string          `json:"along,omitempty"`
 	Images    map[string]string `json:"images,omitempty"`
+
+	// Introduces are the images that any other config change names for the first time. The node pulls them itself once it has the config,
+	// which may bring the mirror or the credentials for them.
+	Introduces Images `json:"introduces,omitzero"`
 
 	// Change identifies the inputs and the paths of a config change.
 	Change Change `json:"change,omitzero"`

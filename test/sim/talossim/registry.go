@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -95,6 +96,9 @@ func (n *Node) isBroken(ref string) bool {
 	return broken == true
 }
 
+// sandboxSetting matches the pause image in containerd's config.
+var sandboxSetting = regexp.MustCompile(`sandbox = "(.+)"`)
+
 // pullForPod pulls the pause image and an image through the CRI, which before Talos 1.14 reads registry settings only at boot.
 // Source: Talos, v1alpha1 runtime, CanApplyImmediate; internal/app/machined/pkg/controllers/cri/service.go.
 func (b *boot) pullForPod(ref string) error {
@@ -102,8 +106,17 @@ func (b *boot) pullForPod(ref string) error {
 	if b.image.version.Contract().AtLeast(14) {
 		config = b.config()
 	}
-	if err := b.node.pull(podImages, b.image.defaults()[version.PauseImage], config); err != nil {
+	pause := b.image.defaults()[version.PauseImage]
+	for _, document := range config.CRICustomizationConfigs() {
+		if match := sandboxSetting.FindStringSubmatch(document.Content()); match != nil {
+			pause = match[1]
+		}
+	}
+	if err := b.node.pull(podImages, pause, config); err != nil {
 		return err
+	}
+	if b.node.isBroken(pause) {
+		return status.Error(codes.Unknown, "failed to start sandbox container")
 	}
 	return b.node.pull(podImages, ref, config)
 }

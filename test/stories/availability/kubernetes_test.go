@@ -108,6 +108,26 @@ func TestOneRetryFinishesAnUpgradeOnceTheKubeletImageIsRepaired(t *testing.T) {
 	})
 }
 
+func TestOneRetryAppliesAPauseImageOnceItIsRepaired(t *testing.T) {
+	const image = "registry.k8s.io/pause:3.9"
+
+	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
+		for _, node := range c.Nodes("cp") {
+			node.SetFaults(talossim.Faults{RegistryServesBroken: image})
+		}
+
+		// The argument makes the scheduler start a new sandbox.
+		c.Patch("pause", "cp", `{kind: CRICustomizationConfig, criCustomizationConfig: {name: pause,
+		  content: "[plugins.'io.containerd.cri.v1.images'.pinned_images]\nsandbox = \"`+image+`\""}}`,
+			"{kind: KubeSchedulerConfig, kubeSchedulerConfig: {extraArgs: {v: '3'}}}")
+		c.Stops("introduces image " + image)
+		c.Repair()
+		c.Retry()
+		c.Converge()
+		c.Expect(bubble.Count(c.Nodes("cp"), bubble.Runs(image))).To(Equal(3))
+	})
+}
+
 // Earlier releases had a pass for each component.
 func TestUpgradeThatStoppedBetweenTwoComponentsFinishes(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {

@@ -81,7 +81,10 @@ func (o imagePuller) pullWithPeers(ctx context.Context, own machineconfig.BootNe
 
 func (o imagePuller) pullFor(ctx context.Context, machine string, needs machineconfig.BootNeeds, afresh bool) error {
 	if afresh {
-		if err := o.removeUnused(ctx, machine, needs); err != nil {
+		introduced := &o.facts.State.Record.Work.Introduces
+		failed := machineconfig.BootNeeds{SystemImages: slices.Concat(needs.SystemImages, introduced.System), PodImages: slices.Concat(needs.PodImages, introduced.Pod)}
+
+		if err := o.removeUnused(ctx, machine, failed); err != nil {
 			return fmt.Errorf("failed to remove the images of the failed attempt from Machine %s: %s", machine, talos.Message(err))
 		}
 	}

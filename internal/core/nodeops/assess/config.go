@@ -12,9 +12,11 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // config returns the next config change that the node needs, or what blocks it. It also sets the assessment's config fields, such as InSync.
@@ -150,6 +152,8 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 
 	if stage.NextComponent() != configchange.NoComponent {
 		a.setKubernetesUpgrade(&work, stage, desired)
+	} else if !work.Light() && !work.Reverts() {
+		a.setIntroducedImages(&work, config)
 	}
 
 	if effect == configchange.Reinstall { // the installer runs again, as an upgrade to the running version
@@ -174,6 +178,20 @@ func (a *assessor) setKubernetesUpgrade(work *nodeops.Work, stage configchange.C
 
 	for each, image := range a.changes.Images(desired) {
 		work.Images[each.String()] = image
+	}
+}
+
+// setIntroducedImages records the images that the node needs only with a config, such as another pause image. The summary names them,
+// and so does a failure.
+func (a *assessor) setIntroducedImages(work *nodeops.Work, config []byte) {
+	defaults := version.ImagesOf(a.Node.Version)
+	before, beforeErr := machineconfig.BootNeedsOf(a.Node.Active, defaults)
+	after, afterErr := machineconfig.BootNeedsOf(config, defaults)
+	images := nodeops.Images{System: nodeops.Without(after.SystemImages, before.SystemImages), Pod: nodeops.Without(after.PodImages, before.PodImages)}
+
+	if beforeErr == nil && afterErr == nil && images.Any() {
+		work.Introduces = images
+		work.Summary += " (introduces image " + prose.Names(slices.Concat(images.System, images.Pod)) + ")"
 	}
 }
 

@@ -151,6 +151,7 @@ func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.S
 func withTrialTakenBack(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible
+	s.History.Repull = s.History.Repull || s.History.Trial.IntroducedImages // The change may have failed on another node.
 	s.History.Canary, s.History.Warning = "", ""
 	s.History.Verified = maps.Clone(s.History.Verified)
 	delete(s.History.Verified, nodeops.KindConfig)

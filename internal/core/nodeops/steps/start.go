@@ -131,7 +131,7 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 		return s.At(nodeops.StepRevert, o.Now)
 	}
 
-	if work.Installer != "" || len(work.Images) > 0 {
+	if work.Installer != "" || len(work.Images) > 0 || work.Introduces.Any() && s.History.Repull {
 		return s.At(nodeops.StepPull, o.Now)
 	}
 

@@ -20,7 +20,7 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 		Rollout: cmp.Or(o.Verdict.RolloutOf(work.Change), o.Granted), Change: work.Change, Goal: work.Goal, Summary: work.Summary,
 		Previous: nodeops.Hash(o.Node.Active), Inputs: o.RunningInputs, Failing: o.Verdict.Baseline(o.Orders), Reverts: work.Reverts(),
 		Final: work.Urgent() || o.Verdict.IsFinal(&work), Contained: work.Contained, Interruptible: o.Interruptible, Earlier: trialsStillWatched(o, &work),
-		RepairsDrift: o.Assessment.Drifted,
+		RepairsDrift: o.Assessment.Drifted, IntroducedImages: work.Introduces.Any(),
 	}
 
 	last := o.State.History.Trial
@@ -35,6 +35,7 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 		trial.Manifests = last.Manifests
 		trial.Earlier = last.Earlier
 		trial.Contained = trial.Contained && last.Contained
+		trial.IntroducedImages = trial.IntroducedImages || last.IntroducedImages
 	}
 
 	if continuesInvestigation(&last, &work, laterStage) {
