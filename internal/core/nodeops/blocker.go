@@ -34,3 +34,6 @@ func Queued(format string, args ...any) Blocker {
 func RepairHint(machine string) string {
 	return "Correct its config, or remove the cause and run " + prose.Command("reboot", machine)
 }
+
+// NoNodeYet is the message about a Machine that has not joined. The error of a failing service follows it, after a colon.
+const NoNodeYet = "the Machine has no Node yet"

@@ -292,7 +292,7 @@ func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) n
 
 // assessmentWithoutNode limits the assessment of a Machine without a Node to config changes. It must join before it is upgraded or rebooted on request.
 func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
-	waiting := nodeops.Blocked(controlplanev1.NodesUnknownReason, "the Machine has no Node yet")
+	waiting := nodeops.Blocked(controlplanev1.NodesUnknownReason, nodeops.NoNodeYet)
 	if last.ServiceError != "" {
 		waiting.Message += ": " + last.ServiceError + ". Correct its config, and Ichor applies that to the node"
 	}

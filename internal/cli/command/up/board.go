@@ -131,7 +131,8 @@ func (b *board) unloggedLines(now time.Time) progress {
 	for _, r := range b.rows {
 		l, logged := r.line, b.logged[r.name]
 		newStep := l.step != logged.step && (l.activity == done || now.Sub(r.since) >= stepDelay)
-		newDetail := l.detail != "" && l.detail != logged.detail && now.Sub(r.detailSince) >= detailDelay
+		firstCrash := l.crashing && logged.detail == "" && now.Sub(r.since) >= detailDelay
+		newDetail := firstCrash || l.detail != "" && l.detail != logged.detail && now.Sub(r.detailSince) >= detailDelay
 
 		if !newDetail {
 			l.detail = ""

@@ -57,11 +57,12 @@ func (s snapshot) stoppedMachine() (*clusterv1.Machine, nodeops.State) {
 
 // remedies lists the ways out of a failure, the least destructive first. The line of a stuck operation has its own.
 func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
+	up := prose.ShellWords("clusterctl-ichor", "up", f.Folder.Path)
 	if state.Record.Stuck {
-		return ""
+		return "Ichor takes no further step until you run '" + up + "' again"
 	}
 
-	lines := []string{fmt.Sprintf("Do one of the following, and then run '%s' again:", prose.ShellWords("clusterctl-ichor", "up", f.Folder.Path))}
+	lines := []string{fmt.Sprintf("Do one of the following, and then run '%s' again:", up)}
 
 	if state.Failure.NewImages {
 		lines = append(lines, "Choose a later patch release of Kubernetes. Do not go back, because some components may already run the new one")

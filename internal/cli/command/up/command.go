@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -74,7 +75,7 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 
 	result := analysis.Validate(set, o.Input.Notes())
 	o.Warn = func() {
-		for _, finding := range result.Findings {
+		for _, finding := range withoutStored(result.Findings, o.State) {
 			console.PrintMessages(o.Input.ErrOut, string(finding.Severity), finding.String())
 		}
 	}
@@ -105,6 +106,13 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 	}
 
 	return nil
+}
+
+// withoutStored leaves out the findings about a missing object that an earlier run has stored from the secrets file. state may be nil.
+func withoutStored(findings []*analysis.Finding, state *local.State) []*analysis.Finding {
+	return slices.DeleteFunc(slices.Clone(findings), func(finding *analysis.Finding) bool {
+		return state != nil && slices.ContainsFunc(state.Objects, func(entry local.Entry) bool { return entry.Keep && entry.Ref == finding.Absent })
+	})
 }
 
 func isFile(name string) bool {

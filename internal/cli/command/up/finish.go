@@ -60,7 +60,12 @@ func changesSince(before, after snapshot) []string {
 		// A Machine that waits for a host goes by its own name until it has one.
 		host := consent.HostOf(&before.machines[i])
 		if after.machineOn(host) == nil && after.machineOf(manifest.Ref{Kind: machineconfig.KindMachine, Name: before.machines[i].Name}) == nil {
-			changed["Removed"] = append(changed["Removed"], host)
+			change := "Removed"
+			if isRetained(after.host(host)) {
+				change = "Retained, without a reset"
+			}
+
+			changed[change] = append(changed[change], host)
 		}
 	}
 

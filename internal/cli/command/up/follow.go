@@ -15,8 +15,10 @@ import (
 	"sigs.k8s.io/cluster-api/util/secret"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -153,21 +155,20 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	}
 
 	for i := range current {
-		current[i].detail, current[i].cause = f.forFolder(current[i].detail), f.forFolder(current[i].cause)
+		l := &current[i]
+		l.step, l.detail, l.cause = f.forFolder(l.step), f.forFolder(l.detail), f.forFolder(l.cause)
 	}
 
 	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last)
 
-	if !slices.Equal(current, f.last) {
-		f.last, f.changed = current, time.Now()
+	if !slices.EqualFunc(current, f.last, line.sameState) {
+		f.changed = time.Now()
 	}
 
+	f.last = current
 	f.board.update(current, time.Now())
 
-	// Before the first plan, the statuses are those of the previous run.
-	if s.plan.Reason != "" || s.deleting() {
-		f.show(f.watchEnds(s))
-	}
+	f.showIfCurrent(s)
 
 	if s.plan.CARotation != "" {
 		f.print("CA", s.plan.CARotation)
@@ -219,6 +220,18 @@ func (f *follower) checkStalled(ctx context.Context) error {
 	}
 
 	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.explain(ctx, f.last.pending()))
+}
+
+// showIfCurrent shows nothing that may be left from the previous run: any status before the first plan, and a failure before the manager
+// has assessed its node. It waits only so long for that, because the node may be unreachable.
+func (f *follower) showIfCurrent(s snapshot) {
+	unconfirmed := time.Since(f.started) < blockedPeriod && slices.ContainsFunc(s.plan.Nodes, func(row schedule.Row) bool {
+		return row.Reason == controlplanev1.OperationFailedReason && row.Current.Version == ""
+	})
+
+	if s.plan.Reason != "" && !unconfirmed || s.deleting() {
+		f.show(f.watchEnds(s))
+	}
 }
 
 // show draws the board on a terminal, and otherwise logs its changes.

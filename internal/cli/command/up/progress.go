@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -62,6 +63,9 @@ type line struct {
 	// factual is true if the detail describes an operation or a failure, and can be shown at once.
 	factual bool
 
+	// crashing is true if the detail is the error of a service, whose text may change with each restart.
+	crashing bool
+
 	// queued is true if the node only waits for its turn, and operating if it has that.
 	queued, operating bool
 
@@ -69,6 +73,15 @@ type line struct {
 	manual bool
 
 	activity activity
+}
+
+// sameState reports whether a line shows no progress since another.
+func (l line) sameState(other line) bool {
+	if l.crashing || other.crashing {
+		return l.name == other.name && l.step == other.step
+	}
+
+	return l == other
 }
 
 func (l line) text() string {
@@ -79,7 +92,7 @@ func (l line) text() string {
 	return l.step + ": " + l.detail
 }
 
-// progress has a line for each node, and for each pool that is not complete.
+// progress has a line for each node, each retained host, and each pool that is not complete.
 type progress []line
 
 func (p progress) with(wanted activity) progress {
@@ -134,6 +147,12 @@ func assessProgress(s snapshot) progress {
 
 	slices.SortFunc(lines, func(a, b line) int { return cmp.Compare(a.name, b.name) })
 	nodes := len(lines)
+
+	for i := range s.hosts {
+		if host := &s.hosts[i]; isRetained(host) && host.DeletionTimestamp.IsZero() && s.machineOn(host.Name) == nil {
+			add(host.Name, line{step: "Retained: " + conditions.GetMessage(host, infrastructurev1.ReadyCondition)})
+		}
+	}
 
 	for i := range s.deployments {
 		if status := s.deploymentStatus(&s.deployments[i]); status.activity != done {
@@ -234,15 +253,26 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	return status
 }
 
-// withReplacement advises replacing an unreachable node, unless etcd may need its member.
+// withReplacement advises replacing an unreachable node only while most control-plane hosts respond. Otherwise, no new node could join,
+// and etcd may need the member.
 func (s snapshot) withReplacement(l line, m *clusterv1.Machine) line {
-	etcdServes := conditions.IsTrue(&s.controlPlane, clusterv1.AvailableCondition) && ptr.Deref(s.controlPlane.Spec.Replicas, 1) > 1
+	members := s.machinesOf(manifest.Ref{Kind: kindControlPlane})
+	responding := xslices.Filter(members, func(member *clusterv1.Machine) bool {
+		host := s.host(member.Labels[infrastructurev1.HostLabel])
 
-	if l.activity == down && m.Status.NodeRef.IsDefined() && metav1.GetControllerOf(m) != nil && (replaceable(m) || etcdServes) {
+		return host != nil && conditions.IsTrue(host, infrastructurev1.ReadyCondition)
+	})
+
+	if l.activity == down && m.Status.NodeRef.IsDefined() && metav1.GetControllerOf(m) != nil && 2*len(responding) > len(members) {
 		l.detail += ". If it is lost for good, run " + prose.Command("replace", m.Name)
 	}
 
 	return l
+}
+
+// isRetained reports whether a host, which may be nil, has left the cluster without a reset.
+func isRetained(host *infrastructurev1.TalosHost) bool {
+	return host != nil && conditions.GetReason(host, infrastructurev1.ReadyCondition) == infrastructurev1.RetainedReason
 }
 
 // isAdopting reports whether a running node is being linked to its Machine. Only such a Machine names its host before the claim.
@@ -269,7 +299,7 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 	case isAdopting(host, m):
 		return line{step: "Adopting", activity: waiting}
 	case !hasNode:
-		return line{step: "Joining the cluster", activity: waiting}
+		return joiningStatus(row)
 	case !assessed:
 		return line{step: "Checking the node", detail: row.Message, activity: waiting}
 	case unhealthy:
@@ -281,6 +311,16 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 	default:
 		return line{step: "Up to date, with Talos " + row.Current.Version}
 	}
+}
+
+// joiningStatus names a failing service at once.
+func joiningStatus(row schedule.Row) line {
+	status := line{step: "Joining the cluster", activity: waiting}
+	if problem, found := strings.CutPrefix(row.Message, nodeops.NoNodeYet+": "); found {
+		status.detail, status.factual, status.crashing = problem, true, true
+	}
+
+	return status
 }
 
 // queuedStatus names at once what pending work waits for, but holds back advice.

@@ -64,7 +64,11 @@ type overwrites map[string][]string
 // askWithDisks is ask for the disruptions of some objects. It names the disks of new volumes, and passes the consent to overwrite
 // data on to the controller.
 func (r *run) askWithDisks(ctx context.Context, heading string, disruptions consent.Set, objects *manifest.Set) error {
-	lost := r.addVolumeDisks(ctx, disruptions, objects)
+	lost, failing := r.addVolumeDisks(ctx, disruptions, objects)
+
+	if err := r.checkFailingVolumes(failing); err != nil {
+		return err
+	}
 
 	if err := r.ask(ctx, heading, disruptions); err != nil || r.DryRun {
 		return err
@@ -85,6 +89,15 @@ func (r *run) askWithDisks(ctx context.Context, heading string, disruptions cons
 	}
 
 	return nil
+}
+
+// checkFailingVolumes lets only a user who reads the question accept a volume without a disk, which may be attached later.
+func (o Options) checkFailingVolumes(failing []string) error {
+	if !o.Yes || o.DryRun || len(failing) == 0 {
+		return nil
+	}
+
+	return refusef("--yes does not accept a volume that would fail: correct it, attach its disk, or omit --yes:\n  %s", prose.Printable(strings.Join(failing, "\n  ")))
 }
 
 // cancelHints returns a line for each disruption that a command has requested. No edit of the folder would end the question.
@@ -110,10 +123,11 @@ func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	return lines
 }
 
-// addVolumeDisks names the disks that the new volumes of running nodes get. The question still names a node that does not respond.
-func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objects *manifest.Set) overwrites {
+// addVolumeDisks names the disks that the new volumes of running nodes get, and returns the volumes that get none.
+// The question still names a node that does not respond.
+func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objects *manifest.Set) (_ overwrites, failing []string) {
 	if objects == nil || len(disruptions.Subjects(consent.Formats)) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
@@ -124,7 +138,7 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 
 	nodes, err := analysis.ConnectNodes(ctx, r.client, pool, r.latest.cluster)
 	if err != nil {
-		return nil
+		return nil, nil
 	}
 
 	renderer, lost := inventory.NewPreviewRenderer(objects), overwrites{}
@@ -146,11 +160,15 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 		for _, placement := range placements {
 			disruptions.AddVolume(host, placement.String())
 
+			if placement.Fails {
+				failing = append(failing, host.Name+": "+placement.String())
+			}
+
 			if placement.NeedsConsent() {
 				lost[m.Name] = append(lost[m.Name], placement.Disk.ID)
 			}
 		}
 	}
 
-	return lost
+	return lost, failing
 }

@@ -45,13 +45,13 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 			f.total++
 		}
 
-		if r.activity == done {
+		if r.activity == done && !r.pool {
 			f.done, elapsed = f.done+1, ""
 		}
 
-		// A blocker without its detail may still pass by itself.
+		// A blocker without its detail may still pass by itself. A retained host holds nothing up, but is no success either.
 		mark := marks[r.activity]
-		if r.activity >= down && r.detail == "" && !r.factual {
+		if r.activity >= down && r.detail == "" && !r.factual || r.activity == done && r.pool {
 			mark = marks[waiting]
 		}
 

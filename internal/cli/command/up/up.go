@@ -22,6 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/share"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -116,6 +117,9 @@ type run struct {
 	// warned has the warnings of the plan that were printed.
 	warned []string
 
+	// began is when the run was started.
+	began time.Time
+
 	// latest is the last snapshot of the cluster.
 	latest snapshot
 }
@@ -131,7 +135,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return fmt.Errorf("--port %d is not available: choose another, or omit the flag: %w", o.Port, err)
 	}
 
-	r := &run{Options: o, gate: consent.NewGate(o.Folder.Cluster.Name)}
+	r := &run{Options: o, began: time.Now(), gate: consent.NewGate(o.Folder.Cluster.Name)}
 
 	work, err := r.finishIfSettled(ctx)
 	if work == "" || err != nil {
@@ -309,12 +313,27 @@ func (r *run) newWarnings() []string {
 			finding = r.latest.withoutNodeNames(aboutCanary)
 		}
 
-		if !slices.Contains(r.warned, finding) {
+		if !slices.Contains(r.warned, finding) && !r.isAboutEarlierRun(warning) {
 			fresh, r.warned = append(fresh, withHosts(warning)), append(r.warned, finding)
 		}
 	}
 
 	return fresh
+}
+
+// isAboutEarlierRun reports whether a warning is only about operations that ended before this run began.
+func (r *run) isAboutEarlierRun(warning string) (earlier bool) {
+	for i := range r.latest.machines {
+		state, _ := nodeops.StateOf(&r.latest.machines[i]) // The plan reports an unreadable state.
+
+		if history := &state.History; history.Warning != "" && strings.HasSuffix(warning, ": "+history.Warning) {
+			if earlier = !history.Warned.IsZero() && history.Warned.Before(r.began); !earlier {
+				return false
+			}
+		}
+	}
+
+	return earlier
 }
 
 func (r *run) noteLeft(c *changes) {

@@ -53,6 +53,9 @@ type Finding struct {
 	// Reason is the reason of the TalosConfig's ConfigRendered condition. It is set only for render findings.
 	Reason machineconfig.Reason `json:"reason,omitempty"`
 
+	// Absent is the Secret or ConfigMap that the input lacks, if that is the finding.
+	Absent manifest.Ref `json:"-"`
+
 	// Message describes the problem and the remedy.
 	Message string `json:"message"`
 

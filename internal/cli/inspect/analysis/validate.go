@@ -171,7 +171,8 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 		found.AddSamples(rendered)
 
 		for _, missing := range rendered.Missing {
-			found.warn(missing.Ref, missing.Field, "", "%s", missing.Message)
+			absent := manifest.Ref{Kind: missing.Object.Kind, Namespace: missing.Ref.Namespace, Name: missing.Object.Name}
+			found.Add(Finding{Severity: SeverityWarning, Object: &missing.Ref, Path: missing.Field, Message: missing.Message, Absent: absent}, "")
 		}
 
 		if err != nil {

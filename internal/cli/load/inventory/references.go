@@ -85,6 +85,7 @@ func (r *Renderer) resolve(observed inputs.Observed, bundle *bundle, result *Res
 			result.Missing = append(result.Missing, MissingInput{
 				Ref:     manifest.Ref{Kind: machineconfig.KindTalosClusterConfig, Namespace: namespace, Name: config.Name},
 				Field:   "spec",
+				Object:  key,
 				Message: fmt.Sprintf("refers to Secret %q, which is not in the input: its keys are not checked", name),
 			})
 		}
@@ -209,6 +210,7 @@ func (r *Renderer) recordMissing(namespace string, refs []missingReference, omit
 		result.Missing = append(result.Missing, MissingInput{
 			Ref:     manifest.Ref{Kind: each.source.Kind, Namespace: namespace, Name: each.source.Name},
 			Field:   each.source.Path,
+			Object:  each.object,
 			Message: fmt.Sprintf("refers to %s %q, which is not in the input: %s", each.object.Kind, each.object.Name, unchecked),
 		})
 	}

@@ -81,6 +81,9 @@ type MissingInput struct {
 	Ref     manifest.Ref
 	Field   string
 	Message string
+
+	// Object is what Ref refers to, if that is a Secret or a ConfigMap.
+	Object machineconfig.ObjectKey
 }
 
 // NewRenderer returns a Renderer for the set's machines.

@@ -231,6 +231,9 @@ func rowOf(admission Admission) Row {
 
 	recovering := record.Step == nodeops.StepUndo || record.Step == nodeops.StepRecover || m.Work().TakesBack()
 
+	// The executor is about to remove a failure whose cause the user has edited away.
+	failed := m.State.Failed() && !m.Assessment.Supersedes(m.State.Failure.Kind, m.State.Failure.Goal)
+
 	switch {
 	case record.Stuck:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
@@ -240,9 +243,9 @@ func rowOf(admission Admission) Row {
 		row.fail(m, prose.WithCause("Waiting for the node to recover", m.State.History.Sync.Problem))
 	case m.Leased || admission.Granted:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.PlanOperationRunningReason, Message: record.Message}
-	case m.State.Failed() && m.Work().TakesBack():
+	case failed && m.Work().TakesBack():
 		row.fail(m, "Waiting to take the change back: "+admission.Blocker.Message)
-	case m.State.Failed():
+	case failed:
 		row.fail(m, "")
 	default:
 		row.Blocker = cmp.Or(deferredCleanup(m), admission.Blocker, m.Assessment.Problem, pendingSync(m), nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
@@ -378,6 +381,11 @@ func (p Plan) WithHealth(c *Input) Plan {
 	}
 
 	if len(c.Verdict.FailedRollouts) > 0 {
+		// A row has no remedy while its node recovers, or if a long cause leaves no room.
+		if retry := prose.Command("retry"); !p.TakingBack && !strings.Contains(p.Message, strings.TrimSuffix(retry, "'")) {
+			p.Message += ". If you have fixed the cause elsewhere, run " + retry
+		}
+
 		p.InsistID = c.Revision
 		p.Message += ". To insist on the change, run " + prose.Command("insist", p.InsistID)
 	}

@@ -163,6 +163,10 @@ func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	g.Expect(plan()).To(And(HaveField("Aftermath", "The previous config is back, but "+pending), HaveField("InsistID", input.Revision)))
 	g.Expect(plan().Nodes).To(ConsistOf(And(HaveField("Failure", "the cause"), HaveField("Recovery", ""))))
 
+	m.State.Failure.Message = strings.Repeat("a long cause ", 200)
+	g.Expect(plan().Message).To(ContainSubstring("run 'clusterctl ichor retry'. To insist"))
+
+	m.State.Failure.Message = "the cause"
 	m.Leased, m.State.Record.Step = true, nodeops.StepRecover
 
 	g.Expect(plan().Nodes).To(ConsistOf(HaveField("Recovery", "Waiting for the node to recover: no response")))

@@ -20,6 +20,9 @@ type Placement struct {
 	// Disk is the zero value if the volume gets none.
 	Disk Disk
 
+	// Fails is true if no disk suits the volume.
+	Fails bool
+
 	// Overwrites is true if the data on the disk is lost.
 	Overwrites bool
 
@@ -63,7 +66,7 @@ func taking(volume string, size uint64, d Disk) Placement {
 func gigabytes(size uint64) string { return fmt.Sprintf("%.1f GB", float64(size)/1e9) }
 
 func (r request) without(format string, args ...any) Placement {
-	return Placement{Volume: r.id, outcome: "gets no disk, because " + fmt.Sprintf(format, args...)}
+	return Placement{Volume: r.id, Fails: true, outcome: "gets no disk, because " + fmt.Sprintf(format, args...)}
 }
 
 // layout is a node's disks, with the volumes that have been placed so far.
