@@ -286,7 +286,8 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 func (s *source) reportPlaceholders(node *yaml.Node, pointer string) {
 	switch tag := node.ShortTag(); {
 	case strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!") && tag != "!":
-		s.addError(pointer, node.Line, "has the tag "+tag+", which another tool resolves: run that tool first, and convert the output")
+		// The tag may be an unquoted password.
+		s.addError(pointer, node.Line, "has a YAML tag, which another tool resolves: run that tool first, or quote a string that begins with !")
 	case node.Kind != yaml.ScalarNode:
 		for below, value := range children(node, pointer) {
 			s.reportPlaceholders(value, below)
