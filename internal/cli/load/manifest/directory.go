@@ -72,6 +72,7 @@ func listDirectory(directory string, recursive bool) (listing, error) {
 			found.skipped = append(found.skipped, path)
 
 			return fs.SkipDir
+		case strings.HasPrefix(entry.Name(), ".#"): // an editor's lock, which is a dangling link
 		case linksToDirectory(path):
 			found.skipped = append(found.skipped, path)
 		case slices.Contains(manifestExtensions, filepath.Ext(path)):
