@@ -3,6 +3,8 @@
 package ui_test
 
 import (
+	"cmp"
+	"errors"
 	"io"
 	"net"
 	"net/url"
@@ -24,34 +26,42 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// documentedRole returns the RBAC Role that the UI's how-to page recommends.
-func (w *world) documentedRole() *rbacv1.Role {
+// documentedRoles returns the Roles that the UI's how-to page recommends for the Clusters' namespace and for the manager's.
+func (w *world) documentedRoles() (clusters, manager *rbacv1.Role) {
 	page, err := os.ReadFile("../../../docs/how-to/ui.md")
 	w.Expect(err).NotTo(HaveOccurred())
 
-	_, manifest, _ := strings.Cut(string(page), "```yaml\n")
-	manifest, _, _ = strings.Cut(manifest, "```")
+	_, manifests, _ := strings.Cut(string(page), "```yaml\n")
+	manifests, _, _ = strings.Cut(manifests, "```")
+	first, second, _ := strings.Cut(manifests, "---\n")
 
-	role := &rbacv1.Role{}
-	w.Expect(yaml.UnmarshalStrict([]byte(manifest), role)).To(Succeed())
+	clusters, manager = &rbacv1.Role{}, &rbacv1.Role{}
+	w.Expect(errors.Join(yaml.UnmarshalStrict([]byte(first), clusters), yaml.UnmarshalStrict([]byte(second), manager))).To(Succeed())
 
-	return role
+	return clusters, manager
+}
+
+// grant creates a Role and binds it to a user. The namespace defaults to the scenario's.
+func (w *world) grant(user string, role *rbacv1.Role) {
+	role.Namespace = cmp.Or(role.Namespace, w.Namespace)
+
+	w.Expect(errors.Join(w.Client.Create(w.Ctx, role), w.Client.Create(w.Ctx, &rbacv1.RoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Namespace: role.Namespace, Name: user}, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: role.Name},
+		Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: user}},
+	}))).To(Succeed())
 }
 
 func (w *world) lackPermissions(t *testing.T) {
 	const user = "viewer"
 
-	role := w.documentedRole()
+	role, _ := w.documentedRoles()
 	complete := role.DeepCopy().Rules
 
 	for i := range role.Rules {
 		role.Rules[i].Resources = slices.DeleteFunc(role.Rules[i].Resources, func(resource string) bool { return resource == "events" || resource == "secrets" })
 	}
 
-	w.Create(builder.These{role, &rbacv1.RoleBinding{
-		ObjectMeta: metav1.ObjectMeta{Name: user}, RoleRef: rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "Role", Name: role.Name},
-		Subjects: []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: user}},
-	}})
+	w.grant(user, role)
 
 	kubeconfig, err := w.UserKubeconfig(user)
 	w.Expect(err).NotTo(HaveOccurred())
@@ -84,13 +94,30 @@ func (w *world) lackPermissions(t *testing.T) {
 	w.Expect(w.Requests(user)).To(HaveEach(HaveField("Verb", BeElementOf("get", "list", "watch"))))
 }
 
-// cable is a proxy to the test's API server that can be disconnected.
+// cable is a proxy to the test's API server that can be disconnected, or hold back the responses.
 type cable struct {
 	net.Listener
 
 	mu        sync.Mutex
 	unplugged bool
 	open      []net.Conn
+
+	// silence is locked while the responses are held back.
+	silence sync.RWMutex
+}
+
+// held is a connection whose writes wait while its cable is silent.
+type held struct {
+	io.Writer
+
+	cable *cable
+}
+
+func (h held) Write(data []byte) (int, error) {
+	h.cable.silence.RLock()
+	defer h.cable.silence.RUnlock()
+
+	return h.Writer.Write(data)
 }
 
 func newCable(t *testing.T, to string) *cable {
@@ -140,7 +167,7 @@ func (c *cable) forward(near net.Conn, to string) {
 	c.open = append(c.open, near, far)
 
 	go func() { _, _ = io.Copy(far, near) }()
-	go func() { _, _ = io.Copy(near, far) }()
+	go func() { _, _ = io.Copy(held{near, c}, far) }()
 }
 
 func (c *cable) unplug(unplugged bool) {
@@ -180,11 +207,16 @@ func (w *world) loseWorkloadCluster(t *testing.T) {
 	w.Watch.Pause(invariants.Quorum)
 	w.Watch.Allow(len(w.controlPlanes) + len(workers))
 
+	// Storage agrees with the plan at once, whether or not Longhorn has noticed.
+	w.Power("web-1", infrav1.PowerOff)
+	w.shows(t, w.ui, w.cluster, "nodes", ` web-1 .*the node is unreachable`)
+	w.Expect(w.panel(w.ui, w.cluster+"/storage", "verdicts")).To(MatchRegexp(`web-1 (Unknown|Not ready) `))
+
 	for _, name := range w.controlPlanes {
 		w.Power(name, infrav1.PowerOff)
 	}
 
-	w.shows(t, w.ui, w.cluster+"/storage", "verdicts", `Stale .*the storage of Cluster .* Last known data is from .* db-1 Ready 1 Unknown`)
+	w.shows(t, w.ui, w.cluster+"/storage", "verdicts", `Stale .*the storage of Cluster .* Last known data is from .* db-1 Unknown 1 Unknown`)
 	w.shows(t, w.ui, w.cluster+"/storage", "volumes", `Stale .* default/orders`)
 	w.shows(t, w.ui, w.cluster, "etcd", `Not responding`)
 	w.shows(t, w.ui, w.cluster+"/machines/"+w.controlPlanes[0], "running", `(Stale|Unavailable) Failed to read the node of Machine`)

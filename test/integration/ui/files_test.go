@@ -33,6 +33,7 @@ func TestBrowserTracesAndPreviewsConfigsFromFiles(t *testing.T) {
 
 	for name, run := range map[string]func(*browser){
 		"trace a value to its patch": traceValue, "build a patch by form": buildByForm, "paste a patch": pastePatch, "use the frame": useFrame,
+		"use a phone": usePhone,
 	} {
 		t.Run(name, func(t *testing.T) { run(shared.in(t)) })
 	}
@@ -187,6 +188,35 @@ func pastePatch(b *browser) {
 	b.press("#preview")
 	b.sees("#result", `3 of 3 machines change.* Create Secret my-change with \S+password.* passwordSecretRef:`)
 	b.checkPage("paste")
+
+	b.fill("name", "other")
+	b.Expect(b.eval(`document.querySelector("[data-copy]").checkVisibility()`)).To(Equal("false"), "an outdated preview cannot be copied")
+}
+
+func TestInputSurvivesALookAtAnotherPage(t *testing.T) {
+	findChromium(t)
+
+	const patch = "{machine: {sysctls: {vm.swappiness: '10'}}}"
+
+	b := openBrowser(t, webui.Start(t, "-f", demoFiles))
+	b.open(demoCluster + "/try")
+	b.fill("patch", patch)
+	b.press("#preview")
+	b.press(`//a[text()="demo-storage-1"]`)
+
+	b.Eventually(chromedp.Targets).WithArguments(b.ctx).Should(ContainElement(HaveField("Title", "demo-storage-1 · Ichor")))
+	b.Expect(b.eval(`document.getElementsByName("patch")[0].value`)).To(Equal(patch))
+	b.sees("#effects", "3 of 3 machines change")
+}
+
+func usePhone(b *browser) {
+	b.do(chromedp.EmulateViewport(400, height))
+	defer b.do(chromedp.EmulateViewport(narrow, height))
+
+	for _, path := range []string{"/", demoCluster, demoCluster + "/machines/demo-storage-1", demoCluster + "/storage", demoCluster + "/try?kind=SysctlConfig"} {
+		b.open(path)
+		b.Expect(b.eval("document.documentElement.scrollWidth > document.documentElement.clientWidth")).To(Equal("false"), "%s is too wide", path)
+	}
 }
 
 func useFrame(b *browser) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/siderolabs/gen/xslices"
 
@@ -27,6 +28,7 @@ var layers = []machineconfig.Layer{
 type explanation struct {
 	contract string
 	values   []analysis.ExplainedValue
+	warnings []string
 	findings []*analysis.Finding
 	notices  []fleet.Notice
 }
@@ -73,7 +75,7 @@ func (s *server) explain(r *request, m machine) explanation {
 		})
 	}
 
-	result.contract = rendered.Contract.String()
+	result.contract, result.warnings = rendered.Contract.String(), rendered.Warnings
 
 	result.values = withoutIdentity(xslices.Map(rendered.Provenance.Leaves, func(leaf machineconfig.Leaf) analysis.ExplainedValue {
 		return analysis.Explain(set, m.subject, leaf, &rendered, false)
@@ -167,7 +169,9 @@ func newConfigView(r *request, explained explanation) configView {
 
 // selects searches only what the page shows, so that a search reveals nothing about a secret.
 func (v *configView) selects(value analysis.ExplainedValue) bool {
-	texts := []string{value.Document + ":" + value.Path, merge.UnescapePointer(value.Path), value.Value, originText(value.SetBy)}
+	dotted := merge.UnescapePointer(strings.ReplaceAll(value.Path, "/", "."))
+
+	texts := []string{value.Document + ":" + value.Path, merge.UnescapePointer(value.Path), dotted, value.Value, originText(value.SetBy)}
 	for _, covered := range value.Covered {
 		texts = append(texts, covered.Value, originText(covered.SetBy))
 	}

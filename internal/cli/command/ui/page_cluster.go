@@ -17,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -54,8 +53,7 @@ type nodeRow struct {
 	// Order is the position in the plan, from 1. It is 0 for a machine that the plan does not list.
 	Order              int
 	Machine, Node, URL string
-	Talos              change
-	Kubernetes         string
+	Talos, Kubernetes  change
 	Status             status
 
 	// Reason is set if the status does not spell it out.
@@ -63,7 +61,8 @@ type nodeRow struct {
 	Operation, Message string
 	Step               nodeops.Step
 
-	pool string
+	pool     string
+	upToDate bool
 }
 
 type eventRow struct {
@@ -74,13 +73,14 @@ type eventRow struct {
 }
 
 func (s *server) clusterPage(r *request) page {
-	summary := summarize(r, r.cluster)
+	plan := readPlan(r, r.cluster)
+	summary := summarize(r, plan)
 	view := clusterView{
 		Summary: summary, Notices: append(r.Notices(planKinds...), summary.Notices...),
 		Search: r.query("q"), NodeNotices: r.Notices(fleet.KindMachine, fleet.KindPlan),
 	}
 
-	view.Pools, view.NodePager = pools(r, nodeRows(r, summary.Plan))
+	view.Pools, view.NodePager = pools(r, nodeRows(r, plan))
 
 	if live, ok := s.Source.(*fleet.Live); ok {
 		ctx, cancel := r.wait(panelWait)
@@ -99,9 +99,12 @@ func plannedRow(cluster *clusterv1.Cluster, index int, planned schedule.Row) nod
 		Order: index + 1, Machine: planned.Machine, Node: planned.Node, URL: machineURL(cluster, planned.Machine),
 		Talos: newChange(planned.Current.String(), planned.Target.String()), Status: planStatus(planned.Reason),
 		Operation: planned.Description, Step: planned.Step, Message: planned.Message, pool: "Workers",
+		upToDate: planned.Reason == controlplanev1.PlanUpToDateReason,
 	}
 
-	if row.Status == statusBlocked {
+	if unhealthy(planned) {
+		row.Status = statusUnhealthy
+	} else if row.Status == statusBlocked || row.Status == statusNeedsUser {
 		row.Reason = planned.Reason
 	}
 
@@ -113,11 +116,12 @@ func plannedRow(cluster *clusterv1.Cluster, index int, planned schedule.Row) nod
 }
 
 // nodeRows returns the nodes of the plan in its order, then the other Machines, then the machines that templates would create.
-func nodeRows(r *request, plan schedule.Plan) []nodeRow {
+func nodeRows(r *request, plan clusterPlan) []nodeRow {
 	rows, index := make([]nodeRow, 0, len(plan.Nodes)), map[string]int{}
 
 	for i, planned := range plan.Nodes {
 		rows, index[planned.Machine] = append(rows, plannedRow(r.cluster, i, planned)), i
+		rows[i].Status = rows[i].Status.unless(plan.outdated)
 	}
 
 	tcp := r.ControlPlane(r.cluster)
@@ -131,7 +135,7 @@ func nodeRows(r *request, plan schedule.Plan) []nodeRow {
 			})
 		}
 
-		rows[i].Kubernetes, rows[i].pool = upgradepath.KubernetesOf(tcp, machine), poolOf(tcp, machine)
+		rows[i].Kubernetes, rows[i].pool = plan.kubernetes[machine.Name], poolOf(tcp, machine)
 
 		if !planned && !machine.DeletionTimestamp.IsZero() {
 			rows[i].Status, rows[i].Message = status{toneBusy, "Deleting"}, conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)
@@ -143,7 +147,7 @@ func nodeRows(r *request, plan schedule.Plan) []nodeRow {
 	for _, subject := range fleet.SubjectsOf(subjects, r.cluster) {
 		if subject.Ref.Kind != fleet.KindMachine {
 			rows = append(rows, nodeRow{
-				Machine: subject.Machine.Name, URL: machineURL(r.cluster, subjectName(subject)), Kubernetes: subject.Machine.KubernetesVersion,
+				Machine: subject.Machine.Name, URL: machineURL(r.cluster, subjectName(subject)), Kubernetes: change{From: subject.Machine.KubernetesVersion},
 				Status: status{toneIdle, "Template"}, Message: "What " + subject.Owner().String() + " would create", pool: fleet.PoolOf(subject.Machine.Labels),
 			})
 		}
@@ -187,7 +191,7 @@ func pools(r *request, rows []nodeRow) ([]poolView, pager) {
 			pool.Total++
 		}
 
-		if row.Status.Tone == toneOK {
+		if row.upToDate {
 			pool.UpToDate++
 		}
 	}

@@ -4,15 +4,14 @@ package ui
 
 import (
 	"cmp"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -22,12 +21,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 const rowsPerPage = 50
-
-// planKinds are the kinds that a clusterSummary is built from.
-var planKinds = []string{fleet.KindCluster, fleet.KindControlPlane, fleet.KindPlan, fleet.KindClusterConfig}
 
 type fleetView struct {
 	Clusters       []clusterSummary
@@ -51,6 +48,7 @@ type clusterSummary struct {
 
 	// Headline is what happens or blocks, and Remark what else holds up the cluster.
 	Headline, Remark string
+	RemarkTone       tone
 
 	// Watch describes a running watch.
 	Watch string
@@ -71,17 +69,6 @@ func (s clusterSummary) Overshadows() bool {
 	shown := slices.ContainsFunc(s.Moving, func(row nodeRow) bool { return row.Status == urgent }) || s.Next != nil && s.Next.Status == urgent
 
 	return !shown
-}
-
-// change is a version and its target. To is empty if they are equal.
-type change struct{ From, To string }
-
-func newChange(from, to string) change {
-	if from == "" || from == to {
-		return change{From: to}
-	}
-
-	return change{from, to}
 }
 
 type hostRow struct {
@@ -111,7 +98,7 @@ func (s *server) fleetPage(r *request) page {
 	view := fleetView{ClusterNotices: r.Notices(planKinds...), HostNotices: r.Notices(fleet.KindHost)}
 
 	clusters, clusterPager := paginate(r, "clusters", r.Set.Clusters, rowsPerPage)
-	view.Clusters = xslices.Map(clusters, func(cluster *clusterv1.Cluster) clusterSummary { return summarize(r, cluster) })
+	view.Clusters = xslices.Map(clusters, func(cluster *clusterv1.Cluster) clusterSummary { return summarize(r, readPlan(r, cluster)) })
 
 	hosts := hostRows(r)
 	view.ClusterPager, view.Phases = clusterPager, countPhases(hosts)
@@ -141,29 +128,26 @@ func findingViews(findings []*analysis.Finding) []findingView {
 	})
 }
 
-func summarize(r *request, cluster *clusterv1.Cluster) clusterSummary {
-	summary := clusterSummary{Name: cluster.Name, Namespace: cluster.Namespace, URL: clusterURL(cluster)}
-
-	plan, err := r.Plan(r.Context(), cluster)
-	if err != nil {
-		summary.Notices = []fleet.Notice{{Kind: fleet.Unavailable, Message: "Failed to read the plan: " + err.Error()}}
+func summarize(r *request, plan clusterPlan) clusterSummary {
+	cluster, state := plan.cluster, plan.State(plan.cluster)
+	summary := clusterSummary{
+		Name: cluster.Name, Namespace: cluster.Namespace, URL: clusterURL(cluster), Plan: plan.Plan, Notices: plan.notices,
+		Talos: talosChange(r, plan), Kubernetes: kubernetesChange(r, plan), Status: clusterStatus(plan, state).unless(plan.outdated),
+		Headline: plan.Headline(), Remark: plan.Remark(), RemarkTone: toneInfo, Watch: plan.Watch(time.Now()),
 	}
 
-	ctx, cancel := r.wait(100 * time.Millisecond)
-	defer cancel()
+	// Something other than the nodes decides the state.
+	if state.Message != summary.Headline {
+		summary.Remark, summary.RemarkTone = cmp.Or(summary.Remark, state.Message), summary.Status.Tone
+	}
 
-	stale := r.Staleness(ctx, plan.Leader)
-	plan.Stale, summary.Notices = stale.Value, append(summary.Notices, stale.Notices...)
-	summary.Watch = plan.Watch(time.Now())
-
-	summary.Plan, summary.Status, summary.Headline, summary.Remark = plan.Plan, clusterStatus(cluster, plan), plan.Headline(), plan.Remark()
-	summary.Talos = talosChange(r, cluster, plan.Plan)
+	if i := slices.IndexFunc(plan.Nodes, unhealthy); i >= 0 && plan.Reason != controlplanev1.PlanUpToDateReason {
+		summary.Headline += ". " + plan.Nodes[i].Sentence()
+	}
 
 	tcp := r.ControlPlane(cluster)
 	if tcp != nil {
-		summary.Kubernetes, summary.Snapshot = newChange(tcp.Status.Version, tcp.Spec.Version), &tcp.Status.EtcdSnapshot
-	} else if machines := r.MachinesOf(cluster); len(machines) > 0 {
-		summary.Kubernetes.From = machines[max(0, slices.IndexFunc(machines, util.IsControlPlaneMachine))].Spec.Version
+		summary.Snapshot = &tcp.Status.EtcdSnapshot
 	}
 
 	switch {
@@ -196,36 +180,50 @@ func movingAndNext(cluster *clusterv1.Cluster, rows []schedule.Row) (moving []no
 	return moving, next
 }
 
-func clusterStatus(cluster *clusterv1.Cluster, plan *analysis.ClusterPlan) status {
+func clusterStatus(plan clusterPlan, state analysis.FleetRow) status {
 	switch {
 	case plan.Stale != "":
 		return status{toneBad, "No manager"}
-	case !cluster.DeletionTimestamp.IsZero():
+	case !plan.cluster.DeletionTimestamp.IsZero():
 		return status{toneBusy, "Deleting"}
-	case plan.Paused:
-		return status{toneWarn, "Paused"}
-	case plan.Reason == controlplanev1.PlanUpToDateReason && plan.Remark() != "":
-		return status{toneInfo, plan.ControlPlane.Reason}
-	default:
-		return planStatus(plan.Reason)
+	case state.State == reasons.NeedsUser && !reasons.Of(state.Reason).Expected:
+	case slices.ContainsFunc(plan.Nodes, unhealthy):
+		return statusUnhealthy
+	case plan.Reason == "":
+		return status{toneUnknown, "No plan"}
 	}
+
+	return classStatus(state.State, state.Reason)
 }
 
 // talosChange returns the oldest version that a node runs and the versions that nodes are going to. Without a plan, it has the spec's.
-func talosChange(r *request, cluster *clusterv1.Cluster, plan schedule.Plan) change {
-	var targets []string
+func talosChange(r *request, plan clusterPlan) change {
+	if config := r.Set.ClusterConfigOf(plan.cluster); config != nil && plan.TalosVersion == "" {
+		return r.change("", config.Spec.Talos.Version)
+	}
 
-	for _, row := range plan.Nodes {
-		if target := row.Target.Version; target != "" && target != row.Current.Version && !slices.Contains(targets, target) {
-			targets = append(targets, target)
+	changes := xslices.Map(plan.Nodes, func(row schedule.Row) change { return newChange(row.Current.Version, row.Target.Version) })
+
+	return newChange(plan.TalosVersion, targetsOf(changes))
+}
+
+// kubernetesChange is the same for kubelets.
+func kubernetesChange(r *request, plan clusterPlan) change {
+	var running []version.Kubernetes
+
+	changes := slices.Collect(maps.Values(plan.kubernetes))
+
+	for _, each := range changes {
+		if parsed, err := version.ParseKubernetes(each.From); err == nil {
+			running = append(running, parsed)
 		}
 	}
 
-	if config := r.Set.ClusterConfigOf(cluster); config != nil && plan.TalosVersion == "" {
-		return change{From: config.Spec.Talos.Version}
+	if len(running) > 0 {
+		return newChange(slices.MinFunc(running, version.Kubernetes.Compare).String(), targetsOf(changes))
 	}
 
-	return newChange(plan.TalosVersion, strings.Join(targets, ", "))
+	return r.change("", cmp.Or(r.ControlPlane(plan.cluster), &controlplanev1.TalosControlPlane{}).Spec.Version)
 }
 
 // hostRows puts hosts with a problem first.

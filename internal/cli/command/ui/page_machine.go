@@ -17,8 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -84,15 +82,16 @@ func (s *server) machinePage(r *request) page {
 		return machineNotFound(r)
 	}
 
-	explained := s.explain(r, m)
+	explained, plan := s.explain(r, m), readPlan(r, r.cluster)
 	view := machineView{
-		Name: r.PathValue("machine"), Facts: m.facts(r, explained), Notices: r.Notices(fleet.KindMachine, fleet.KindPlan),
+		Name: r.PathValue("machine"), Facts: m.facts(r, explained, plan), Notices: r.Notices(fleet.KindMachine, fleet.KindPlan),
 		Config: newConfigView(r, explained), ConditionNotices: r.Notices(fleet.KindMachine, fleet.KindConfig, fleet.KindStorage, fleet.KindHost),
 	}
 
-	plan, _ := r.Plan(r.Context(), r.cluster) // The Cluster page reports an unreadable plan.
-	if i := slices.IndexFunc(plan.Nodes, func(row schedule.Row) bool { return row.Machine == view.Name }); i >= 0 {
-		view.Plan = new(plannedRow(r.cluster, i, plan.Nodes[i]))
+	for _, row := range nodeRows(r, plan) {
+		if row.Order > 0 && row.Machine == view.Name {
+			view.Plan = &row
+		}
 	}
 
 	for _, row := range m.conditions(r) {
@@ -123,7 +122,7 @@ func (m machine) labels() map[string]string {
 	return m.object.Labels
 }
 
-func (m machine) facts(r *request, explained explanation) []fact {
+func (m machine) facts(r *request, explained explanation, plan clusterPlan) []fact {
 	facts := []fact{{Label: "Pool", Value: fleet.PoolOf(m.labels())}, {Label: "Host", Value: m.labels()[infrastructurev1.HostLabel]}}
 
 	if m.object != nil {
@@ -135,7 +134,7 @@ func (m machine) facts(r *request, explained explanation) []fact {
 		}
 
 		facts = append(facts, fact{Label: "Node", Value: m.object.Status.NodeRef.Name}, fact{Label: "Address", Value: address},
-			fact{Label: "Phase", Value: m.object.Status.Phase}, fact{Label: "Kubernetes", Value: upgradepath.KubernetesOf(r.ControlPlane(r.cluster), m.object)})
+			fact{Label: "Phase", Value: m.object.Status.Phase}, fact{Label: "Kubernetes", Value: plan.kubernetes[m.object.Name].String()})
 	} else {
 		facts = append(facts, fact{Label: "Template of", Value: m.subject.Owner().String()}, fact{Label: "Kubernetes", Value: m.subject.Machine.KubernetesVersion})
 	}

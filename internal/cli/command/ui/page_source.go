@@ -4,6 +4,7 @@ package ui
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -14,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
 // sourceView is what one object contributes to a machine's config. It has no manifest, whose free-form values could be secrets.
@@ -33,8 +36,10 @@ type contribution struct {
 	// Field is the place in the object, and File that in the input files, if any.
 	Field, File string
 
-	// Winner is the setting that is in effect, unless that is this one.
-	Winner *setting
+	// Winner is the setting of a later layer that is in effect, and Conflict the warning about a document with the same setting.
+	Status   status
+	Winner   *setting
+	Conflict string
 }
 
 func (s *server) sourcePage(r *request) page {
@@ -58,14 +63,14 @@ func (s *server) sourcePage(r *request) page {
 	}
 
 	for _, value := range explained.values {
-		view.add(value, newValueView(r, value))
+		view.add(value, newValueView(r, value), explained.warnings)
 	}
 
 	return page{Template: "source", Title: view.Kind + " " + view.Name, Tab: "nodes", View: view}
 }
 
 // add adds the object's last setting of a value, if it has any.
-func (v *sourceView) add(value analysis.ExplainedValue, shown valueView) {
+func (v *sourceView) add(value analysis.ExplainedValue, shown valueView, warnings []string) {
 	origin, each := value.SetBy, contribution{ID: shown.ID, Document: value.Document, Path: value.Path, setting: shown.setting}
 
 	for i := 0; origin.Kind != v.Kind || origin.Name != v.Name; i++ {
@@ -80,7 +85,30 @@ func (v *sourceView) add(value analysis.ExplainedValue, shown valueView) {
 		each.File = fmt.Sprintf("%s:%d", origin.Location.File, origin.Location.Line)
 	}
 
+	switch each.Conflict = conflictOf(value, warnings); {
+	case each.Winner != nil, strings.Contains(each.Conflict, "the node uses the document's value"):
+		each.Status = status{toneIdle, "Overridden"}
+	case each.Conflict != "":
+		each.Status = status{toneWarn, "In conflict"}
+	default:
+		each.Status = status{toneOK, "In effect"}
+	}
+
 	v.Values = append(v.Values, each)
+}
+
+// conflictWarning captures the legacy field of a warning about a setting in both forms.
+var conflictWarning = regexp.MustCompile(` (/machine/\S+): .*` + string(rules.ConflictingForms))
+
+// conflictOf returns the warning about a legacy value that a document also sets, or "". The node combines these, so no layer overrides it.
+func conflictOf(value analysis.ExplainedValue, warnings []string) string {
+	for _, warning := range warnings {
+		if found := conflictWarning.FindStringSubmatch(warning); found != nil && value.Document == merge.LegacyKind && strings.HasPrefix(value.Path+"/", found[1]+"/") {
+			return warning
+		}
+	}
+
+	return ""
 }
 
 func patchFacts(patch *bootstrapv1.TalosConfigPatch) []fact {

@@ -41,6 +41,9 @@ type storageView struct {
 
 	// Elsewhere is set if a shown volume has a replica on a node that is not shown.
 	Elsewhere bool
+
+	tcp     *controlplanev1.TalosControlPlane
+	doubted fleet.Doubted
 }
 
 type storageNode struct {
@@ -81,6 +84,7 @@ func (s *server) storagePage(r *request) page {
 	view := storageView{
 		Notices: append(reading.Notices, r.Notices(fleet.KindMachine, fleet.KindStorage, fleet.KindPlan, fleet.KindControlPlane)...),
 		Search:  r.query("q"), OnlyProblems: r.query("show") == "problems",
+		tcp: cmp.Or(r.ControlPlane(r.cluster), &controlplanev1.TalosControlPlane{}), doubted: readPlan(r, r.cluster).doubted(),
 	}
 
 	live, isLive := s.Source.(*fleet.Live)
@@ -98,7 +102,7 @@ func (s *server) storagePage(r *request) page {
 
 	if isLive && len(view.Nodes) > 0 {
 		requests := xslices.Map(view.Nodes, func(node storageNode) storage.Request { return node.request })
-		view.addChecks(live.Checks(ctx, r.cluster, cmp.Or(r.ControlPlane(r.cluster), &controlplanev1.TalosControlPlane{}), requests))
+		view.addChecks(live.Checks(ctx, r.cluster, view.tcp, requests, view.doubted))
 	}
 
 	return page{Template: "storage", Title: "Storage of " + r.cluster.Name, Tab: "storage", View: view}
@@ -133,7 +137,7 @@ func (v *storageView) fill(r *request, state fleet.Storage) {
 	volumes, v.VolumePager = paginate(r, "volumes", volumes, rowsPerPage)
 
 	for _, volume := range volumes {
-		row := newVolumeRow(volume, column)
+		row := v.volumeRow(volume, column)
 		v.Volumes, v.Elsewhere = append(v.Volumes, row), v.Elsewhere || len(row.Elsewhere) > 0
 	}
 }
@@ -181,14 +185,18 @@ func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeO
 	}), volumes
 }
 
-func newVolumeRow(volume *longhorn.VolumeOverview, column map[string]int) volumeRow {
+func (v *storageView) volumeRow(volume *longhorn.VolumeOverview, column map[string]int) volumeRow {
 	row := volumeRow{VolumeOverview: *volume, Status: healthStatus(volume.Health), Cells: make([][]status, len(column))}
 
 	for _, replica := range volume.Replicas {
+		doubted := slices.Contains(v.doubted, replica.Node)
+		health := healthStatus(replica.Health).unless(doubted)
+		row.Status = row.Status.unless(doubted)
+
 		if i, shown := column[replica.Node]; shown {
-			row.Cells[i] = append(row.Cells[i], healthStatus(replica.Health))
+			row.Cells[i] = append(row.Cells[i], health)
 		} else {
-			row.Elsewhere = append(row.Elsewhere, replicaView{replica.Node, healthStatus(replica.Health)})
+			row.Elsewhere = append(row.Elsewhere, replicaView{replica.Node, health})
 		}
 	}
 
@@ -197,24 +205,24 @@ func newVolumeRow(volume *longhorn.VolumeOverview, column map[string]int) volume
 
 // evaluate makes the requests that the controllers would: with each Machine's policy and annotations, and the holders of the lease.
 func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longhorn.NodeOverview) []storageNode {
-	var shared storage.Request
+	var operated []string
+
+	shared := storage.Request{AllowDowntime: ptr.Deref(v.tcp.Spec.NodeOperations.AllowDowntime, false)}
 
 	if lease, err := disruption.Read(r.Context(), r.Objects, r.cluster); err != nil {
 		state = longhorn.Incomplete(err.Error())
 	} else {
-		for _, entry := range lease.Entries {
-			shared.Disrupted = append(shared.Disrupted, entry.Node)
+		for machine, entry := range lease.Entries {
+			operated, shared.Disrupted = append(operated, machine), append(shared.Disrupted, entry.Node)
 		}
 	}
 
-	if tcp := r.ControlPlane(r.cluster); tcp != nil {
-		shared.AllowDowntime = ptr.Deref(tcp.Spec.NodeOperations.AllowDowntime, false)
-	}
+	slices.Sort(operated)
 
-	known := state.Nodes()
+	known, outdated := state.Nodes(), r.Set.Live && slices.ContainsFunc(v.Notices, func(notice fleet.Notice) bool { return notice.Kind != fleet.Note })
 
 	// Nobody should reboot a node on the strength of old volumes or of the wrong policy.
-	if r.Set.Live && len(v.Notices) > 0 {
+	if outdated {
 		state = longhorn.Incomplete("Needs current data")
 	}
 
@@ -226,7 +234,7 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 	policyUnknown := slices.ContainsFunc(storages, func(s bootstrapv1.TalosStorage) bool { return s.Spec.MachineSelector != nil })
 
 	for i, node := range nodes {
-		rows[i] = storageNode{NodeOverview: node, Status: nodeStatus(node)}
+		rows[i] = storageNode{NodeOverview: node, Status: nodeStatus(node).unless(outdated || slices.Contains(v.doubted, node.Name))}
 		machine, own, request := &clusterv1.Machine{}, state, shared
 
 		if j := slices.Index(machineNodes, node.Name); j >= 0 {
@@ -241,8 +249,10 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 		request.Node, request.Policy = node.Name, storage.PolicyOf(governing)
 		request = request.WithAnnotations(machine.Annotations)
 		rows[i].request = request
-		rows[i].Reboot = newVerdictView(own.Reboot(request)).qualified(request.Policy.Reboot.Strategy, policyUnknown && machine.Name == "")
-		rows[i].Delete = newVerdictView(own.Delete(request)).qualified(request.Policy.Delete.Strategy, policyUnknown && machine.Name == "")
+		byDefault := policyUnknown && machine.Name == ""
+		rows[i].Reboot = newVerdictView(v.doubted.Evaluate(own.Reboot, request), operated).qualified(request.Policy.Reboot.Strategy, byDefault)
+		rows[i].Delete = newVerdictView(v.doubted.Evaluate(own.Delete, request), operated).qualified(request.Policy.Delete.Strategy, byDefault)
+		rows[i].markUnchecked(&v.tcp.Spec.NodeOperations, governing != nil)
 	}
 
 	return rows
@@ -252,7 +262,7 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 func (v verdictView) qualified(strategy bootstrapv1.StorageStrategy, defaultPolicy bool) verdictView {
 	switch {
 	case strategy == bootstrapv1.StorageStrategyNone:
-		return verdictView{Status: status{toneWarn, "Not checked"}, Message: "The strategy of the TalosStorage is None"}
+		return verdictView{Status: statusUnchecked, Message: "The strategy of the TalosStorage is None"}
 	case defaultPolicy:
 		v.Status.Text += " by default policy"
 	}
@@ -264,7 +274,8 @@ func lacksData(notice fleet.Notice) bool {
 	return notice.Kind == fleet.Unavailable || notice.Kind == fleet.Loading
 }
 
-func newVerdictView(verdict storage.Verdict) verdictView {
+// newVerdictView gives no advice while Machines have an operation, which cordons nodes and degrades volumes for a while.
+func newVerdictView(verdict storage.Verdict, operated []string) verdictView {
 	view := verdictView{Status: verdictStatus(verdict)}
 
 	switch {
@@ -272,6 +283,8 @@ func newVerdictView(verdict storage.Verdict) verdictView {
 		view.Message = prose.InOrder(verdict.Warnings)
 	case verdict.MayStart():
 		view.Message = "Ichor first moves the data of " + prose.Plural(len(verdict.Blocking()), "volume")
+	case verdict.Result == storage.ResultBlocked && len(operated) > 0:
+		view.Message = "Wait for the operation on Machine " + prose.Names(operated) + " to finish"
 	default:
 		view.Message = verdict.Message()
 	}

@@ -6,8 +6,10 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
 	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -24,6 +26,29 @@ func (v *storageView) fillFromMachines(r *request, state *longhorn.State) {
 
 	nodes, v.NodePager = paginate(r, "nodes", nodes, storageColumns)
 	v.Nodes = v.evaluate(r, state, nodes)
+}
+
+// markUnchecked reports the checks that are off. A TalosStorage keeps Longhorn's check of a deletion on.
+func (n *storageNode) markUnchecked(spec *controlplanev1.NodeOperationsSpec, hasTalosStorage bool) {
+	if spec.StorageSafety == controlplanev1.StorageSafetyOff {
+		n.Reboot = verdictView{statusUnchecked, "storageSafety is Off"}
+
+		if !hasTalosStorage {
+			n.Delete = verdictView{}
+		}
+
+		n.Delete.add(statusUnchecked, n.Reboot.Message)
+
+		return
+	}
+
+	for _, check := range checks.All(spec.StorageChecks).OfDeletions() {
+		if check.Mode == controlplanev1.StorageCheckIgnore {
+			message := "storageChecks." + check.Field + " is Ignore"
+			n.Reboot.add(statusUnchecked, message)
+			n.Delete.add(statusUnchecked, message)
+		}
+	}
 }
 
 // addChecks adds the verdicts of the other storage systems to Longhorn's.

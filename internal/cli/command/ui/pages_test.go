@@ -132,6 +132,7 @@ func TestConfigPageMatchesTheExplainCommand(t *testing.T) {
 	}
 
 	s.Expect(s.page(machine + "?q=longhorn.io/create").Panel("config")).To(ContainSubstring(" 1 of "))
+	s.Expect(s.page(machine + "?q=machine.features").Panel("config")).To(ContainSubstring("/machine/features/"))
 	s.Expect(s.page(machine + "?layer=Pool").Panel("config")).To(ContainSubstring(" 2 of "))
 }
 
@@ -158,6 +159,12 @@ func TestSecretsAreMaskedOnEveryPage(t *testing.T) {
 		"{apiVersion: v1alpha1, kind: EnvironmentConfig, variables: {DB_PASSWORD: entered-secret}}",
 		"{apiVersion: v1alpha1, kind: RegistryMirrorConfig, name: ghcr.io, endpoints: [{url: 'https://me:entered-secret@mirror.invalid'}]}",
 		"{apiVersion: v1alpha1, kind: WireguardConfig, name: wg0, privateKey: entered-secret}",
+		"apiVersion: v1alpha1\nkind: RegistryAuthConfig\nname: ghcr.io\npassword: !entered-secret",
+		"apiVersion: v1alpha1\nkind: RegistryAuthConfig\nname: ghcr.io\npassword: !!entered-secret",
+		"{apiVersion: v1alpha1, kind: RegistryAuthConfig, name: ghcr.io, password:entered-secret}",
+		"{apiVersion: v1alpha1, kind: RegistryAuthConfig, name: ghcr.io, password: an,entered-secret}",
+		"{\n  apiVersion: v1alpha1, kind: RegistryAuthConfig, name: ghcr.io,\n  password:entered-secret\n}",
+		"apiVersion: v1alpha1\nkind: RegistryAuthConfig\nname: ghcr.io\npassword: !entered-secret\nusername: !!entered-secret x",
 		"{machine: {token: entered-secret}}",
 		"{machine: {files: [{path: /var/a, op: create, permissions: 420, content: 'password=entered-secret'}]}}",
 	} {
@@ -247,6 +254,9 @@ func TestPatchPreviewShowsItsEffectOrErrors(t *testing.T) {
 		"selects nothing": {[]string{"patch", sysctl, "selector", "pool=other"}, "", `selects no machine.* 0 of 3 machines change`},
 		"nothing pasted":  {[]string{"patch", ""}, "patch", "1 error .*no Talos document"},
 		"syntax":          {[]string{"patch", "a: b\n c: d"}, "patch", "1 error Error Line 2"},
+		"tag":             {[]string{"patch", "machine:\n  env:\n    A: !b"}, "patch", "quote a string that begins with !"},
+		"no space":        {[]string{"patch", "{machine: {env: {A:b}}}"}, "patch", "put a space after each colon"},
+		"file mode":       {[]string{"kind", "EtcFileConfig", "f/name", "a.conf", "f/mode", "0o644", "f/contents", "a"}, "", "mode: 420"},
 		"no name":         {[]string{"patch", sysctl, "name", ""}, "name", "The name must be set"},
 		"bad layer":       {[]string{"patch", sysctl, "layer", "Other"}, "layer", "error"},
 		"bad selector":    {[]string{"patch", sysctl, "selector", "a b"}, "selector", "must have a form"},
@@ -282,12 +292,24 @@ func TestPagesFollowChangesToTheManifestFiles(t *testing.T) {
 	for _, step := range []struct{ content, path, panel, want string }{
 		{sysctl(`"20"`), machine, "config", `swappiness 20 `},
 		{"a: [", machine, "config", `^Stale Failed to read the files: .*extra.yaml.*/vm.swappiness 20 `},
+		{"a: [", "/", "validation", `^Validation Unavailable Failed to read the files: .*extra.yaml.*not closed, or a value is missing\.$`},
 		{sysctl("[]"), "/", "validation", `1 error.* Error .*extra.yaml:2.*vm.swappiness`},
 		{sysctl("[]"), machine, "config", `Some objects in the files are invalid`},
 	} {
 		s.Expect(os.WriteFile(file, []byte(step.content), 0o600)).To(Succeed())
 		s.Eventually(func() string { return s.page(step.path).Panel(step.panel) }).Should(MatchRegexp(step.want))
 	}
+}
+
+func TestLegacyValueThatADocumentOverridesIsNotInEffect(t *testing.T) {
+	file := write(t, patch("legacy", `{kind: Config, config: {machine: {sysctls: {vm.max_map_count: "1", vm.swappiness: "2"}}}}`))
+
+	// An editor's lock is no manifest.
+	NewWithT(t).Expect(os.Symlink("me@host.1", filepath.Join(filepath.Dir(file), ".#extra.yaml"))).To(Succeed())
+
+	s := start(t, "-f", filepath.Dir(file))
+	s.Expect(s.page(machine + "/sources/TalosConfigPatch/legacy").Panel("values")).To(MatchRegexp(
+		`vm.max_map_count Config 1 Machine \S+ \S+ Overridden .*storage-pool.* /machine/sysctls/vm.swappiness Config 2 Machine \S+ \S+ In effect$`))
 }
 
 func TestStoragePageShowsVerdictsOfALonghornDumpWithPagingAndFilters(t *testing.T) {

@@ -38,22 +38,39 @@ type status struct {
 }
 
 var (
-	statusBlocked = status{toneWarn, "Blocked"}
-	statusUnknown = status{toneUnknown, "Unknown"}
+	statusBlocked   = status{toneWarn, "Blocked"}
+	statusNeedsUser = status{toneBad, string(reasons.NeedsUser)}
+	statusUnchecked = status{toneWarn, "Not checked"}
+	statusUnhealthy = status{toneBad, "Unhealthy"}
+	statusUnknown   = status{toneUnknown, "Unknown"}
 )
 
-// planStatus classifies the reason of a plan or of one of its rows.
-func planStatus(reason string) status {
-	if reasons.Of(reason).Class == reasons.Progress {
-		return status{toneBusy, "In progress"}
+// unless returns Unknown in place of a green status that may be out of date.
+func (s status) unless(outdated bool) status {
+	if outdated && s.Tone == toneOK {
+		return statusUnknown
 	}
 
-	return cmp.Or(planStatuses[reason], statusBlocked)
+	return s
+}
+
+// planStatus classifies the reason of a plan or of one of its rows.
+func planStatus(reason string) status { return classStatus(reasons.Of(reason).Class, reason) }
+
+func classStatus(class reasons.Class, reason string) status {
+	switch {
+	case class == reasons.Progress:
+		return status{toneBusy, "In progress"}
+	case class == reasons.NeedsUser && !reasons.Of(reason).Expected:
+		return cmp.Or(planStatuses[reason], statusNeedsUser)
+	default:
+		return cmp.Or(planStatuses[reason], statusBlocked)
+	}
 }
 
 // planStatuses are the labels that say more than the class of their reason.
 var planStatuses = map[string]status{
-	"":                                   {toneUnknown, "No plan"},
+	controlplanev1.PlanPausedReason:      {toneWarn, "Paused"},
 	controlplanev1.PlanUpToDateReason:    {toneOK, "Up to date"},
 	controlplanev1.OperationQueuedReason: {toneIdle, "Queued"},
 	controlplanev1.OperationFailedReason: {toneBad, "Failed"},

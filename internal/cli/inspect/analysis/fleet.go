@@ -135,6 +135,11 @@ func readRow(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, t
 	return row.withStateOf(plan, cluster)
 }
 
+// State returns the state, reason and message of the Cluster's row in a Fleet.
+func (p *ClusterPlan) State(cluster *clusterv1.Cluster) FleetRow {
+	return FleetRow{}.withStateOf(p, cluster)
+}
+
 // withStateOf selects what needs the most attention: a pause, the topology, the control plane or the nodes.
 func (r FleetRow) withStateOf(plan *ClusterPlan, cluster *clusterv1.Cluster) FleetRow {
 	own, nodes := plan.ControlPlane, cmp.Or(plan.Reason, controlplanev1.NodesUnknownReason)

@@ -7,6 +7,7 @@ const result = document.getElementById("result");
 
 let items = 0;
 let edited = false;
+let hasInput = false;
 
 function addItem(button) {
   const template = button.previousElementSibling;
@@ -25,7 +26,7 @@ function removeItem(button) {
 }
 
 function markOutdated() {
-  edited = true;
+  edited = hasInput = true;
   if (result.querySelector("h2")) result.classList.add("outdated");
 }
 
@@ -111,6 +112,9 @@ form?.addEventListener("submit", async (event) => {
 });
 
 document.addEventListener("click", ({ target }) => {
+  // Leaving the page would lose the input. It is not stored, because it may contain credentials.
+  if (hasInput) target.closest('a[href^="/"]')?.setAttribute("target", "_blank");
+
   if (target.matches("[data-add]")) addItem(target);
   if (target.matches("[data-remove]")) removeItem(target);
   if (target.matches("[data-show]")) show(target.parentElement);

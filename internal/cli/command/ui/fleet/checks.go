@@ -5,6 +5,7 @@ package fleet
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Checks are the verdicts of the storage systems other than Longhorn on one node.
@@ -24,17 +26,41 @@ type Checks struct{ Reboot, Delete Check }
 // Check has the verdict of the systems that can hold a disruption, and that of those that only warn.
 type Check struct{ Enforced, Advisory storage.Verdict }
 
+// Doubted are the nodes that the plan reports as unknown or unhealthy. A storage system may take a minute to notice a dead node.
+type Doubted []string
+
+// Evaluate returns the verdict of a check, or an unknown one if the check would pass only with the doubted nodes.
+func (d Doubted) Evaluate(check func(storage.Request) storage.Verdict, request storage.Request) storage.Verdict {
+	verdict := check(request)
+	if len(d) == 0 || !verdict.MayStart() {
+		return verdict
+	}
+
+	request.Disrupted = slices.Concat(request.Disrupted, d)
+
+	if without := check(request); without.MayStart() && without.OK() == verdict.OK() {
+		return verdict
+	}
+
+	return storage.NodeVerdict(request.Node, storage.ResultUnknown, storage.ReasonReplicaNodeNotReady, "Relies on a node that is not known to be healthy: "+prose.Names(d))
+}
+
 // Checks returns the verdicts for each request. Ceph takes about a second for each node.
-func (l *Live) Checks(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, requests []storage.Request) Reading[[]Checks] {
+func (l *Live) Checks(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, requests []storage.Request, d Doubted) Reading[[]Checks] {
 	key := client.ObjectKeyFromObject(cluster)
 	nodes := xslices.Map(requests, func(request storage.Request) string { return request.Node })
+	what := fmt.Sprintf("the storage of %s in Cluster %s", strings.Join(nodes, ", "), key)
 
-	return l.checks.of(fmt.Sprintf("the storage of %s in Cluster %s", strings.Join(nodes, ", "), key)).get(ctx, func(ctx context.Context) ([]Checks, error) {
+	// Verdicts from before a node failed must not be reused.
+	return l.checks.of(prose.JoinNonEmpty(" without ", what, strings.Join(d, ", "))).get(ctx, func(ctx context.Context) ([]Checks, error) {
 		source := workload.ConnectStorage(ctx, l.client, key)
 		enforced, advisory := checks.Enforced(tcp).Open(source, time.Now()), checks.Advisory(tcp).Open(source, time.Now())
 
 		return xslices.Map(requests, func(r storage.Request) Checks {
-			return Checks{Check{enforced.Reboot(r), advisory.Reboot(r)}, Check{enforced.Delete(r), advisory.Delete(r)}}
+			return Checks{
+				Reboot: Check{d.Evaluate(enforced.Reboot, r), d.Evaluate(advisory.Reboot, r)},
+				Delete: Check{d.Evaluate(enforced.Delete, r), d.Evaluate(advisory.Delete, r)},
+			}
 		}), nil
 	})
 }

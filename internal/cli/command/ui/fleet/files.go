@@ -125,9 +125,14 @@ func (f *Files) Snapshot(ctx context.Context) Snapshot {
 	return Snapshot{Objects: reading.Value.objects, notices: map[string][]Notice{"": notices}}
 }
 
-// Validate returns what the validate command reports.
+// Validate returns what the validate command reports. Files that have become unreadable have no result, only the error.
 func (f *Files) Validate(ctx context.Context) Reading[analysis.ValidateResult] {
-	current := f.poll.get(ctx, f.load).Value
+	reading := f.poll.get(ctx, f.load)
+	if len(reading.Notices) > 0 {
+		return Reading[analysis.ValidateResult]{Notices: []Notice{{Kind: Unavailable, Message: reading.Notices[0].Message}}}
+	}
+
+	current := reading.Value
 
 	return current.validate.get(ctx, func(context.Context) (analysis.ValidateResult, error) {
 		ignore := func(string) {}

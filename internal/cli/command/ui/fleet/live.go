@@ -71,8 +71,10 @@ func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 		storage: newPolls[Storage](ctx, storageInterval), checks: newPolls[[]Checks](ctx, checksInterval), leaders: newPolls[string](ctx, inputInterval),
 	}
 
+	heartbeat := startHeartbeat(ctx, c, namespace)
+
 	for _, m := range newMirrors() {
-		m.options, m.attempted = append(m.options, client.InNamespace(namespace)), make(chan struct{})
+		m.options, m.attempted, m.heartbeat = append(m.options, client.InNamespace(namespace)), make(chan struct{}), heartbeat
 		l.mirrors[m.kind] = m
 
 		go m.run(ctx, c)

@@ -7,6 +7,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -25,13 +27,37 @@ const (
 	// retryInterval is the delay after a watch ends, and absentInterval the delay if the kind is not installed.
 	retryInterval  = 2 * time.Second
 	absentInterval = 30 * time.Second
+
+	// staleAfter is how long objects count as current after the API server last responded.
+	heartbeatInterval = 2 * time.Second
+	staleAfter        = heartbeatInterval + grace
 )
+
+// heartbeat records when the API server last responded. A watch cannot tell a server that hangs from one without changes.
+type heartbeat struct{ last atomic.Pointer[time.Time] }
+
+func startHeartbeat(ctx context.Context, c client.Reader, namespace string) *heartbeat {
+	h := &heartbeat{}
+	h.last.Store(new(time.Now()))
+
+	go wait.UntilWithContext(ctx, func(ctx context.Context) {
+		ctx, cancel := context.WithTimeout(ctx, listTimeout)
+		defer cancel()
+
+		if err := c.List(ctx, &clusterv1.ClusterList{}, client.InNamespace(namespace), client.Limit(1)); err == nil || apierrors.IsForbidden(err) {
+			h.last.Store(new(time.Now()))
+		}
+	}, heartbeatInterval)
+
+	return h
+}
 
 // mirror keeps the objects of one kind up to date. Unlike an informer, it reports since when they are stale, and why.
 type mirror struct {
 	kind      string
 	emptyList client.ObjectList
 	options   []client.ListOption
+	heartbeat *heartbeat
 
 	// optional kinds may not be installed.
 	optional bool
@@ -171,12 +197,18 @@ func (m *mirror) setStatus(watching bool, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if m.watching {
-		m.asOf = time.Now()
-	}
-
+	m.asOf = m.lastCurrent()
 	m.watching, m.err = watching, err
 	m.once.Do(func() { close(m.attempted) })
+}
+
+// lastCurrent returns when the objects were last known to be current. The caller holds mu.
+func (m *mirror) lastCurrent() time.Time {
+	if responded := *m.heartbeat.last.Load(); m.watching && responded.After(m.asOf) {
+		return responded
+	}
+
+	return m.asOf
 }
 
 // status returns the version of the objects, and a notice if they are not current.
@@ -184,14 +216,16 @@ func (m *mirror) status() (version int, notices []Notice) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	switch what := plural(m.kind); {
-	case m.watching:
+	switch what, asOf := plural(m.kind), m.lastCurrent(); {
 	case m.err != nil:
-		notices = []Notice{failure(what, m.err, m.asOf)}
-	case m.asOf.IsZero():
+		notices = []Notice{failure(what, m.err, asOf)}
+	case asOf.IsZero():
 		notices = []Notice{{Kind: Loading, Message: "Reading " + what}}
-	case time.Since(m.asOf) > grace:
-		notices = []Notice{{Kind: Stale, Message: "Lost the watch of " + what + "; reconnecting", AsOf: m.asOf}}
+	case time.Since(asOf) <= staleAfter:
+	case m.watching:
+		notices = []Notice{{Kind: Stale, Message: "The management cluster does not respond", AsOf: asOf}}
+	default:
+		notices = []Notice{{Kind: Stale, Message: "Lost the watch of " + what + "; reconnecting", AsOf: asOf}}
 	}
 
 	return m.version, notices

@@ -175,15 +175,19 @@ func (s *Submission) entries(schema *apiextensions.JSONSchemaProps, in *input, p
 }
 
 func (s *Submission) scalar(schema *apiextensions.JSONSchemaProps, in *input) any {
-	number, notNumber := strconv.ParseInt(strings.TrimSpace(in.text), 10, 64)
+	text := strings.TrimSpace(in.text)
+	number, err := strconv.ParseInt(text, 0, 64)
+
+	// A leading zero is ambiguous: it means octal in a file mode, and nothing in a VLAN ID.
+	decimal, octal := strconv.FormatInt(number, 10) == text, err == nil && strings.HasPrefix(text, "0o")
 
 	switch {
 	case schema.Type == "boolean":
 		return in.text == "true"
-	case notNumber == nil && (schema.Type == "integer" || schema.XIntOrString):
+	case schema.Type == "integer" && (decimal || octal), schema.XIntOrString && decimal:
 		return number
 	case schema.Type == "integer":
-		s.Faults = append(s.Faults, Fault{in.name, "must be a whole number"})
+		s.Faults = append(s.Faults, Fault{in.name, "must be a whole number without leading zeros; write an octal file mode as 0o644"})
 
 		return nil
 	case schema.Type != "object":

@@ -54,6 +54,8 @@ func TestSubmittedFormIsDecodedIntoTypedValues(t *testing.T) {
 		"empty is unset":   {query: "f/name=&f/up=&f/routes/0/via=&f/labels/1/key=&f/labels/1/value=&other=1", want: object{}},
 		"zero is set":      {query: "f/up=false&f/mtu=0&f/marker=on", want: object{"up": false, "mtu": int64(0), "marker": object{}}},
 		"string of digits": {query: "f/name=10&f/port=10", want: object{"name": "10", "port": int64(10)}},
+		"octal":            {query: "f/mtu=0o644&f/port=010", want: object{"mtu": int64(420), "port": "010"}},
+		"leading zero":     {query: "f/mtu=0644", want: object{}, faults: []string{"f/mtu"}},
 		"range":            {query: "f/port=10-20", want: object{"port": "10-20"}},
 		"line ends":        {query: "f/name=a%0D%0Ab", want: object{"name": "a\nb"}},
 		"YAML":             {query: "f/free=a: [1]", want: object{"free": object{"a": []any{int64(1)}}}},

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ui
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
+	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
+	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// leaseWait is how long a request waits for the manager's Lease.
+const leaseWait = 100 * time.Millisecond
+
+// planKinds are the kinds that a clusterPlan is built from.
+var planKinds = []string{fleet.KindCluster, fleet.KindControlPlane, fleet.KindPlan, fleet.KindClusterConfig, fleet.KindMachine}
+
+// clusterPlan is what the plan command reports. Every page takes versions and health from it.
+type clusterPlan struct {
+	*analysis.ClusterPlan
+
+	cluster *clusterv1.Cluster
+	notices []fleet.Notice
+
+	// kubernetes has the versions of each Machine.
+	kubernetes map[string]change
+
+	// outdated is set if the nodes may have changed since they were assessed.
+	outdated bool
+}
+
+func readPlan(r *request, cluster *clusterv1.Cluster) clusterPlan {
+	published, err := r.Plan(r.Context(), cluster)
+
+	ctx, cancel := r.wait(leaseWait)
+	defer cancel()
+
+	stale := r.Staleness(ctx, published.Leader)
+	published.Stale = stale.Value
+
+	plan := clusterPlan{ClusterPlan: published, cluster: cluster, notices: stale.Notices, kubernetes: map[string]change{}}
+	plan.outdated = plan.Stale != "" || plan.Paused || len(r.Notices(planKinds...)) > 0
+
+	if err != nil {
+		plan.notices = append(plan.notices, fleet.Notice{Kind: fleet.Unavailable, Message: "Failed to read the plan: " + err.Error()})
+	}
+
+	for _, machine := range r.MachinesOf(cluster) {
+		plan.kubernetes[machine.Name] = r.change(upgradepath.ReportedVersions(machine).Kubernetes.String(), kubernetesTarget(r, cluster, machine))
+	}
+
+	plan.queueKubernetesUpgrades()
+
+	return plan
+}
+
+// queueKubernetesUpgrades corrects the rows of Machines whose spec still has the old version, because Cluster API updates one at a time.
+func (p clusterPlan) queueKubernetesUpgrades() {
+	for i := range p.Nodes {
+		row := &p.Nodes[i]
+
+		versions := p.kubernetes[row.Machine]
+		if row.Reason != controlplanev1.PlanUpToDateReason || unhealthy(*row) || !versions.pending() {
+			continue
+		}
+
+		row.Reason, row.Description = controlplanev1.OperationQueuedReason, "change Kubernetes to "+versions.To
+		p.UpToDate--
+
+		if p.Reason == controlplanev1.PlanUpToDateReason {
+			p.Reason, p.Message = row.Reason, row.Sentence()
+		}
+	}
+}
+
+// unhealthy relies on the only message of a row that is up to date, which is why its node is unhealthy.
+func unhealthy(row schedule.Row) bool {
+	return row.Reason == controlplanev1.PlanUpToDateReason && row.Message != ""
+}
+
+func (p clusterPlan) doubted() (nodes fleet.Doubted) {
+	for _, row := range p.Nodes {
+		if row.Node != "" && (unhealthy(row) || row.Reason == controlplanev1.NodesUnknownReason) {
+			nodes = append(nodes, row.Node)
+		}
+	}
+
+	return nodes
+}
+
+// kubernetesTarget returns the version that the outermost owner of a Machine specifies.
+func kubernetesTarget(r *request, cluster *clusterv1.Cluster, machine *clusterv1.Machine) string {
+	var ofOwner string
+
+	tcp := r.ControlPlane(cluster)
+
+	if tcp != nil && util.IsControlPlaneMachine(machine) {
+		ofOwner = tcp.Spec.Version
+	} else if owner := manifest.Find(r.Set.MachineDeployments, machine.Namespace, machine.Labels[clusterv1.MachineDeploymentNameLabel]); owner != nil {
+		ofOwner = owner.Spec.Template.Spec.Version
+	} else if owner := manifest.Find(r.Set.MachinePools, machine.Namespace, machine.Labels[clusterv1.MachinePoolNameLabel]); owner != nil {
+		ofOwner = owner.Spec.Template.Spec.Version
+	}
+
+	if ofOwner != "" {
+		ofOwner = cmp.Or(cluster.Spec.Topology.Version, ofOwner)
+	}
+
+	target, _ := version.ParseKubernetes(cmp.Or(ofOwner, upgradepath.KubernetesOf(tcp, machine))) // The webhooks reject an invalid version.
+
+	return target.String()
+}
+
+// change is a running version and its target. From is empty if it is unknown, and To if they are equal.
+type change struct{ From, To string }
+
+func (c change) String() string {
+	if c.To == "" {
+		return c.From
+	}
+
+	return cmp.Or(c.From, "–") + " → " + c.To
+}
+
+func (c change) pending() bool { return c.From != "" && c.To != "" }
+
+func newChange(from, to string) change {
+	if from == to {
+		return change{From: from}
+	}
+
+	return change{from, to}
+}
+
+// change shows the target alone for files, in which nothing runs.
+func (r *request) change(from, to string) change {
+	if !r.Set.Live {
+		from = cmp.Or(from, to)
+	}
+
+	return newChange(from, to)
+}
+
+// targetsOf joins the versions that nodes are going to.
+func targetsOf(changes []change) string {
+	var targets []string
+
+	for _, each := range changes {
+		if each.pending() {
+			targets = append(targets, each.To)
+		}
+	}
+
+	slices.Sort(targets)
+
+	return strings.Join(slices.Compact(targets), ", ")
+}

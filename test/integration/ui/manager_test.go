@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package ui_test
+
+import (
+	"net/url"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
+	"github.com/maesh-dev/ichor/test/framework/webui"
+)
+
+// The test acts as the manager of a Cluster that has no TalosControlPlane: it publishes the plan and renews the Lease.
+func TestGreenNeedsARespondingAPIAndARunningManager(t *testing.T) {
+	findChromium(t)
+
+	const user, name = "documented", "published"
+
+	w := &world{Scenario: suite.New(t)}
+	clustersRole, managerRole := w.documentedRoles()
+
+	w.Expect(client.IgnoreAlreadyExists(w.Client.Create(w.Ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: managerRole.Namespace}}))).To(Succeed())
+	w.grant(user, clustersRole)
+	w.grant(user, managerRole)
+
+	lease := &coordinationv1.Lease{
+		ObjectMeta: metav1.ObjectMeta{Namespace: managerRole.Namespace, Name: name},
+		Spec:       coordinationv1.LeaseSpec{HolderIdentity: new("manager"), LeaseDurationSeconds: new(int32(600)), RenewTime: new(metav1.NowMicro())},
+	}
+	w.Expect(w.Client.Create(w.Ctx, lease)).To(Succeed())
+
+	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: w.Namespace, Name: name}}
+	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: name}
+	w.Expect(w.Client.Create(w.Ctx, cluster)).To(Succeed())
+
+	publish := func(unhealthy string) {
+		w.Expect(disruption.WritePlan(w.Ctx, w.Client, cluster, schedule.Plan{
+			Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason, Message: "All nodes are up to date", Leader: lease.Namespace + "/" + name},
+			Nodes:   []schedule.Row{{Machine: "worker", Blocker: nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: unhealthy}}},
+		})).To(Succeed())
+	}
+
+	kubeconfig, err := w.UserKubeconfig(user)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	server, err := url.Parse(w.Config().Host)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	cable := newCable(t, server.Host)
+	b := openBrowser(t, webui.Start(t, "--kubeconfig", kubeconfig, "--server", "https://"+cable.Addr().String(), "-n", w.Namespace))
+
+	publish("its Node is not ready")
+	b.open("/clusters/" + w.Namespace + "/" + name)
+	b.sees("#summary .bad, #nodes .bad", "^Unhealthy Unhealthy$")
+
+	publish("")
+	b.sees("#summary .ok, #nodes .ok, #summary [data-notice]", "^Up to date Up to date$")
+
+	func() {
+		cable.silence.Lock()
+		defer cable.silence.Unlock()
+
+		since := time.Now()
+
+		// A client gives up on a silent connection only after 45 seconds.
+		b.Eventually(b.text).WithArguments("#summary").WithTimeout(25 * time.Second).Should(ContainSubstring("Stale The management cluster does not respond"))
+		b.Expect(b.text("#summary .ok, #nodes .ok")).To(BeEmpty())
+
+		shown, err := b.eval(`document.querySelector("#summary [data-notice] time").dateTime`)
+		b.Expect(err).NotTo(HaveOccurred())
+		b.Expect(time.Parse(time.RFC3339, shown)).To(BeTemporally("<=", since.Add(time.Second)), "the time of the last known data")
+	}()
+
+	b.sees("#summary .ok, #nodes .ok, #summary [data-notice]", "^Up to date Up to date$")
+
+	lease.Spec.RenewTime.Time = time.Now().Add(-time.Hour)
+	w.Expect(w.Client.Update(w.Ctx, lease)).To(Succeed())
+	b.sees("#summary .bad, #nodes .status", "^No manager Unknown$")
+}
