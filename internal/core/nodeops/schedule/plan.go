@@ -231,9 +231,6 @@ func rowOf(admission Admission) Row {
 
 	recovering := record.Step == nodeops.StepUndo || record.Step == nodeops.StepRecover || m.Work().TakesBack()
 
-	// The executor is about to remove a failure whose cause the user has edited away.
-	failed := m.State.Failed() && !m.Assessment.Supersedes(m.State.Failure.Kind, m.State.Failure.Goal)
-
 	switch {
 	case record.Stuck:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.OperationStuckReason, Message: record.Message}
@@ -243,15 +240,20 @@ func rowOf(admission Admission) Row {
 		row.fail(m, prose.WithCause("Waiting for the node to recover", m.State.History.Sync.Problem))
 	case m.Leased || admission.Granted:
 		row.Blocker = nodeops.Blocker{Reason: controlplanev1.PlanOperationRunningReason, Message: record.Message}
-	case failed && m.Work().TakesBack():
+	case hasCurrentFailure(m) && m.Work().TakesBack():
 		row.fail(m, "Waiting to take the change back: "+admission.Blocker.Message)
-	case failed:
+	case hasCurrentFailure(m):
 		row.fail(m, "")
 	default:
 		row.Blocker = cmp.Or(deferredCleanup(m), admission.Blocker, m.Assessment.Problem, pendingSync(m), nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
 	}
 
 	return row
+}
+
+// hasCurrentFailure is false once the user has edited what failed, although the executor has yet to remove the failure.
+func hasCurrentFailure(m *nodeops.Machine) bool {
+	return m.State.Failed() && !m.Assessment.Supersedes(m.State.Failure.Kind, m.State.Failure.Goal)
 }
 
 // fail marks the row as failed. recovery says what Ichor is doing about the failure. If it is empty, the message gives the user's remedy instead.
