@@ -141,7 +141,7 @@ func TestOutageRulesGuardTheLaterChangesOfAnAdoptedSetting(t *testing.T) {
 func TestStrictValidationFailsOnlyOnFindingsThatAreNotAccepted(t *testing.T) {
 	t.Parallel()
 
-	const mount = "machine: {kubelet: {extraMounts: [{type: bind, source: /var/mnt/a, destination: /var/mnt/a, options: [bind]}]}}"
+	const mount = "machine: {kubelet: {extraMounts: [{type: bind, source: /var/a, destination: /var/a}, {type: bind, source: /var/b, destination: /var/a}]}}"
 
 	for annotation, want := range map[string]int{
 		"accept: kubelet-mount": ExitFine,

@@ -20,11 +20,6 @@ func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
 		document     string
 		want, not    string
 	}{
-		"Longhorn's guide": {
-			contract: "v1.13", document: document("UserVolumeConfig", "name: longhorn, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}") +
-				"\n---\nmachine: {kubelet: {extraMounts: [{destination: /var/mnt/longhorn, source: /var/mnt/longhorn/, type: bind, options: [bind, rshared, rw]}]}}",
-			want: "Config: /machine/kubelet/extraMounts/0: /var/mnt/longhorn: Talos already mounts user volumes below /var/mnt into the kubelet",
-		},
 		"typo in a flag": {
 			contract: "v1.14", controlPlane: true, document: document("KubeAPIServerConfig", "extraArgs: {max-request-inflight: '800'}"),
 			want: "KubeAPIServerConfig: /extraArgs/max-request-inflight: is not a known flag in Kubernetes 1.36, and an unknown flag stops the component from starting: did you mean max-requests-inflight?",

@@ -148,7 +148,6 @@ func (m *Machine) configRules(documents []config.Document) []Finding {
 		tag(EmptySelector, emptySubnetFilters(documents), neverMatchingSelectors(documents)),
 		tag(ComponentConfig, m.invalidEmbeddedConfigs(documents)),
 		tag(RequiredDocument, m.missingDocuments(documents)),
-		tag(KubeletMount, harmfulMounts(documents)),
 		tag(UnpinnedProxy, m.unpinnedProxy(documents)),
 		tag(ExtensionConfig, m.unconfiguredExtensions(documents)),
 		m.outages(documents),

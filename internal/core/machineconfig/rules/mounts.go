@@ -14,72 +14,125 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// longhornDirectory is Longhorn's default data path, which is on Talos' EPHEMERAL volume.
-const longhornDirectory = "/var/lib/longhorn"
+// slaveVolumesSince is the first Talos release that mounts /var/mnt into the kubelet with rslave instead of rshared (talos#13053).
+const slaveVolumesSince = "v1.13.3"
 
-// extraMounts visits the mounts that the config adds to the kubelet. Only the legacy document has them.
-func extraMounts(documents []config.Document, visit func(pointer, source, destination string)) {
-	machine, _ := merge.Legacy(documents)
-	for i, mount := range orEmpty(machine.MachineKubelet).KubeletExtraMounts {
-		visit(fmt.Sprintf("/machine/kubelet/extraMounts/%d", i), path.Clean(mount.Source), path.Clean(mount.Destination))
-	}
+// kubeletMount is a mount in the kubelet's container.
+type kubeletMount struct {
+	pointer, source, destination string
+	// recursive is set if the mounts below the source are included.
+	recursive bool
+	// shared is set if a later mount within the destination also appears within the source, on the host.
+	shared bool
 }
 
-// hiddenVolumes finds kubelet mounts that would shadow a volume, so that pods write to the wrong disk. Binding a volume to
-// its own path, as Longhorn's guide does, is safe unless longhornDirectory is also bound. EPHEMERAL then shadows the volume
-// for the whole node.
-func hiddenVolumes(documents []config.Document) []Finding {
-	volumes := mountedVolumes(documents)
-	ephemeral := false
+// hostPath returns the host's directory that the mount shows at a path within its destination.
+func (k kubeletMount) hostPath(name string) string {
+	return path.Join(k.source, strings.TrimPrefix(name, k.destination))
+}
 
-	extraMounts(documents, func(_, source, destination string) {
-		ephemeral = ephemeral || source == destination && merge.Within(destination, longhornDirectory)
-	})
+func (k kubeletMount) describe() string {
+	if k.pointer == "" {
+		return "Talos' own mount of " + k.destination + ", which is shared before " + slaveVolumesSince
+	}
 
+	return "the earlier mount at " + k.destination + ", which is shared"
+}
+
+// kubeletMounts returns Talos' own mount of the user volumes, followed by the config's mounts in the order in which they are mounted.
+func (m *Machine) kubeletMounts(documents []config.Document) []kubeletMount {
+	const volumes = constants.UserVolumeMountPoint
+
+	mounts := []kubeletMount{{source: volumes, destination: volumes, recursive: true, shared: !m.Talos.Since(slaveVolumesSince)}}
+	machine, _ := merge.Legacy(documents)
+
+	for i, mount := range orEmpty(machine.MachineKubelet).KubeletExtraMounts {
+		has := func(options ...string) bool {
+			return slices.ContainsFunc(mount.Options, func(option string) bool { return slices.Contains(options, option) })
+		}
+
+		mounts = append(mounts, kubeletMount{
+			pointer:     fmt.Sprintf("/machine/kubelet/extraMounts/%d", i),
+			source:      path.Clean(mount.Source),
+			destination: path.Clean(mount.Destination),
+			recursive:   has("rbind"),
+			// A bind mount inherits the host's propagation, which is shared.
+			shared: (mount.Type == "bind" || has("bind", "rbind")) && !has("slave", "rslave", "private", "rprivate"),
+		})
+	}
+
+	return mounts
+}
+
+// harmfulMounts finds kubelet mounts that hide a user volume, lack a mount point, or propagate to the host and accumulate there.
+func (m *Machine) harmfulMounts(documents []config.Document) []Finding {
 	var findings []Finding
 
-	extraMounts(documents, func(pointer, source, destination string) {
-		if source == destination && !ephemeral {
-			return
-		}
+	volumes, mounts := mountedVolumes(documents), m.kubeletMounts(documents)
 
-		below, ok := strings.CutPrefix(destination, constants.UserVolumeMountPoint+"/")
-		if !ok {
-			return
-		}
+	for i := 1; i < len(mounts); i++ {
+		mount, earlier := mounts[i], mounts[:i]
+		below := mountAt(earlier, mount.destination)
+		target := below.hostPath(mount.destination)
+		inKubelet, onHost := volumeAt(volumes, mount.destination), volumeAt(volumes, target)
 
-		name, _, _ := strings.Cut(below, "/")
-		if volume, ok := volumes[name]; ok {
-			findings = append(findings, findingf(legacyID, pointer,
-				"mounts %s, where Talos mounts %s into the kubelet itself, and hides the volume: move any data written through the mount, then remove it", destination, volume))
+		switch {
+		case inKubelet != "" && mount.source != mount.destination:
+			findings = append(findings, tag(DataLoss, []Finding{findingf(legacyID, mount.pointer,
+				"mounts %s, where Talos mounts %s into the kubelet itself, and hides the volume: move any data written through the mount, then remove it",
+				mount.destination, inKubelet)})...)
+		case below.shared && onHost != "" && mount.source != target:
+			found := findingf(legacyID, mount.pointer, "%s is mounted over an earlier mount of %s, so %s hides the volume at %s for the whole node: "+
+				"move any data out of %[3]s, remove this mount, and reboot", mount.destination, onHost, mount.source, target)
+			found.Enforced = !m.inFiles()
+			findings = append(findings, found)
+		case slices.ContainsFunc(earlier, func(each kubeletMount) bool { return hidesVolume(volumes, mount, each) }):
+			findings = append(findings, findingf(legacyID, mount.pointer, "%s covers the mount of a user volume, and hides the volume from the kubelet: "+
+				"move any data written through this mount, then remove it", mount.destination))
+		case below == mounts[0] && mount.source != mount.destination:
+			findings = append(findings, findingf(legacyID, mount.pointer, "%s is read-only in the kubelet, which does not start unless %s exists on the host: "+
+				"choose another destination", below.destination, mount.destination))
+		case below.shared:
+			findings = append(findings, findingf(legacyID, mount.pointer, "%s is within %s, so each kubelet restart leaves more mounts at %s on the host, "+
+				"until the kubelet cannot start: remove the redundant mount", mount.destination, below.describe(), target))
 		}
-	})
+	}
 
 	return findings
 }
 
-// harmfulMounts finds kubelet mounts below /var/mnt, where Talos mounts user volumes itself. A mount of Longhorn's default directory is
-// reported only together with one of those: on its own it is correct, and Longhorn's data depends on it.
-func harmfulMounts(documents []config.Document) []Finding {
-	var findings, longhorn []Finding
-
-	hidden := tag(DataLoss, hiddenVolumes(documents))
-
-	extraMounts(documents, func(pointer, source, destination string) {
-		switch {
-		case slices.ContainsFunc(hidden, func(found Finding) bool { return found.Field == pointer }):
-		case merge.Within(destination, constants.UserVolumeMountPoint):
-			findings = append(findings, findingf(legacyID, pointer, "%s: Talos already mounts user volumes below %s into the kubelet, and an extra mount "+
-				"can hide a volume or be duplicated at each kubelet restart: remove it once the data is on a user volume", destination, constants.UserVolumeMountPoint))
-		case merge.Within(source, longhornDirectory):
-			longhorn = append(longhorn, findingf(legacyID, pointer, "%s: together with a mount below %s, this can put EPHEMERAL over a user volume: "+
-				"move any Longhorn data out of this directory before you remove the mount", destination, constants.UserVolumeMountPoint))
+// mountAt returns the last mount that contains a path. It is zero if there is none.
+func mountAt(mounts []kubeletMount, name string) kubeletMount {
+	for _, mount := range slices.Backward(mounts) {
+		if merge.Within(name, mount.destination) {
+			return mount
 		}
-	})
-
-	if len(hidden)+len(findings) == 0 {
-		return nil
 	}
 
-	return slices.Concat(hidden, findings, longhorn)
+	return kubeletMount{}
+}
+
+// hidesVolume reports whether a mount covers an earlier one that shows a user volume, without showing that volume in its place.
+func hidesVolume(volumes map[string]merge.ID, mount, earlier kubeletMount) bool {
+	if !merge.Within(earlier.destination, mount.destination) {
+		return false
+	}
+
+	showsAll := earlier.source == constants.UserVolumeMountPoint && earlier.recursive && len(volumes) > 0
+	showsOne := volumeAt(volumes, earlier.source) != ""
+	sameDirectory := mount.hostPath(earlier.destination) == earlier.source
+	keepsVolume := sameDirectory && (mount.recursive || volumeAt(volumes, mount.source) != "")
+
+	return (showsAll || showsOne) && !keepsVolume
+}
+
+// volumeAt names the volume that contains a path of the host, or returns "".
+func volumeAt(volumes map[string]merge.ID, name string) string {
+	for volume, id := range volumes {
+		if merge.Within(name, path.Join(constants.UserVolumeMountPoint, volume)) {
+			return id.String()
+		}
+	}
+
+	return ""
 }

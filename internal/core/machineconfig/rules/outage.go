@@ -19,6 +19,7 @@ import (
 func (m *Machine) outages(documents []config.Document) []Finding {
 	return slices.Concat(
 		tag(KubeletSysctl, m.unlessRunning(m.protectedSysctls, documents)),
+		tag(KubeletMount, m.unlessRunning(m.harmfulMounts, documents)),
 		tag(ClusterSubnets, m.unlessRunning(m.unusableSubnets, documents)),
 		tag(Firewall, m.unlessRunning(m.closedPorts, documents)),
 		tag(EndpointPort, m.unlessRunning(m.wrongAPIPort, documents), m.movedAPIPort(documents)),

@@ -1,4 +1,4 @@
-# The mounts of old Longhorn guides and of new ones: EPHEMERAL comes to lie over the user volume.
+# Longhorn's default directory is mounted at the path of the user volume, and hides it.
 # contract: v1.13
 # machine-type: worker
 # want: /machine/kubelet/extraMounts/0
@@ -8,7 +8,7 @@ machine:
     extraMounts:
       - destination: /var/mnt/longhorn
         type: bind
-        source: /var/mnt/longhorn
+        source: /var/lib/longhorn
         options: [bind, rshared, rw]
       - destination: /var/lib/longhorn
         type: bind

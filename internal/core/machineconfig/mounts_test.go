@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package machineconfig_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/version"
+)
+
+// withMounts returns a worker with the user volume data and with kubelet mounts, each given as SOURCE:DESTINATION[:OPTIONS].
+func withMounts(t *testing.T, talos, mounts string) machineconfig.Input {
+	t.Helper()
+
+	var entries []string
+
+	for mount := range strings.FieldsSeq(mounts) {
+		parts := strings.Split(mount+":bind,rshared,rw", ":")
+		entries = append(entries, fmt.Sprintf("{type: bind, source: %s, destination: %s, options: [%s]}", parts[0], parts[1], parts[2]))
+	}
+
+	release, err := version.ParseTalos(talos)
+	NewWithT(t).Expect(err).NotTo(HaveOccurred())
+
+	in := input(t, "v1.13", false)
+	in.Talos = release
+	in.Patches = append(in.Patches, talosPatch(t, "a", bootstrapv1.PatchLayerCluster,
+		document("UserVolumeConfig", "name: data, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 10GiB}")+
+			"\n---\nmachine: {kubelet: {extraMounts: ["+strings.Join(entries, ", ")+"]}}"))
+
+	return in
+}
+
+func TestKubeletMountWarnsOnlyIfItIsHarmful(t *testing.T) {
+	t.Parallel()
+
+	const (
+		accumulates = "leaves more mounts at "
+		hides       = "hides the volume from the kubelet"
+	)
+
+	for name, tc := range map[string]struct{ talos, mounts, want string }{
+		"volume at its own path":   {"v1.13.3", "/var/mnt/data/:/var/mnt/data", ""},
+		"two self-binds":           {"v1.13.3", "/var/mnt/data:/var/mnt/data /var/lib/longhorn:/var/lib/longhorn", ""},
+		"volume at another path":   {"v1.13.2", "/var/mnt/data:/var/lib/a", ""},
+		"all volumes, recursively": {"v1.13.3", "/var/mnt:/var/mnt:rbind,rshared", ""},
+		"within a slave mount":     {"v1.13.3", "/var/a:/var/a:bind,rslave /var/b:/var/a/b", ""},
+
+		"self-binds on an old Talos": {"v1.13.2", "/var/lib/longhorn:/var/lib/longhorn /var/mnt/data/:/var/mnt/data", "1: /var/mnt/data is within Talos' own mount"},
+		"repeated self-bind":         {"v1.13.3", "/var/mnt/data:/var/mnt/data /var/mnt/data:/var/mnt/data", accumulates + "/var/mnt/data"},
+		"volume over a directory":    {"v1.13.3", "/var/a:/var/b /var/mnt/data:/var/b", accumulates + "/var/a"},
+		"missing mount point":        {"v1.13.3", "/var/a:/var/mnt/a", "does not start unless /var/mnt/a exists"},
+		"all volumes, without rbind": {"v1.13.3", "/var/mnt:/var/mnt", hides},
+		"parent of a volume's mount": {"v1.13.3", "/var/mnt/data:/var/a/b /var/a:/var/a", hides},
+		"over a volume's slave":      {"v1.13.3", "/var/mnt/data:/var/a:bind,rslave /var/a:/var/a", hides},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			want := BeEmpty()
+			if tc.want != "" {
+				want = ConsistOf(And(ContainSubstring(tc.want), HaveSuffix("[rule: kubelet-mount]")))
+			}
+
+			NewWithT(t).Expect(mustRender(t, withMounts(t, tc.talos, tc.mounts)).Warnings).To(want)
+		})
+	}
+}
+
+func TestKubeletMountThatHidesAVolumeOnTheHostIsAnErrorUnlessTheNodeRunsIt(t *testing.T) {
+	t.Parallel()
+
+	for mounts, finding := range map[string]string{
+		"/var/mnt/data:/var/openebs /var/openebs:/var/openebs": "/var/openebs hides the volume at /var/mnt/data for the whole node",
+		"/var/mnt/data:/var/a:bind /var/b:/var/a/b":            "/var/b hides the volume at /var/mnt/data/b for the whole node",
+	} {
+		g, in := NewWithT(t), withMounts(t, "v1.13.3", mounts)
+
+		changed, first, files := in, in, in
+		changed.Running, first.FirstInstall, files.Proposed = mustRender(t, withMounts(t, "v1.13.3", "")).Bytes, true, true
+
+		g.Expect(renderWarnings(t, onNode(t, in, in))).To(ContainSubstring(finding))
+		g.Expect(renderWarnings(t, files)).To(ContainSubstring(finding))
+		g.Expect(machineconfig.Render(changed)).Error().To(MatchError(ContainSubstring(finding)))
+		g.Expect(machineconfig.Render(first)).Error().To(MatchError(ContainSubstring(finding)))
+	}
+}
