@@ -5,13 +5,13 @@ package machineconfig
 import (
 	"errors"
 	"fmt"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"maps"
 	"slices"
 	"strings"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )

@@ -4,12 +4,12 @@ package analysis
 
 import (
 	"fmt"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
 // checkCopiedHosts finds the addresses and UUIDs that remain from copying a host's manifest.

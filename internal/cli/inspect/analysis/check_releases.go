@@ -4,7 +4,6 @@ package analysis
 
 import (
 	"fmt"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"regexp"
 
 	"k8s.io/utils/ptr"
@@ -13,6 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/defects"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 

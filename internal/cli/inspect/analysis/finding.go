@@ -5,7 +5,6 @@ package analysis
 import (
 	"errors"
 	"fmt"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 

@@ -4,10 +4,10 @@ package analysis
 
 import (
 	"fmt"
-	"github.com/siderolabs/gen/xslices"
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
