@@ -70,3 +70,20 @@ func TestPlacementsThatNeedConsent(t *testing.T) {
 		})
 	}
 }
+
+func TestVolumeOnANewArrayIsNotCertainToFail(t *testing.T) {
+	const (
+		running = "version: v1alpha1\nmachine: {type: worker}\n"
+		next    = "---\napiVersion: v1alpha1\n"
+		array   = next + "kind: RAIDArrayConfig\nname: data\nlevel: raid1\nprovisioning: {volumeSelector: {match: 'disk.rotational'}}\n"
+		volume  = next + "kind: UserVolumeConfig\nname: data\nprovisioning: {diskSelector: {match: 'disk.dev_path == \"/dev/md0\"'}, minSize: 1GiB}\n"
+	)
+
+	g := NewWithT(t)
+	disks := func() []volumes.Disk {
+		return []volumes.Disk{disk("/dev/sda", "sata", ""), disk("/dev/sdb", "sata", "")}
+	}
+
+	g.Expect(volumes.ForChange([]byte(running), []byte(running+volume), nil, disks)).To(ConsistOf(HaveField("Fails", true)))
+	g.Expect(volumes.ForChange([]byte(running), []byte(running+array+volume), nil, disks)).To(HaveEach(HaveField("Fails", false)))
+}

@@ -91,7 +91,13 @@ func ForChange(running, desired []byte, has Statuses, disks func() []Disk) []Pla
 		}
 	}
 
-	return append(l.withRisks(placements, requestsOf(after)), l.members(changed)...)
+	// A new array or volume group adds a disk, which a volume may select.
+	members := l.members(changed)
+	for i := range placements {
+		placements[i].Fails = placements[i].Fails && len(members) == 0
+	}
+
+	return append(l.withRisks(placements, requestsOf(after)), members...)
 }
 
 func idOf(document config.Document) string {
