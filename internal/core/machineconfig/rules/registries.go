@@ -161,6 +161,10 @@ func (c *registryChecker) misplaced(at address, mirror string, endpoint registri
 	}
 
 	confusable := func(host string) bool {
+		if host == mirror && c.authServesFallback(mirror) {
+			return false
+		}
+
 		sameName := strings.EqualFold(registries.Origin(host).Hostname(), endpoint.Hostname())
 
 		return host != registries.Any && !c.IsEndpoint(host) && (host == mirror || sameName)
@@ -172,6 +176,12 @@ func (c *registryChecker) misplaced(at address, mirror string, endpoint registri
 		c.add(at, false, "is contacted without the credentials and TLS settings of %s: move them to host %s, "+
 			"or give that an empty entry in spec.registries if it needs none", hosts[i], endpoint.Host)
 	}
+}
+
+// authServesFallback reports whether a patch gives a mirrored registry only credentials, which pulls use when they fall back to it.
+// An entry of spec.registries holds endpoints and credentials together, so there the credentials may be meant for the endpoints.
+func (c *registryChecker) authServesFallback(mirror string) bool {
+	return !c.SkipsFallback(mirror) && c.TLS[mirror] == nil && !slices.Contains(c.listed, mirror)
 }
 
 func (c *registryChecker) authHost(host string) {
