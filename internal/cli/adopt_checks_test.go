@@ -5,7 +5,6 @@ package cli
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	. "github.com/onsi/gomega"
@@ -38,8 +37,6 @@ func (a *adoption) written(more ...string) *manifest.Set {
 
 	return set
 }
-
-var ruleInMessage = regexp.MustCompile(`\[rule: ([a-z-]+)\]`)
 
 func (a *adoption) hasOnlyRecordedFindings() {
 	a.Expect(analysis.Quietly(a.written()).Findings).To(BeEmpty())

@@ -79,7 +79,12 @@ func (in *Input) decideOn(set *clusterv1.MachineSet, d *Decision) {
 	held := d.Waits && in.failsPreflight(set)
 	releasable := held && in.mayJoin(set) && !in.receivesRollout(set)
 
-	if !setByUser && (releasable && !setByIchor || !releasable && recorded) {
+	outdated := recorded
+	if releasable {
+		outdated = !setByIchor
+	}
+
+	if outdated && !setByUser {
 		d.Skip[set.Name] = releasable
 	}
 
