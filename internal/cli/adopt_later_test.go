@@ -161,3 +161,14 @@ func TestStrictValidationFailsOnlyOnFindingsThatAreNotAccepted(t *testing.T) {
 		})
 	}
 }
+
+func TestAdoptWritesNoDeletionForAMissingEmptyMap(t *testing.T) {
+	t.Parallel()
+
+	a := newAdoption(t, 14)
+	a.add("cp1")
+	a.edit("cp1", `(?m)^config: \{\}\n`, "")
+	a.succeeds()
+
+	a.Expect(a.allFiles()).NotTo(ContainSubstring("path: /config"))
+}
