@@ -206,6 +206,17 @@ linters:
             - {pkg: "github.com/maesh-dev/ichor/cmd", desc: "imports run one way"}
             - {pkg: "github.com/maesh-dev/ichor/controlplane", desc: "the providers never import each other"}
 
+        # The parts of node operations form one reconciler.
+        reconcilers:
+          list-mode: lax
+          files: ["${base-path}/*/reconcilers/**", "!$test"]
+          allow:
+            - github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/
+          deny:
+            - {pkg: "github.com/maesh-dev/ichor/bootstrap/reconcilers", desc: "no reconciler imports another"}
+            - {pkg: "github.com/maesh-dev/ichor/controlplane/reconcilers", desc: "no reconciler imports another"}
+            - {pkg: "github.com/maesh-dev/ichor/infrastructure/reconcilers", desc: "no reconciler imports another"}
+
         # The generator must run even if its output does not compile.
         codegen:
           list-mode: lax

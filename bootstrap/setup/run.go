@@ -15,8 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/metrics"
-	"github.com/maesh-dev/ichor/bootstrap/moving"
+	"github.com/maesh-dev/ichor/bootstrap/internal/moving"
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/cluster"
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/talosclusterconfig"
 	"github.com/maesh-dev/ichor/bootstrap/reconcilers/talosconfig"
@@ -26,6 +25,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/controller/metrics"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 

@@ -10,13 +10,7 @@ import (
 	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
-
-// NewScheme returns a scheme with the manager's kinds and all those of Kubernetes.
-func NewScheme() *runtime.Scheme {
-	return launch.NewScheme(bootstrapv1.AddToScheme, ipamv1.AddToScheme)
-}
 
 // managerScheme has only the API groups that the manager's client reads and writes.
 func managerScheme() *runtime.Scheme {

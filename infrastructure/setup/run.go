@@ -23,7 +23,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/infrastructure/internal/index"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshost"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostcluster"
 	"github.com/maesh-dev/ichor/infrastructure/reconcilers/taloshostmachine"

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/setup"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -38,7 +38,7 @@ func newBareLoop(ctx context.Context, world *scale.World, namespace string) (*ba
 	}
 
 	loop := &bareLoop{admin: world.Admin}
-	if loop.writer, err = client.New(config, client.Options{Scheme: setup.NewScheme()}); err != nil {
+	if loop.writer, err = client.New(config, client.Options{Scheme: launch.NewScheme(bootstrapv1.AddToScheme)}); err != nil {
 		return nil, err
 	}
 

@@ -22,7 +22,8 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/bootstrap/setup"
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/scale"
 	"github.com/maesh-dev/ichor/test/framework/tier"
@@ -68,7 +69,7 @@ func fight(t *testing.T, seed uint64) {
 
 	g.Expect(world.Admin.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}})).To(Succeed())
 
-	watching, err := client.NewWithWatch(world.Config(), client.Options{Scheme: setup.NewScheme()})
+	watching, err := client.NewWithWatch(world.Config(), client.Options{Scheme: launch.NewScheme(bootstrapv1.AddToScheme)})
 	g.Expect(err).NotTo(HaveOccurred())
 
 	history, err := recordSecrets(t.Context(), watching)

@@ -22,7 +22,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/reporting"
+	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"

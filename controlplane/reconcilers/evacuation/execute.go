@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -139,7 +140,7 @@ func (r *Reconciler) readLease(ctx context.Context, seen *observation) (*disrupt
 }
 
 func (o *observation) deletionOf(machine *clusterv1.Machine, identity nodelookup.Identity) (storage.Deletion, error) {
-	request, err := requestFor(o.cluster, o.storages, machine)
+	request, err := storageguard.RequestFor(o.cluster, o.storages, machine)
 	request.Drained = !metav1.HasAnnotation(machine.ObjectMeta, preDrainHook)
 
 	return storage.Deletion{

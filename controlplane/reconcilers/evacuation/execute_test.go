@@ -23,6 +23,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
@@ -230,6 +231,6 @@ func TestMachineIsGoneOnlyIfItsProviderShowsIt(t *testing.T) {
 		"{type: InfrastructureReady, reason: " + clusterv1.MachineInfrastructureDeletedReason + "}": true,
 	} {
 		machine := parse[clusterv1.Machine](t, "status: {conditions: ["+list+"]}")
-		NewWithT(t).Expect(requestFor(&clusterv1.Cluster{}, nil, machine)).To(HaveField("Gone", gone), list)
+		NewWithT(t).Expect(storageguard.RequestFor(&clusterv1.Cluster{}, nil, machine)).To(HaveField("Gone", gone), list)
 	}
 }

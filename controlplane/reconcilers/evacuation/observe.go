@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -18,9 +17,8 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
-	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -64,12 +62,12 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 		return nil, fmt.Errorf("list Machines: %w", err)
 	}
 
-	storages, err := listStorages(ctx, r.Client, cluster)
+	storages, err := storageguard.Storages(ctx, r.Client, cluster)
 	if err != nil {
 		return nil, err
 	}
 
-	tcp, err := controlPlaneOf(ctx, r.Client, cluster)
+	tcp, err := storageguard.ControlPlaneOf(ctx, r.Client, cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -99,18 +97,6 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	return seen, nil
 }
 
-// controlPlaneOf returns an empty object if the Cluster has no TalosControlPlane.
-func controlPlaneOf(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*controlplanev1.TalosControlPlane, error) {
-	tcp := &controlplanev1.TalosControlPlane{}
-	if ref := cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
-		if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, tcp); client.IgnoreNotFound(err) != nil {
-			return nil, fmt.Errorf("read TalosControlPlane %s: %w", ref.Name, err)
-		}
-	}
-
-	return tcp, nil
-}
-
 // selects applies the watch filter. A Cluster without the label takes that of its TalosControlPlane, or else that of its first labeled
 // TalosStorage. The manager that reports on those objects therefore also protects the Machines, and no other does.
 func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (bool, error) {
@@ -118,7 +104,7 @@ func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (b
 		return true, nil
 	}
 
-	tcp, err := controlPlaneOf(ctx, r.Client, cluster)
+	tcp, err := storageguard.ControlPlaneOf(ctx, r.Client, cluster)
 	if err != nil {
 		return false, err
 	}
@@ -127,7 +113,7 @@ func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (b
 		return value == r.WatchFilter, nil
 	}
 
-	storages, err := listStorages(ctx, r.Client, cluster)
+	storages, err := storageguard.Storages(ctx, r.Client, cluster)
 	if err != nil {
 		return false, err
 	}
@@ -195,68 +181,4 @@ func (o *observation) needsStandby(machine *clusterv1.Machine) bool {
 	needsSearch := neverSearched || conditions.IsTrue(machine, clusterv1.MachineNodeReadyCondition)
 
 	return o.searchErr != nil && onStandby(machine) && needsSearch
-}
-
-func listStorages(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) ([]bootstrapv1.TalosStorage, error) {
-	list := &bootstrapv1.TalosStorageList{}
-	if err := c.List(ctx, list, client.InNamespace(cluster.Namespace)); err != nil {
-		return nil, fmt.Errorf("list TalosStorages: %w", err)
-	}
-
-	return list.Items, nil
-}
-
-func requestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage, machine *clusterv1.Machine) (storage.Request, error) {
-	governing, err := storage.Select(cluster, storages, machine.Labels)
-
-	return storage.Request{Node: machine.Status.NodeRef.Name, Policy: storage.PolicyOf(governing), Gone: isGone(machine)}.WithAnnotations(machine.Annotations), err
-}
-
-// isGone reports whether the machine no longer exists. A cloud controller manager shows that by deleting the Node. A user can do that too,
-// so the infrastructure must not be ready either. A Node that is merely unreachable may still have its disks.
-func isGone(machine *clusterv1.Machine) bool {
-	infrastructureDeleted := conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition) == clusterv1.MachineInfrastructureDeletedReason
-	nodeDeleted := conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) == clusterv1.MachineNodeDeletedReason
-	remediated := conditions.IsFalse(machine, clusterv1.MachineHealthCheckSucceededCondition)
-
-	return infrastructureDeleted || remediated && nodeDeleted && conditions.IsFalse(machine, clusterv1.MachineInfrastructureReadyCondition)
-}
-
-// Obstacle explains why the deletion of a protected Machine could not complete, or returns "". It also reports whether only the user can
-// remove the cause. It changes nothing.
-func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (message string, needsUser bool) {
-	storages, err := listStorages(ctx, c, cluster)
-	if err != nil {
-		return err.Error(), false
-	}
-
-	request, err := requestFor(cluster, storages, machine)
-	if err != nil {
-		return err.Error(), false
-	}
-
-	tcp, err := controlPlaneOf(ctx, c, cluster)
-	if err != nil {
-		return err.Error(), false
-	}
-
-	reader := workload.Storage{Management: c, Clients: clients, Cluster: client.ObjectKeyFromObject(cluster)}
-	source := reader.Source(ctx)
-	state := reader.Cached(ctx, request.Policy.Namespace).Cluster().With(checks.Enforced(tcp).Open(source, time.Now()), source)
-
-	// The hooks make the full check. An unreadable state must not keep a Machine that is not linked from being replaced.
-	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes); request.Node == "" {
-		return "", false
-	}
-
-	verdict := state.Guards(request.Policy).Delete(request)
-	if verdict.MayStart() && state.Cached {
-		verdict = reader.Fresh(ctx, request.Policy.Namespace).Cluster().Guards(request.Policy).Delete(request)
-	}
-
-	if !verdict.MayStart() {
-		return verdict.Message(), verdict.NeedsUser()
-	}
-
-	return "", false
 }

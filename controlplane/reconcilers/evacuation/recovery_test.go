@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 )
 
 // connectedCache is a ClusterCache with a connection to remote.
@@ -75,12 +76,12 @@ func TestDiskRecoveryEndsOnlyAfterAFreshReadOfLonghornConfirmsIt(t *testing.T) {
 
 func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T) {
 	g, cache := NewWithT(t), &connectedCache{remote: newClient()}
-	message, _ := Obstacle(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())
+	message, _ := storageguard.Obstacle(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())
 	g.Expect(message).To(BeEmpty(), "a readable cluster without volumes blocks nothing")
 	g.Expect(cache.storageReads).To(Equal(2), "one read for Longhorn, and one for the other systems")
 
 	cache.remote = unreachableAPI()
-	message, _ = Obstacle(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())
+	message, _ = storageguard.Obstacle(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())
 	g.Expect(message).To(ContainSubstring(errUnreachable.Error()))
 }
 

@@ -10,7 +10,6 @@
 package holding
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -39,9 +38,6 @@ import (
 )
 
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=patch
-
-// readTimeout limits how long an unreachable API server delays a repair.
-const readTimeout = 2 * time.Second
 
 // Reconciler keeps the holder's record of each Cluster that has a TalosControlPlane.
 type Reconciler struct {
@@ -95,7 +91,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	}
 
 	// The source and the target of a move are both paused while it lasts.
-	if annotations.IsPaused(cluster, tcp) && !pausedByIchor(cluster) {
+	if annotations.IsPaused(cluster, tcp) && !holder.PausedByIchor(cluster) {
 		return r.whilePaused(ctx, cluster), nil
 	}
 
@@ -146,15 +142,15 @@ func (r *Reconciler) observe(ctx context.Context, key client.ObjectKey) (*cluste
 
 // hold brings the record up to date, and pauses or resumes the Cluster in memory. Those changes are valid even with an error.
 func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pending pendingClaim) error {
-	c, held, err := read(ctx, r.Client, r.Clusters, cluster)
+	c, held, err := workload.FetchHolding(ctx, r.Client, r.Clusters, cluster)
 
 	switch {
-	case holder.Overrules(cluster), err != nil && endsLastKnownTerm(cluster):
+	case holder.Overrules(cluster), err != nil && holder.EndsLastKnownTerm(cluster):
 		resume(cluster)
 	case err != nil && holder.IsWaitingCopy(cluster):
 		r.pauseCopy(cluster)
-	case err != nil, admitted(held, cluster), r.endsMove(held, cluster):
-	case refused(cluster) || !held.MaySucceed(holder.ManagerOf(cluster, "")):
+	case err != nil, held.AdmitsCluster(cluster), r.endsMove(held, cluster):
+	case holder.WasRefused(cluster) || !held.MaySucceed(holder.ManagerOf(cluster, "")):
 		pause(cluster, held.Refusal(cluster), held.Term())
 		delete(cluster.Annotations, controlplanev1.HolderAnnotation)
 
@@ -170,7 +166,7 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 	}
 
 	name := fmt.Sprintf("%s, as Cluster %s/%s with UID %s", r.Name, cluster.Namespace, cluster.Name, cluster.UID)
-	if err := claim(ctx, c, held, cluster, name); err != nil {
+	if err := held.Claim(ctx, c, cluster, name); err != nil {
 		return err
 	}
 
@@ -182,29 +178,9 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 	return nil
 }
 
-// claim records a Cluster as the holder, and objects to its copies. If the name is empty, a later call fills it in.
-func claim(ctx context.Context, c client.Writer, held *workload.Holding, cluster *clusterv1.Cluster, name string) error {
-	self := holder.ManagerOf(cluster, name)
-	isHolder, deleting := held.ID == self.ID, !cluster.DeletionTimestamp.IsZero()
-
-	if isHolder && held.Released == deleting && held.Name != "" && !held.Paused && len(held.Claimants) == 0 {
-		return nil
-	}
-
-	// The state of an earlier holder is out of date from now on.
-	if !isHolder {
-		held.State = nil
-	}
-
-	held.Record = held.HeldBy(self).Objecting()
-	held.Name, held.Released, held.Paused = cmp.Or(held.Name, name), deleting, false
-
-	return held.Write(ctx, c)
-}
-
 // pause also holds a deletion, which would destroy the holder's machines. The user may unpause the Cluster to let it finish.
 func pause(cluster *clusterv1.Cluster, message, term string) {
-	unpausedByUser := pausedByIchor(cluster) && !ptr.Deref(cluster.Spec.Paused, false)
+	unpausedByUser := holder.PausedByIchor(cluster) && !ptr.Deref(cluster.Spec.Paused, false)
 	if unpausedByUser && !cluster.DeletionTimestamp.IsZero() {
 		return
 	}
@@ -215,68 +191,10 @@ func pause(cluster *clusterv1.Cluster, message, term string) {
 }
 
 func resume(cluster *clusterv1.Cluster) {
-	if pausedByIchor(cluster) {
+	if holder.PausedByIchor(cluster) {
 		cluster.Spec.Paused = nil
 	}
 
 	delete(cluster.Annotations, controlplanev1.HeldElsewhereAnnotation)
 	delete(cluster.Annotations, controlplanev1.HeldTermAnnotation)
-}
-
-// pausedByIchor reports whether a Cluster is paused because another manager holds it.
-func pausedByIchor(cluster *clusterv1.Cluster) bool {
-	return metav1.HasAnnotation(cluster.ObjectMeta, controlplanev1.HeldElsewhereAnnotation)
-}
-
-// Lost reports whether the record names another holder. A reconciler calls it before it changes a node, because the pause follows only
-// with the next periodic check.
-func Lost(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster) bool {
-	c, held, err := read(ctx, management, clients, cluster)
-	if err != nil {
-		return holder.IsWaitingCopy(cluster) && !holder.Overrules(cluster) && !endsLastKnownTerm(cluster)
-	}
-
-	if !holder.Overrules(cluster) {
-		return !admitted(held, cluster)
-	}
-
-	// The claim stops any real manager before this one acts. A workload cluster that rejects it must not stop this one.
-	_ = claim(ctx, c, held, cluster, "")
-
-	return false
-}
-
-// endsLastKnownTerm reports whether the user has taken over from the last holder that the Cluster knew.
-func endsLastKnownTerm(cluster *clusterv1.Cluster) bool {
-	_, marked := holder.LastKnown(cluster)
-	term := cmp.Or(cluster.Annotations[controlplanev1.HeldTermAnnotation], marked)
-
-	return term != "" && cluster.Annotations[controlplanev1.TakeOverAnnotation] == term
-}
-
-func refused(cluster *clusterv1.Cluster) bool {
-	return pausedByIchor(cluster) && !holder.IsWaitingCopy(cluster)
-}
-
-func admitted(held *workload.Holding, cluster *clusterv1.Cluster) bool {
-	self, takeOver := holder.ManagerOf(cluster, ""), cluster.Annotations[controlplanev1.TakeOverAnnotation]
-	if refused(cluster) {
-		return held.Readmits(self, takeOver)
-	}
-
-	return held.Admits(self, takeOver)
-}
-
-func read(ctx context.Context, management client.Reader, clients workload.Clients, cluster *clusterv1.Cluster) (client.Client, *workload.Holding, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-
-	c, err := workload.Connect(ctx, management, clients, client.ObjectKeyFromObject(cluster))
-	if err != nil {
-		return nil, nil, err
-	}
-
-	held, err := workload.ReadHolding(ctx, c)
-
-	return c, held, err
 }

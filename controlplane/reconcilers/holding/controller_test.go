@@ -110,7 +110,7 @@ func (m *management) pauses() bool {
 	return ptr.Deref(m.cluster().Spec.Paused, false)
 }
 
-func (m *management) lost() bool    { return Lost(m.ctx, m.Client, m.api, m.cluster()) }
+func (m *management) lost() bool    { return workload.HeldElsewhere(m.ctx, m.Client, m.api, m.cluster()) }
 func (m *management) manages() bool { return !m.pauses() && !m.lost() }
 
 func (m *management) store(record string) {

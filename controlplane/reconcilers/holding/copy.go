@@ -67,7 +67,7 @@ func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
 func (r *Reconciler) endsMove(held *workload.Holding, cluster *clusterv1.Cluster) bool {
 	_, arrivedPaused := r.arrivals.Load(cluster.UID)
 
-	return arrivedPaused && !refused(cluster) && held.Yields(holder.ManagerOf(cluster, ""))
+	return arrivedPaused && !holder.WasRefused(cluster) && held.Yields(holder.ManagerOf(cluster, ""))
 }
 
 // whilePaused keeps the record of a holder that its user has paused. A move deletes the kubeconfig before the Cluster, so the pause is
@@ -81,7 +81,7 @@ func (r *Reconciler) whilePaused(ctx context.Context, cluster *clusterv1.Cluster
 
 	paused := ptr.Deref(cluster.Spec.Paused, false)
 
-	c, held, err := read(ctx, r.Client, r.Clusters, cluster)
+	c, held, err := workload.FetchHolding(ctx, r.Client, r.Clusters, cluster)
 	if err == nil && held.ID == string(cluster.UID) && (held.Paused != paused || len(held.Claimants) > 0) {
 		held.Record = held.Objecting()
 		held.Paused = paused

@@ -7,6 +7,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
+
+	"github.com/maesh-dev/ichor/internal/core/holder"
 )
 
 var heldElsewhereGauge = prometheus.NewGaugeVec(prometheus.GaugeOpts{
@@ -21,7 +23,7 @@ func recordPause(key client.ObjectKey, cluster *clusterv1.Cluster) {
 	switch {
 	case cluster == nil:
 		heldElsewhereGauge.DeleteLabelValues(key.Namespace, key.Name)
-	case pausedByIchor(cluster):
+	case holder.PausedByIchor(cluster):
 		heldElsewhereGauge.WithLabelValues(key.Namespace, key.Name).Set(1)
 	default:
 		heldElsewhereGauge.WithLabelValues(key.Namespace, key.Name).Set(0)

@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
+	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
@@ -115,7 +115,7 @@ func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decisi
 	for i, m := range seen.machines {
 		if m.object.Name == action.Machine && m.hasStorageHook() {
 			blocked := &seen.snapshot.Machines[i]
-			blocked.StorageBlocker, blocked.StorageNeedsUser = evacuation.Obstacle(ctx, r.Client, r.ClusterCache, seen.cluster, m.object)
+			blocked.StorageBlocker, blocked.StorageNeedsUser = storageguard.Obstacle(ctx, r.Client, r.ClusterCache, seen.cluster, m.object)
 		}
 	}
 

@@ -11,7 +11,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
@@ -63,7 +63,7 @@ func (r actor) hasLostCluster(ctx context.Context, seen *observation, action con
 	switch any(action).(type) {
 	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode,
 		controlplane.Defragment:
-		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && holding.Lost(ctx, r.Client, r.ClusterCache, seen.cluster)
+		return seen.cluster != nil && seen.cluster.DeletionTimestamp.IsZero() && workload.HeldElsewhere(ctx, r.Client, r.ClusterCache, seen.cluster)
 	default:
 		return false
 	}

@@ -20,7 +20,7 @@ import (
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/infrastructure/internal/index"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/secrets"

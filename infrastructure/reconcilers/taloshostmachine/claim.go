@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
-	"github.com/maesh-dev/ichor/infrastructure/index"
+	"github.com/maesh-dev/ichor/infrastructure/internal/index"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/hosts"

@@ -3,12 +3,15 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/core/holder"
@@ -21,6 +24,9 @@ const HolderSecret = "ichor-holder"
 const (
 	holderAnnotation = "ichor.maesh.dev/holder"
 	stateKey         = "state"
+
+	// holdingTimeout limits how long an unreachable API server delays a repair.
+	holdingTimeout = 2 * time.Second
 )
 
 // Holding is the content of HolderSecret. It is one object, so that only the holder can replace the state.
@@ -79,4 +85,60 @@ func (h *Holding) Write(ctx context.Context, c client.Writer) error {
 	}
 
 	return nil
+}
+
+// FetchHolding connects to a cluster and reads its Holding. It also returns the client, for a write.
+func FetchHolding(ctx context.Context, management client.Reader, clients Clients, cluster *clusterv1.Cluster) (client.Client, *Holding, error) {
+	ctx, cancel := context.WithTimeout(ctx, holdingTimeout)
+	defer cancel()
+
+	c, err := Connect(ctx, management, clients, client.ObjectKeyFromObject(cluster))
+	if err != nil {
+		return nil, nil, err
+	}
+
+	held, err := ReadHolding(ctx, c)
+
+	return c, held, err
+}
+
+// Claim records a Cluster as the holder, and objects to its copies. If the name is empty, a later call fills it in.
+func (h *Holding) Claim(ctx context.Context, c client.Writer, cluster *clusterv1.Cluster, name string) error {
+	self := holder.ManagerOf(cluster, name)
+	isHolder := h.ID == self.ID
+	deleting := !cluster.DeletionTimestamp.IsZero()
+
+	if isHolder && h.Released == deleting && h.Name != "" && !h.Paused && len(h.Claimants) == 0 {
+		return nil
+	}
+
+	// The state of an earlier holder is out of date from now on.
+	if !isHolder {
+		h.State = nil
+	}
+
+	h.Record = h.HeldBy(self).Objecting()
+	h.Name = cmp.Or(h.Name, name)
+	h.Released = deleting
+	h.Paused = false
+
+	return h.Write(ctx, c)
+}
+
+// HeldElsewhere reports whether the record names another holder. A reconciler calls it before it changes a node,
+// because the pause follows only with the next periodic check.
+func HeldElsewhere(ctx context.Context, management client.Reader, clients Clients, cluster *clusterv1.Cluster) bool {
+	c, held, err := FetchHolding(ctx, management, clients, cluster)
+	if err != nil {
+		return holder.IsWaitingCopy(cluster) && !holder.Overrules(cluster) && !holder.EndsLastKnownTerm(cluster)
+	}
+
+	if !holder.Overrules(cluster) {
+		return !held.AdmitsCluster(cluster)
+	}
+
+	// The claim stops any real manager before this one acts. A workload cluster that rejects it must not stop this one.
+	_ = held.Claim(ctx, c, cluster, "")
+
+	return false
 }

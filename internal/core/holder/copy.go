@@ -3,6 +3,7 @@
 package holder
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,4 +59,36 @@ func Waiting(cluster *clusterv1.Cluster, timeout time.Duration) string {
 
 	return fmt.Sprintf("This Cluster is a restored copy, and is paused. It becomes the holder once it has reached the cluster's Kubernetes API for %s "+
 		"without an objection from the previous manager. %s", timeout, howToTakeOver(cluster, term))
+}
+
+// PausedByIchor reports whether a Cluster is paused because another manager holds it.
+func PausedByIchor(cluster *clusterv1.Cluster) bool {
+	_, paused := cluster.Annotations[controlplanev1.HeldElsewhereAnnotation]
+
+	return paused
+}
+
+// WasRefused reports whether a Cluster was paused for good, unlike a copy that waits for an objection.
+func WasRefused(cluster *clusterv1.Cluster) bool {
+	return PausedByIchor(cluster) && !IsWaitingCopy(cluster)
+}
+
+// EndsLastKnownTerm reports whether the user has taken over from the last holder that the Cluster knew.
+func EndsLastKnownTerm(cluster *clusterv1.Cluster) bool {
+	_, marked := LastKnown(cluster)
+	term := cmp.Or(cluster.Annotations[controlplanev1.HeldTermAnnotation], marked)
+
+	return term != "" && cluster.Annotations[controlplanev1.TakeOverAnnotation] == term
+}
+
+// AdmitsCluster reports whether the manager of a Cluster may act as the holder.
+func (r Record) AdmitsCluster(cluster *clusterv1.Cluster) bool {
+	self := ManagerOf(cluster, "")
+	takeOver := cluster.Annotations[controlplanev1.TakeOverAnnotation]
+
+	if WasRefused(cluster) {
+		return r.Readmits(self, takeOver)
+	}
+
+	return r.Admits(self, takeOver)
 }

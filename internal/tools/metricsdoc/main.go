@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/maesh-dev/ichor/bootstrap/metrics"
+	"github.com/maesh-dev/ichor/internal/controller/metrics"
 )
 
 const (

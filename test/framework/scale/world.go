@@ -11,8 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/bootstrap/setup"
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/management"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 	"github.com/maesh-dev/ichor/test/framework/installation"
 	"github.com/maesh-dev/ichor/test/tools"
@@ -95,7 +96,7 @@ func (w *World) start(ctx context.Context, root string, options Options) error {
 		return err
 	}
 
-	if w.Admin, err = client.New(w.Config(), client.Options{Scheme: setup.NewScheme()}); err != nil {
+	if w.Admin, err = client.New(w.Config(), client.Options{Scheme: launch.NewScheme(bootstrapv1.AddToScheme)}); err != nil {
 		return err
 	}
 

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/tools/go/packages"
 
-	"github.com/maesh-dev/ichor/bootstrap/metrics"
+	"github.com/maesh-dev/ichor/internal/controller/metrics"
 	"github.com/maesh-dev/ichor/internal/core/reasons"
 	"github.com/maesh-dev/ichor/test/framework/check"
 )

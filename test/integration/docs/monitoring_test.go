@@ -15,8 +15,8 @@ import (
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/yaml"
 
-	"github.com/maesh-dev/ichor/bootstrap/metrics"
 	_ "github.com/maesh-dev/ichor/controlplane/setup" // registers the control-plane manager's metrics
+	"github.com/maesh-dev/ichor/internal/controller/metrics"
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 

@@ -20,9 +20,9 @@ import (
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
@@ -129,7 +129,7 @@ func (f fixture) testCache(t *testing.T) {
 	blocker := func() string {
 		machine := &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: request.Node}}}
 
-		message, _ := evacuation.Obstacle(f.ctx, noStorages{}, clusters, &clusterv1.Cluster{}, machine)
+		message, _ := storageguard.Obstacle(f.ctx, noStorages{}, clusters, &clusterv1.Cluster{}, machine)
 
 		return message
 	}

@@ -20,11 +20,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	componentlogs "k8s.io/component-base/logs"
 	"k8s.io/klog/v2"
+	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
 	"sigs.k8s.io/cluster-api/feature"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/setup"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
@@ -101,7 +104,7 @@ func run(m *testing.M) (code int, err error) {
 		}
 	}()
 
-	if admin, err = client.New(cluster.Config(), client.Options{Scheme: setup.NewScheme()}); err != nil {
+	if admin, err = client.New(cluster.Config(), client.Options{Scheme: launch.NewScheme(bootstrapv1.AddToScheme, ipamv1.AddToScheme)}); err != nil {
 		return 1, err
 	}
 

@@ -21,9 +21,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/setup"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
 // refusal returns the error response of an API server that did not perform the request.
@@ -100,7 +101,7 @@ func nameIn(request *http.Request) string {
 	return accessor.GetName()
 }
 
-var codecs = serializer.NewCodecFactory(setup.NewScheme())
+var codecs = serializer.NewCodecFactory(launch.NewScheme(bootstrapv1.AddToScheme, ipamv1.AddToScheme))
 
 // firstOfEach injects the given response into the first write of each verb to each object. It returns the affected requests.
 func (w *world) firstOfEach(instead answer) (given func() []string) {

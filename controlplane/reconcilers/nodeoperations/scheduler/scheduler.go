@@ -17,7 +17,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/rotation"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/snapshots"
@@ -204,7 +203,7 @@ func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) b
 
 	startsNewWork := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted && !a.Machine.Work().Urgent() })
 
-	return startsNewWork && holding.Lost(ctx, s.Client, s.ClusterCache, s.Cluster)
+	return startsNewWork && workload.HeldElsewhere(ctx, s.Client, s.ClusterCache, s.Cluster)
 }
 
 // admit decides which Machines start now. It decides again after each costly check (gates, etcd, Longhorn, snapshot), which it makes only if some

@@ -10,14 +10,12 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/cluster-api/util/conditions"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
-	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -28,16 +26,6 @@ const conflictDelay = time.Second
 func Condition(conditionType string, status metav1.ConditionStatus, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: conditionType, Status: status, Reason: reason, Message: prose.Message(message)}
 }
-
-// Object is an API object with conditions.
-type Object interface {
-	client.Object
-	conditions.Setter
-}
-
-// SetPaused sets the Paused condition from the object's annotation, without writing it, and reports whether it is paused.
-// Paused Clusters are ignored, because the object may target several. The kind in the message is that of the object.
-func SetPaused(object Object, _ string) bool { return pause.Set(object, nil) }
 
 // Writer writes the status of objects of a kind.
 type Writer struct {

@@ -17,6 +17,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
+	"github.com/maesh-dev/ichor/internal/controller/pause"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
@@ -96,7 +97,7 @@ func (f *Failing) Say(object types.UID, err error) string {
 }
 
 // NotRead reports a read failure in the object's conditions when due, and returns the error so that it is retried.
-func (f *Failing) NotRead(ctx context.Context, writer Writer, before, now Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
+func (f *Failing) NotRead(ctx context.Context, writer Writer, before, now pause.Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
 	reported := f.Say(now.GetUID(), fault)
 	if reported == "" {
 		return ctrl.Result{}, fault

@@ -26,9 +26,9 @@ import (
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/metrics"
-	"github.com/maesh-dev/ichor/bootstrap/setup"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/controller/metrics"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -195,7 +195,7 @@ func TestInventoryMetricsAreRegisteredWhileTheManagerRuns(t *testing.T) {
 }
 
 func inventoryOf(objects ...client.Object) *metrics.Inventory {
-	api := fake.NewClientBuilder().WithScheme(setup.NewScheme()).WithObjects(objects...).Build()
+	api := fake.NewClientBuilder().WithScheme(launch.NewScheme(bootstrapv1.AddToScheme)).WithObjects(objects...).Build()
 	keeper := clustersecrets.New(api, api, api, events.NewFakeRecorder(1), clocktesting.NewFakePassiveClock(madeAt))
 
 	return metrics.NewInventory(api, keeper)

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package storageguard reads what decides whether storage lets a Machine be deleted. It changes nothing.
+package storageguard
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
+	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/core/storage"
+	"github.com/maesh-dev/ichor/internal/core/storage/checks"
+)
+
+// Obstacle explains why the deletion of a protected Machine could not complete, or returns "". It also reports whether only the user can
+// remove the cause. It changes nothing.
+func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (message string, needsUser bool) {
+	storages, err := Storages(ctx, c, cluster)
+	if err != nil {
+		return err.Error(), false
+	}
+
+	request, err := RequestFor(cluster, storages, machine)
+	if err != nil {
+		return err.Error(), false
+	}
+
+	tcp, err := ControlPlaneOf(ctx, c, cluster)
+	if err != nil {
+		return err.Error(), false
+	}
+
+	reader := workload.Storage{Management: c, Clients: clients, Cluster: client.ObjectKeyFromObject(cluster)}
+	source := reader.Source(ctx)
+	state := reader.Cached(ctx, request.Policy.Namespace).Cluster().With(checks.Enforced(tcp).Open(source, time.Now()), source)
+
+	// The hooks make the full check. An unreadable state must not keep a Machine that is not linked from being replaced.
+	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes); request.Node == "" {
+		return "", false
+	}
+
+	verdict := state.Guards(request.Policy).Delete(request)
+	if verdict.MayStart() && state.Cached {
+		verdict = reader.Fresh(ctx, request.Policy.Namespace).Cluster().Guards(request.Policy).Delete(request)
+	}
+
+	if !verdict.MayStart() {
+		return verdict.Message(), verdict.NeedsUser()
+	}
+
+	return "", false
+}
+
+// ControlPlaneOf returns an empty object if the Cluster has no TalosControlPlane.
+func ControlPlaneOf(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (*controlplanev1.TalosControlPlane, error) {
+	tcp := &controlplanev1.TalosControlPlane{}
+	if ref := cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
+		if err := c.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}, tcp); client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("read TalosControlPlane %s: %w", ref.Name, err)
+		}
+	}
+
+	return tcp, nil
+}
+
+// Storages lists the TalosStorages in the namespace of a Cluster.
+func Storages(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) ([]bootstrapv1.TalosStorage, error) {
+	list := &bootstrapv1.TalosStorageList{}
+	if err := c.List(ctx, list, client.InNamespace(cluster.Namespace)); err != nil {
+		return nil, fmt.Errorf("list TalosStorages: %w", err)
+	}
+
+	return list.Items, nil
+}
+
+// RequestFor describes the deletion of a Machine, with the policy of the TalosStorage that governs it.
+func RequestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage, machine *clusterv1.Machine) (storage.Request, error) {
+	governing, err := storage.Select(cluster, storages, machine.Labels)
+
+	return storage.Request{Node: machine.Status.NodeRef.Name, Policy: storage.PolicyOf(governing), Gone: isGone(machine)}.WithAnnotations(machine.Annotations), err
+}
+
+// isGone reports whether the machine no longer exists. A cloud controller manager shows that by deleting the Node. A user can do that too,
+// so the infrastructure must not be ready either. A Node that is merely unreachable may still have its disks.
+func isGone(machine *clusterv1.Machine) bool {
+	infrastructureDeleted := conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition) == clusterv1.MachineInfrastructureDeletedReason
+	nodeDeleted := conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) == clusterv1.MachineNodeDeletedReason
+	remediated := conditions.IsFalse(machine, clusterv1.MachineHealthCheckSucceededCondition)
+
+	return infrastructureDeleted || (remediated && nodeDeleted && conditions.IsFalse(machine, clusterv1.MachineInfrastructureReadyCondition))
+}
