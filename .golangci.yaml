@@ -64,7 +64,7 @@ linters:
 
         test-stays-in-test:
           list-mode: lax
-          files: ["!${base-path}/test/**", "!$test"]
+          files: ["!${base-path}/test/**", "!**/scopetest/**", "!$test"]
           deny:
             - {pkg: "github.com/maesh-dev/ichor/test", desc: "shipped code does not depend on the test world"}
 

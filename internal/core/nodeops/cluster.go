@@ -19,8 +19,8 @@ type Cluster struct {
 	// Disconnected is true if the workload cluster's Nodes could not be read.
 	Disconnected bool
 
-	// Unused is true until the cluster's first API server has responded.
-	Unused bool
+	// NeverServed is true until the cluster's first API server has responded.
+	NeverServed bool
 
 	// ControlPlaneChanging is true while control-plane Machines are being added, removed or replaced.
 	ControlPlaneChanging bool

@@ -11,142 +11,171 @@ import (
 	"sync"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/inframachine"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/assess"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/upgradepath"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-type assessor struct{ *operation }
-
 // finalPollLifetime is how long the poll that ended an operation counts as current.
 const finalPollLifetime = time.Second
 
-// poll reads and assesses the node. Even a failure gives a result, because the scheduler waits for a result from every node.
-func (o assessor) poll(ctx context.Context) {
-	if !o.machine.Status.NodeRef.IsDefined() {
-		o.findAddresses(ctx)
+// poll is one reading of a node, with its assessment.
+type poll struct {
+	steps.Poll
+
+	began time.Time
+
+	// config is the Machine's TalosConfig, and result is what the scheduler gets to know.
+	config *bootstrapv1.TalosConfig
+	result scope.Result
+}
+
+// assessor polls a node, compares it with its desired state, and hands the result to the scheduler.
+type assessor struct {
+	storedOperation
+
+	scope  *scope.Scope
+	inputs *inputs.Reader
+
+	// takesBack is true if a failed change is to be reverted on the node.
+	takesBack    bool
+	reportConfig bool
+}
+
+func newAssessor(s *scope.Scope, inputs *inputs.Reader, stored storedOperation, facts steps.Operation) assessor {
+	return assessor{storedOperation: stored, scope: s, inputs: inputs, takesBack: facts.TakesBack(), reportConfig: facts.Settings.ReportConfig}
+}
+
+// poll reads and assesses the node. Even a failure gives a result, because the scheduler waits for one from every node.
+func (a assessor) poll(ctx context.Context, now time.Time) poll {
+	if !a.machine.Status.NodeRef.IsDefined() {
+		findAddresses(ctx, a.scope, a.machine)
 	}
+
+	node, err := a.readNode(ctx, now)
+
+	return a.evaluate(ctx, node, now, err)
+}
+
+// reassess evaluates an earlier poll again.
+func (a assessor) reassess(ctx context.Context, earlier poll) poll {
+	return a.evaluate(ctx, earlier.Node, earlier.began, nil)
+}
+
+// evaluate assesses the node from a read, or from its error, and stores the result for the scheduler.
+func (a assessor) evaluate(ctx context.Context, node nodeops.Node, began time.Time, readErr error) poll {
+	p := poll{Poll: steps.Poll{Node: node}, began: began}
 
 	var err error
 
-	o.polled = o.facts.Now
-	o.facts.Node, err = o.readNode(ctx)
-	o.evaluate(ctx, err)
-}
-
-// evaluate assesses the node from the last read, or from its error, and stores the result for the scheduler.
-func (o assessor) evaluate(ctx context.Context, readErr error) {
 	if readErr != nil {
-		o.facts.Unreachable = "the node is unreachable: " + talos.Message(readErr)
-		o.result = unknownResult(o.facts.Unreachable)
-	} else if err := o.assess(ctx); err != nil {
-		o.facts.Unassessed = "failed to read the node's desired state: " + err.Error()
-		o.result = unknownResult(o.facts.Unassessed)
+		p.Unreachable = "the node is unreachable: " + talos.Message(readErr)
+		p.result = unknownResult(p.Unreachable)
+	} else if p.config, p.result, err = a.assess(ctx, node); err != nil {
+		p.Unassessed = "failed to read the node's desired state: " + err.Error()
+		p.result = unknownResult(p.Unassessed)
 	}
 
-	if !o.machine.Status.NodeRef.IsDefined() {
-		o.inspectUnjoined(ctx)
+	if !a.machine.Status.NodeRef.IsDefined() {
+		p.result.ServiceError = inspectUnjoined(ctx, a.scope, a.storedOperation, p.Poll)
 	}
 
-	o.facts.Assessment = o.result.Assessment
-	o.result.Unhealthy = cmp.Or(o.facts.Unreachable, o.facts.Node.NotReady)
-	o.result.Ready = o.result.Unhealthy == ""
-	o.result.OtherCA = errors.Is(readErr, talos.ErrOtherCA)
-	o.result.KubeletCertificateExpires = o.facts.Node.KubeletCertificateExpires
-	o.result.FinalPoll = nil
-	o.result.Basis = o.scope.Basis(o.machine)
-	o.result.LastOperation = o.facts.State.History.Last
+	p.Assessment = p.result.Assessment
+	p.result.Unhealthy = cmp.Or(p.Unreachable, node.NotReady)
+	p.result.Ready = p.result.Unhealthy == ""
+	p.result.OtherCA = errors.Is(readErr, talos.ErrOtherCA)
+	p.result.KubeletCertificateExpires = node.KubeletCertificateExpires
+	p.result.FinalPoll = nil
+	p.result.Basis = a.scope.Basis(a.machine)
+	p.result.LastOperation = a.state.History.Last
 
-	if o.scope.Memory.Remember(o.machine.Name, o.result) {
-		o.scope.Memory.NoteMachine(o.machine.Name)
-		o.scope.WakeScheduler(scope.BatchDelay)
+	if a.scope.Memory.Remember(a.machine.Name, p.result) {
+		a.scope.Memory.NoteMachine(a.machine.Name)
+		a.scope.WakeScheduler(scope.BatchDelay)
 	}
+
+	return p
 }
 
 // readNode polls the node. An idle Machine reuses the poll that has just ended its operation.
-func (o assessor) readNode(ctx context.Context) (nodeops.Node, error) {
-	last := o.scope.Memory.Result(o.machine.Name)
-	idle := !o.facts.State.Running() && (o.facts.Granted == "" || o.facts.Granted == o.facts.State.History.Last)
+func (a assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, error) {
+	last := a.scope.Memory.Result(a.machine.Name)
+	idle := !a.state.Running() && (a.granted == "" || a.granted == a.state.History.Last)
 
-	if idle && last.FinalPoll != nil && o.facts.Now.Sub(last.FinalPollTime) < finalPollLifetime {
+	if idle && last.FinalPoll != nil && now.Sub(last.FinalPollTime) < finalPollLifetime {
 		return *last.FinalPoll, nil
 	}
 
-	return o.scope.Talos.Probe(ctx, o.machine.Name)
+	return a.scope.Talos.Probe(ctx, a.machine.Name)
 }
 
-// keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing without a current assessment. It
-// also stores that poll, so that the next reconcile need not read the node again.
-func (o assessor) keepFinalPoll(ctx context.Context) {
-	current := o.scope.Clock.Since(o.polled) < finalPollLifetime
-
-	if current && o.facts.Unreachable == "" && !o.facts.Deleting {
-		o.evaluate(ctx, nil)
-		o.result.FinalPoll, o.result.FinalPollTime = new(o.facts.Node), o.polled
-		o.scope.Memory.Remember(o.machine.Name, o.result)
+// keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing without
+// a current assessment. It also stores that poll, so that the next reconcile need not read the node again.
+func (a assessor) keepFinalPoll(ctx context.Context, final poll) poll {
+	expired := a.scope.Clock.Since(final.began) >= finalPollLifetime
+	if expired || final.Unreachable != "" || !a.machine.DeletionTimestamp.IsZero() {
+		return final
 	}
+
+	final = a.reassess(ctx, final)
+	final.result.FinalPoll = new(final.Node)
+	final.result.FinalPollTime = final.began
+	a.scope.Memory.Remember(a.machine.Name, final.result)
+
+	return final
 }
 
-// assess compares the node with its desired state, and sets o.result. While no input has changed, it reuses the last result without rendering.
-func (o assessor) assess(ctx context.Context) error {
-	o.config = &bootstrapv1.TalosConfig{}
+// assess compares the node with its desired state. While no input has changed, it reuses the last result.
+func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.TalosConfig, scope.Result, error) {
+	config := &bootstrapv1.TalosConfig{}
+	name := a.machine.Spec.Bootstrap.ConfigRef.Name
 
-	err := o.scope.Client.Get(ctx, client.ObjectKey{Namespace: o.scope.Key.Namespace, Name: o.machine.Spec.Bootstrap.ConfigRef.Name}, o.config)
-	if client.IgnoreNotFound(err) != nil {
-		return err
+	if err := a.scope.Client.Get(ctx, client.ObjectKey{Namespace: a.machine.Namespace, Name: name}, config); client.IgnoreNotFound(err) != nil {
+		return config, scope.Result{}, err
 	}
 
-	history := &o.facts.State.History
-	reboot, rebootRequested := o.machine.Annotations[controlplanev1.RebootAnnotation]
-	node := o.nodeToAssess()
-	key := nodeops.Digest(o.scope.Basis(o.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
-		o.machine.UID, o.machine.Generation, o.machine.Labels, scope.NodeInfo(o.machine).KubeletVersion, reboot, rebootRequested,
-		o.scope.TCP.Generation, o.config.Generation, o.config.Status.ConfigContract, o.facts.Node.System, o.facts.Node.BootID,
-		history.Rebooted, history.InstalledUpgrade != nil, history.Booted, o.facts.State.Interrupted(), node.Facts(), o.takeBackTarget(), o.facts.State.Volumes,
-		o.machine.Annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(o.config), o.machine.Annotations[controlplanev1.OverwriteDisksAnnotation],
-		o.machine.Annotations[controlplanev1.EraseVolumesAnnotation]))
-
-	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return o.scope.Talos.Disks(ctx, o.machine.Name) })
+	settled := withoutLightTrial(node, &a.state.Record)
+	key := a.assessmentKey(config, settled)
+	readDisks := sync.OnceValues(func() ([]volumes.Disk, error) { return a.scope.Talos.Disks(ctx, a.machine.Name) })
 	disksKey := func() string { return nodeops.Digest(fmt.Sprint(readDisks())) }
 
-	o.result = o.scope.Memory.Result(o.machine.Name)
-	if o.result.Key == key && (o.result.DisksKey == "" || o.result.DisksKey == disksKey()) {
-		return nil
-	}
-
-	o.result = scope.Result{Key: key}
-	subject := assess.Subject{
-		Node: node, History: *history, Revision: o.scope.Revision, Annotations: o.machine.Annotations, ProviderID: o.machine.Spec.ProviderID,
-		Path: o.scope.Path, KubeletVersion: scope.NodeInfo(o.machine).KubeletVersion, ReportConfig: o.facts.Settings.ReportConfig,
-		TakeBack: o.facts.TakesBack(), Interrupted: o.facts.State.Interrupted(), KnownVolumes: o.facts.State.Volumes,
+	if last := a.scope.Memory.Result(a.machine.Name); last.Key == key && (last.DisksKey == "" || last.DisksKey == disksKey()) {
+		return config, last, nil
 	}
 
 	// After a move, the contract is unknown until the bootstrap provider has restored the status.
-	if o.config.Status.ConfigContract == "" {
-		return fmt.Errorf("TalosConfig %s is missing or has no status.configContract; if Ichor did not render its bootstrap data, set its spec.configContract",
-			o.machine.Spec.Bootstrap.ConfigRef.Name)
+	if config.Status.ConfigContract == "" {
+		return config, scope.Result{}, fmt.Errorf(
+			"TalosConfig %s is missing or has no status.configContract; if Ichor did not render its bootstrap data, set its spec.configContract", name)
 	}
 
-	if err := o.resolve(ctx, &subject); err != nil {
-		return err
+	subject, generations, err := a.subject(ctx, config, settled, a.ownKubernetesVersion(node))
+	if err != nil {
+		return config, scope.Result{}, err
 	}
+
+	result := scope.Result{Key: key, Fingerprint: subject.Fingerprint, Generations: generations}
 
 	var keptErr, disksErr error
 
@@ -156,41 +185,47 @@ func (o assessor) assess(ctx context.Context) error {
 		return disks
 	}
 	subject.Disks = func() []volumes.Disk {
-		o.result.DisksKey = disksKey()
+		result.DisksKey = disksKey()
 
 		return subject.Layout()
 	}
 
 	// Earlier configs are stored in a Secret only once the node has had a config change.
-	if o.facts.State.History.Trial.Rollout != "" {
+	if a.state.History.Trial.Rollout != "" {
 		subject.Kept = sync.OnceValue(func() (kept [][]byte) {
-			kept, keptErr = o.keeper.keptConfigs(ctx)
+			kept, keptErr = keeperOf(a.scope).keptConfigs(ctx, a.machine.Name)
 
 			return kept
 		})
 	}
 
-	o.result.Assessment = assess.Assess(subject)
-	o.result.Fingerprint = subject.Fingerprint
+	result.Assessment = assess.Assess(subject)
 
-	return cmp.Or(keptErr, disksErr)
+	return config, result, cmp.Or(keptErr, disksErr)
 }
 
-// takeBackTarget returns the hash of the last good config if a failed change is to be reverted on the node, and otherwise "".
-func (o assessor) takeBackTarget() string {
-	if !o.facts.TakesBack() {
-		return ""
+// assessmentKey is a digest of everything that an assessment depends on, except for the node's disks.
+func (a assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.Node) string {
+	history := &a.state.History
+	annotations := a.machine.Annotations
+	reboot, rebootRequested := annotations[controlplanev1.RebootAnnotation]
+
+	var takeBackTarget string
+	if a.takesBack {
+		takeBackTarget = history.Trial.Previous
 	}
 
-	return o.facts.State.History.Trial.Previous
+	return nodeops.Digest(a.scope.Basis(a.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
+		a.machine.UID, a.machine.Generation, a.machine.Labels, scope.NodeInfo(a.machine).KubeletVersion, reboot, rebootRequested,
+		a.scope.TCP.Generation, config.Generation, config.Status.ConfigContract, node.System, node.BootID,
+		history.Rebooted, history.InstalledUpgrade != nil, history.Booted, a.state.Interrupted(), node.Facts(), takeBackTarget,
+		a.state.Volumes, annotations[controlplanev1.DropExtensionAnnotation], values.OfConfig(config),
+		annotations[controlplanev1.OverwriteDisksAnnotation], annotations[controlplanev1.EraseVolumesAnnotation]))
 }
 
-// nodeToAssess returns the polled node. While the node tries a change that interrupts nothing, it hides that change and its volumes, so that
-// the cached assessment stays valid and the config is not rendered again.
-func (o assessor) nodeToAssess() nodeops.Node {
-	node := o.facts.Node
-	record := &o.facts.State.Record
-
+// withoutLightTrial hides a change that interrupts nothing, and its volumes, while the node tries it. The cached
+// assessment then stays valid, and the config is not rendered again.
+func withoutLightTrial(node nodeops.Node, record *nodeops.Record) nodeops.Node {
 	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light() && nodeops.Hash(node.Active) == record.Work.ConfigHash
 	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
 		node.Active = node.Persistent
@@ -205,112 +240,130 @@ func unknownResult(why string) scope.Result {
 	return scope.Result{Key: why, Assessment: nodeops.Assessment{Problem: nodeops.Blocked(controlplanev1.NodesUnknownReason, "%s", why)}}
 }
 
-// resolve reads the inputs of the desired config into the subject. It returns an error if a read fails. The user's errors go into subject.InputErr.
-func (o assessor) resolve(ctx context.Context, subject *assess.Subject) error {
-	config := o.config
-	machine := machineconfig.NewMachine(o.machine)
-	machine.KubernetesVersion = o.ownKubernetesVersion()
-	intermediateVersion := machine.KubernetesVersion != upgradepath.KubernetesOf(o.scope.TCP, o.machine)
+// subject reads the inputs of the desired config, and returns them with the generation of each object. It returns an
+// error only if a read fails. The user's errors go into the subject's InputErr.
+func (a assessor) subject(
+	ctx context.Context, config *bootstrapv1.TalosConfig, node nodeops.Node, kubernetesVersion string,
+) (assess.Subject, map[machineconfig.ObjectKey]int64, error) {
+	machine := machineconfig.NewMachine(a.machine)
+	machine.KubernetesVersion = kubernetesVersion
 
-	if o.updatesInPlace() {
-		config = o.config.DeepCopy()
-		config.Spec = o.scope.TCP.Spec.TalosConfigSpec
-		machine.KubernetesVersion = o.controlPlaneSpec().Version
+	if updatesInPlace(a.scope, a.machine, config) {
+		config = config.DeepCopy()
+		config.Spec = a.scope.TCP.Spec.TalosConfigSpec
+		machine.KubernetesVersion = controlPlaneSpec(a.scope, a.machine).Version
 	}
 
-	seen, err := o.executor.inputs.Observe(ctx, inputs.Subject{TalosConfig: config, Cluster: o.scope.Cluster, Owner: o.machine, Machine: machine})
+	seen, err := a.inputs.Observe(ctx, inputs.Subject{TalosConfig: config, Cluster: a.scope.Cluster, Owner: a.machine, Machine: machine})
 	if err != nil {
-		return err
+		return assess.Subject{}, nil, err
 	}
 
-	input, resolveErr := seen.Resolve(o.executor.inputs.Live(ctx, o.scope.Key.Namespace))
+	input, resolveErr := seen.Resolve(a.inputs.Live(ctx, a.scope.Key.Namespace))
 	if _, failed := errors.AsType[*secrets.ReadError](resolveErr); failed {
-		return resolveErr
+		return assess.Subject{}, nil, resolveErr
 	}
 
-	o.scope.Talos.Conceal(input.References.SecretValues()...)
+	a.scope.Talos.Conceal(input.References.SecretValues()...)
 
-	input.Running = subject.Node.Active
-	input.Bundle = o.scope.Bundle
-	input.CARotation = o.scope.CARotation
+	input.Running = node.Active
+	input.Bundle = a.scope.Bundle
+	input.CARotation = a.scope.CARotation
 	input.Contract, err = seen.Contract("")
-	subject.Input = input
-	o.result.Generations = seen.Generations
 
-	// The node gets only an intermediate version. With the Machine's generation, the runtime extension would report the update as complete.
-	if intermediateVersion {
-		delete(o.result.Generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: o.machine.Name})
+	subject := assess.Subject{
+		Input: input, InputErr: errors.Join(seen.Err(), resolveErr, err), Revision: a.scope.Revision, Path: a.scope.Path,
+		Node: node, History: a.state.History, Interrupted: a.state.Interrupted(), KnownVolumes: a.state.Volumes,
+		Annotations: a.machine.Annotations, ProviderID: a.machine.Spec.ProviderID, KubeletVersion: scope.NodeInfo(a.machine).KubeletVersion,
+		ReportConfig: a.reportConfig, TakeBack: a.takesBack,
 	}
 
-	subject.InputErr = errors.Join(seen.Err(), resolveErr, err)
 	if subject.InputErr == nil {
 		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
 	}
 
-	return nil
+	// The node gets only an intermediate version. With the Machine's generation, the runtime extension would report the
+	// update as complete.
+	if kubernetesVersion != upgradepath.KubernetesOf(a.scope.TCP, a.machine) {
+		delete(seen.Generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: a.machine.Name})
+	}
+
+	return subject, seen.Generations, nil
 }
 
 // ownKubernetesVersion returns the Kubernetes version to render for: the Machine's, or for a worker on an upgrade path, the version that the path
 // allows now. It reads the running versions from the node, because clusterctl move drops the Machine's status.
-func (o assessor) ownKubernetesVersion() string {
-	specified := upgradepath.KubernetesOf(o.scope.TCP, o.machine)
-	if o.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(o.machine) {
+func (a assessor) ownKubernetesVersion(node nodeops.Node) string {
+	specified := upgradepath.KubernetesOf(a.scope.TCP, a.machine)
+	if a.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(a.machine) {
 		return specified
 	}
 
 	// The errors are ignored here, because assess.Assess reports a version or a config that cannot be parsed.
-	running, _ := version.ParseTalos(o.facts.Node.Version)
-	active, _ := configchange.Parse(o.facts.Node.Active)
+	running, _ := version.ParseTalos(node.Version)
+	active, _ := configchange.Parse(node.Active)
 
-	return o.scope.Path.KubeletFor(upgradepath.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
+	return a.scope.Path.KubeletFor(upgradepath.Versions{Talos: running, Kubernetes: active.KubeletVersion()}, specified)
+}
+
+// updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.
+func updatesInPlace(s *scope.Scope, machine *clusterv1.Machine, config *bootstrapv1.TalosConfig) bool {
+	return metav1.IsControlledBy(machine, s.TCP) && controlplane.UpdatesInPlace(controlPlaneSpec(s, machine), machine, config, s.Clock.Now())
+}
+
+// controlPlaneSpec returns the spec that a control-plane Machine is to follow now.
+func controlPlaneSpec(s *scope.Scope, machine *clusterv1.Machine) *controlplanev1.TalosControlPlaneSpec {
+	return s.Path.ControlPlaneSpec(&s.TCP.Spec, machine.Spec.Version)
 }
 
 // findAddresses gives the scheduler the addresses that Cluster API has not copied to a Machine yet. Ichor needs them to change the config of a
 // Machine without a Node, because that config may be why the node has not joined.
-func (o assessor) findAddresses(ctx context.Context) {
-	if len(o.machine.Status.Addresses) > 0 || o.machine.Spec.Bootstrap.DataSecretName == nil {
+func findAddresses(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine) {
+	if len(machine.Status.Addresses) > 0 || machine.Spec.Bootstrap.DataSecretName == nil {
 		return
 	}
 
-	addresses, err := inframachine.Addresses(ctx, o.scope.Client, o.scope.APIReader, o.machine)
+	addresses, err := inframachine.Addresses(ctx, s.Client, s.APIReader, machine)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the infrastructure machine", "err", err)
 
 		return
 	}
 
-	if known := o.scope.Memory.UnjoinedNode(o.machine.Name); !slices.Equal(known.Addresses, addresses) {
+	if known := s.Memory.UnjoinedNode(machine.Name); !slices.Equal(known.Addresses, addresses) {
 		known.Addresses = addresses
-		o.scope.Memory.RememberUnjoined(o.machine.Name, known)
-		o.scope.WakeScheduler(scope.BatchDelay)
+		s.Memory.RememberUnjoined(machine.Name, known)
+		s.WakeScheduler(scope.BatchDelay)
 	}
 }
 
-// inspectUnjoined remembers the node name of a Machine without a Node, and sets o.result.ServiceError to the error of a failing service.
-func (o assessor) inspectUnjoined(ctx context.Context) {
-	known := o.scope.Memory.UnjoinedNode(o.machine.Name)
-	known.Name = cmp.Or(o.facts.Node.NodeName, known.Name, o.lease.Entries[o.machine.Name].Node)
+// inspectUnjoined remembers the node name of a Machine without a Node, and returns the error of a failing service.
+func inspectUnjoined(ctx context.Context, s *scope.Scope, stored storedOperation, polled steps.Poll) string {
+	name := stored.machine.Name
+	known := s.Memory.UnjoinedNode(name)
+	known.Name = cmp.Or(polled.Node.NodeName, known.Name, stored.lease.Entries[name].Node)
 
 	if known.Name == "" {
-		known.Name = o.lookUpNode(ctx)
+		known.Name = lookUpNode(ctx, s, stored.machine)
 	}
 
-	o.scope.Memory.RememberUnjoined(o.machine.Name, known)
+	s.Memory.RememberUnjoined(name, known)
 
-	o.result.ServiceError = ""
-	if o.facts.Unreachable == "" && o.facts.Node.NotReady != "" {
-		o.result.ServiceError = o.scope.Talos.Inspect(ctx, o.machine.Name).ServiceError()
+	if polled.Unreachable != "" || polled.Node.NotReady == "" {
+		return ""
 	}
+
+	return s.Talos.Inspect(ctx, name).ServiceError()
 }
 
 // lookUpNode searches the workload cluster for the Machine's Node, and returns its name. It returns "" if it finds none or cannot search.
-func (o assessor) lookUpNode(ctx context.Context) string {
-	nodes, err := o.scope.WorkloadNodes(ctx)
+func lookUpNode(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine) string {
+	nodes, err := s.WorkloadNodes(ctx)
 	if err != nil {
 		return ""
 	}
 
-	identity, err := nodelookup.Read(ctx, o.scope.Client, o.scope.APIReader, o.machine)
+	identity, err := nodelookup.Read(ctx, s.Client, s.APIReader, machine)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the identity of the Machine", "err", err)
 	}

@@ -4,65 +4,80 @@ package executor
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"k8s.io/client-go/kubernetes"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-type canaryRunner struct{ *operation }
-
-// observeCanary reads the canary's current run. Before the change, it first checks that the node can run one, and chooses its storage class.
-func (o canaryRunner) observeCanary(ctx context.Context) (err error) {
-	if !o.machine.Status.NodeRef.IsDefined() {
-		return errors.New("the Machine has no Node")
+// readCanary returns the canary's current run and its progress, in which an error is the Obstacle.
+func readCanary(
+	ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, controlPlanes map[string]talos.Node,
+) (run workload.CanaryRun, progress nodeops.Canary) {
+	if !machine.Status.NodeRef.IsDefined() {
+		return run, nodeops.Canary{Obstacle: "the Machine has no Node"}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 2*scope.KubernetesTimeout)
 	defer cancel()
 
-	record, settings := &o.facts.State.Record, o.facts.Settings.Canary
-	run := &o.canaryRun
+	record := &facts.State.Record
 
-	*run = workload.CanaryRun{
-		Name: record.CanaryName(o.machine.Name), Namespace: settings.Namespace, Image: settings.Image, Node: o.nodeName(),
-		Timeout: o.facts.CanaryTimeout(), StorageClass: record.Canary.StorageClass,
-	}
-
-	run.Client, err = o.canaryClient(ctx)
-	if err == nil && record.Step == nodeops.StepCanaryBefore {
-		err = workload.CheckCanaryCanRun(ctx, run.Client, run.Node)
-	}
-
-	if err == nil && record.Step == nodeops.StepCanaryBefore && record.Work.Kind == nodeops.KindUpgrade {
-		run.StorageClass, err = workload.CanaryStorageClass(ctx, run.Client, run.Node, settings.StorageClass)
-	}
-
+	run, err := prepareCanary(ctx, s, machine, facts, controlPlanes[machine.Name])
 	if err == nil {
-		o.facts.Canary, err = run.Observe(ctx)
+		progress, err = run.Observe(ctx)
 	}
 
 	if err == nil && len(record.Work.Elected) > 0 && record.Canary.Result != nil {
-		err = o.observeLeaders(ctx)
+		progress.Untested, progress.PassedElsewhere, err = untestedLeaders(ctx, s, run.Client, machine.Name, &record.Work, controlPlanes)
 	}
 
-	return err
+	if err != nil {
+		return run, nodeops.Canary{Obstacle: err.Error()}
+	}
+
+	return run, progress
 }
 
-// canaryClient returns a client for the node's own API server if it responds, so that another node's API server cannot hide a failure.
-func (o canaryRunner) canaryClient(ctx context.Context) (kubernetes.Interface, error) {
-	if own, _ := o.facts.Disruption.APIServers.Split(o.machine.Name); !own.Responded {
-		return o.scope.Clientset(ctx)
+// prepareCanary describes the run. Before the change, it checks that the node can run one, and chooses a storage class.
+func prepareCanary(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, node talos.Node) (run workload.CanaryRun, err error) {
+	record := &facts.State.Record
+	settings := facts.Settings.Canary
+	own, _ := facts.Disruption.APIServers.Split(machine.Name)
+
+	run = workload.CanaryRun{
+		Name: record.CanaryName(machine.Name), Namespace: settings.Namespace, Image: settings.Image, Node: s.NodeName(machine),
+		Timeout: facts.CanaryTimeout(), StorageClass: record.Canary.StorageClass,
 	}
 
-	server, err := workload.NewAPIServer(ctx, o.scope.Client, o.scope.Key, o.safety.ControlPlanes[o.machine.Name].APIServerAddress())
+	run.Client, err = canaryClient(ctx, s, node, own.Responded)
+	if err != nil || record.Step != nodeops.StepCanaryBefore {
+		return run, err
+	}
+
+	err = workload.CheckCanaryCanRun(ctx, run.Client, run.Node)
+	if err == nil && record.Work.Kind == nodeops.KindUpgrade {
+		run.StorageClass, err = workload.CanaryStorageClass(ctx, run.Client, run.Node, settings.StorageClass)
+	}
+
+	return run, err
+}
+
+// canaryClient prefers the node's own API server, so that the API server of another node cannot hide a failure.
+func canaryClient(ctx context.Context, s *scope.Scope, node talos.Node, ownServerResponds bool) (kubernetes.Interface, error) {
+	if !ownServerResponds {
+		return s.Clientset(ctx)
+	}
+
+	server, err := workload.NewAPIServer(ctx, s.Client, s.Key, node.APIServerAddress())
 	if err != nil {
 		return nil, err
 	}
@@ -70,50 +85,51 @@ func (o canaryRunner) canaryClient(ctx context.Context) (kubernetes.Interface, e
 	return server.Clientset(), nil
 }
 
-// observeLeaders finds the leader-elected components that the canary could not test, because their leader runs on a node without the change. It
-// reports none while another control-plane node is still to get the change.
-func (o canaryRunner) observeLeaders(ctx context.Context) error {
-	machines, err := o.scope.Machines(ctx)
+// untestedLeaders returns the leader-elected components that the canary could not test, because their leader runs on a
+// node without the change. It returns none while another control-plane node is still to get the change.
+func untestedLeaders(
+	ctx context.Context, s *scope.Scope, clientset kubernetes.Interface, machine string, work *nodeops.Work, controlPlanes map[string]talos.Node,
+) (untested []string, passedElsewhere bool, _ error) {
+	machines, err := s.Machines(ctx)
 	if err != nil {
-		return err
+		return nil, false, err
 	}
 
-	work := &o.facts.State.Record.Work
-	changedHosts := []string{o.safety.ControlPlanes[o.machine.Name].Hostname}
+	changedHosts := []string{controlPlanes[machine].Hostname}
 	othersFollow := false
 
 	for i := range machines {
 		m := &machines[i]
-		if m.Name == o.machine.Name || !util.IsControlPlaneMachine(m) {
+		if m.Name == machine || !util.IsControlPlaneMachine(m) {
 			continue
 		}
 
-		state, _ := o.scope.Memory.StateOf(m) // the scheduler reports an unreadable state
+		state, _ := s.Memory.StateOf(m) // the scheduler reports an unreadable state
 
 		if passed := state.History.Canary == work.Signature; passed || state.History.Verified[work.Kind] == work.Signature {
-			o.facts.Canary.PassedElsewhere = o.facts.Canary.PassedElsewhere || passed
-			changedHosts = append(changedHosts, o.safety.ControlPlanes[m.Name].Hostname)
-		} else if o.scope.Memory.Result(m.Name).Work.Signature == work.Signature {
+			passedElsewhere = passedElsewhere || passed
+			changedHosts = append(changedHosts, controlPlanes[m.Name].Hostname)
+		} else if s.Memory.Result(m.Name).Work.Signature == work.Signature {
 			othersFollow = true
 		}
 	}
 
-	if othersFollow || len(changedHosts) >= len(o.safety.ControlPlanes) {
-		return nil
+	if othersFollow || len(changedHosts) >= len(controlPlanes) {
+		return nil, passedElsewhere, nil
 	}
 
 	for _, component := range work.Elected {
-		leader, err := workload.LeaderHost(ctx, o.canaryRun.Client, component)
+		leader, err := workload.LeaderHost(ctx, clientset, component)
 		if err != nil {
-			return err
+			return nil, false, err
 		}
 
 		if !slices.ContainsFunc(changedHosts, func(host string) bool { return sameHost(host, leader) }) {
-			o.facts.Canary.Untested = append(o.facts.Canary.Untested, component)
+			untested = append(untested, component)
 		}
 	}
 
-	return nil
+	return untested, passedElsewhere, nil
 }
 
 // sameHost compares two host names without their domains.
@@ -124,15 +140,15 @@ func sameHost(a, b string) bool {
 	return a != "" && strings.EqualFold(a, b)
 }
 
-func (o canaryRunner) startCanary(ctx context.Context, action steps.StartCanary) error {
+func startCanary(ctx context.Context, s *scope.Scope, run workload.CanaryRun, action steps.StartCanary) error {
 	if action.WithoutPeer {
-		return o.canaryRun.Start(ctx, "")
+		return run.Start(ctx, "")
 	}
 
-	nodes, err := o.scope.WorkloadNodes(ctx)
+	nodes, err := s.WorkloadNodes(ctx)
 	if err != nil {
 		return err
 	}
 
-	return o.canaryRun.Start(ctx, workload.PeerNode(nodes, o.canaryRun.Node))
+	return run.Start(ctx, workload.PeerNode(nodes, run.Node))
 }

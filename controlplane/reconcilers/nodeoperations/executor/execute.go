@@ -6,100 +6,108 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"time"
 
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/util/annotations"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/longhornapi"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
-	"github.com/maesh-dev/ichor/internal/adapter/workload"
-	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// actor performs the action of a decision.
-type actor struct{ *operation }
+// actor performs the action of a decision, and stores the state that follows.
+type actor struct {
+	scope  *scope.Scope
+	inputs *inputs.Reader
+	tasks  *scope.Tasks
+	store  *stateStore
+	seen   observation
 
-// execute stores a decision's state if it has no action. Otherwise it performs the action, in the background if that can take minutes.
-func (o actor) execute(ctx context.Context, decision steps.Decision) error {
+	// reverted is what SyncManifests has done about an undone change.
+	reverted nodeops.RevertedObjects
+}
+
+// execute performs a decision's action, in the background if that can take minutes. Without an action, it only stores
+// the decision's state.
+func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
 	switch decision.Action.(type) {
 	case nil:
-		wasRunning := o.facts.State.Running()
-
-		// The change is rejected, because it would leave workloads without a Node. The CLI needs the active config to name the patch at fault.
-		if len(o.facts.Stranded) > 0 {
-			if err := o.keeper.saveLastGoodConfig(ctx); err != nil {
-				return err
-			}
-		}
-
-		if o.facts.GivesUpVolumes(decision) {
-			if err := o.inWorkload(ctx, o.giveUpLonghornDisks); err != nil {
-				return err
-			}
-		}
-
-		if err := o.store.save(ctx, decision.State); err != nil {
-			return err
-		}
-
-		if decision.State.Running() {
-			return nil
-		}
-
-		if wasRunning {
-			o.assessor.keepFinalPoll(ctx)
-		}
-
-		return errors.Join(o.store.completeUpdate(ctx), o.uncordonLeftover(ctx))
+		return a.storeState(ctx, decision)
 	case steps.Pull, steps.Install, steps.Reboot, steps.DropFallback:
-		o.inBackground(ctx, decision)
+		a.inBackground(ctx, decision)
 
 		return nil
 	case steps.Confirm:
-		if err := o.act(ctx, decision); err != nil || !bytes.Equal(o.facts.Node.Persistent, o.facts.Node.Active) {
+		err := a.act(ctx, decision)
+		if node := &a.seen.poll.Node; err != nil || !bytes.Equal(node.Persistent, node.Active) {
 			return err
 		}
 
-		o.assessor.evaluate(ctx, nil)
+		a.seen = a.seen.withPoll(a.assessor().reassess(ctx, a.seen.poll))
 
-		return o.execute(ctx, steps.Next(*o.facts))
+		return a.execute(ctx, steps.Next(a.seen.facts))
 	case steps.Rollback, steps.RebootAgain, steps.MoveVIP, steps.RestartKubelet, steps.Try, steps.Undo, steps.Revert,
 		steps.EvictReplicas, steps.Drain, steps.SyncManifests, steps.Restore, steps.StartHook, steps.StopHook,
 		steps.StartCanary, steps.StopCanary:
 	}
 
-	return o.act(ctx, decision)
+	return a.act(ctx, decision)
 }
 
-// inBackground runs the action as a task, which then owns the operation. The caller must not use it afterwards.
-func (o actor) inBackground(ctx context.Context, decision steps.Decision) {
-	key := client.ObjectKeyFromObject(o.machine)
+// storeState stores the state of a decision without an action, and cleans up after an operation.
+func (a *actor) storeState(ctx context.Context, decision steps.Decision) error {
+	wasRunning := a.seen.facts.State.Running()
 
-	o.executor.tasks.Run(ctx, key, func(ctx context.Context) error { return o.act(ctx, decision) }, func(err error) {
+	// The change is rejected, because it would leave workloads without a Node. The CLI needs the active config to name
+	// the patch at fault.
+	if len(a.seen.facts.Stranded) > 0 {
+		if err := a.keepActiveConfig(ctx); err != nil {
+			return err
+		}
+	}
+
+	if a.seen.facts.GivesUpVolumes(decision) {
+		giveUp := func(live client.Client) error { return longhornapi.GiveUpChangedDisks(ctx, live, a.nodeName()) }
+		if err := a.inWorkload(ctx, giveUp); err != nil {
+			return err
+		}
+	}
+
+	if err := a.save(ctx, decision.State); err != nil || decision.State.Running() {
+		return err
+	}
+
+	if wasRunning {
+		a.seen = a.seen.withPoll(a.assessor().keepFinalPoll(ctx, a.seen.poll))
+	}
+
+	return errors.Join(completeUpdate(ctx, a.scope, a.store.machine, a.seen.poll), uncordonLeftover(ctx, a.scope, a.store.storedOperation))
+}
+
+// inBackground runs the action as a task, which then owns the actor. The caller must not use it afterwards.
+func (a *actor) inBackground(ctx context.Context, decision steps.Decision) {
+	key := client.ObjectKeyFromObject(a.store.machine)
+
+	a.tasks.Run(ctx, key, func(ctx context.Context) error { return a.act(ctx, decision) }, func(err error) {
 		if err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Failed to run a step of the node operation; retrying", "step", o.facts.State.Record.Step)
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to run a step of the node operation; retrying", "step", a.store.state.Record.Step)
 
 			return
 		}
 
-		o.scope.WakeExecutor(key.Name, 0)
+		a.scope.WakeExecutor(key.Name, 0)
 	})
 }
 
 // act performs a decision's action, and stores the state that follows its result.
-func (o actor) act(ctx context.Context, decision steps.Decision) error {
-	decided := o.facts.State
-	err := o.perform(ctx, decision)
+func (a *actor) act(ctx context.Context, decision steps.Decision) error {
+	err := a.perform(ctx, decision)
 
-	// The task was canceled, or storing the state before the call failed. Either way, this reconcile must not write the state.
+	// The task was canceled, or storing the state before the call failed. Either way, the state must not be written.
 	if errors.Is(err, talos.ErrStopped) {
 		return err
 	}
@@ -112,20 +120,22 @@ func (o actor) act(ctx context.Context, decision steps.Decision) error {
 		}
 	}
 
-	o.facts.Now, result.RevertedObjects = o.scope.Clock.Now(), o.revertedObjects
+	result.RevertedObjects = a.reverted
+	a.seen.facts.Now = a.scope.Clock.Now()
 
-	facts := *o.facts
-	if result.Expired { // the call was not made, so its record is withdrawn
-		facts.State = decided
-
-		ctrl.LoggerFrom(ctx).Info("The safety check expired before its call; checking again", "step", decided.Record.Step)
+	// A call that must not be repeated has stored its record first. If the call was not made, that record is withdrawn.
+	if result.Expired {
+		ctrl.LoggerFrom(ctx).Info("The safety check expired before its call; checking again", "step", a.seen.facts.State.Record.Step)
+	} else {
+		a.seen.facts.State = a.store.state
 	}
 
-	if saveErr := o.store.save(ctx, steps.After(facts, decision, result)); saveErr != nil {
+	if saveErr := a.save(ctx, steps.After(a.seen.facts, decision, result)); saveErr != nil {
 		return saveErr
 	}
 
-	// steps.After has handled the error. A call to the node that failed without a rejection is also returned, to delay the next attempt.
+	// steps.After has handled the error. A call to the node that failed without a rejection is also returned, to delay
+	// the next attempt.
 	if _, ofNode := errors.AsType[*talos.Error](err); ofNode && !result.Rejected && !errors.Is(err, talos.ErrAlreadyExists) {
 		return err
 	}
@@ -133,202 +143,152 @@ func (o actor) act(ctx context.Context, decision steps.Decision) error {
 	return nil
 }
 
-// perform carries out the action. Before a config change, it first stores the active config, so that the change can be taken back.
-func (o actor) perform(ctx context.Context, decision steps.Decision) error {
-	if o.facts.MustKeepActiveConfig(decision) {
-		if err := o.keeper.saveLastGoodConfig(ctx); err != nil {
+// perform carries out the action. Before a config change, it stores the active config, for a take-back.
+func (a *actor) perform(ctx context.Context, decision steps.Decision) error {
+	if a.seen.facts.MustKeepActiveConfig(decision) {
+		if err := a.keepActiveConfig(ctx); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to store the node's active config before changing it; retrying")
 
 			return err
 		}
 	}
 
-	return o.dispatch(ctx, decision)
+	return a.dispatch(ctx, decision)
 }
 
 // dispatch calls the adapter for the decision's action.
 //
 //nolint:gocyclo // One case for each action.
-func (o actor) dispatch(ctx context.Context, decision steps.Decision) error {
-	name := o.machine.Name
-	next := decision.State
+func (a *actor) dispatch(ctx context.Context, decision steps.Decision) (err error) {
+	machine := a.store.machine
+	facts := a.seen.facts
+	record := facts.State.Record
+	nodes := a.scope.Talos
+	once := a.store.once(a.seen, decision.State)
 
 	switch action := decision.Action.(type) {
 	case steps.Pull:
-		return o.images.pull(ctx, action.Afresh)
+		return pull(ctx, a.scope, machine, facts, action.Afresh)
 	case steps.Install:
-		return o.images.install(ctx, next)
+		return install(ctx, a.scope, machine.Name, facts, once)
 	case steps.Reboot:
-		return o.reboot(ctx, next)
+		return a.reboot(ctx, &decision.State.Record.Work, once)
 	case steps.Rollback:
-		o.forwardLeadership(ctx)
+		a.forwardLeadership(ctx)
 
-		return o.scope.Talos.Rollback(ctx, name, o.facts.Settings.PowerCycle, o.store.once(next))
+		return nodes.Rollback(ctx, machine.Name, facts.Settings.PowerCycle, once)
 	case steps.RebootAgain:
-		o.forwardLeadership(ctx)
+		a.forwardLeadership(ctx)
 
-		return o.scope.Talos.Reboot(ctx, name, talos.RebootOptions{PowerCycle: o.facts.Settings.PowerCycle}, o.store.once(next))
+		return nodes.Reboot(ctx, machine.Name, talos.RebootOptions{PowerCycle: facts.Settings.PowerCycle}, once)
 	case steps.MoveVIP:
-		return o.moveVIP(ctx, action)
+		if action.WithLeadership {
+			a.forwardLeadership(ctx)
+		}
+
+		return nodes.MoveVIP(ctx, machine.Name, a.seen.checked())
 	case steps.RestartKubelet:
-		return o.scope.Talos.RestartKubelet(ctx, name)
+		return nodes.RestartKubelet(ctx, machine.Name)
 	case steps.DropFallback:
-		return o.dropFallback(ctx)
+		return dropFallback(ctx, nodes, machine.Name, &record.Work, facts.Node.BootID)
 	case steps.Try:
-		return o.try(ctx, next, action.Timeout)
+		return nodes.Try(ctx, machine.Name, facts.Assessment.Config, unpersistedConfig(&facts.Node), action.Timeout, once)
 	case steps.Confirm:
-		return o.confirm(ctx)
+		return a.confirm(ctx)
 	case steps.Undo:
-		return o.scope.Talos.Apply(ctx, name, o.facts.Node.Persistent)
+		return nodes.Apply(ctx, machine.Name, facts.Node.Persistent)
 	case steps.Revert:
-		return o.scope.Talos.Revert(ctx, name, o.facts.Assessment.Config, o.checked())
+		return nodes.Revert(ctx, machine.Name, facts.Assessment.Config, a.seen.checked())
 	case steps.EvictReplicas:
-		return o.inWorkload(ctx, o.evictReplicas)
+		return a.inWorkload(ctx, func(live client.Client) error {
+			return longhornapi.RequestEviction(ctx, live, record.StorageNamespace, a.nodeName())
+		})
 	case steps.Drain:
-		return o.inWorkload(ctx, o.evictPods)
+		return a.inWorkload(ctx, func(live client.Client) error {
+			return a.seen.drain.advance(ctx, live, a.scope.Clock, a.seen.checked())
+		})
 	case steps.SyncManifests:
-		return o.manifests.syncManifests(ctx, &next.History.Sync)
+		a.reverted, err = syncManifests(ctx, a.scope, machine.Name, facts, decision.State.History.Sync)
 	case steps.Restore:
-		return o.inWorkload(ctx, o.restore)
+		return a.inWorkload(ctx, func(live client.Client) error { return restoreNode(ctx, live, machine, a.nodeName(), record) })
 	case steps.StartHook, steps.StopHook:
-		return o.hooks.changeJob(ctx, action)
+		return changeHookJob(ctx, a.scope, machine, record, action)
 	case steps.StartCanary:
-		return o.canary.startCanary(ctx, action)
+		return startCanary(ctx, a.scope, a.seen.canary, action)
 	case steps.StopCanary:
-		return o.canaryRun.Stop(ctx)
+		return a.seen.canary.Stop(ctx)
 	}
 
-	return nil
+	return err
 }
 
-// inWorkload calls change with a client for the workload cluster. It does nothing if no API server of that cluster has ever responded.
-func (o actor) inWorkload(ctx context.Context, change func(context.Context, client.Client) error) error {
-	if o.facts.Disruption.Unused {
+func (a *actor) nodeName() string { return a.scope.NodeName(a.store.machine) }
+
+func (a *actor) assessor() assessor {
+	return newAssessor(a.scope, a.inputs, a.store.storedOperation, a.seen.facts)
+}
+
+// save stores a state, which the facts then show.
+func (a *actor) save(ctx context.Context, next nodeops.State) error {
+	err := a.store.save(ctx, a.seen, next)
+	a.seen.facts.State = a.store.state
+
+	return err
+}
+
+func (a *actor) keepActiveConfig(ctx context.Context) error {
+	facts := &a.seen.facts
+
+	return keeperOf(a.scope).saveLastGoodConfig(ctx, a.store.machine, facts.Node.Active, facts.Verdict.StillWatched(facts.State.History.Trial))
+}
+
+// inWorkload calls change with a client for the workload cluster, unless none of its API servers has ever responded.
+func (a *actor) inWorkload(ctx context.Context, change func(client.Client) error) error {
+	if a.seen.facts.Disruption.NeverServed {
 		return nil
 	}
 
-	live, err := o.scope.WorkloadClient(ctx)
+	live, err := a.scope.WorkloadClient(ctx)
 	if err != nil {
 		return err
 	}
 
-	return change(ctx, live)
+	return change(live)
 }
 
-func (o actor) giveUpLonghornDisks(ctx context.Context, live client.Client) error {
-	return longhornapi.GiveUpChangedDisks(ctx, live, o.nodeName())
-}
-
-func (o actor) moveVIP(ctx context.Context, action steps.MoveVIP) error {
-	if action.WithLeadership {
-		o.forwardLeadership(ctx)
+// unpersistedConfig returns the active config of a node that has no persistent one. Try persists it first, so that any
+// manager can undo the change.
+func unpersistedConfig(node *nodeops.Node) []byte {
+	if node.Persistent != nil {
+		return nil
 	}
 
-	return o.scope.Talos.MoveVIP(ctx, o.machine.Name, o.checked())
+	return node.Active
 }
 
-func (o actor) try(ctx context.Context, next nodeops.State, timeout time.Duration) error {
-	var previous []byte
-	if o.facts.Node.Persistent == nil { // Try then persists the active config first, so that any manager can undo the change
-		previous = o.facts.Node.Active
-	}
-
-	return o.scope.Talos.Try(ctx, o.machine.Name, o.facts.Assessment.Config, previous, timeout, o.store.once(next))
-}
-
-// confirm persists the config that is in try mode. No watch event follows. So it updates the last poll if the change interrupts nothing, which lets
-// this reconcile continue, and otherwise requeues the Machine.
-func (o actor) confirm(ctx context.Context) error {
-	if err := o.scope.Talos.Confirm(ctx, o.machine.Name, o.facts.Node.Active); err != nil {
+// confirm persists the config that is in try mode. No watch event follows. So it updates the last poll if the change
+// interrupts nothing, which lets this reconcile continue, and otherwise requeues the Machine.
+func (a *actor) confirm(ctx context.Context) error {
+	polled := a.seen.poll
+	if err := a.scope.Talos.Confirm(ctx, a.store.machine.Name, polled.Node.Active); err != nil {
 		return err
 	}
 
-	if o.facts.State.Record.Work.Light() {
-		o.facts.Node.Persistent = o.facts.Node.Active
+	if a.seen.facts.State.Record.Work.Light() {
+		polled.Node.Persistent = polled.Node.Active
+		a.seen = a.seen.withPoll(polled)
 	} else {
-		o.scope.WakeExecutor(o.machine.Name, scope.BatchDelay)
+		a.scope.WakeExecutor(a.store.machine.Name, scope.BatchDelay)
 	}
 
 	return nil
 }
 
-func (o actor) evictReplicas(ctx context.Context, live client.Client) error {
-	return longhornapi.RequestEviction(ctx, live, o.facts.State.Record.StorageNamespace, o.nodeName())
-}
+func (a *actor) reboot(ctx context.Context, work *nodeops.Work, once talos.Once) error {
+	facts := &a.seen.facts
+	options := talos.RebootOptions{PowerCycle: facts.Settings.PowerCycle, Config: facts.Assessment.Config}
 
-func (o actor) evictPods(ctx context.Context, live client.Client) error {
-	switch {
-	case o.drain == nil: // observeDrain has failed, and Undrained holds its error
-		return errors.New(o.facts.Undrained)
-	case o.facts.Uncordoned:
-		return workload.Cordon(ctx, live, o.drain.Node.Name)
-	case o.drain.Storage && o.pending.Evicts(): // this takes the node's replicas offline
-		return objects.UnlessExpired(ctx, o.scope.Clock, o.checked(), func(ctx context.Context) error { return o.drain.Evict(ctx, o.pending) })
-	default:
-		return o.drain.Evict(ctx, o.pending)
-	}
-}
-
-// restore uncordons the Node and ends Longhorn's replica eviction. For a deleted Machine, it only uncordons, and only before its drain.
-func (o actor) restore(ctx context.Context, live client.Client) error {
-	node := o.nodeName()
-
-	if node == "" && !o.facts.Deleting {
-		return errors.New("the name of the Machine's Node is unknown")
-	}
-
-	if o.facts.Deleting && !heldBeforeDrain(o.machine) {
-		return nil
-	}
-
-	if err := workload.Uncordon(ctx, live, node); err != nil {
-		return err
-	}
-
-	if o.facts.Deleting || !o.facts.State.Record.Evicting {
-		return nil
-	}
-
-	return longhornapi.Restore(ctx, live, o.facts.State.Record.StorageNamespace, node)
-}
-
-// heldBeforeDrain reports whether a deletion hook keeps Cluster API from draining a deleted Machine.
-func heldBeforeDrain(machine *clusterv1.Machine) bool {
-	return machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
-}
-
-// uncordonLeftover uncordons a Node that Ichor left cordoned without an operation: its record was removed by hand, or a second manager was late.
-func (o actor) uncordonLeftover(ctx context.Context) error {
-	if o.facts.Deleting || o.facts.State.History.DeferredCleanup != nil {
-		return nil
-	}
-
-	node, _ := o.scope.CachedNode(ctx, o.nodeName()) // After an error, the next poll checks again.
-	if node.Annotations[controlplanev1.NodeChangesAnnotation] == "" {
-		return nil
-	}
-
-	if err := o.readState(ctx, o.scope.APIReader); err != nil || o.facts.Granted != "" {
-		return err
-	}
-
-	return o.uncordon(ctx)
-}
-
-func (o actor) uncordon(ctx context.Context) error {
-	live, err := o.scope.WorkloadClient(ctx)
-	if err != nil {
-		return err
-	}
-
-	return workload.Uncordon(ctx, live, o.nodeName())
-}
-
-func (o actor) reboot(ctx context.Context, next nodeops.State) error {
-	work := &next.Record.Work
-	options := talos.RebootOptions{PowerCycle: o.facts.Settings.PowerCycle, Config: o.facts.Assessment.Config}
-
-	for _, volume := range work.Erases.Remaining(o.facts.Node.Volumes) {
+	for _, volume := range work.Erases.Remaining(facts.Node.Volumes) {
 		options.Erase = append(options.Erase, volume.ID)
 	}
 
@@ -336,24 +296,25 @@ func (o actor) reboot(ctx context.Context, next nodeops.State) error {
 		options.Installer = work.Installer
 	}
 
-	o.forwardLeadership(ctx)
+	a.forwardLeadership(ctx)
 
-	// This is the only node that can run the manager. If it stayed cordoned, the manager could not start after the reboot to uncordon it.
-	if o.facts.Disruption.SoleHost() {
-		if err := o.uncordon(ctx); err != nil {
+	// Only this node can run the manager. If it stayed cordoned, no manager could start after the reboot to uncordon it.
+	if facts.Disruption.SoleHost() {
+		if err := uncordon(ctx, a.scope, a.store.machine); err != nil {
 			return err
 		}
 	}
 
-	return o.scope.Talos.Reboot(ctx, o.machine.Name, options, o.store.once(next))
+	return a.scope.Talos.Reboot(ctx, a.store.machine.Name, options, once)
 }
 
-// forwardLeadership moves etcd leadership off the node, to spare etcd an election. A failure is only logged, because the others have a quorum.
-func (o actor) forwardLeadership(ctx context.Context) {
-	members := o.safety.Etcd
+// forwardLeadership moves etcd leadership off the node, to spare etcd an election. A failure is only logged, because the
+// others have a quorum.
+func (a *actor) forwardLeadership(ctx context.Context) {
+	members := a.seen.safety.Etcd
 
-	if leader, ok := members.Member(members.Leader); ok && leader.Host == o.machine.Name && members.Voters() > 1 {
-		if _, err := o.scope.Talos.ForwardLeadership(ctx, o.machine.Name, leader.ID); err != nil {
+	if leader, ok := members.Member(members.Leader); ok && leader.Host == a.store.machine.Name && members.Voters() > 1 {
+		if _, err := a.scope.Talos.ForwardLeadership(ctx, leader.Host, leader.ID); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to move etcd leadership off the node; continuing, because the other members can elect a leader")
 		}
 	}

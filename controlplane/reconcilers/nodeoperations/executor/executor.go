@@ -7,23 +7,17 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/probes"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/probes"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
-	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
-	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
@@ -43,200 +37,146 @@ func New(manager *scope.Manager, inputs *inputs.Reader, tasks *scope.Tasks) *Exe
 	return &Executor{manager: manager, inputs: inputs, tasks: tasks}
 }
 
-// operation is one Machine during one reconcile.
-type operation struct {
-	executor *Executor
-
-	// scope does all I/O. facts is the plain data from which steps.Next decides.
-	scope *scope.Scope
-	facts *steps.Operation
-
-	machine *clusterv1.Machine
-	config  *bootstrapv1.TalosConfig
-	lease   *disruption.Lease
-
-	// polled is when the poll of the node began.
-	polled time.Time
-
-	// hasTask is true if a call of this manager still runs in the background.
-	hasTask bool
-
-	// lastKnown is the value that the Machine's LastKnownNodeAnnotation is to get, if any.
-	lastKnown string
-
-	// These fields pass data within one reconcile: from the observation to the action, and from the action to the next state.
-	result          scope.Result
-	safety          scope.Safety
-	drain           *workload.Drain
-	pending         workload.Pending
-	canaryRun       workload.CanaryRun
-	revertedObjects nodeops.RevertedObjects
-
-	// Each job of a reconcile has its own type.
-	observer  observer
-	assessor  assessor
-	actor     actor
-	store     stateStore
-	keeper    keeper
-	images    imagePuller
-	manifests manifestSyncer
-	canary    canaryRunner
-	hooks     hookRunner
-}
-
-func (e *Executor) newOperation(s *scope.Scope, machine *clusterv1.Machine) *operation {
-	o := &operation{executor: e, scope: s, facts: &steps.Operation{}, machine: machine}
-	o.observer, o.assessor, o.actor, o.store, o.keeper = observer{o}, assessor{o}, actor{o}, stateStore{o}, keeper{o}
-	o.images, o.manifests, o.canary, o.hooks = imagePuller{o}, manifestSyncer{o}, canaryRunner{o}, hookRunner{o}
-
-	return o
-}
-
 // Reconcile observes one Machine, decides its next step, and performs at most one action.
 func (e *Executor) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
-	// A background task writes to the Machine as it ends. So check for a task first, or the Machine could be read from before that write.
+	// A background task writes to the Machine as it ends. So check for a task first, or the Machine could be read from
+	// before that write.
 	cancelTask := e.tasks.Running(req.NamespacedName)
 
-	o, err := e.operationOf(ctx, req.NamespacedName)
+	s, stored, err := e.read(ctx, req.NamespacedName)
 	if apierrors.IsNotFound(err) {
 		e.baselines.Forget(req.NamespacedName)
 	}
 
-	if err != nil || o == nil {
+	if err != nil || s == nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 
-	if o.scope.Connection == nil || o.scope.Paused() {
-		return ctrl.Result{RequeueAfter: o.scope.PollInterval}, nil
+	if s.Connection == nil || s.Paused() {
+		return ctrl.Result{RequeueAfter: s.PollInterval}, nil
 	}
 
-	o.hasTask = cancelTask != nil
-
-	if o.hasLightWork() { // nothing interrupts the node's connections, so the calls of this reconcile can share one
-		shared := *o.scope.Connection
-		nodes, stop := shared.Talos.Sharing()
-		shared.Talos, o.scope.Connection = nodes, &shared
-
+	// Nothing interrupts the node's connections during light work, so the calls of this reconcile can share one.
+	if stored.hasLightWork(s.Memory) {
+		nodes, stop := s.Talos.Sharing()
 		defer stop()
+
+		s.Connection = new(*s.Connection)
+		s.Talos = nodes
 	}
 
-	if err := o.observer.observe(ctx); err != nil {
-		return ctrl.Result{}, err
-	}
+	observer := observer{scope: s, inputs: e.inputs, baselines: &e.baselines, stored: stored, hasTask: cancelTask != nil}
 
-	decision, err := o.observer.decide(ctx)
+	seen, decision, err := observer.observeAndDecide(ctx)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
 
-	result := ctrl.Result{RequeueAfter: o.interval()}
+	result := ctrl.Result{RequeueAfter: nextPoll(s.Manager, seen.facts, seen.poll.result.Ready)}
 
 	switch {
-	case annotations.HasPaused(o.machine):
+	case annotations.HasPaused(stored.machine):
 		return result, nil
-	case cancelTask == nil: // no background task runs for the Machine
-		return retry.OnConflict(result, client.IgnoreNotFound(o.actor.execute(ctx, decision)))
-	case o.facts.Interrupts(decision):
+	case cancelTask == nil:
+		actor := &actor{scope: s, inputs: e.inputs, tasks: e.tasks, store: newStateStore(s, stored), seen: seen}
+
+		return retry.OnConflict(result, client.IgnoreNotFound(actor.execute(ctx, decision)))
+	case seen.facts.Interrupts(decision):
 		cancelTask()
 	}
 
 	return result, nil
 }
 
-// hasLightWork reports whether the operation that runs, or else the one that is granted, interrupts nothing on the node.
-func (o *operation) hasLightWork() bool {
-	if o.facts.State.Running() {
-		return o.facts.State.Record.Work.Light()
-	}
-
-	return o.facts.Granted != "" && o.scope.Memory.Result(o.machine.Name).Work.Light()
-}
-
-// operationOf reads a Machine, its Cluster and its stored state. It returns nil if node operations do not apply to the Machine.
-func (e *Executor) operationOf(ctx context.Context, key client.ObjectKey) (*operation, error) {
+// read returns the scope of a Machine's Cluster, and the Machine's stored operation. The scope is nil if node
+// operations do not apply to the Machine.
+func (e *Executor) read(ctx context.Context, key client.ObjectKey) (*scope.Scope, storedOperation, error) {
 	machine := &clusterv1.Machine{}
 	if err := e.manager.Client.Get(ctx, key, machine); err != nil || !nodeops.Covers(machine) {
-		return nil, err
+		return nil, storedOperation{}, err
 	}
 
 	s, err := e.manager.ScopeOf(ctx, e.manager.Client, client.ObjectKey{Namespace: key.Namespace, Name: machine.Spec.ClusterName})
 	if err != nil || s == nil || s.Deleting() {
-		return nil, err
+		return nil, storedOperation{}, err
 	}
 
-	o := e.newOperation(s, machine)
-	if err := o.readState(ctx, s.Client); err != nil {
-		return nil, err
+	stored, err := readOperation(ctx, s.Client, s.Cluster, machine)
+	if err != nil || stored.mayBeCached() {
+		return s, stored, err
 	}
 
-	// A running operation is read again live, because a stale cache could drain a node, cancel the operation or repeat a run of the canary.
-	lightAndGranted := o.facts.State.Record.Work.Light() && o.facts.Granted == o.facts.State.Record.ID && !o.facts.Reads().Has(steps.ReadsCanary)
-	if !o.facts.State.Running() || lightAndGranted {
-		return o, nil
+	live := &clusterv1.Machine{}
+	if err := s.APIReader.Get(ctx, key, live); err != nil {
+		return nil, storedOperation{}, err
 	}
 
-	o.machine = &clusterv1.Machine{}
-	if err := s.APIReader.Get(ctx, key, o.machine); err != nil {
-		return nil, err
-	}
+	stored, err = readOperation(ctx, s.APIReader, s.Cluster, live)
 
-	return o, o.readState(ctx, s.APIReader)
+	return s, stored, err
 }
 
-func (o *operation) readState(ctx context.Context, reader client.Reader) (err error) {
-	o.lease, err = disruption.Read(ctx, reader, o.scope.Cluster)
+// storedOperation is what the management cluster holds about the operation of one Machine.
+type storedOperation struct {
+	machine *clusterv1.Machine
+	state   nodeops.State
+	lease   *disruption.Lease
+
+	// granted is the ID of the operation that the Machine's lease entry is for, or empty.
+	granted string
+}
+
+func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (storedOperation, error) {
+	lease, err := disruption.Read(ctx, reader, cluster)
 	if err != nil {
-		return err
+		return storedOperation{}, err
 	}
 
-	o.facts.Granted = o.lease.Entries[o.machine.Name].Operation
-	if o.facts.Granted == disruption.Deletion || o.facts.Granted == disruption.Defragmentation { // other controllers use these entries
-		o.facts.Granted = ""
+	granted := lease.Entries[machine.Name].Operation
+	if granted == disruption.Deletion || granted == disruption.Defragmentation { // other controllers use these entries
+		granted = ""
 	}
 
-	o.facts.Deleting = !o.machine.DeletionTimestamp.IsZero()
-	o.facts.State, err = nodeops.StateOf(o.machine)
+	state, err := nodeops.StateOf(machine)
 
-	return err
+	return storedOperation{machine: machine, state: state, lease: lease, granted: granted}, err
 }
 
-// interval is when to poll again. A step is polled quickly at first, and less often the longer it takes.
-func (o *operation) interval() time.Duration {
-	record := &o.facts.State.Record
-	longest := o.scope.PollInterval
+// mayBeCached reports whether it is safe to act on a stale copy. For most running operations it is not, because that
+// could drain a node, cancel the operation or repeat a run of the canary.
+func (o storedOperation) mayBeCached() bool {
+	record := &o.state.Record
+	runsCanary := (&steps.Operation{State: o.state}).Reads().Has(steps.ReadsCanary)
+	lightAndGranted := record.Work.Light() && o.granted == record.ID && !runsCanary
+
+	return !o.state.Running() || lightAndGranted
+}
+
+// hasLightWork reports whether the operation that runs, or else the granted one, interrupts nothing on the node.
+func (o storedOperation) hasLightWork(memory *scope.Memory) bool {
+	if o.state.Running() {
+		return o.state.Record.Work.Light()
+	}
+
+	return o.granted != "" && memory.Result(o.machine.Name).Work.Light()
+}
+
+// nextPoll returns when to poll again. A step is polled quickly at first, and less often the longer it takes.
+func nextPoll(manager *scope.Manager, facts steps.Operation, nodeReady bool) time.Duration {
+	record := &facts.State.Record
+	longest := manager.PollInterval
 
 	// A node that is being checked is sampled several times in each period that it must stay healthy for.
 	if record.Step == nodeops.StepTry || !record.Healthy.Since.IsZero() {
-		longest = min(longest, o.facts.Timing.Settle/4)
+		longest = min(longest, facts.Timing.Settle/4)
 	}
 
 	switch {
-	case o.facts.State.Running():
-		return max(min(o.facts.Now.Sub(record.Since)/4, longest), shortestInterval)
-	case !o.result.Ready, o.facts.State.History.Sync.Pending(), o.facts.State.History.DeferredCleanup != nil:
-		return min(o.scope.PollInterval, o.scope.HealthInterval)
+	case facts.State.Running():
+		return max(min(facts.Now.Sub(record.Since)/4, longest), shortestInterval)
+	case !nodeReady, facts.State.History.Sync.Pending(), facts.State.History.DeferredCleanup != nil:
+		return min(manager.PollInterval, manager.HealthInterval)
 	default:
-		return o.scope.HealthInterval
+		return manager.HealthInterval
 	}
-}
-
-// updatesInPlace reports whether the desired config follows the TalosControlPlane's spec instead of the Machine's own.
-func (o *operation) updatesInPlace() bool {
-	return metav1.IsControlledBy(o.machine, o.scope.TCP) && controlplane.UpdatesInPlace(o.controlPlaneSpec(), o.machine, o.config, o.scope.Clock.Now())
-}
-
-// controlPlaneSpec returns the spec that a control-plane Machine is to follow now.
-func (o *operation) controlPlaneSpec() *controlplanev1.TalosControlPlaneSpec {
-	return o.scope.Path.ControlPlaneSpec(&o.scope.TCP.Spec, o.machine.Spec.Version)
-}
-
-func (o *operation) nodeName() string { return o.scope.NodeName(o.machine) }
-
-// checked returns the time of the oldest fact of the safety check. It is zero for work that no rule applies to.
-func (o *operation) checked() time.Time {
-	if len(safety.Needs(o.facts.Disruption.ControlPlane, &o.facts.State.Record.Work)) == 0 {
-		return time.Time{}
-	}
-
-	return o.safety.Readings.Oldest()
 }

@@ -21,7 +21,9 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/probes"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scopetest"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
@@ -30,16 +32,31 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
-	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
-// operationOf returns an operation that shares the Fixture's scope, facts and objects.
-func operationOf(f *scopetest.Fixture) *operation {
-	o := New(f.Manager, inputs.NewReader(f.Client, f.Client, f.Client), nil).newOperation(f.Scope, f.Machine)
-	o.facts, o.config, o.lease, o.result, o.safety = &f.Facts, f.Config, f.Lease, f.Result, f.Safety
+// The parts of the executor for a Fixture.
 
-	return o
+func storedOf(f *scopetest.Fixture) storedOperation {
+	return storedOperation{machine: f.Machine, state: f.Facts.State, lease: f.Lease, granted: f.Facts.Granted}
 }
+
+func pollOf(f *scopetest.Fixture) poll {
+	return poll{Poll: f.Facts.Poll, config: f.Config, result: f.Result}
+}
+
+func observationOf(f *scopetest.Fixture) observation {
+	return observation{facts: f.Facts, poll: pollOf(f), safety: f.Safety}
+}
+
+func observerOf(f *scopetest.Fixture) observer {
+	return observer{scope: f.Scope, inputs: inputs.NewReader(f.Client, f.Client, f.Client), baselines: &probes.Baselines{}, stored: storedOf(f)}
+}
+
+func assessorOf(f *scopetest.Fixture) assessor {
+	return newAssessor(f.Scope, observerOf(f).inputs, storedOf(f), f.Facts)
+}
+
+func storeOf(f *scopetest.Fixture) *stateStore { return newStateStore(f.Scope, storedOf(f)) }
 
 func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 	scopetest.Variants[string]{
@@ -52,7 +69,7 @@ func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 		f.Facts.Node.Active, f.Facts.Node.Persistent = []byte("new"), []byte("old") // the change from "old" to "new" is in try mode
 		f.Facts.State.Record.Work.ConfigHash, f.Facts.State.Record.Before.ConfigHash = nodeops.Hash(f.Facts.Node.Active), nodeops.Hash(f.Facts.Node.Persistent)
 	}), func(f *scopetest.Fixture) (assessedConfig string) {
-		return string(operationOf(f).assessor.nodeToAssess().Active)
+		return string(withoutLightTrial(f.Facts.Node, &f.Facts.State.Record).Active)
 	})
 }
 
@@ -80,7 +97,7 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	}), func(f *scopetest.Fixture) (annotation string) {
 		next := f.Facts.State
 		f.Facts.State.History.Trial.TakenBack = metav1.HasAnnotation(f.Machine.ObjectMeta, "taken-back-before") // in the stored state
-		scopetest.Must(operationOf(f).store.annotateConfig(f.Machine.Annotations, next))
+		scopetest.Must(annotateConfig(f.Machine.Annotations, f.TCP, pollOf(f), f.Facts.State, next))
 
 		return f.Machine.Annotations[bootstrapv1.RunningInputsAnnotation]
 	})
@@ -101,7 +118,7 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 		"other work":       {Given: scopetest.All(scopetest.InSync, scopetest.At(nodeops.StepTry, scopetest.LightWork)), Want: scopetest.Unchanged},
 		"ends":             {Given: scopetest.InSync, Want: ""}, // the annotation is removed
 	}.Check(t, scopetest.Annotated(controlplanev1.KubernetesHopAnnotation), func(f *scopetest.Fixture) (annotation string) {
-		operationOf(f).store.annotateNextVersion(f.Machine.Annotations, f.Facts.State)
+		annotateNextVersion(f.Scope, f.Machine, pollOf(f), f.Facts.State)
 
 		return f.Machine.Annotations[controlplanev1.KubernetesHopAnnotation]
 	})
@@ -119,7 +136,7 @@ func TestUpgradePathHoldsOnlyAWorkerBelowTheKubernetesVersionOfItsMachine(t *tes
 	}.Check(t, func(f *scopetest.Fixture) {
 		f.Machine.Spec.Version, f.Facts.Node.Version = "v1.36.1", "v1.14.1"
 		f.Facts.Node.Active = []byte("version: v1alpha1\nmachine: {kubelet: {image: 'ghcr.io/siderolabs/kubelet:v1.35.4'}}")
-	}, func(f *scopetest.Fixture) string { return operationOf(f).assessor.ownKubernetesVersion() })
+	}, func(f *scopetest.Fixture) string { return assessorOf(f).ownKubernetesVersion(f.Facts.Node) })
 }
 
 func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
@@ -139,7 +156,7 @@ func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 			m.Annotations = map[string]string{controlplanev1.AbortOperationAnnotation: ""}
 		}), Want: false},
 	}.Check(t, func(f *scopetest.Fixture) { scopetest.Must(f.Client.Create(t.Context(), f.Machine)) }, func(f *scopetest.Fixture) (saved bool) {
-		return operationOf(f).store.save(t.Context(), nodeops.State{History: nodeops.History{Last: scopetest.LastID}}) == nil
+		return storeOf(f).save(t.Context(), observationOf(f), nodeops.State{History: nodeops.History{Last: scopetest.LastID}}) == nil
 	})
 }
 
@@ -148,11 +165,10 @@ func TestEarlierConfigsOfANodeAreKeptUpToASizeLimit(t *testing.T) {
 	large := bytes.Repeat([]byte("x"), maxKeptBytes-1)
 
 	for _, config := range [][]byte{[]byte("a"), large, []byte("b")} {
-		f.Facts.Node.Active = config
-		scopetest.Must(operationOf(f).keeper.saveLastGoodConfig(t.Context()))
+		scopetest.Must(keeperOf(f.Scope).saveLastGoodConfig(t.Context(), f.Machine, config, nil))
 	}
 
-	g.Expect(nodeopstest.Must(operationOf(f).keeper.keptConfigs(t.Context()))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
+	g.Expect(nodeopstest.Must(keeperOf(f.Scope).keptConfigs(t.Context(), f.Machine.Name))).To(HaveExactElements([]byte("b"), HaveLen(len(large))), "newest first, and the oldest no longer fits")
 }
 
 const noRemoteReads = 0
@@ -179,9 +195,9 @@ func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 		"to be remediated":        {Given: scopetest.HasCondition(clusterv1.MachineOwnerRemediatedCondition, metav1.ConditionFalse, ""), Want: seen{deletionWaits: true}},
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) seen {
 		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
-		scopetest.Must(operationOf(f).observer.observeDisruption(t.Context(), noRemoteReads))
+		facts := nodeopstest.Must(observerOf(f).withDisruption(t.Context(), observationOf(f), noRemoteReads)).facts
 
-		return seen{disrupted: f.Facts.Disruption.Request.Disrupted, deletionWaits: f.Facts.DeletionWaits}
+		return seen{disrupted: facts.Disruption.Request.Disrupted, deletionWaits: facts.DeletionWaits}
 	})
 }
 
@@ -192,9 +208,9 @@ func TestStorageCheckCountsANodeAsDrainedOnlyOnceTheDrainStepHasEnded(t *testing
 		"StopStorage":          {Given: scopetest.At(nodeops.StepStopStorage, nodeopstest.Upgrade), Want: true},
 		"Recheck":              {Given: scopetest.At(nodeops.StepRecheck, nodeopstest.Upgrade), Want: true},
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (drained bool) {
-		scopetest.Must(operationOf(f).observer.observeDisruption(t.Context(), noRemoteReads))
+		facts := nodeopstest.Must(observerOf(f).withDisruption(t.Context(), observationOf(f), noRemoteReads)).facts
 
-		return f.Facts.Disruption.Request.Drained
+		return facts.Disruption.Request.Drained
 	})
 }
 
@@ -218,7 +234,7 @@ func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 			},
 		})
 
-		if operationOf(f).actor.restore(t.Context(), live) != nil {
+		if restoreNode(t.Context(), live, f.Machine, f.NodeName(f.Machine), f.Facts.State.Record) != nil {
 			return "fails"
 		}
 
@@ -233,8 +249,8 @@ func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 		"leaves Apply":    {Given: scopetest.At(nodeops.StepApply, scopetest.ServiceRestart), Want: false},
 		"nothing skipped": {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), func(f *scopetest.Fixture) { f.Facts.Health = nil }), Want: false},
 	}.Check(t, func(f *scopetest.Fixture) { f.Facts.Health = health.Checks{health.Skips("no route")} }, func(f *scopetest.Fixture) (announcedOnce bool) {
-		operationOf(f).store.announce(t.Context(), f.Facts.State) // the step stays, and then it ends
-		operationOf(f).store.announce(t.Context(), f.Facts.State.At(nodeops.StepRestore, scopetest.Now))
+		announce(t.Context(), f.Scope, f.Machine, f.Facts, f.Facts.State) // the step stays, and then it ends
+		announce(t.Context(), f.Scope, f.Machine, f.Facts, f.Facts.State.At(nodeops.StepRestore, scopetest.Now))
 
 		return len(f.Recorder.(*events.FakeRecorder).Events) == 1
 	})
@@ -249,7 +265,7 @@ func TestMachineGetsTheVersionOfTheControlPlaneThatOwnsItOnceItsNodeIsInSync(t *
 		"other owner": {Given: scopetest.All(scopetest.InSync, func(f *scopetest.Fixture) { f.Machine.OwnerReferences = nil }), Want: ofMachine},
 	}.Check(t, scopetest.AwaitsInPlaceUpdate, func(f *scopetest.Fixture) (machineVersion string) {
 		f.Config.Name = "w1"
-		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Machine), f.Client.Create(t.Context(), f.Config), operationOf(f).store.completeUpdate(t.Context())))
+		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Machine), f.Client.Create(t.Context(), f.Config), completeUpdate(t.Context(), f.Scope, f.Machine, pollOf(f))))
 		scopetest.Must(f.Client.Get(t.Context(), client.ObjectKeyFromObject(f.Machine), f.Machine))
 
 		return f.Machine.Spec.Version
@@ -272,15 +288,19 @@ func TestKeptConfigsAreFetchedOnlyForANodeThatIsToGetAnotherConfig(t *testing.T)
 		// With these inputs, an assessment succeeds.
 		f.Facts.Node.Version, f.Facts.Node.Active = "v1.14.0", []byte("version: v1alpha1\n")
 		f.Config.Name, f.Config.Status.ConfigContract, f.Machine.Spec.Bootstrap.ConfigRef.Name = "w1", "v1.14", "w1"
-		o := operationOf(f)
-		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Config), o.assessor.assess(t.Context())))
-		NewWithT(t).Expect(o.result.Generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}), "it has read its inputs")
+		scopetest.Must(f.Client.Create(t.Context(), f.Config))
+
+		_, result, err := assessorOf(f).assess(t.Context(), f.Facts.Node)
+		scopetest.Must(err)
+		NewWithT(t).Expect(result.Generations).To(HaveKey(machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: "w1"}), "it has read its inputs")
 
 		f.Facts.State.History.Trial.Rollout = "rollout" // the node has had the change of this rollout
 	}, func(f *scopetest.Fixture) (fetchesKeptConfigs bool) {
 		f.APIReader = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // It can read nothing, so an error shows an attempt.
 
-		return operationOf(f).assessor.assess(t.Context()) != nil
+		_, _, err := assessorOf(f).assess(t.Context(), f.Facts.Node)
+
+		return err != nil
 	})
 }
 
@@ -292,7 +312,7 @@ func TestIchorsCordonWithoutAnOperationIsLiftedUnlessTheMachineIsDeleted(t *test
 		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}
 		api := scopetest.WorkloadWith(node)
 		f.ClusterCache = api
-		scopetest.Must(errors.Join(workload.Cordon(t.Context(), api.Live, "w1"), operationOf(f).actor.uncordonLeftover(t.Context()), api.Live.Get(t.Context(), client.ObjectKey{Name: "w1"}, node)))
+		scopetest.Must(errors.Join(workload.Cordon(t.Context(), api.Live, "w1"), uncordonLeftover(t.Context(), f.Scope, storedOf(f)), api.Live.Get(t.Context(), client.ObjectKey{Name: "w1"}, node)))
 
 		return node.Spec.Unschedulable
 	})
@@ -310,7 +330,7 @@ func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *test
 		"unreachable":    {Given: scopetest.All(wasReady, notReady, scopetest.Unreachable), Want: false},
 	}.Check(t, scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), func(f *scopetest.Fixture) { f.Facts.Proven = true }), func(f *scopetest.Fixture) (inspected bool) {
 		dialed := scopetest.ConnectToRefusingNodes(t, f, f.Machine)
-		operationOf(f).observer.observeHealth(t.Context())
+		readHealth(t.Context(), f.Scope, &probes.Baselines{}, f.Machine, f.Facts, nil)
 
 		return len(dialed()) > 0
 	})
@@ -322,10 +342,10 @@ func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T
 		"worker":                       {Want: false},
 		"no query for light work":      {Given: scopetest.All(scopetest.OnControlPlane, scopetest.At(nodeops.StepApply, scopetest.LightWork)), Want: false},
 		"no query if known to be down": {Given: scopetest.All(scopetest.OnControlPlane, scopetest.Unreachable), Want: false},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (holdsVIP bool) {
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) bool {
 		scopetest.ConnectToRefusingNodes(t, f, f.Machine)
 
-		return operationOf(f).observer.holdsVIP(t.Context())
+		return holdsVIP(t.Context(), f.Talos, f.Machine.Name, f.Facts)
 	})
 }
 
@@ -334,8 +354,9 @@ func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 	f.RunsOutside = true
 	scopetest.ConnectToRefusingNodes(t, f, f.Machine) // at a loopback address, to which there is a route
 
-	g.Expect(operationOf(f).observer.observe(t.Context())).To(Succeed())
-	g.Expect(f.Facts).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
+	seen, err := observerOf(f).observe(t.Context())
+	g.Expect(err).NotTo(HaveOccurred())
+	g.Expect(seen.facts).To(And(HaveField("Unreachable", Not(BeEmpty())), HaveField("NoRoute", false)))
 }
 
 func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
@@ -343,12 +364,12 @@ func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
 
 	// There is no ClusterCache, so any request to the workload cluster would panic.
 	f.Facts.Settings.Canary.Image = "image"
-	operationOf(f).observer.observeStep(t.Context(), noRemoteReads)
+	g.Expect(observerOf(f).withStep(t.Context(), observationOf(f), noRemoteReads).facts.Canary).To(BeZero())
 
-	f.Facts.Settings.Canary.Image, f.Facts.Disruption.Unused = "", true // no canary, and a cluster that has never served
-	operationOf(f).observer.observeStep(t.Context(), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
+	f.Facts.Settings.Canary.Image, f.Facts.Disruption.NeverServed = "", true // no canary, and a cluster that has never served
+	seen := observerOf(f).withStep(t.Context(), observationOf(f), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
 
-	g.Expect(f.Facts).To(And(HaveField("Undrained", ""), HaveField("Canary", BeZero())))
+	g.Expect(seen.facts).To(And(HaveField("DrainWaitsFor", ""), HaveField("Canary", BeZero())))
 }
 
 func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.T) {
@@ -356,21 +377,19 @@ func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.
 
 	scopetest.Variants[string]{
 		"one of several":      {Want: "all pods"},
-		"only node":           {Given: func(f *scopetest.Fixture) { f.Safety.Manager.SingleNode = true }, Want: "pods with volumes"},
+		"only node":           {Given: func(f *scopetest.Fixture) { f.Facts.Disruption.Manager.SingleNode = true }, Want: "pods with volumes"},
 		"its Node is missing": {Given: nodeNotFound, Want: "fails"},
 		"never joined":        {Given: scopetest.All(nodeNotFound, scopetest.WithoutNode), Want: "nothing"},
 	}.Check(t, func(f *scopetest.Fixture) {
 		f.ClusterCache = scopetest.WorkloadAPI{Status: http.StatusOK}
 		f.Memory.RememberUnjoined("w1", scope.UnjoinedNode{Name: "w1"}) // its name, for the case without a Node reference
 	}, func(f *scopetest.Fixture) (drains string) {
-		o := operationOf(f)
-
-		switch err := o.observer.observeDrain(t.Context()); {
-		case err != nil:
+		switch d := readDrain(t.Context(), f.Scope, f.Machine, f.Facts); {
+		case d.evictor == nil && d.DrainWaitsFor != "":
 			return "fails"
-		case o.drain == nil:
+		case d.evictor == nil:
 			return "nothing"
-		case o.drain.OnlyWithVolumes:
+		case d.evictor.OnlyWithVolumes:
 			return "pods with volumes"
 		default:
 			return "all pods"
@@ -395,6 +414,9 @@ func TestOnlyMachinesWithTalosKindsAreServedWhileTheirClusterIsNotDeleted(t *tes
 			}
 		}
 
-		return nodeopstest.Must(New(f.Manager, nil, nil).operationOf(t.Context(), client.ObjectKeyFromObject(f.Machine))) != nil
+		s, _, err := New(f.Manager, nil, nil).read(t.Context(), client.ObjectKeyFromObject(f.Machine))
+		scopetest.Must(err)
+
+		return s != nil
 	})
 }

@@ -9,10 +9,11 @@ import (
 	"slices"
 	"sync"
 
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/probes"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/probes"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
@@ -22,30 +23,36 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// observeHealth checks the node's services, its etcd member, its static pods and its Node.
-func (o observer) observeHealth(ctx context.Context) {
-	record := &o.facts.State.Record
-	pollSuffices := o.facts.NeedsOnlyPoll(record.Work)
-	lostReadiness := record.Before.Ready && o.facts.Node.NotReady != ""
+// readHealth checks the node's services, its etcd member, its static pods and its Node.
+func readHealth(
+	ctx context.Context, s *scope.Scope, baselines *probes.Baselines, machine *clusterv1.Machine, facts steps.Operation, controlPlanes map[string]talos.Node,
+) health.Checks {
+	record := &facts.State.Record
+	pollSuffices := facts.NeedsOnlyPoll(record.Work)
+	lostReadiness := record.Before.Ready && facts.Node.NotReady != ""
 	needsDetails := !pollSuffices || lostReadiness
 
-	if o.facts.Unreachable != "" || !needsDetails {
-		return
+	if facts.Unreachable != "" || !needsDetails {
+		return nil
 	}
 
-	node, observed := o.safety.ControlPlanes[o.machine.Name]
+	node, observed := controlPlanes[machine.Name]
 	if !observed {
-		node = o.scope.Talos.Inspect(ctx, o.machine.Name)
+		node = s.Talos.Inspect(ctx, machine.Name)
 	}
 
-	o.facts.Health = node.Checks()
+	checks := node.Checks()
 
-	if o.facts.Disruption.ControlPlane {
-		o.facts.Health = append(o.withAPIServerCrash(ctx, o.facts.Health), o.etcdCheck())
+	if facts.Disruption.ControlPlane {
+		if !facts.Disruption.APIServers.Given(facts.Verdict.EndpointFails).ServedBy(machine.Name) {
+			checks = withAPIServerCrash(ctx, s.Talos, machine.Name, checks)
+		}
+
+		checks = append(checks, etcdCheck(facts.Disruption.Etcd, machine.Name))
 	}
 
 	if pollSuffices {
-		return
+		return checks
 	}
 
 	// In all other steps, work stays empty, so that the checks do not expect the upgraded images.
@@ -59,33 +66,31 @@ func (o observer) observeHealth(ctx context.Context) {
 		probing sync.WaitGroup
 	)
 
-	prober := probes.New(o.scope, o.facts, o.machine, node, o.safety.ControlPlanes)
-	probing.Go(func() { probed = prober.Run(ctx, &o.executor.baselines) })
-	kubernetes := o.readKubernetes(ctx, node)
+	prober := probes.New(s, probes.Subject{Machine: machine, Record: *record, Active: facts.Node.Active, Now: facts.Now, Node: node, ControlPlanes: controlPlanes})
+	probing.Go(func() { probed = prober.Run(ctx, baselines) })
+	kubernetes := readKubernetes(ctx, s, s.NodeName(machine), slices.Collect(maps.Keys(node.WantedPods)))
 	probing.Wait()
 
-	o.facts.Health = slices.Concat(o.facts.Health, kubernetes.Checks(o.facts.Node.BootID, node.WantedPods, work.Upgraded()), probed)
+	return slices.Concat(checks, kubernetes.Checks(facts.Node.BootID, node.WantedPods, work.Upgraded()), probed)
 }
 
 // withAPIServerCrash replaces the API server's check if the container runtime shows it crashing. Its pod's status may be stale by then.
-func (o observer) withAPIServerCrash(ctx context.Context, checks health.Checks) health.Checks {
+func withAPIServerCrash(ctx context.Context, nodes *talos.Nodes, machine string, checks health.Checks) health.Checks {
 	i := slices.IndexFunc(checks, func(check health.Check) bool { return check.Name == health.CheckAPIServer })
-	serves := o.facts.Disruption.APIServers.Given(o.facts.Verdict.EndpointFails).ServedBy(o.machine.Name)
-
-	if i < 0 || serves || checks[i].Severity == health.Crashing {
+	if i < 0 || checks[i].Severity == health.Crashing {
 		return checks
 	}
 
-	if crash, crashes := o.scope.Talos.APIServerCrash(ctx, o.machine.Name); crashes {
+	if crash, crashes := nodes.APIServerCrash(ctx, machine); crashes {
 		checks[i] = crash
 	}
 
 	return checks
 }
 
-func (o observer) etcdCheck() health.Check {
+func etcdCheck(members etcd.Cluster, machine string) health.Check {
 	check := health.Check{Name: "etcd member"}
-	if !slices.ContainsFunc(o.safety.Etcd.MembersOf(o.machine.Name), etcd.MemberState.Healthy) {
+	if !slices.ContainsFunc(members.MembersOf(machine), etcd.MemberState.Healthy) {
 		check.Problem = "its etcd member is not healthy or has not caught up"
 	}
 
@@ -93,18 +98,18 @@ func (o observer) etcdCheck() health.Check {
 }
 
 // readKubernetes reads the Node and its mirror pods through the control-plane endpoint, so that a change that breaks the endpoint does not pass.
-func (o observer) readKubernetes(ctx context.Context, node talos.Node) health.Kubernetes {
+func readKubernetes(ctx context.Context, s *scope.Scope, node string, staticPods []string) health.Kubernetes {
 	ctx, cancel := context.WithTimeout(ctx, scope.KubernetesTimeout)
 	defer cancel()
 
 	const unreadable = "the control-plane endpoint does not respond, or rejects the request"
 
-	live, err := o.connectToEndpoint(ctx)
+	live, err := connectToEndpoint(ctx, s)
 	if err != nil {
 		return health.Kubernetes{Unreadable: unreadable}
 	}
 
-	found, err := workload.ReadNode(ctx, live, o.nodeName(), slices.Collect(maps.Keys(node.WantedPods)))
+	found, err := workload.ReadNode(ctx, live, node, staticPods)
 	if err != nil {
 		found.Unreadable = unreadable
 
@@ -112,18 +117,18 @@ func (o observer) readKubernetes(ctx context.Context, node talos.Node) health.Ku
 	}
 
 	// A Node and its mirror pods stay ready for a while after their kubelet has lost the API.
-	found.Heartbeat = workload.Heartbeat(ctx, live, o.nodeName())
+	found.Heartbeat = workload.Heartbeat(ctx, live, node)
 
 	return found
 }
 
 // holdsVIP reports whether the node holds a virtual IP that another node can take. It is true after an error, because a needless move is harmless.
-func (o observer) holdsVIP(ctx context.Context) bool {
-	if !o.facts.Disruption.ControlPlane || !o.facts.State.Record.Work.InterruptsAPIServer() || o.facts.Unreachable != "" {
+func holdsVIP(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) bool {
+	if !facts.Disruption.ControlPlane || !facts.State.Record.Work.InterruptsAPIServer() || facts.Unreachable != "" {
 		return false
 	}
 
-	own, err := o.scope.Talos.VIPs(ctx, o.machine.Name)
+	own, err := nodes.VIPs(ctx, machine)
 	if err != nil {
 		return true
 	}
@@ -132,12 +137,12 @@ func (o observer) holdsVIP(ctx context.Context) bool {
 		return false
 	}
 
-	for _, server := range o.facts.Disruption.APIServers {
-		if server.Machine == o.machine.Name || !server.PodReady {
+	for _, server := range facts.Disruption.APIServers {
+		if server.Machine == machine || !server.PodReady {
 			continue
 		}
 
-		other, err := o.scope.Talos.VIPs(ctx, server.Machine)
+		other, err := nodes.VIPs(ctx, server.Machine)
 
 		canTakeOver := slices.ContainsFunc(own.Held, func(ip netip.Addr) bool { return slices.Contains(other.Configured, ip) })
 		if err != nil || canTakeOver {
@@ -148,30 +153,27 @@ func (o observer) holdsVIP(ctx context.Context) bool {
 	return false
 }
 
-// observeEtcdVersions reads what decides whether the previous Talos can still read etcd's data.
-func (o observer) observeEtcdVersions(ctx context.Context) {
-	if !o.facts.VerifiesEtcdUpgrade() && !o.facts.RecordsEtcd() {
-		return
-	}
-
-	o.facts.EtcdPeers = nil
-
-	for machine, node := range o.safety.ControlPlanes {
+// readEtcdVersions reads what decides whether the previous Talos can still read etcd's data.
+func readEtcdVersions(ctx context.Context, nodes *talos.Nodes, machine string, controlPlanes map[string]talos.Node) (facts steps.EtcdFacts) {
+	for name, node := range controlPlanes {
 		versions := steps.EtcdVersions{Server: node.EtcdServer, Storage: node.EtcdStorage}
-		if machine == o.machine.Name {
-			o.facts.Etcd, o.facts.EtcdWrites = versions, o.scope.Talos.EtcdWrites(ctx, node)
+		if name == machine {
+			facts.Etcd = versions
+			facts.EtcdWrites = nodes.EtcdWrites(ctx, node)
 		} else {
-			o.facts.EtcdPeers = append(o.facts.EtcdPeers, versions)
+			facts.EtcdPeers = append(facts.EtcdPeers, versions)
 		}
 	}
+
+	return facts
 }
 
 // connectToEndpoint returns a client for the workload cluster. While the Kubernetes CA is rotated, it avoids the ClusterCache, which keeps an
 // outdated kubeconfig for 50 seconds. Those failures would count against the node that is being checked.
-func (o observer) connectToEndpoint(ctx context.Context) (client.Client, error) {
-	if o.scope.CARotation.Rotates(secrets.KubernetesCA) {
-		return workload.ConnectDirectly(ctx, o.scope.Client, o.scope.Key)
+func connectToEndpoint(ctx context.Context, s *scope.Scope) (client.Client, error) {
+	if s.CARotation.Rotates(secrets.KubernetesCA) {
+		return workload.ConnectDirectly(ctx, s.Client, s.Key)
 	}
 
-	return workload.Connect(ctx, o.scope.Client, o.scope.ClusterCache, o.scope.Key)
+	return workload.Connect(ctx, s.Client, s.ClusterCache, s.Key)
 }

@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -25,7 +26,15 @@ import (
 )
 
 // keeper keeps in Secrets what a take-back needs: earlier configs, and the previous values of overwritten objects.
-type keeper struct{ *operation }
+type keeper struct {
+	client  client.Client
+	live    client.Reader
+	cluster *clusterv1.Cluster
+}
+
+func keeperOf(s *scope.Scope) keeper {
+	return keeper{client: s.Client, live: s.APIReader, cluster: s.Cluster}
+}
 
 // keptKeys are the keys of the Secret with the configs that a node ran earlier, from the last good config to the oldest.
 var keptKeys = []string{"value", "earlier-1", "earlier-2", "earlier-3"}
@@ -34,21 +43,21 @@ var keptKeys = []string{"value", "earlier-1", "earlier-2", "earlier-3"}
 const maxKeptBytes = 900 << 10
 
 // readSecret reads a Secret of the Cluster live. If there is none, it returns an empty one, which writeSecret creates.
-func (o keeper) readSecret(ctx context.Context, name string) (*corev1.Secret, error) {
+func (k keeper) readSecret(ctx context.Context, name string) (*corev1.Secret, error) {
 	secret := &corev1.Secret{Type: clusterv1.ClusterSecretType, ObjectMeta: metav1.ObjectMeta{
-		Namespace: o.machine.Namespace, Name: name,
-		Labels: map[string]string{clusterv1.ClusterNameLabel: o.scope.Key.Name},
+		Namespace: k.cluster.Namespace, Name: name,
+		Labels: map[string]string{clusterv1.ClusterNameLabel: k.cluster.Name},
 	}}
 
-	if err := o.scope.APIReader.Get(ctx, client.ObjectKeyFromObject(secret), secret); client.IgnoreNotFound(err) != nil {
+	if err := k.live.Get(ctx, client.ObjectKeyFromObject(secret), secret); client.IgnoreNotFound(err) != nil {
 		return nil, fmt.Errorf("read Secret %s: %w", secret.Name, err)
 	}
 
 	return secret, nil
 }
 
-func (o keeper) keptConfigs(ctx context.Context) ([][]byte, error) {
-	secret, err := o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
+func (k keeper) keptConfigs(ctx context.Context, machine string) ([][]byte, error) {
+	secret, err := k.readSecret(ctx, nodeops.KeptSecretName(machine))
 	if err != nil {
 		return nil, err
 	}
@@ -69,23 +78,23 @@ func configsIn(secret *corev1.Secret) [][]byte {
 }
 
 // saveLastGoodConfig stores the active config as the last good one. Up to three earlier ones stay in the Secret, as far as they fit.
-func (o keeper) saveLastGoodConfig(ctx context.Context) error {
-	stored, err := o.readSecret(ctx, nodeops.KeptSecretName(o.machine.Name))
+func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machine, active []byte, watched []nodeops.Trial) error {
+	stored, err := k.readSecret(ctx, nodeops.KeptSecretName(machine.Name))
 	if err != nil {
 		return err
 	}
 
-	if bytes.Equal(stored.Data[keptKeys[0]], o.facts.Node.Active) {
+	if bytes.Equal(stored.Data[keptKeys[0]], active) {
 		return nil
 	}
 
-	data := map[string][]byte{keptKeys[0]: o.facts.Node.Active}
-	earlier := slices.DeleteFunc(configsIn(stored), func(config []byte) bool { return bytes.Equal(config, o.facts.Node.Active) })
-	size := len(o.facts.Node.Active)
+	data := map[string][]byte{keptKeys[0]: active}
+	earlier := slices.DeleteFunc(configsIn(stored), func(config []byte) bool { return bytes.Equal(config, active) })
+	size := len(active)
 
 	// A config must stay if a change that is still watched would be taken back to it. The loop drops the oldest of the other configs.
 	needed := func(config []byte) bool {
-		return slices.ContainsFunc(o.facts.Verdict.StillWatched(o.facts.State.History.Trial), func(t nodeops.Trial) bool { return t.Previous == nodeops.Hash(config) })
+		return slices.ContainsFunc(watched, func(t nodeops.Trial) bool { return t.Previous == nodeops.Hash(config) })
 	}
 
 	for i := len(earlier) - 1; i >= 0 && len(earlier) >= len(keptKeys); i-- {
@@ -101,7 +110,7 @@ func (o keeper) saveLastGoodConfig(ctx context.Context) error {
 		}
 	}
 
-	if err := o.writeSecret(ctx, stored, data, o.machine); err != nil {
+	if err := k.writeSecret(ctx, stored, data, machine); err != nil {
 		return fmt.Errorf("failed to store the last good config: %w", err)
 	}
 
@@ -109,17 +118,17 @@ func (o keeper) saveLastGoodConfig(ctx context.Context) error {
 }
 
 // writeSecret replaces the data of a Secret from readSecret.
-func (o keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map[string][]byte, owner client.Object) error {
+func (k keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map[string][]byte, owner client.Object) error {
 	secret := stored.DeepCopy()
 	secret.Data = data
-	err := controllerutil.SetOwnerReference(owner, secret, o.scope.Client.Scheme())
+	err := controllerutil.SetOwnerReference(owner, secret, k.client.Scheme())
 
 	switch {
 	case err != nil:
 	case stored.ResourceVersion == "":
-		err = o.scope.Client.Create(ctx, secret)
+		err = k.client.Create(ctx, secret)
 	default:
-		err = o.scope.Client.Patch(ctx, secret, objects.IfUnchanged(stored))
+		err = k.client.Patch(ctx, secret, objects.IfUnchanged(stored))
 	}
 
 	if err != nil {
@@ -137,8 +146,8 @@ const (
 )
 
 // readOverwritten returns the cluster's Secret with the previous values of objects that manifests have overwritten, and its content.
-func (o keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored []workload.Overwritten, _ error) {
-	secret, err := o.readSecret(ctx, o.scope.Key.Name+"-overwritten-objects")
+func (k keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored []workload.Overwritten, _ error) {
+	secret, err := k.readSecret(ctx, k.cluster.Name+"-overwritten-objects")
 	if err != nil || len(secret.Data) == 0 {
 		return secret, nil, err
 	}
@@ -153,26 +162,17 @@ func (o keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored [
 
 // keepOverwritten backs up the existing objects that new manifests are about to overwrite, for a take-back. The first backup of a rollout stays,
 // because later attempts and nodes find the objects already changed.
-func (o keeper) keepOverwritten(ctx context.Context, live client.Client, objects []map[string]any, previous []nodeops.ObjectRef) error {
-	trial := &o.facts.State.History.Trial
-	if !trial.Reversible() || o.facts.State.Record.Work.TakesBack() {
-		return nil
-	}
-
-	found, err := workload.FindOverwritten(ctx, live, objects, previous, trial.Manifests.Since)
-	if err != nil || len(found) == 0 {
-		return err
-	}
-
-	secret, stored, err := o.readOverwritten(ctx)
+func (k keeper) keepOverwritten(ctx context.Context, found []workload.Overwritten, rollout string, now time.Time) error {
+	secret, stored, err := k.readOverwritten(ctx)
 	if err != nil {
 		return err
 	}
 
-	stored = slices.DeleteFunc(stored, func(each workload.Overwritten) bool { return o.facts.Now.Sub(each.Time) > overwrittenLifetime })
+	stored = slices.DeleteFunc(stored, func(each workload.Overwritten) bool { return now.Sub(each.Time) > overwrittenLifetime })
 
 	for _, each := range found {
-		each.Rollout, each.Time = trial.Rollout, o.facts.Now
+		each.Rollout = rollout
+		each.Time = now
 
 		if i := slices.IndexFunc(stored, func(other workload.Overwritten) bool { return other.UID == each.UID }); i < 0 {
 			stored = append(stored, each)
@@ -192,5 +192,5 @@ func (o keeper) keepOverwritten(ctx context.Context, live client.Client, objects
 		return fmt.Errorf("the backup of the objects that the manifests would overwrite is too large for Secret %s; apply the manifests with kubectl first", secret.Name)
 	}
 
-	return o.writeSecret(ctx, secret, map[string][]byte{overwrittenKey: content.Bytes()}, o.scope.Cluster)
+	return k.writeSecret(ctx, secret, map[string][]byte{overwrittenKey: content.Bytes()}, k.cluster)
 }

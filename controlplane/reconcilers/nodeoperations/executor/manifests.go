@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
@@ -15,16 +16,16 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
-
-// manifestSyncer reads the manifests of the node's config, and applies them to the cluster.
-type manifestSyncer struct{ *operation }
 
 const (
 	eventObjectsSkipped = "ManifestObjectsSkipped"
@@ -59,27 +60,34 @@ func (m manifestContent) requireDownloaded(selects func(configchange.Manifest) b
 		prose.Names(names), prose.Talosctl(m.address, "logs", "controller-runtime"))
 }
 
-// readManifests reads the selected manifests of the node's active config. Inline ones come from the config itself, because Talos updates
+// manifestReader reads the manifests of a polled node.
+type manifestReader struct {
+	nodes   *talos.Nodes
+	machine string
+	polled  steps.Poll
+}
+
+// read reads the selected manifests of the node's active config. Inline ones come from the config itself, because Talos updates
 // its resources only after all downloads.
-func (o manifestSyncer) readManifests(ctx context.Context, selects func(configchange.Manifest) bool) (manifestContent, error) {
-	content := manifestContent{downloads: map[string]string{}, address: o.facts.Node.Address}
+func (r manifestReader) read(ctx context.Context, selects func(configchange.Manifest) bool) (manifestContent, error) {
+	content := manifestContent{downloads: map[string]string{}, address: r.polled.Node.Address}
 
-	talos, versionErr := version.ParseTalos(o.facts.Node.Version)
-	active, configErr := configchange.Parse(o.facts.Node.Active)
+	release, versionErr := version.ParseTalos(r.polled.Node.Version)
+	active, configErr := configchange.Parse(r.polled.Node.Active)
 
-	if o.facts.Unreachable != "" || versionErr != nil || configErr != nil {
-		return content, errors.New(cmp.Or(o.facts.Unreachable, "the node reports a Talos version or an active config that this release of Ichor cannot parse"))
+	if r.polled.Unreachable != "" || versionErr != nil || configErr != nil {
+		return content, errors.New(cmp.Or(r.polled.Unreachable, "the node reports a Talos version or an active config that this release of Ichor cannot parse"))
 	}
 
 	byID := func(a, b configchange.Manifest) int { return cmp.Compare(a.ID, b.ID) }
 	aliases := &yamlsyntax.AliasBudget{}
 
-	for _, manifest := range slices.SortedFunc(slices.Values(active.ExtraManifests(talos)), byID) {
+	for _, manifest := range slices.SortedFunc(slices.Values(active.ExtraManifests(release)), byID) {
 		if !selects(manifest) {
 			continue
 		}
 
-		objects, err := o.objectsOf(ctx, manifest, aliases)
+		objects, err := r.objectsOf(ctx, manifest, aliases)
 
 		switch {
 		case err != nil:
@@ -98,94 +106,107 @@ func (o manifestSyncer) readManifests(ctx context.Context, selects func(configch
 	return content, nil
 }
 
-func (o manifestSyncer) objectsOf(ctx context.Context, manifest configchange.Manifest, aliases *yamlsyntax.AliasBudget) ([]map[string]any, error) {
+func (r manifestReader) objectsOf(ctx context.Context, manifest configchange.Manifest, aliases *yamlsyntax.AliasBudget) ([]map[string]any, error) {
 	if manifest.URL == "" {
 		return manifest.Objects(aliases)
 	}
 
-	return o.scope.Talos.Manifests(ctx, o.machine.Name, []string{manifest.ID})
+	return r.nodes.Manifests(ctx, r.machine, []string{manifest.ID})
 }
 
-func (o manifestSyncer) changedManifests() []string {
-	return slices.Concat(o.facts.State.Record.Work.ExtraManifests, o.facts.State.History.Sync.ExtraManifests)
+// readChanged reads the manifests that the running work or a pending sync changes.
+func (r manifestReader) readChanged(ctx context.Context, state *nodeops.State) (manifestContent, error) {
+	return r.read(ctx, func(manifest configchange.Manifest) bool {
+		return slices.Contains(changedManifests(state), manifest.ID)
+	})
 }
 
-func (o manifestSyncer) isChanged(manifest configchange.Manifest) bool {
-	return slices.Contains(o.changedManifests(), manifest.ID)
+func changedManifests(state *nodeops.State) []string {
+	return slices.Concat(state.Record.Work.ExtraManifests, state.History.Sync.ExtraManifests)
 }
 
-func (o manifestSyncer) pruningEnabled() bool {
-	return ptr.Deref(o.scope.TCP.Spec.NodeOperations.PruneManifests, false)
-}
+// readManifestState reads the changed manifests just before the config changes, while it is tried, and before they are
+// applied.
+func readManifestState(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) nodeops.ManifestState {
+	changing := slices.Contains([]nodeops.Step{nodeops.StepPrepare, nodeops.StepApply, nodeops.StepRevert, nodeops.StepTry}, facts.State.Record.Step)
+	needed := changing || facts.PendingSync().Pending()
 
-// observeManifests reads the changed manifests just before the config changes, while it is tried, and before they are applied.
-func (o manifestSyncer) observeManifests(ctx context.Context) {
-	record := &o.facts.State.Record
-	changing := slices.Contains([]nodeops.Step{nodeops.StepPrepare, nodeops.StepApply, nodeops.StepRevert, nodeops.StepTry}, record.Step)
-	needed := changing || o.facts.PendingSync().Pending()
-
-	if !needed || len(o.changedManifests()) == 0 {
-		return
+	if !needed || len(changedManifests(&facts.State)) == 0 {
+		return nodeops.ManifestState{}
 	}
 
-	content, err := o.readManifests(ctx, o.isChanged)
+	content, err := manifestReader{nodes, machine, facts.Poll}.readChanged(ctx, &facts.State)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to read the node's manifests; if this change removes objects from them, you may have to delete those yourself")
 
-		return
+		return nodeops.ManifestState{}
 	}
 
-	o.facts.Manifests = nodeops.ManifestState{Downloads: content.downloads, Objects: workload.ObjectRefs(content.objects)}
+	return nodeops.ManifestState{Downloads: content.downloads, Objects: workload.ObjectRefs(content.objects)}
 }
 
-// manifestClient returns a client for the workload cluster. If the endpoint fails, it uses the node's own API server: a manifest may provide the endpoint.
-func (o manifestSyncer) manifestClient(ctx context.Context) (client.Client, error) {
-	if live, err := o.scope.WorkloadClient(ctx); err == nil && !o.facts.Verdict.EndpointFails {
+// manifestClient returns a client for the workload cluster. If the endpoint fails, it uses the node's own API server,
+// because a manifest may provide the endpoint.
+func manifestClient(ctx context.Context, s *scope.Scope, machine string, endpointFails bool) (client.Client, error) {
+	if live, err := s.WorkloadClient(ctx); err == nil && !endpointFails {
 		return live, nil
 	}
 
-	node := o.scope.Talos.Observe(ctx)[o.machine.Name]
+	node := s.Talos.Observe(ctx)[machine]
 	if node.Err != nil {
 		return nil, node.Err
 	}
 
-	return workload.ConnectToNode(ctx, o.scope.Client, o.scope.Key, node.APIServerAddress())
+	return workload.ConnectToNode(ctx, s.Client, s.Key, node.APIServerAddress())
 }
 
-// syncManifests makes the cluster match the node's manifests. It first reverts the objects of an undone change, which may reject other writes, then
-// applies the manifests, and prunes last, so that a replacement exists before what it replaces is deleted.
-func (o manifestSyncer) syncManifests(ctx context.Context, sync *nodeops.ManifestSync) error {
-	if o.facts.Disruption.Unused {
-		return nil
+// manifestSyncer applies one pending sync to the workload cluster.
+type manifestSyncer struct {
+	scope *scope.Scope
+	live  client.Client
+	sync  nodeops.ManifestSync
+	state nodeops.State
+	now   time.Time
+}
+
+// syncManifests makes the cluster match the node's manifests. It first reverts the objects of an undone change, which
+// may reject other writes, then applies the manifests, and prunes last, so that a replacement exists before what it
+// replaces is deleted. It returns the reverted objects even with an error.
+func syncManifests(
+	ctx context.Context, s *scope.Scope, machine string, facts steps.Operation, sync nodeops.ManifestSync,
+) (reverted nodeops.RevertedObjects, _ error) {
+	if facts.Disruption.NeverServed {
+		return reverted, nil
 	}
 
-	live, clientErr := o.manifestClient(ctx)
-	own, err := o.scope.Talos.Manifests(ctx, o.machine.Name, sync.Manifests)
+	live, clientErr := manifestClient(ctx, s, machine, facts.Verdict.EndpointFails)
+	own, err := s.Talos.Manifests(ctx, machine, sync.Manifests)
 
 	if err = cmp.Or(clientErr, err); err != nil {
-		return err
+		return reverted, err
 	}
 
 	if len(sync.ExtraManifests) == 0 && len(sync.ToRevert) == 0 {
-		return workload.ApplyManifests(ctx, live, own)
+		return reverted, workload.ApplyManifests(ctx, live, own)
 	}
 
-	allOwn, ownErr := o.scope.Talos.Manifests(ctx, o.machine.Name, configchange.OwnManifests())
-	extra, extraErr := o.readManifests(ctx, anyManifest)
+	allOwn, ownErr := s.Talos.Manifests(ctx, machine, configchange.OwnManifests())
+	extra, extraErr := manifestReader{s.Talos, machine, facts.Poll}.read(ctx, anyManifest)
 
 	if err = cmp.Or(ownErr, extraErr); err != nil {
-		return err
+		return reverted, err
 	}
 
-	// An object may have moved to another manifest, so revert and prune must spare the objects of all manifests, and not only the changed ones.
+	// An object may have moved to another manifest, so revert and prune spare the objects of all manifests.
 	current := workload.ObjectRefs(slices.Concat(allOwn, extra.objects))
+	syncer := manifestSyncer{scope: s, live: live, sync: sync, state: facts.State, now: facts.Now}
 
-	err = cmp.Or(o.revertObjects(ctx, live, sync, current), workload.ApplyManifests(ctx, live, own), o.applyExtraManifests(ctx, live, sync, allOwn, extra))
-	if err != nil {
-		return err
+	reverted, err = syncer.revertObjects(ctx, current)
+	if err = cmp.Or(err, workload.ApplyManifests(ctx, live, own), syncer.applyExtraManifests(ctx, allOwn, extra)); err != nil {
+		return reverted, err
 	}
 
-	return o.pruneObjects(ctx, live, sync, current, extra)
+	return reverted, syncer.pruneObjects(ctx, current, extra)
 }
 
 // mayBeStale reports whether a manifest has a new URL but its old content, as it does after a failed download.
@@ -194,18 +215,18 @@ func (m manifestContent) mayBeStale(manifest configchange.Manifest, sync *nodeop
 }
 
 // applyExtraManifests applies the inline and extra manifests that the sync names. As in Talos, an object belongs to the first manifest that has it.
-func (o manifestSyncer) applyExtraManifests(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, own []map[string]any, extra manifestContent) error {
+func (m manifestSyncer) applyExtraManifests(ctx context.Context, own []map[string]any, extra manifestContent) error {
 	var (
 		changed  []map[string]any
 		shadowed []string
 	)
 
-	due := func(manifest configchange.Manifest) bool { return slices.Contains(sync.ExtraManifests, manifest.ID) }
+	due := func(manifest configchange.Manifest) bool { return slices.Contains(m.sync.ExtraManifests, manifest.ID) }
 	earlier := workload.ObjectRefs(own)
 
 	for i, ref := range workload.ObjectRefs(extra.objects) {
 		switch source := extra.sources[i]; {
-		case !due(source), extra.mayBeStale(source, sync): // it is not applied now
+		case !due(source), extra.mayBeStale(source, &m.sync): // it is not applied now
 		case slices.ContainsFunc(earlier, func(other nodeops.ObjectRef) bool { return workload.SameObject(ref, other) }):
 			shadowed = append(shadowed, ref.Kind+" "+ref.Name)
 		default:
@@ -215,44 +236,61 @@ func (o manifestSyncer) applyExtraManifests(ctx context.Context, live client.Cli
 		earlier = append(earlier, ref)
 	}
 
-	if err := o.keeper.keepOverwritten(ctx, live, changed, sync.Before.Objects); err != nil {
+	if err := m.backUp(ctx, changed); err != nil {
 		return err
 	}
 
-	skipped, err := workload.ApplyExtraManifests(ctx, live, changed)
+	skipped, err := workload.ApplyExtraManifests(ctx, m.live, changed)
 	if err = cmp.Or(err, extra.requireDownloaded(due)); err != nil {
 		return err
 	}
 
-	o.reportObjects(eventObjectsSkipped, "Did not apply these manifest objects, because another tool manages them", skipped)
-	o.reportObjects(eventObjectsSkipped, "Did not apply the later definitions of these objects, because an earlier manifest defines them too", shadowed)
+	m.reportObjects(eventObjectsSkipped, "Did not apply these manifest objects, because another tool manages them", skipped)
+	m.reportObjects(eventObjectsSkipped, "Did not apply the later definitions of these objects, because an earlier manifest defines them too", shadowed)
 
 	return nil
 }
 
-// revertObjects reverts the objects that an undone change created or overwrote. That needs sync.Introduced, which older releases did not store.
-func (o manifestSyncer) revertObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef) (err error) {
-	if sync.Introduced.IsZero() || len(sync.ToRevert) == 0 {
+// backUp stores the existing objects that new manifests are about to overwrite, if the change can be taken back.
+func (m manifestSyncer) backUp(ctx context.Context, objects []map[string]any) error {
+	trial := &m.state.History.Trial
+	if !trial.Reversible() || m.state.Record.Work.TakesBack() {
 		return nil
 	}
 
-	change := workload.UndoneChange{Objects: sync.ToRevert, Current: current, Began: sync.Introduced}
-	if _, change.Overwritten, err = o.keeper.readOverwritten(ctx); err != nil {
+	found, err := workload.FindOverwritten(ctx, m.live, objects, m.sync.Before.Objects, trial.Manifests.Since)
+	if err != nil || len(found) == 0 {
 		return err
 	}
 
-	o.revertedObjects, err = workload.RevertObjects(ctx, live, change)
-	o.reportObjects(eventObjectsPruned, "Deleted these objects, because the config change that created them was reverted", xslices.Map(o.revertedObjects.Removed, nodeops.ObjectRef.String))
-	o.reportObjects(eventObjectsSkipped, "Kept these objects of a reverted config change, because they may hold data or be needed; "+
-		"delete them yourself if you no longer need them", xslices.Map(o.revertedObjects.Left, nodeops.ObjectRef.String))
+	return keeperOf(m.scope).keepOverwritten(ctx, found, trial.Rollout, m.now)
+}
 
-	return err
+// revertObjects reverts the objects that an undone change created or overwrote. That needs sync.Introduced, which older releases did not store.
+func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.ObjectRef) (reverted nodeops.RevertedObjects, err error) {
+	if m.sync.Introduced.IsZero() || len(m.sync.ToRevert) == 0 {
+		return reverted, nil
+	}
+
+	change := workload.UndoneChange{Objects: m.sync.ToRevert, Current: current, Began: m.sync.Introduced}
+	if _, change.Overwritten, err = keeperOf(m.scope).readOverwritten(ctx); err != nil {
+		return reverted, err
+	}
+
+	reverted, err = workload.RevertObjects(ctx, m.live, change)
+	m.reportObjects(eventObjectsPruned, "Deleted these objects, because the config change that created them was reverted", xslices.Map(reverted.Removed, nodeops.ObjectRef.String))
+	m.reportObjects(eventObjectsSkipped, "Kept these objects of a reverted config change, because they may hold data or be needed; "+
+		"delete them yourself if you no longer need them", xslices.Map(reverted.Left, nodeops.ObjectRef.String))
+
+	return reverted, err
 }
 
 // pruneObjects deletes the objects that have left the manifests, if the user has enabled that and the content of every manifest is known.
-func (o manifestSyncer) pruneObjects(ctx context.Context, live client.Client, sync *nodeops.ManifestSync, current []nodeops.ObjectRef, extra manifestContent) error {
-	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, sync) })
-	if !o.pruningEnabled() || len(sync.Before.Objects) == 0 || stale {
+func (m manifestSyncer) pruneObjects(ctx context.Context, current []nodeops.ObjectRef, extra manifestContent) error {
+	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, &m.sync) })
+	enabled := ptr.Deref(m.scope.TCP.Spec.NodeOperations.PruneManifests, false)
+
+	if !enabled || len(m.sync.Before.Objects) == 0 || stale {
 		return nil
 	}
 
@@ -260,14 +298,14 @@ func (o manifestSyncer) pruneObjects(ctx context.Context, live client.Client, sy
 		return err
 	}
 
-	deleted, err := workload.PruneManifests(ctx, live, sync.Before.Objects, current)
-	o.reportObjects(eventObjectsPruned, "Deleted these objects, because no manifest defines them any more", deleted)
+	deleted, err := workload.PruneManifests(ctx, m.live, m.sync.Before.Objects, current)
+	m.reportObjects(eventObjectsPruned, "Deleted these objects, because no manifest defines them any more", deleted)
 
 	return err
 }
 
-func (o manifestSyncer) reportObjects(reason, what string, objects []string) {
+func (m manifestSyncer) reportObjects(reason, what string, objects []string) {
 	if len(objects) > 0 {
-		o.scope.Event(o.scope.TCP, corev1.EventTypeNormal, reason, "SyncManifests", what+": "+prose.Names(objects))
+		m.scope.Event(m.scope.TCP, corev1.EventTypeNormal, reason, "SyncManifests", what+": "+prose.Names(objects))
 	}
 }

@@ -10,185 +10,294 @@ import (
 	"net/netip"
 	"slices"
 	"syscall"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/probes"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-type observer struct{ *operation }
+// observation is everything that one reconcile has read.
+type observation struct {
+	// facts is the plain data from which steps.Next decides.
+	facts steps.Operation
 
-// observe reads what the current step decides from. An unreachable node or workload cluster is data, not an error.
-func (o observer) observe(ctx context.Context) error {
-	o.facts.Now = o.scope.Clock.Now()
-	o.facts.Timing = o.scope.OperationTiming
-	o.facts.ExternalManager = o.scope.RunsOutside
-	o.facts.Settings = nodeops.SettingsFor(o.scope.TCP, o.machine)
-	o.facts.Disruption.ControlPlane = util.IsControlPlaneMachine(o.machine)
-	o.facts.Verdict = o.scope.Memory.Verdict()
-	o.facts.Orders = o.facts.Verdict.Orders[o.machine.Name]
-	o.facts.RunningInputs = o.machine.Annotations[bootstrapv1.RunningInputsAnnotation]
-	o.lastKnown = o.nextLastKnownNode(ctx)
+	// These hold what an action needs besides the facts.
+	poll   poll
+	safety scope.Safety
+	drain  drain
+	canary workload.CanaryRun
 
-	if !o.facts.Deleting {
-		o.assessor.poll(ctx)
+	// lastKnownNode is the value that the Machine's LastKnownNodeAnnotation is to get, if any.
+	lastKnownNode string
+}
+
+func (seen observation) withPoll(polled poll) observation {
+	seen.poll = polled
+	seen.facts.Poll = polled.Poll
+
+	return seen
+}
+
+// checked returns the time of the oldest fact of the safety check. It is zero for work that no rule applies to.
+func (seen observation) checked() time.Time {
+	if len(safety.Needs(seen.facts.Disruption.ControlPlane, &seen.facts.State.Record.Work)) == 0 {
+		return time.Time{}
 	}
 
-	if o.facts.ReadsDefaultEntry() {
-		o.facts.DefaultEntry, _ = o.scope.Talos.DefaultEntry(ctx, o.machine.Name, o.facts.Node.UKI) // An error leaves it unread.
+	return seen.safety.Readings.Oldest()
+}
+
+// observer reads what a Machine's current step decides from. An unreachable node or workload cluster is data, not an
+// error.
+type observer struct {
+	scope     *scope.Scope
+	inputs    *inputs.Reader
+	baselines *probes.Baselines
+	stored    storedOperation
+
+	// hasTask is true if a call of this manager still runs in the background.
+	hasTask bool
+}
+
+// observeAndDecide returns the next decision, and what it rests on. If it would disrupt the node or advance the
+// operation on facts that are cached or no longer recent, it reads those again, and decides once more.
+func (o observer) observeAndDecide(ctx context.Context) (observation, steps.Decision, error) {
+	seen, err := o.observe(ctx)
+	if err != nil {
+		return seen, steps.Decision{}, err
 	}
 
-	o.facts.NoRoute = o.scope.RunsOutside && o.facts.Unreachable != "" && hasNoRoute(o.machine)
-	signature := cmp.Or(o.facts.State.Record.Work.Signature, o.facts.Assessment.Work.Signature)
-	o.facts.Proven = o.scope.Verified[signature]
-	o.facts.ProvenInPool = o.scope.Proofs[nodeops.ProofOf(o.facts.Disruption.ControlPlane, &o.facts.Settings, signature)]
+	decision := steps.Next(seen.facts)
+	evicts := seen.drain.pending.Evicts()
 
-	o.manifests.observeManifests(ctx)
-
-	if !o.facts.State.Running() {
-		o.observeStart(ctx)
-		o.observeOutages(ctx, o.facts.AwaitedWorkloads())
-
-		return nil
+	if !seen.facts.NeedsFreshStorage(decision, evicts) && !seen.facts.Disrupts(decision, evicts) {
+		return seen, decision, nil
 	}
 
-	reads := o.facts.Reads()
+	// A list of all Nodes is large, so only the last check gets it.
+	seen.safety.Live = sets.New(safety.FactLonghorn)
+	if _, reboots := decision.Action.(steps.Reboot); reboots {
+		seen.safety.Live.Insert(safety.FactWorkers)
+	}
+
+	reads := seen.facts.Reads()
+	outdated := func(fact safety.Fact) bool { return !seen.safety.Current(o.scope, fact) }
+
+	if !slices.ContainsFunc(seen.facts.Needs(reads), outdated) {
+		return seen, decision, nil
+	}
+
+	if seen, err = o.withDisruption(ctx, seen, reads); err != nil {
+		return seen, decision, err
+	}
+
+	if now := o.scope.Clock.Now(); expiry.Age(seen.facts.Now, now) > expiry.Recent {
+		seen.facts.Now = now
+		seen = o.withDrain(ctx, seen, reads)
+	}
+
+	return seen, steps.Next(seen.facts), nil
+}
+
+func (o observer) observe(ctx context.Context) (observation, error) {
+	machine := o.stored.machine
+	seen := o.observeNode(ctx)
+	facts := &seen.facts
+
+	if !facts.State.Running() {
+		facts.StartFacts = readStartFacts(ctx, o.scope, machine, *facts)
+		facts.Outages = newWorkloadReader(o.scope, machine, *facts).outages(ctx, facts.AwaitedWorkloads())
+
+		return seen, nil
+	}
+
+	reads := facts.Reads()
 
 	if reads.Has(steps.ReadsHooks) {
-		o.hooks.observeHooks(ctx)
+		facts.HookFacts = readHooks(ctx, o.scope, machine.Name, facts.State.Record, facts.Settings.Hooks)
 	}
 
-	// Reading the workloads can take long, so it comes before the readings of etcd and Longhorn, which must be recent.
-	o.observeWorkloads(ctx, reads)
+	// Reading the workloads can take long, so it comes before etcd and Longhorn, whose readings must be recent.
+	facts.WorkloadFacts = readWorkloads(ctx, o.scope, machine, *facts)
 
-	if o.facts.NeedsOnlyPoll(o.facts.State.Record.Work) {
-		reads &= steps.ReadsHealth | steps.ReadsCanary
-	} else if err := o.observeDisruption(ctx, reads); err != nil {
-		return err
+	if facts.NeedsOnlyPoll(facts.State.Record.Work) {
+		return o.withStep(ctx, seen, reads&(steps.ReadsHealth|steps.ReadsCanary)), nil
 	}
 
-	if !o.facts.Deleting {
-		o.observeStep(ctx, reads)
-	}
-
-	return nil
-}
-
-// nextLastKnownNode returns the JSON for the Machine's LastKnownNodeAnnotation. It reads the Node only if the provider reports no IP address.
-func (o observer) nextLastKnownNode(ctx context.Context) string {
-	machine := talos.MachineOf(o.machine)
-	if machine.NodeName == "" || machine.ReportsIP() {
-		return machine.NextLastKnown(nil)
-	}
-
-	node, err := o.scope.CachedNode(ctx, machine.NodeName)
+	seen, err := o.withDisruption(ctx, seen, reads)
 	if err != nil {
-		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the Node", "err", err)
+		return seen, err
 	}
 
-	return machine.NextLastKnown(node.Status.Addresses) // after an error, CachedNode returns an empty Node, so the known addresses stay
+	return o.withStep(ctx, seen, reads), nil
 }
 
-func (o observer) observeStep(ctx context.Context, reads steps.Reads) {
-	o.observeDrainIfNeeded(ctx, reads)
+// observeNode reads what every step decides from, as does an idle Machine.
+func (o observer) observeNode(ctx context.Context) observation {
+	machine := o.stored.machine
+	verdict := o.scope.Memory.Verdict()
 
-	if reads.Has(steps.ReadsCanary) && o.facts.Settings.Canary.Image != "" {
-		if err := o.canary.observeCanary(ctx); err != nil {
-			o.facts.Canary = nodeops.Canary{Obstacle: err.Error()}
-		}
+	seen := observation{facts: steps.Operation{
+		Now:             o.scope.Clock.Now(),
+		Timing:          o.scope.OperationTiming,
+		Settings:        nodeops.SettingsFor(o.scope.TCP, machine),
+		ExternalManager: o.scope.RunsOutside,
+		State:           o.stored.state,
+		Granted:         o.stored.granted,
+		Deleting:        !machine.DeletionTimestamp.IsZero(),
+		Verdict:         verdict,
+		Orders:          verdict.Orders[machine.Name],
+		RunningInputs:   machine.Annotations[bootstrapv1.RunningInputsAnnotation],
+		Disruption:      safety.Disruption{ControlPlane: util.IsControlPlaneMachine(machine)},
+	}}
+	seen.lastKnownNode = nextLastKnownNode(ctx, o.scope, machine)
+	facts := &seen.facts
+
+	if !facts.Deleting {
+		seen = seen.withPoll(newAssessor(o.scope, o.inputs, o.stored, *facts).poll(ctx, facts.Now))
+	}
+
+	if facts.ReadsDefaultEntry() {
+		facts.DefaultEntry, _ = o.scope.Talos.DefaultEntry(ctx, machine.Name, facts.Node.UKI) // An error leaves it unread.
+	}
+
+	signature := cmp.Or(facts.State.Record.Work.Signature, facts.Assessment.Work.Signature)
+
+	facts.NoRoute = o.scope.RunsOutside && facts.Unreachable != "" && hasNoRoute(machine)
+	facts.Proven = o.scope.Verified[signature]
+	facts.ProvenInPool = o.scope.Proofs[nodeops.ProofOf(facts.Disruption.ControlPlane, &facts.Settings, signature)]
+	facts.Manifests = readManifestState(ctx, o.scope.Talos, machine.Name, *facts)
+
+	return seen
+}
+
+// withStep adds what only some steps decide from.
+func (o observer) withStep(ctx context.Context, seen observation, reads steps.Reads) observation {
+	if seen.facts.Deleting {
+		return seen
+	}
+
+	machine := o.stored.machine
+	seen = o.withDrain(ctx, seen, reads)
+	facts := &seen.facts
+
+	if reads.Has(steps.ReadsCanary) && facts.Settings.Canary.Image != "" {
+		seen.canary, facts.Canary = readCanary(ctx, o.scope, machine, *facts, seen.safety.ControlPlanes)
 	}
 
 	if reads.Has(steps.ReadsInstaller) {
-		o.observeInstaller(ctx)
+		facts.Installing = o.mayBeInstalling(ctx, facts.Now)
 	}
 
 	if reads.Has(steps.ReadsHealth) {
-		o.observeHealth(ctx)
+		facts.Health = readHealth(ctx, o.scope, o.baselines, machine, *facts, seen.safety.ControlPlanes)
 	}
 
 	if reads.Has(steps.ReadsVIP) {
-		o.facts.HoldsVIP = o.holdsVIP(ctx)
+		facts.HoldsVIP = holdsVIP(ctx, o.scope.Talos, machine.Name, *facts)
 	}
+
+	return seen
 }
 
-// observeInstaller finds out whether the installer still runs. It assumes so after an error. It also does at the start of the step and during
-// its own call, when the query could take the lock that the install is about to need.
-func (o observer) observeInstaller(ctx context.Context) {
-	o.facts.Installing = true
-
-	if !o.hasTask && o.facts.Now.Sub(o.facts.State.Record.Since) > o.facts.Timing.Grace {
-		installing, err := o.scope.Talos.Installing(ctx, o.machine.Name)
-		o.facts.Installing = installing || err != nil
+func (o observer) withDrain(ctx context.Context, seen observation, reads steps.Reads) observation {
+	if reads.Has(steps.ReadsDrain) && !seen.facts.Disruption.NeverServed {
+		seen.drain = readDrain(ctx, o.scope, o.stored.machine, seen.facts)
+		seen.facts.DrainFacts = seen.drain.DrainFacts
 	}
+
+	return seen
 }
 
-// observeDisruption reads what the safety check of the step needs: the other disrupted nodes, and the facts of its Reads.
-func (o observer) observeDisruption(ctx context.Context, reads steps.Reads) error {
-	record := &o.facts.State.Record
+// mayBeInstalling reports whether the installer may still run. It assumes so after an error. It also does at the start
+// of the step and during its own call, when the query could take the lock that the install is about to need.
+func (o observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
+	if o.hasTask || now.Sub(o.stored.state.Record.Since) <= o.scope.OperationTiming.Grace {
+		return true
+	}
+
+	installing, err := o.scope.Talos.Installing(ctx, o.stored.machine.Name)
+
+	return installing || err != nil
+}
+
+// withDisruption adds what the step's safety check needs: the other disrupted nodes, and the facts of its Reads.
+func (o observer) withDisruption(ctx context.Context, seen observation, reads steps.Reads) (observation, error) {
+	machine := o.stored.machine
+	facts := &seen.facts
+	record := facts.State.Record
 
 	machines, err := o.relevantMachines(ctx, reads)
 	if err != nil {
-		return err
+		return seen, err
 	}
 
 	var disrupted []string
 
 	for i := range machines {
 		m := &machines[i]
-		entry, leased := o.lease.Entries[m.Name]
+		entry, leased := o.stored.lease.Entries[m.Name]
 		deleted := !m.DeletionTimestamp.IsZero()
 
 		if scope.IsLeaving(m) && !leased {
-			o.facts.DeletionWaits = true
+			facts.DeletionWaits = true
 		}
 
-		if leased && (deleted || !o.interruptsNothing(m, entry.Operation)) {
+		if leased && (deleted || !interruptsNothing(o.scope.Memory, m, entry.Operation)) {
 			disrupted = append(disrupted, entry.Node)
 		}
 	}
 
-	o.safety.Lease, o.safety.Machine, o.safety.Unused = o.lease, o.machine, o.scope.NeverServed(machines)
+	seen.safety.Lease = o.stored.lease
+	seen.safety.Machine = machine
+	seen.safety.NeverServed = o.scope.NeverServed(machines)
 
-	if err := o.safety.Read(ctx, o.scope, o.facts.Needs(reads)...); err != nil {
-		return err
+	if err := seen.safety.Read(ctx, o.scope, facts.Needs(reads)...); err != nil {
+		return seen, err
 	}
 
-	o.observeEtcdVersions(ctx)
+	if facts.VerifiesEtcdUpgrade() || facts.RecordsEtcd() {
+		facts.EtcdFacts = readEtcdVersions(ctx, o.scope.Talos, machine.Name, seen.safety.ControlPlanes)
+	}
 
-	o.facts.Disruption = o.safety.DisruptionOf(o.scope, o.machine, &record.Work, disrupted)
-	o.facts.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
+	facts.Disruption = seen.safety.DisruptionOf(o.scope, machine, &record.Work, disrupted)
+	facts.Disruption.Request.Drained = record.Step == nodeops.StepStopStorage || record.Step == nodeops.StepRecheck
 
-	return nil
+	return seen, nil
 }
 
-// relevantMachines returns the Machines that the safety check needs. A joined worker needs only those that hold a lease entry or are leaving. Any
-// other Machine needs all of them, for etcd or to know whether an API server has ever responded.
+// relevantMachines returns the Machines that the safety check needs. A joined worker needs only those that hold a lease
+// entry or are leaving. Any other Machine needs all of them, for etcd or to know whether an API server has ever
+// responded.
 func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]clusterv1.Machine, error) {
-	joinedWorker := o.machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(o.machine)
+	machine := o.stored.machine
+
+	joinedWorker := machine.Status.NodeRef.IsDefined() && !util.IsControlPlaneMachine(machine)
 	if !joinedWorker {
 		return o.scope.Machines(ctx)
 	}
 
-	machines := []clusterv1.Machine{*o.machine}
+	machines := []clusterv1.Machine{*machine}
 	if !reads.Has(steps.ReadsRules | steps.ReadsStorage) {
 		return machines, nil
 	}
 
-	others := sets.KeySet(o.lease.Entries).Insert(o.scope.Leaving...).Delete(o.machine.Name)
+	others := sets.KeySet(o.stored.lease.Entries).Insert(o.scope.Leaving...).Delete(machine.Name)
 
 	for _, name := range sets.List(others) {
 		var other clusterv1.Machine
@@ -204,91 +313,30 @@ func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]cl
 	return machines, nil
 }
 
-// interruptsNothing reports whether the operation with this ID has ended on holder, or runs without a reboot. If in doubt, it is false.
-func (o observer) interruptsNothing(holder *clusterv1.Machine, id string) bool {
-	state, err := o.scope.Memory.StateOf(holder)
+// interruptsNothing reports whether a Machine's operation with this ID has ended, or runs without a reboot. If in
+// doubt, it is false.
+func interruptsNothing(memory *scope.Memory, machine *clusterv1.Machine, id string) bool {
+	state, err := memory.StateOf(machine)
 	ended := state.History.Last == id
 	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboots()
 
 	return err == nil && (ended || runsWithoutReboot)
 }
 
-func (o observer) observeDrainIfNeeded(ctx context.Context, reads steps.Reads) {
-	if !reads.Has(steps.ReadsDrain) || o.facts.Disruption.Unused {
-		return
+// nextLastKnownNode returns the JSON for the Machine's LastKnownNodeAnnotation. It reads the Node only if the provider
+// reports no IP address.
+func nextLastKnownNode(ctx context.Context, s *scope.Scope, object *clusterv1.Machine) string {
+	machine := talos.MachineOf(object)
+	if machine.NodeName == "" || machine.ReportsIP() {
+		return machine.NextLastKnown(nil)
 	}
 
-	o.facts.Undrained, o.facts.Uncordoned, o.facts.NodeMissing = "", false, false
-
-	if err := o.observeDrain(ctx); err != nil {
-		o.drain = nil
-		o.facts.Undrained = err.Error()
-	}
-}
-
-// observeDrain prepares the drain, and finds out what it still waits for.
-func (o observer) observeDrain(ctx context.Context) error {
-	// Which pods must stay depends on where the manager can run.
-	if problem := o.safety.Readings[safety.FactManager].Problem; problem != "" {
-		return errors.New(problem)
-	}
-
-	clientset, err := o.scope.Clientset(ctx)
+	node, err := s.CachedNode(ctx, machine.NodeName)
 	if err != nil {
-		return err
+		ctrl.LoggerFrom(ctx).V(4).Info("Failed to read the addresses of the Node", "err", err)
 	}
 
-	node, err := clientset.CoreV1().Nodes().Get(ctx, o.nodeName(), metav1.GetOptions{})
-
-	switch {
-	case apierrors.IsNotFound(err) && !o.machine.Status.NodeRef.IsDefined():
-		return nil // a node that has never joined runs no pods
-	case apierrors.IsNotFound(err):
-		return o.observeMissingNode(ctx, clientset)
-	case err != nil:
-		return err
-	}
-
-	policy := o.facts.Disruption.Request.Policy
-	o.drain = &workload.Drain{
-		Client: clientset, Node: node, Since: o.facts.State.Record.Since, Skip: o.facts.Settings.SkipSelectors,
-		OnlyWithVolumes:  o.safety.Manager.SingleNode || o.facts.Disruption.SoleHost(),
-		StorageNamespace: cmp.Or(o.facts.State.Record.StorageNamespace, policy.Namespace), Storage: o.facts.State.Record.Step == nodeops.StepStopStorage,
-		SkipInstanceManagers: o.facts.Disruption.SkipsInstanceManagers(),
-	}
-
-	if o.facts.Disruption.SoleHost() {
-		o.drain.Keep = o.scope.Pod.UID
-	}
-
-	if !workload.Cordoned(node) {
-		o.facts.Uncordoned = true
-		o.facts.Undrained = "cordoning the Node"
-
-		return nil
-	}
-
-	o.drain.Rules, err = workload.ReadDrainRules(ctx, o.scope.Client, o.scope.Cluster, o.machine)
-	if err != nil {
-		return err
-	}
-
-	o.pending, err = o.drain.Pending(ctx)
-	o.facts.Undrained = o.pending.Message
-
-	return err
-}
-
-// observeMissingNode finds out whether pods are still bound to a Node that has been deleted.
-func (o observer) observeMissingNode(ctx context.Context, clientset kubernetes.Interface) error {
-	o.facts.NodeMissing = true
-
-	pods, err := clientset.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + o.nodeName()})
-	if err == nil && len(pods.Items) > 0 {
-		o.facts.Undrained = "its Node has been deleted; waiting for Kubernetes to remove its pods"
-	}
-
-	return err
+	return machine.NextLastKnown(node.Status.Addresses) // after an error, the Node is empty, so the known addresses stay
 }
 
 // hasNoRoute reports whether the manager's host lacks a route to every IP address of the Machine. Connecting a UDP socket sends no packet.
@@ -307,36 +355,4 @@ func hasNoRoute(machine *clusterv1.Machine) bool {
 	}
 
 	return len(routed) > 0 && !slices.Contains(routed, true)
-}
-
-// decide returns the next decision. If that would disrupt the node or advance the operation on facts that are cached or no longer recent, it reads
-// those again, and decides once more.
-func (o observer) decide(ctx context.Context) (steps.Decision, error) {
-	decision := steps.Next(*o.facts)
-
-	if !o.facts.NeedsFreshStorage(decision, o.pending.Evicts()) && !o.facts.Disrupts(decision, o.pending.Evicts()) {
-		return decision, nil
-	}
-
-	// A list of all Nodes is large, so only the last check gets it.
-	o.safety.Live = sets.New(safety.FactLonghorn)
-	if _, reboots := decision.Action.(steps.Reboot); reboots {
-		o.safety.Live.Insert(safety.FactWorkers)
-	}
-
-	reads := o.facts.Reads()
-	if !slices.ContainsFunc(o.facts.Needs(reads), func(fact safety.Fact) bool { return !o.safety.Current(o.scope, fact) }) {
-		return decision, nil
-	}
-
-	if err := o.observeDisruption(ctx, reads); err != nil {
-		return decision, err
-	}
-
-	if now := o.scope.Clock.Now(); expiry.Age(o.facts.Now, now) > expiry.Recent {
-		o.facts.Now = now
-		o.observeDrainIfNeeded(ctx, reads)
-	}
-
-	return steps.Next(*o.facts), nil
 }

@@ -14,12 +14,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scopetest"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
-	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
 func TestNodeIsPolledMoreOftenWhileAStepIsNewOrRequiresItToStayHealthy(t *testing.T) {
@@ -34,7 +34,7 @@ func TestNodeIsPolledMoreOftenWhileAStepIsNewOrRequiresItToStayHealthy(t *testin
 		"old step":       {Given: scopetest.All(scopetest.At(nodeops.StepDrain, scopetest.ServiceRestart), anHourOld), Want: r.PollInterval},
 		"trying":         {Given: scopetest.All(scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), anHourOld), Want: quarterOfSettleTime},
 		"healthy so far": {Given: scopetest.All(scopetest.At(nodeops.StepVerify, scopetest.ServiceRestart), anHourOld, func(f *scopetest.Fixture) { f.Facts.State.Record.Healthy.Since = scopetest.Now }), Want: quarterOfSettleTime},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) time.Duration { return operationOf(f).interval() })
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) time.Duration { return nextPoll(f.Manager, f.Facts, f.Result.Ready) })
 }
 
 // Light work is a live change that interrupts nothing. Work is granted once the disruption lease has an entry for it.
@@ -48,7 +48,7 @@ func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
 		"granted":                    {Given: scopetest.All(needsLightWork, scopetest.LeaseIsFor(scopetest.NextID)), Want: true},
 		"not granted":                {Given: needsLightWork, Want: false},
 		"granted, but no light work": {Given: scopetest.LeaseIsFor(scopetest.NextID), Want: false},
-	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) bool { return operationOf(f).hasLightWork() })
+	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) bool { return storedOf(f).hasLightWork(f.Memory) })
 }
 
 func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
@@ -66,7 +66,7 @@ func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 		scopetest.Must(lease.Replace(t.Context(), f.Client, nil, map[string]disruption.Entry{"w1": {Operation: f.Facts.Granted}}))
 
 		f.APIReader = scopetest.New().Client // It is empty, so a live read of the Machine fails.
-		_, liveReadErr := New(f.Manager, nil, nil).operationOf(t.Context(), client.ObjectKeyFromObject(f.Machine))
+		_, _, liveReadErr := New(f.Manager, nil, nil).read(t.Context(), client.ObjectKeyFromObject(f.Machine))
 
 		return liveReadErr == nil
 	})
@@ -87,10 +87,8 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 	}.Check(t, func(f *scopetest.Fixture) { f.Facts.State.History.Last, polled = scopetest.LastID, scopetest.Now }, func(f *scopetest.Fixture) (reused bool) {
 		scopetest.ConnectToRefusingNodes(t, f)
 
-		o := operationOf(f)
-		o.polled = polled
-		o.assessor.keepFinalPoll(t.Context())
-		_, newPollErr := o.assessor.readNode(t.Context()) // No node responds, so a new poll fails.
+		assessorOf(f).keepFinalPoll(t.Context(), poll{Poll: f.Facts.Poll, began: polled})
+		_, newPollErr := assessorOf(f).readNode(t.Context(), f.Facts.Now) // No node responds, so a new poll fails.
 
 		return newPollErr == nil
 	})
@@ -129,7 +127,7 @@ func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *test
 			},
 		})
 	}, func(f *scopetest.Fixture) (missesPause bool) {
-		return operationOf(f).store.claim(t.Context(), f.Facts.State) == nil // a claim permits the call to the node
+		return storeOf(f).claim(t.Context(), observationOf(f), f.Facts.State) == nil // a claim permits the call to the node
 	})
 }
 
@@ -139,7 +137,7 @@ func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
 	scopetest.ConnectToRefusingNodes(t, f, f.Machine)
 	scopetest.Must(f.Client.Create(t.Context(), f.Machine))
 
-	o := operationOf(f)
-	g.Expect(o.actor.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
-	g.Expect(o.actor.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
+	a := &actor{scope: f.Scope, store: storeOf(f), seen: observationOf(f)}
+	g.Expect(a.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Confirm{}})).NotTo(Succeed(), "a failed Talos call returns an error, for a backoff")
+	g.Expect(a.act(t.Context(), steps.Decision{State: f.Facts.State, Action: steps.Restore{}})).To(Succeed(), "a failed Kubernetes call does not")
 }

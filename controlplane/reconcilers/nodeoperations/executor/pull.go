@@ -13,83 +13,91 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/probes"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/probes"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-type imagePuller struct{ *operation }
+// pull pulls the images of the work and tests the time servers, before the node is disrupted. afresh first removes the
+// images of a failed attempt.
+func pull(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation, afresh bool) error {
+	work := &facts.State.Record.Work
+	beginsKubernetesUpgrade := work.Component == configchange.APIServer.String() && !facts.Proven
 
-// pull pulls the images of the work and tests the time servers, before the node is disrupted. afresh first removes the images of a failed attempt.
-func (o imagePuller) pull(ctx context.Context, afresh bool) error {
-	if err := o.requireServedAPIs(ctx); err != nil {
-		return err
-	}
-
-	needs, err := o.neededImages(ctx)
-	if err != nil {
-		return err
-	}
-
-	if err := o.pullWithPeers(ctx, needs, afresh); err != nil {
-		return err
-	}
-
-	if needs.TimeServer {
-		return o.requireTimeServer(ctx)
-	}
-
-	return nil
-}
-
-// pullWithPeers pulls the node's own images. At the start of a Kubernetes upgrade, and after a failed attempt, the other control-plane nodes pull
-// theirs at the same time, so that a missing image cannot stop the upgrade midway.
-func (o imagePuller) pullWithPeers(ctx context.Context, own machineconfig.BootNeeds, afresh bool) (err error) {
-	all := map[string]machineconfig.BootNeeds{}
-
-	if o.beginsKubernetesUpgrade() || afresh && o.facts.Disruption.ControlPlane {
-		if all, err = o.otherUpgrades(ctx); err != nil {
+	if beginsKubernetesUpgrade {
+		if err := requireServedAPIs(ctx, s, machine.Spec.Version); err != nil {
 			return err
 		}
 	}
 
-	all[o.machine.Name] = own
-
-	var (
-		machines = slices.Sorted(maps.Keys(all))
-		errs     = make([]error, len(machines))
-		pulls    sync.WaitGroup
-	)
-
-	for i, machine := range machines {
-		pulls.Go(func() { errs[i] = o.pullFor(ctx, machine, all[machine], afresh) })
+	own, err := neededImages(ctx, s, facts)
+	if err != nil {
+		return err
 	}
 
-	pulls.Wait()
+	// The other control-plane nodes pull their images too, so that a missing one cannot stop a Kubernetes upgrade midway.
+	var peers map[string]machineconfig.BootNeeds
 
-	// This Machine's own error comes first. Without one, the first error of another Machine is returned.
-	return cmp.Or(errs[slices.Index(machines, o.machine.Name)], cmp.Or(errs...))
+	if beginsKubernetesUpgrade || (afresh && facts.Disruption.ControlPlane) {
+		if peers, err = otherUpgrades(ctx, s, machine.Name); err != nil {
+			return err
+		}
+	}
+
+	puller := imagePuller{nodes: s.Talos, afresh: afresh, introduced: work.Introduces}
+	if err := puller.pullWithPeers(ctx, machine.Name, own, peers); err != nil || !own.TimeServer {
+		return err
+	}
+
+	return requireTimeServer(ctx, s.Talos, machine.Name)
 }
 
-func (o imagePuller) pullFor(ctx context.Context, machine string, needs machineconfig.BootNeeds, afresh bool) error {
-	if afresh {
-		introduced := &o.facts.State.Record.Work.Introduces
-		failed := machineconfig.BootNeeds{SystemImages: slices.Concat(needs.SystemImages, introduced.System), PodImages: slices.Concat(needs.PodImages, introduced.Pod)}
+// imagePuller pulls images to nodes. With afresh, it first removes those that they need or the work has introduced.
+type imagePuller struct {
+	nodes      *talos.Nodes
+	afresh     bool
+	introduced nodeops.Images
+}
 
-		if err := o.removeUnused(ctx, machine, failed); err != nil {
+// pullWithPeers pulls to all nodes at the same time. It returns the Machine's own error, or else that of the first peer.
+func (p imagePuller) pullWithPeers(ctx context.Context, machine string, own machineconfig.BootNeeds, peers map[string]machineconfig.BootNeeds) error {
+	var pulls sync.WaitGroup
+
+	peerErrs := make([]error, len(peers))
+	for i, peer := range slices.Sorted(maps.Keys(peers)) {
+		pulls.Go(func() { peerErrs[i] = p.pullFor(ctx, peer, peers[peer]) })
+	}
+
+	ownErr := p.pullFor(ctx, machine, own)
+	pulls.Wait()
+
+	return cmp.Or(ownErr, cmp.Or(peerErrs...))
+}
+
+func (p imagePuller) pullFor(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
+	if p.afresh {
+		failed := machineconfig.BootNeeds{
+			SystemImages: slices.Concat(needs.SystemImages, p.introduced.System),
+			PodImages:    slices.Concat(needs.PodImages, p.introduced.Pod),
+		}
+
+		if err := removeUnused(ctx, p.nodes, machine, failed); err != nil {
 			return fmt.Errorf("failed to remove the images of the failed attempt from Machine %s: %s", machine, talos.Message(err))
 		}
 	}
 
-	if image, err := o.pullImages(ctx, machine, needs); err != nil {
+	if image, err := pullImages(ctx, p.nodes, machine, needs); err != nil {
 		return fmt.Errorf("failed to pull %s; check that the image exists and that Machine %s has access to the registry: %s",
 			image, machine, shortPullError(talos.Message(err)))
 	}
@@ -107,8 +115,8 @@ func shortPullError(message string) string {
 }
 
 // removeUnused removes the given images from a node, except those that it uses or may use.
-func (o imagePuller) removeUnused(ctx context.Context, machine string, needs machineconfig.BootNeeds) error {
-	node, err := o.scope.Talos.Probe(ctx, machine)
+func removeUnused(ctx context.Context, nodes *talos.Nodes, machine string, needs machineconfig.BootNeeds) error {
+	node, err := nodes.Probe(ctx, machine)
 	if err != nil {
 		return err
 	}
@@ -119,11 +127,12 @@ func (o imagePuller) removeUnused(ctx context.Context, machine string, needs mac
 	}
 
 	for _, image := range nodeops.Without(slices.Concat(needs.SystemImages, needs.PodImages), slices.Concat(used.SystemImages, used.PodImages)) {
-		if mayBeUsed := func(unknown version.Image) bool { return strings.HasPrefix(image, string(unknown)+":") }; slices.ContainsFunc(used.Unknown, mayBeUsed) {
+		mayBeUsed := func(unknown version.Image) bool { return strings.HasPrefix(image, string(unknown)+":") }
+		if slices.ContainsFunc(used.Unknown, mayBeUsed) {
 			continue
 		}
 
-		if err := o.scope.Talos.RemoveImage(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
+		if err := nodes.RemoveImage(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
 			return err
 		}
 	}
@@ -132,17 +141,17 @@ func (o imagePuller) removeUnused(ctx context.Context, machine string, needs mac
 }
 
 // otherUpgrades returns the images that the other control-plane Machines need for a Kubernetes upgrade, by their names.
-func (o imagePuller) otherUpgrades(ctx context.Context) (map[string]machineconfig.BootNeeds, error) {
-	machines, err := o.scope.Machines(ctx)
+func otherUpgrades(ctx context.Context, s *scope.Scope, machine string) (map[string]machineconfig.BootNeeds, error) {
+	machines, err := s.Machines(ctx)
 	others := map[string]machineconfig.BootNeeds{}
 
 	for i := range machines {
 		m := &machines[i]
-		if m.Name == o.machine.Name || !util.IsControlPlaneMachine(m) || !m.DeletionTimestamp.IsZero() || nodeops.SettingsFor(o.scope.TCP, m).Hold.Blocks() {
+		if m.Name == machine || !util.IsControlPlaneMachine(m) || !m.DeletionTimestamp.IsZero() || nodeops.SettingsFor(s.TCP, m).Hold.Blocks() {
 			continue
 		}
 
-		if images := o.scope.Memory.Result(m.Name).Work.Images; len(images) > 0 {
+		if images := s.Memory.Result(m.Name).Work.Images; len(images) > 0 {
 			others[m.Name] = withComponents(machineconfig.BootNeeds{}, images)
 		}
 	}
@@ -151,32 +160,34 @@ func (o imagePuller) otherUpgrades(ctx context.Context) (map[string]machineconfi
 }
 
 // install installs the new Talos image. It pulls the images again first, because Talos deletes unused ones after an hour, and a drain can take longer.
-func (o imagePuller) install(ctx context.Context, next nodeops.State) error {
-	needs, err := o.neededImages(ctx)
+func install(ctx context.Context, s *scope.Scope, machine string, facts steps.Operation, once talos.Once) error {
+	work := &facts.State.Record.Work
+
+	needs, err := neededImages(ctx, s, facts)
 	if err != nil {
 		return err
 	}
 
-	if _, err := o.pullImages(ctx, o.machine.Name, needs); err != nil {
+	if _, err := pullImages(ctx, s.Talos, machine, needs); err != nil {
 		return err
 	}
 
-	return o.scope.Talos.InstallUpgrade(ctx, o.machine.Name, next.Record.Work.Installer, next.Record.Work.Target.Version, o.store.once(next))
+	return s.Talos.InstallUpgrade(ctx, machine, work.Installer, work.Target.Version, once)
 }
 
 // neededImages returns the images of the work and, for a Talos upgrade, what the node needs to rejoin the cluster on the new version.
-func (o imagePuller) neededImages(ctx context.Context) (needs machineconfig.BootNeeds, err error) {
-	work := &o.facts.State.Record.Work
+func neededImages(ctx context.Context, s *scope.Scope, facts steps.Operation) (needs machineconfig.BootNeeds, err error) {
+	work := &facts.State.Record.Work
 
 	if work.Kind == nodeops.KindUpgrade {
-		if o.facts.Unreachable != "" {
-			return needs, errors.New(o.facts.Unreachable)
+		if facts.Unreachable != "" {
+			return needs, errors.New(facts.Unreachable)
 		}
 
-		needs, err = o.bootNeeds(ctx, work.Target.Version)
+		needs, err = bootNeeds(ctx, s, facts.Node.Active, work.Target.Version)
 	}
 
-	if work.Installer != "" && !o.facts.State.History.InstalledUpgrade.AwaitsReboot(o.facts.Node.BootID) {
+	if work.Installer != "" && !facts.State.History.InstalledUpgrade.AwaitsReboot(facts.Node.BootID) {
 		needs.SystemImages = slices.Insert(needs.SystemImages, 0, work.Installer)
 	}
 
@@ -185,39 +196,41 @@ func (o imagePuller) neededImages(ctx context.Context) (needs machineconfig.Boot
 
 // bootNeeds returns what the node needs on a release. It asks the nodes that already run an unknown release for its images, and leaves
 // out those that none shows. If such an image is missing, the node does not become ready, and is rolled back.
-func (o imagePuller) bootNeeds(ctx context.Context, release string) (machineconfig.BootNeeds, error) {
+func bootNeeds(ctx context.Context, s *scope.Scope, config []byte, release string) (machineconfig.BootNeeds, error) {
 	const maxAsked = 3
 
 	images := version.ImagesOf(release)
 
-	needs, err := machineconfig.BootNeedsOf(o.facts.Node.Active, images)
+	needs, err := machineconfig.BootNeedsOf(config, images)
 	if err != nil || len(needs.Unknown) == 0 {
 		return needs, err
 	}
 
-	peers, err := o.readyOn(ctx, release)
+	peers, err := readyOn(ctx, s, release)
 
 	for i := 0; err == nil && len(needs.Unknown) > 0 && i < min(len(peers), maxAsked); i++ {
-		shown, readErr := o.scope.Talos.DefaultImages(ctx, peers[i], release)
+		shown, readErr := s.Talos.DefaultImages(ctx, peers[i], release)
 		if readErr != nil {
 			ctrl.LoggerFrom(ctx).Error(readErr, "Failed to read the default images of a Talos release; continuing", "release", release, "peer", peers[i])
 		}
 
 		images = images.Or(shown)
-		needs, err = machineconfig.BootNeedsOf(o.facts.Node.Active, images)
+		needs, err = machineconfig.BootNeedsOf(config, images)
 	}
 
 	return needs, err
 }
 
 // readyOn returns the Machines whose node was last seen ready on a release. The control plane, which shows more images, comes first.
-func (o imagePuller) readyOn(ctx context.Context, release string) ([]string, error) {
+func readyOn(ctx context.Context, s *scope.Scope, release string) ([]string, error) {
 	var controlPlane, workers []string
 
-	machines, err := o.scope.Machines(ctx)
+	machines, err := s.Machines(ctx)
 
 	for i := range machines {
-		switch m, result := &machines[i], o.scope.Memory.Result(machines[i].Name); {
+		m := &machines[i]
+
+		switch result := s.Memory.Result(m.Name); {
 		case !result.Ready || result.Current.Version != release:
 		case util.IsControlPlaneMachine(m):
 			controlPlane = append(controlPlane, m.Name)
@@ -242,9 +255,9 @@ func withComponents(needs machineconfig.BootNeeds, images map[string]string) mac
 }
 
 // pullImages pulls the images in order, and returns the first that fails. Talos contacts no registry for an image that the node has.
-func (o imagePuller) pullImages(ctx context.Context, machine string, needs machineconfig.BootNeeds) (failed string, _ error) {
+func pullImages(ctx context.Context, nodes *talos.Nodes, machine string, needs machineconfig.BootNeeds) (failed string, _ error) {
 	for _, image := range slices.Concat(needs.SystemImages, needs.PodImages) {
-		if err := o.scope.Talos.Pull(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
+		if err := nodes.Pull(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {
 			return image, err
 		}
 	}
@@ -252,11 +265,11 @@ func (o imagePuller) pullImages(ctx context.Context, machine string, needs machi
 	return "", nil
 }
 
-func (o imagePuller) requireTimeServer(ctx context.Context) error {
+func requireTimeServer(ctx context.Context, nodes *talos.Nodes, machine string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*probes.OutboundTimeout)
 	defer cancel()
 
-	switch check, err := o.scope.Talos.CheckTimeServers(ctx, o.machine.Name); {
+	switch check, err := nodes.CheckTimeServers(ctx, machine); {
 	case err != nil:
 		return fmt.Errorf("failed to test the node's time servers: %s", talos.Message(err))
 	case check.Problem != "":
@@ -266,21 +279,16 @@ func (o imagePuller) requireTimeServer(ctx context.Context) error {
 	}
 }
 
-// beginsKubernetesUpgrade reports whether the work upgrades the cluster's first API server.
-func (o imagePuller) beginsKubernetesUpgrade() bool {
-	return o.facts.State.Record.Work.Component == configchange.APIServer.String() && !o.facts.Proven
-}
-
 // requireServedAPIs keeps a Kubernetes upgrade from beginning while it would remove APIs that clients use.
-func (o imagePuller) requireServedAPIs(ctx context.Context) error {
-	removal := controlplane.APIRemovalOf(&o.scope.TCP.Spec, o.machine.Spec.Version, o.scope.ControlPlaneVersion())
-	if !o.beginsKubernetesUpgrade() || !removal.NeedsCheck() {
+func requireServedAPIs(ctx context.Context, s *scope.Scope, currentVersion string) error {
+	removal := controlplane.APIRemovalOf(&s.TCP.Spec, currentVersion, s.ControlPlaneVersion())
+	if !removal.NeedsCheck() {
 		return nil
 	}
 
 	var apis []string
 
-	clientset, err := o.scope.Clientset(ctx)
+	clientset, err := s.Clientset(ctx)
 	if err == nil {
 		apis, err = workload.RemovedAPIs(ctx, clientset, removal.Removes)
 	}
@@ -291,7 +299,7 @@ func (o imagePuller) requireServedAPIs(ctx context.Context) error {
 	}
 
 	if len(apis) > 0 {
-		o.scope.Recorder.Eventf(o.scope.TCP, nil, corev1.EventTypeWarning, "RemovedAPIsInUse", "Upgrade", "%s", problem)
+		s.Recorder.Eventf(s.TCP, nil, corev1.EventTypeWarning, "RemovedAPIsInUse", "Upgrade", "%s", problem)
 	}
 
 	return errors.New(problem)

@@ -19,7 +19,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
@@ -115,7 +115,7 @@ func (s *pass) addMachines(ctx context.Context, v *clusterView, results map[stri
 	nodes, err := s.nodesByName(ctx)
 	v.Disconnected = err != nil
 	v.ControlPlaneChanging = controlPlaneChanging(s.TCP, v.all)
-	v.Unused = s.NeverServed(v.all)
+	v.NeverServed = s.NeverServed(v.all)
 	v.Machines = make([]nodeops.Machine, 0, len(v.all))
 
 	v.tainted = make(map[string]bool, len(nodes))

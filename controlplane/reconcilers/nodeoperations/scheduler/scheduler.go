@@ -17,9 +17,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/rotation"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/snapshots"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/rotation"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/snapshots"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
@@ -258,7 +258,7 @@ func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission,
 
 // readFacts reads what safety.Rules need for the work that waits.
 func (s *pass) readFacts(ctx context.Context, v *clusterView) (*scope.Safety, error) {
-	read := &scope.Safety{Lease: v.lease, Unused: v.Unused}
+	read := &scope.Safety{Lease: v.lease, NeverServed: v.NeverServed}
 	needed := sets.New[safety.Fact]()
 
 	for i := range v.Machines {

@@ -18,7 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scopetest"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
@@ -26,7 +27,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/test/framework/check"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
-	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
 // memories holds the scheduler's memory for each Fixture.
@@ -354,7 +354,7 @@ func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 		"its orders have ended":       {Given: hadOrders, Want: true},
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) (woken bool) {
 		v := view(f)
-		v.Unused = true // so that nothing is queried
+		v.NeverServed = true // so that nothing is queried
 		scopetest.Must(passOf(f).watcher.watch(t.Context(), v))
 
 		return len(v.wake) > 0

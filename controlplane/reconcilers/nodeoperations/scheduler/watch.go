@@ -13,7 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
@@ -105,7 +105,7 @@ func (s watcher) vitalsLifetime() time.Duration {
 
 // readVitals reads the health of the endpoint and, if needed, of the control plane. It reuses a recent reading, because a rollout causes many passes a second.
 func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
-	if v.Unused {
+	if v.NeverServed {
 		return nodeops.Vitals{}
 	}
 

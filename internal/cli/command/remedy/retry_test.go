@@ -6,18 +6,22 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/cli/command/remedy"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
-	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
 func TestRetryEndsTheFailureOfADeletedMachineThatNoOtherHasTakenOver(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
-	cluster := &remedy.Cluster{Client: f.Client, Cluster: f.Cluster}
+	g := NewWithT(t)
+	api := fake.NewClientBuilder().WithScheme(launch.NewScheme()).Build()
+	cluster := &remedy.Cluster{Client: api, Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "c"}}}
 
-	g.Expect(disruption.UpdateFailedChanges(t.Context(), f.Client, f.Cluster, func(nodeops.FailedChanges) nodeops.FailedChanges {
+	g.Expect(disruption.UpdateFailedChanges(t.Context(), api, cluster.Cluster, func(nodeops.FailedChanges) nodeops.FailedChanges {
 		return nodeops.FailedChanges{"gone": {Departed: true}, "stuck": {Stuck: true}}
 	})).To(Succeed())
 

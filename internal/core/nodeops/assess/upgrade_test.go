@@ -55,7 +55,7 @@ func TestConfigChangeThatOnlyUpdatesTheInstallerImageIsNotRecordedForATakeBack(t
 	s := upToDate(bundle)
 	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10" // its config still names the installer of v1.13.9
 
-	o := steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Node: s.Node, Assessment: assess.Assess(*s)}
+	o := steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Poll: steps.Poll{Node: s.Node, Assessment: assess.Assess(*s)}}
 	o.Granted = nodeops.OperationID(o.Assessment.Work, o.State.History)
 
 	if record := steps.Next(o).State.Record; record.Work.Kind != nodeops.KindConfig || record.Trial != nil {

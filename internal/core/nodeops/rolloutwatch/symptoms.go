@@ -75,7 +75,7 @@ func (s Symptoms) oldestFirst() []SymptomKey {
 func (w *watcher) observe(before Symptoms) {
 	w.Symptoms = Symptoms{}
 
-	if w.Unused {
+	if w.NeverServed {
 		return
 	}
 

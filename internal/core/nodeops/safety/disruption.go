@@ -25,8 +25,8 @@ type Disruption struct {
 	// Budget holds the limits of a worker.
 	Budget Budget
 
-	// Unused is true until the cluster's first API server has responded. No disruption can endanger anything before that.
-	Unused bool
+	// NeverServed is true until the cluster's first API server has responded. No disruption can endanger anything before that.
+	NeverServed bool
 
 	// EndpointDown is true if the last Verdict says so. A single failed request may only have reached an API server that is restarting.
 	EndpointDown bool
@@ -57,7 +57,7 @@ func (r Rule) checkFor(controlPlane bool, work *nodeops.Work, urgent bool) func(
 
 // Check returns the result of the first of the Rules that blocks the work, or the zero value.
 func (d Disruption) Check() nodeops.Blocker {
-	if d.Unused {
+	if d.NeverServed {
 		return nodeops.Blocker{}
 	}
 

@@ -125,7 +125,7 @@ func TestWithoutTheKubernetesAPIOnlyABrokenControlPlaneOrUnjoinedNodeGetsWorkTha
 		"disconnected, with a broken control plane":  {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.loseAPIAndNode("cp2") }, granted: []string{"cp2"}},
 		"disconnected, with a broken worker":         {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.loseAPIAndNode("a1") }, granted: nil, message: "is unreachable"},
 		"disconnected, and a repair needs a drain":   {given: func(f *fleet) { f.onlyNeeds("cp", reboot); f.loseAPIAndNode("cp2") }, granted: nil, message: "is unreachable"},
-		"an unused cluster needs no drain":           {given: func(f *fleet) { f.onlyNeeds("cp", reboot); f.loseAPIAndNode("cp2"); f.Unused = true }, granted: []string{"cp2"}},
+		"an unused cluster needs no drain":           {given: func(f *fleet) { f.onlyNeeds("cp", reboot); f.loseAPIAndNode("cp2"); f.NeverServed = true }, granted: []string{"cp2"}},
 		"disconnected, with a worker that never joined": {given: func(f *fleet) {
 			f.onlyNeeds("a", serviceRestart)
 			f.loseAPIAndNode("a1")

@@ -140,7 +140,7 @@ func (s *scheduler) notSuspected(m queued) nodeops.Blocker {
 // connected blocks work while the Kubernetes API is unreachable, unless the work may fix this node and needs no drain.
 func (s *scheduler) connected(m queued) nodeops.Blocker {
 	mayRepair := m.Unjoined || m.ControlPlane && m.Unavailable
-	needsAPI := m.Work().Reboots() && !s.Unused
+	needsAPI := m.Work().Reboots() && !s.NeverServed
 
 	return blockIf(s.Disconnected && (!mayRepair || needsAPI), apiUnreachable)
 }

@@ -86,13 +86,13 @@ func registerNode(o *Operation) Decision {
 
 		return Decision{s, RestartKubelet{}}
 	case podsRemain(o):
-		return o.wait("%s", o.Undrained)
+		return o.wait("%s", o.DrainWaitsFor)
 	default:
 		return store(s.At(nodeops.StepStopStorage, o.Now))
 	}
 }
 
-func podsRemain(o *Operation) bool { return o.Undrained != "" }
+func podsRemain(o *Operation) bool { return o.DrainWaitsFor != "" }
 
 // evictPods evicts the remaining pods. Once the drain is overdue, it keeps the last message instead, which may name a blocking PodDisruptionBudget.
 func evictPods(o *Operation) Decision {
@@ -103,7 +103,7 @@ func evictPods(o *Operation) Decision {
 		return store(o.State)
 	}
 
-	return Decision{o.State.WithMessage("%s", o.Undrained), Drain{}}
+	return Decision{o.State.WithMessage("%s", o.DrainWaitsFor), Drain{}}
 }
 
 // stopStorageStep evicts Longhorn's pods as long as it is safe to take the node's replicas offline, and then starts the install or the reboot.

@@ -56,7 +56,7 @@ func twoMinutesLater(o *steps.Operation) { o.Now = o.Now.Add(2 * time.Minute) }
 func nodeNotReady(o *steps.Operation) {
 	o.Health = health.Checks{{Name: "Node", Problem: "its Node is not ready"}}
 }
-func podXRemains(o *steps.Operation) { o.Undrained = "waiting for pod x" }
+func podXRemains(o *steps.Operation) { o.DrainWaitsFor = "waiting for pod x" }
 func longhornUnreadable(o *steps.Operation) {
 	o.Disruption.Longhorn = longhorn.Unreadable(errors.New("forbidden"))
 }
@@ -109,8 +109,11 @@ func downtimeAllowed(o *steps.Operation) { o.Disruption.Request.AllowDowntime = 
 func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
 	o := &steps.Operation{
 		Now: now, Timing: nodeops.DefaultTiming(), Settings: nodeops.Settings{DrainTimeout: 30 * time.Minute, ReadyTimeout: 20 * time.Minute},
-		Granted: nodeops.OperationID(upgrade, nodeops.History{}), Node: nodeops.Node{System: before, BootID: "first", Address: "192.0.2.1"},
-		Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
+		Granted: nodeops.OperationID(upgrade, nodeops.History{}),
+		Poll: steps.Poll{
+			Node:       nodeops.Node{System: before, BootID: "first", Address: "192.0.2.1"},
+			Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
+		},
 		Disruption: safety.Disruption{Facts: nodeopstest.Facts(), Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
 	}
 

@@ -55,7 +55,7 @@ func openHooks(o *Operation) Decision {
 	s := o.State
 
 	switch {
-	case o.Disruption.Unused, !o.Settings.HasHooks():
+	case o.Disruption.NeverServed, !o.Settings.HasHooks():
 		return store(s.At(nodeops.StepPrepare, o.Now))
 	case o.TemplateProblem != "":
 		return o.wait("%s", o.TemplateProblem)

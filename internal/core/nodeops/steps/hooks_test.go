@@ -15,7 +15,7 @@ func TestClusterThatHasNeverServedRunsNoHooks(t *testing.T) {
 	o := upgradeAt(nodeops.StepBeforeHook)
 	o.Settings.Hooks.BeforeDrain = controlplanev1.CronJobReference{Namespace: "ops", Name: "before"}
 	o.TemplateProblem = "the endpoint does not respond"
-	o.Disruption.Unused = true // it has never served
+	o.Disruption.NeverServed = true // it has never served
 
 	record := steps.Next(*o).State.Record
 	check.EqualIn(t, "the next step", nodeops.StepPrepare, record.Step)

@@ -196,7 +196,7 @@ func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 	} {
 		test.work.Kind, test.work.Goal, test.work.Key = nodeops.KindConfig, "goal", "key"
 
-		o := steps.Operation{Now: now, Granted: nodeops.OperationID(test.work, nodeops.History{}), Assessment: nodeops.Assessment{Work: test.work}}
+		o := steps.Operation{Now: now, Granted: nodeops.OperationID(test.work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: test.work}}}
 		o.State.History.Trial = nodeops.Trial{Goal: "goal", Time: now, Manifests: test.earlier}
 		o.Verdict.Orders = map[string]rolloutwatch.Orders{"w1": {Failing: true}, "w2": {Urgent: true}}
 

@@ -35,9 +35,6 @@ type Operation struct {
 	// ProvenInPool is true if such a node is in the same pool.
 	ProvenInPool bool
 
-	// LastToUpgrade is true if no other control-plane node has a Kubernetes upgrade left. It is set only if StartsChange holds.
-	LastToUpgrade bool
-
 	// Verdict is the rollout watch's last evaluation of the whole cluster, and Orders is what it requires of this Machine.
 	Verdict rolloutwatch.Verdict
 	Orders  rolloutwatch.Orders
@@ -45,43 +42,26 @@ type Operation struct {
 	// RunningInputs is the Machine's running-inputs annotation.
 	RunningInputs string
 
-	// Unreachable is why the node could not be polled. Node and Assessment are then empty.
-	Unreachable string
-	Node        nodeops.Node
+	Poll
 
 	// NoRoute is true if the manager runs outside the cluster, and its computer has no route to the node.
 	NoRoute bool
 
-	// Unassessed is why the desired state could not be read. Assessment is then empty.
-	Unassessed string
-	Assessment nodeops.Assessment
+	// DefaultEntry is read only if ReadsDefaultEntry holds.
+	DefaultEntry nodeops.DefaultEntry
 
-	// Interruptible is true for a worker that its provider may reclaim. Stranded names the node's workloads that the pending labels and
-	// taints leave without any Node, and PlacementUnknown is why that could not be read. All are set only if StartsChange holds.
-	Interruptible    bool
-	Stranded         []string
-	PlacementUnknown string
+	// Manifests describes the ExtraManifests of the work and of a pending sync, as the node has them now.
+	Manifests nodeops.ManifestState
+
+	StartFacts
+	EtcdFacts
 
 	// The remaining fields are filled according to the step's Reads.
 
 	Disruption safety.Disruption
-
-	// Etcd describes the member on a control-plane node, and EtcdPeers those on the others.
-	Etcd      EtcdVersions
-	EtcdPeers []EtcdVersions
-
-	// EtcdWrites is whether the node's etcd has written its data in this boot. All three are read only if VerifiesEtcdUpgrade holds.
-	EtcdWrites etcd.Writes
-
-	// DefaultEntry is read only if ReadsDefaultEntry holds.
-	DefaultEntry nodeops.DefaultEntry
-
-	// Undrained describes the pods and volumes that the drain waits for.
-	Undrained  string
-	Uncordoned bool
-
-	// NodeMissing is true if the Node has been deleted. Undrained then describes the pods that are still bound to it.
-	NodeMissing bool
+	DrainFacts
+	HookFacts
+	WorkloadFacts
 
 	// Installing is true until the installer is known to have ended.
 	Installing bool
@@ -92,22 +72,70 @@ type Operation struct {
 	// HoldsVIP is true if the node may hold a virtual IP that another node can take.
 	HoldsVIP bool
 
+	// Canary is the canary's current run.
+	Canary nodeops.Canary
+}
+
+// Poll is a reading of the node, and its comparison with the desired state.
+type Poll struct {
+	// Unreachable is why the node could not be polled. Node and Assessment are then empty.
+	Unreachable string
+	Node        nodeops.Node
+
+	// Unassessed is why the desired state could not be read. Assessment is then empty.
+	Unassessed string
+	Assessment nodeops.Assessment
+}
+
+// StartFacts are read only if StartsChange holds.
+type StartFacts struct {
+	// LastToUpgrade is true if no other control-plane node has a Kubernetes upgrade left.
+	LastToUpgrade bool
+
+	// Interruptible is true for a worker that its provider may reclaim.
+	Interruptible bool
+
+	// Stranded names the node's workloads that the pending labels and taints leave without any Node. PlacementUnknown is
+	// why that could not be read.
+	Stranded         []string
+	PlacementUnknown string
+}
+
+// EtcdFacts are read only if VerifiesEtcdUpgrade or RecordsEtcd holds.
+type EtcdFacts struct {
+	// Etcd describes the member on a control-plane node, and EtcdPeers those on the others.
+	Etcd      EtcdVersions
+	EtcdPeers []EtcdVersions
+
+	// EtcdWrites is whether the node's etcd has written its data in this boot.
+	EtcdWrites etcd.Writes
+}
+
+// DrainFacts describe the progress of the drain.
+type DrainFacts struct {
+	// DrainWaitsFor describes the pods and volumes that are left, or why they could not be read.
+	DrainWaitsFor string
+	Uncordoned    bool
+
+	// NodeMissing is true if the Node has been deleted. The drain then waits for the pods that are still bound to it.
+	NodeMissing bool
+}
+
+// HookFacts describe the reboot hooks.
+type HookFacts struct {
 	// Jobs holds the Job of each hook of the record. TemplateProblem is why the hooks of the settings cannot run.
 	Jobs            map[nodeops.Hook]nodeops.Job
 	TemplateProblem string
+}
 
-	// Canary is the canary's current run.
-	Canary nodeops.Canary
-
-	// Workloads are those that the step is about to affect. Outages are those of the record that are unavailable, in any later step.
-	Workloads []nodeops.Workload
-	Outages   nodeops.Outages
-
-	// WorkloadsUnknown is true if Workloads could not be read.
+// WorkloadFacts describe the workloads of the operation.
+type WorkloadFacts struct {
+	// Workloads are those that the step is about to affect. WorkloadsUnknown is true if they could not be read.
+	Workloads        []nodeops.Workload
 	WorkloadsUnknown bool
 
-	// Manifests describes the ExtraManifests of the work and of a pending sync, as the node has them now.
-	Manifests nodeops.ManifestState
+	// Outages are the workloads of the record that are unavailable, in any later step.
+	Outages nodeops.Outages
 }
 
 // Reads returns what the running step has to read now. Undoing a change waits for no health check, which may be slow to fail.

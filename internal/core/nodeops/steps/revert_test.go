@@ -44,7 +44,7 @@ func TestUnconfirmedControlPlaneChangeFailsWithoutATakeBackUnlessTheManagerIsExt
 func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing.T) {
 	for proven, want := range map[bool][]string{false: {health.ProbeResolver, health.ProbeImagePull}, true: {health.ProbeResolver}} {
 		work := nodeops.Work{Kind: nodeops.KindConfig, Key: "k", Impact: nodeops.ImpactNetwork, Probes: []string{health.ProbeResolver, health.ProbeImagePull}}
-		o := steps.Operation{Assessment: nodeops.Assessment{Work: work}, Granted: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
+		o := steps.Operation{Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}}, Granted: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
 
 		check.Equal(t, want, steps.Next(o).State.Record.Work.Probes)
 	}
@@ -56,7 +56,7 @@ func TestCARotationIsNotRecordedAsAChangeThatCanBeTakenBack(t *testing.T) {
 
 	got := steps.Next(steps.Operation{
 		Now: now, Timing: nodeops.DefaultTiming(), State: nodeops.State{History: nodeops.History{Trial: earlier}},
-		Granted: nodeops.OperationID(work, nodeops.History{}), Assessment: nodeops.Assessment{Work: work},
+		Granted: nodeops.OperationID(work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}},
 	}).State
 
 	check.Equal(t, nodeops.StepTry, got.Record.Step)

@@ -23,8 +23,8 @@ const endpointSamples = 10
 func (p *Prober) otherControlPlanes() []talos.Node {
 	var others []talos.Node
 
-	for _, name := range slices.Sorted(maps.Keys(p.controlPlanes)) {
-		if node := p.controlPlanes[name]; name != p.machine && node.Err == nil {
+	for _, name := range slices.Sorted(maps.Keys(p.ControlPlanes)) {
+		if node := p.ControlPlanes[name]; name != p.Machine.Name && node.Err == nil {
 			others = append(others, node)
 		}
 	}
@@ -33,11 +33,11 @@ func (p *Prober) otherControlPlanes() []talos.Node {
 }
 
 func (p *Prober) ownAPIServer(ctx context.Context) (*workload.APIServer, error) {
-	if p.node.Err != nil {
-		return nil, p.node.Err
+	if p.Node.Err != nil {
+		return nil, p.Node.Err
 	}
 
-	return p.apiServer(ctx, p.node.APIServerAddress())
+	return p.apiServer(ctx, p.Node.APIServerAddress())
 }
 
 // isEndpoint returns a test for whether an address is that of the control-plane endpoint.
@@ -54,7 +54,7 @@ func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	isEndpoint := p.isEndpoint(ctx)
 
-	own, err := p.scope.Talos.VIPs(ctx, p.machine)
+	own, err := p.scope.Talos.VIPs(ctx, p.Machine.Name)
 	if err != nil {
 		return health.Check{}, err
 	}
@@ -84,14 +84,14 @@ func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 	}
 
 	endpoint := p.scope.Cluster.Spec.ControlPlaneEndpoint
-	port := p.node.APIServerPort
+	port := p.Node.APIServerPort
 	others := p.otherControlPlanes()
 
 	// A load balancer may forward to another port than it listens on, so a port that another API server uses counts as right too.
 	usualPort := port == int(endpoint.Port) || len(others) == 0 || slices.ContainsFunc(others, func(n talos.Node) bool { return n.APIServerPort == port })
 	wrongPort := health.Fails("its API server listens on port %d, but the control-plane endpoint %s does not forward to that port", port, endpoint.String())
 
-	own, valid, err := server.Certificate(ctx, p.node.APIServerAddress(), endpoint.Host)
+	own, valid, err := server.Certificate(ctx, p.Node.APIServerAddress(), endpoint.Host)
 
 	switch {
 	case err != nil && usualPort:
@@ -141,7 +141,7 @@ func (p *Prober) kubeletAccess(ctx context.Context) (health.Check, error) {
 		return health.Check{}, err
 	}
 
-	if allowed, err := server.AuthorizesKubelet(ctx, p.nodeName); !allowed {
+	if allowed, err := server.AuthorizesKubelet(ctx, p.scope.NodeName(p.Machine)); !allowed {
 		// A denial fails the change at once, because the node's kubelet can no longer report. If err is set, run ignores this check.
 		return health.Check{Problem: "its API server no longer authorizes kubelets", Severity: health.Crashing}, err
 	}
@@ -163,7 +163,7 @@ func (p *Prober) token(ctx context.Context) (health.Check, error) {
 		}
 	}
 
-	if p.baseline.token.Expires.Before(p.facts.Now.Add(time.Minute)) {
+	if p.baseline.token.Expires.Before(p.Now.Add(time.Minute)) {
 		return health.Skips("the manager has no unexpired service account token from before the change to test with"), nil
 	}
 
@@ -186,10 +186,10 @@ func (p *Prober) kubePrism(ctx context.Context) (health.Check, error) {
 		return health.Check{}, err
 	}
 
-	port, err := p.scope.Talos.KubePrismPort(ctx, p.machine) // every return below passes err on, and run then ignores the check
+	port, err := p.scope.Talos.KubePrismPort(ctx, p.Machine.Name) // every return below passes err on, and run then ignores the check
 
 	for _, name := range slices.Sorted(maps.Keys(users)) {
-		if users[name] != port && users[name] != p.node.APIServerPort {
+		if users[name] != port && users[name] != p.Node.APIServerPort {
 			return health.Fails("DaemonSet %s reaches the Kubernetes API through KubePrism on port %d, which the node no longer serves", name, users[name]), err
 		}
 	}

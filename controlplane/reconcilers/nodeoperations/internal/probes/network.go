@@ -36,11 +36,11 @@ func (p *Prober) trustdPort(ctx context.Context) (health.Check, error) {
 }
 
 func (p *Prober) apiPort(ctx context.Context) (health.Check, error) {
-	if p.node.Err != nil {
-		return health.Check{}, p.node.Err
+	if p.Node.Err != nil {
+		return health.Check{}, p.Node.Err
 	}
 
-	return p.admits(ctx, "the API server", anyMachine, talos.Port{Number: p.node.APIServerPort})
+	return p.admits(ctx, "the API server", anyMachine, talos.Port{Number: p.Node.APIServerPort})
 }
 
 func (p *Prober) kubeletPort(ctx context.Context) (health.Check, error) {
@@ -111,8 +111,8 @@ func (p *Prober) peerAddresses(ctx context.Context, isPeer func(*clusterv1.Machi
 	for i := range machines {
 		m := &machines[i]
 
-		addresses := slices.Concat(ofNode[m.Status.NodeRef.Name], p.controlPlanes[m.Name].Addresses())
-		if len(addresses) == 0 || m.Name == p.machine || !isPeer(m) {
+		addresses := slices.Concat(ofNode[m.Status.NodeRef.Name], p.ControlPlanes[m.Name].Addresses())
+		if len(addresses) == 0 || m.Name == p.Machine.Name || !isPeer(m) {
 			continue
 		}
 
@@ -174,9 +174,9 @@ func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 
 // podRoutes returns the routes to the node's pods, and those from its API server to system pods on other nodes.
 func (p *Prober) podRoutes(ctx context.Context) (inbound, outbound []podRoute, err error) {
-	onNode, elsewhere := "spec.nodeName="+p.nodeName, "spec.nodeName!="+p.nodeName
+	onNode, elsewhere := "spec.nodeName="+p.scope.NodeName(p.Machine), "spec.nodeName!="+p.scope.NodeName(p.Machine)
 
-	if !p.facts.Disruption.ControlPlane {
+	if !util.IsControlPlaneMachine(p.Machine) {
 		inbound, err = p.routesTo(ctx, "", metav1.NamespaceAll, onNode)
 
 		return inbound, nil, err
@@ -189,7 +189,7 @@ func (p *Prober) podRoutes(ctx context.Context) (inbound, outbound []podRoute, e
 		}
 	}
 
-	outbound, err = p.routesTo(ctx, p.node.APIServerAddress(), metav1.NamespaceSystem, elsewhere)
+	outbound, err = p.routesTo(ctx, p.Node.APIServerAddress(), metav1.NamespaceSystem, elsewhere)
 
 	return inbound, outbound, err
 }

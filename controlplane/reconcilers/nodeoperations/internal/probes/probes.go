@@ -11,12 +11,11 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
-	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -88,15 +87,24 @@ func (b *Baselines) Of(machine client.ObjectKey, record *nodeops.Record) *Baseli
 // Forget drops the Baseline of a deleted Machine.
 func (b *Baselines) Forget(machine client.ObjectKey) { b.byMachine.Delete(machine) }
 
+// Subject is a node in an operation, as one poll has found it.
+type Subject struct {
+	Machine *clusterv1.Machine
+	Record  nodeops.Record
+	Now     time.Time
+
+	// Active is the node's active config. Node and ControlPlanes are readings of it and of all control-plane nodes.
+	Active        []byte
+	Node          talos.Node
+	ControlPlanes map[string]talos.Node
+}
+
 // Prober runs the probes of one poll. They run concurrently, and each writes only its own field of the baseline.
 type Prober struct {
-	scope *scope.Scope
-	facts *steps.Operation
+	Subject
 
-	machine, nodeName string
-	node              talos.Node
-	controlPlanes     map[string]talos.Node
-	baseline          *Baseline
+	scope    *scope.Scope
+	baseline *Baseline
 
 	// before is true until the change is applied.
 	before bool
@@ -104,14 +112,12 @@ type Prober struct {
 	firewall func() (talos.Firewall, error)
 }
 
-// New returns a Prober for a Machine's running operation. node and controlPlanes are readings of its node and of all control-plane nodes.
-func New(s *scope.Scope, facts *steps.Operation, machine *clusterv1.Machine, node talos.Node, controlPlanes map[string]talos.Node) *Prober {
-	return &Prober{scope: s, facts: facts, machine: machine.Name, nodeName: s.NodeName(machine), node: node, controlPlanes: controlPlanes}
-}
+// New returns a Prober for a Machine's running operation.
+func New(s *scope.Scope, subject Subject) *Prober { return &Prober{Subject: subject, scope: s} }
 
 // Run returns a check for each probe of the work, in the steps just before and after the change.
 func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
-	record := &p.facts.State.Record
+	record := &p.Record
 	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
 	after := record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify || record.Step == nodeops.StepRetest
 
@@ -123,12 +129,12 @@ func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 	defer cancel()
 
 	p.before = before
-	p.baseline = baselines.Of(client.ObjectKey{Namespace: p.scope.Key.Namespace, Name: p.machine}, record)
-	p.firewall = sync.OnceValues(func() (talos.Firewall, error) { return p.scope.Talos.Firewall(shared, p.machine) })
+	p.baseline = baselines.Of(client.ObjectKey{Namespace: p.scope.Key.Namespace, Name: p.Machine.Name}, record)
+	p.firewall = sync.OnceValues(func() (talos.Firewall, error) { return p.scope.Talos.Firewall(shared, p.Machine.Name) })
 
 	var running sync.WaitGroup
 
-	config := nodeops.Hash(p.facts.Node.Active)
+	config := nodeops.Hash(p.Active)
 	checks := make(health.Checks, len(record.Work.Probes))
 
 	for i, name := range record.Work.Probes {
@@ -140,7 +146,7 @@ func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 	running.Wait()
 
 	// Talos' controllers need a moment to act on a new config, so a probe that passes before then is not remembered as passed.
-	inEffect := before || p.facts.Now.Sub(record.Since) > probeTimeout
+	inEffect := before || p.Now.Sub(record.Since) > probeTimeout
 
 	for i, name := range record.Work.Probes {
 		rateLimited := name == health.ProbeImagePull || name == health.ProbeTimeServer
@@ -164,7 +170,7 @@ func (p *Prober) run(ctx context.Context, name string) health.Check {
 	switch {
 	case !known:
 		return health.Skips("this release of Ichor does not have the probe")
-	case !p.before && slices.Contains(p.facts.State.Record.Before.Failing, name):
+	case !p.before && slices.Contains(p.Record.Before.Failing, name):
 		return health.Skips("the probe already failed before the change")
 	}
 
@@ -192,25 +198,25 @@ func (p *Prober) apiServer(ctx context.Context, hostPort string) (*workload.APIS
 }
 
 func (p *Prober) kubeletSpec(ctx context.Context) (health.Check, error) {
-	return p.scope.Talos.CheckKubeletSpec(ctx, p.machine, p.facts.Node.Active)
+	return p.scope.Talos.CheckKubeletSpec(ctx, p.Machine.Name, p.Active)
 }
 
 // byTalos returns a probe that is a single call to the node's Talos API.
 func byTalos(check func(*talos.Nodes, context.Context, string) (health.Check, error)) func(*Prober, context.Context) (health.Check, error) {
 	return func(p *Prober, ctx context.Context) (health.Check, error) {
-		return check(p.scope.Talos, ctx, p.machine)
+		return check(p.scope.Talos, ctx, p.Machine.Name)
 	}
 }
 
 // imagePull checks that the node can still pull the images that it could pull before the change. Other images may need a pod's pull secret.
 func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	if p.before {
-		samples, err := p.scope.Talos.SampleImages(ctx, p.machine)
+		samples, err := p.scope.Talos.SampleImages(ctx, p.Machine.Name)
 		if err != nil {
 			return health.Check{}, err
 		}
 
-		failures, err := p.scope.Talos.PullFailures(ctx, p.machine, samples)
+		failures, err := p.scope.Talos.PullFailures(ctx, p.Machine.Name, samples)
 		if err != nil {
 			return health.Check{}, err
 		}
@@ -225,7 +231,7 @@ func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 		return health.Skips("there is no image to test with: none was pulled successfully before the change"), nil
 	}
 
-	failures, err := p.scope.Talos.PullFailures(ctx, p.machine, p.baseline.images)
+	failures, err := p.scope.Talos.PullFailures(ctx, p.Machine.Name, p.baseline.images)
 
 	var lost []string
 	for image, cause := range failures {
@@ -245,7 +251,7 @@ func (p *Prober) pressure(ctx context.Context) (health.Check, error) {
 		return health.Check{}, err
 	}
 
-	node, err := server.Node(ctx, p.nodeName)
+	node, err := server.Node(ctx, p.scope.NodeName(p.Machine))
 	if err != nil {
 		return health.Check{}, err
 	}

@@ -38,8 +38,8 @@ type Safety struct {
 	Lease   *disruption.Lease
 	Machine *clusterv1.Machine
 
-	// Unused is true if no API server of the cluster has ever responded. Only FactControlPlane is read then.
-	Unused bool
+	// NeverServed is true if no API server of the cluster has ever responded. Only FactControlPlane is read then.
+	NeverServed bool
 
 	// Live holds the facts that must not come from a cache.
 	Live sets.Set[safety.Fact]
@@ -67,7 +67,7 @@ func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error
 	}
 
 	for _, reader := range readers {
-		wanted := slices.Contains(facts, reader.fact) && (!r.Unused || reader.fact == safety.FactControlPlane)
+		wanted := slices.Contains(facts, reader.fact) && (!r.NeverServed || reader.fact == safety.FactControlPlane)
 
 		if wanted && !r.Current(s, reader.fact) {
 			r.Readings[reader.fact] = r.run(ctx, s, reader)
@@ -133,7 +133,7 @@ func (r *Safety) DisruptionOf(s *Scope, machine *clusterv1.Machine, work *nodeop
 	policy, err := r.policy(s, machine)
 
 	d := safety.Disruption{
-		Facts: r.Facts, Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, Unused: r.Unused,
+		Facts: r.Facts, Machine: machine.Name, ControlPlane: util.IsControlPlaneMachine(machine), Work: work, NeverServed: r.NeverServed,
 		EndpointDown: s.Memory.Verdict().EndpointDown != "",
 		Budget:       safety.Budget{Limit: spec.MaxUnavailableWorkers, PoolLimit: settings.PoolMaxUnavailable, Pool: settings.Pool, Unavailable: r.unavailable[machine.Name]},
 		Request: storage.Request{

@@ -32,7 +32,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scope"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scope"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
@@ -206,17 +206,19 @@ func (v Variants[Result]) Check(t *testing.T, base func(*Fixture), evaluate func
 	t.Helper()
 
 	for name, variant := range v {
-		f := New()
+		t.Run(name, func(t *testing.T) {
+			f := New()
 
-		base(f)
+			base(f)
 
-		if variant.Given != nil {
-			variant.Given(f)
-		}
+			if variant.Given != nil {
+				variant.Given(f)
+			}
 
-		if got := evaluate(f); !reflect.DeepEqual(got, variant.Want) {
-			t.Errorf("%s: got %+v, want %+v", name, got, variant.Want)
-		}
+			if got := evaluate(f); !reflect.DeepEqual(got, variant.Want) {
+				t.Errorf("got %+v, want %+v", got, variant.Want)
+			}
+		})
 	}
 }
 
