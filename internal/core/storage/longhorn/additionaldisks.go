@@ -23,7 +23,7 @@ func (h *host) diskAt(at string) *disk {
 // UnaddedDisks gives the command that adds the prepared disks that a node lacks, or returns "". Longhorn reads the annotation only for a
 // node without any disk, and it lists at most one block disk. Source: longhorn-manager, syncDefaultDisks.
 func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) string {
-	h := s.host(node)
+	h := s.hosts.get(node)
 	if len(h.disks) == 0 && (h.longhorn == nil || slices.ContainsFunc(storage.Disks(spec), storage.Disk.MayBeAnnotated)) {
 		return ""
 	}
@@ -52,13 +52,13 @@ func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) st
 	}
 
 	return fmt.Sprintf("Longhorn has no disk at %s, and does not add it by itself, so run in the workload cluster: %s",
-		prose.Names(paths), prose.ShellWords("kubectl", "-n", s.namespace, "patch", "nodes.longhorn.io", node, "--type", "merge", "-p", prose.Patch(missing, "spec", "disks")))
+		prose.Names(paths), prose.ShellWords("kubectl", "-n", s.commands.namespace, "patch", "nodes.longhorn.io", node, "--type", "merge", "-p", prose.Patch(missing, "spec", "disks")))
 }
 
 // AdditionalDiskProblem explains why Longhorn cannot use one of a node's additional disks, or returns "".
 func (s *State) AdditionalDiskProblem(spec *bootstrapv1.TalosStorageSpec, node string) string {
 	for _, want := range storage.Disks(spec) {
-		if d := s.host(node).diskAt(want.Path); d != nil && !d.Conditions.ready() {
+		if d := s.hosts.get(node).diskAt(want.Path); d != nil && !d.Conditions.ready() {
 			return prose.WithCause("the Longhorn disk at "+want.Path+" is not ready", d.Conditions.get("Ready").Reason)
 		}
 	}

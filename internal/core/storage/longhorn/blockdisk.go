@@ -21,10 +21,10 @@ const blockDiskOpening = 5 * time.Minute
 
 func (d *disk) block() bool { return d.Type == storage.LonghornBlockDisk }
 
-func (s *State) indexBlockDisks(o *Objects) {
+func indexBlockDisks(s *State, o *Objects) {
 	now := cmp.Or(o.ReadAt, o.CachedAt)
 
-	for _, d := range s.disks {
+	for _, d := range s.disks.all {
 		m := d.host.runningManager(dataEngineV2)
 		if m == nil || !d.block() || d.Conditions.get("Ready").Reason != "NoDiskInfo" {
 			continue
@@ -38,33 +38,33 @@ func (s *State) indexBlockDisks(o *Objects) {
 
 // forgetBlockDisks clears the UUIDs of a reinstalled node's block disks at once, so that its first instance manager accepts an empty
 // disk. A disk that kept its data gets its UUID back.
-func (s *State) forgetBlockDisks(h *host, recovery *Recovery) {
+func (g guard) forgetBlockDisks(h *host, recovery *Recovery) {
 	for _, d := range h.disks {
 		awaited := d.block() && !d.Conditions.ready() && slices.Contains(h.previousDisks(), d.UUID)
 
-		if awaited && !s.holdsLastReplica(d) {
+		if awaited && !g.holdsLastReplica(d) {
 			recovery.Disks = append(recovery.Disks, NodeDisk{Node: h.name, Disk: d.name})
 		}
 	}
 }
 
-func (s *State) holdsLastReplica(d *disk) bool {
+func (g guard) holdsLastReplica(d *disk) bool {
 	return slices.ContainsFunc(d.host.volumes, func(v *volumeState) bool {
 		stored := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.DiskID == d.UUID })
 
-		return stored && s.guard(v, loss{diskUUID: d.UUID}).Result != storage.ResultOK
+		return stored && g.check(v, loss{diskUUID: d.UUID}).Result != storage.ResultOK
 	})
 }
 
 // reopenAdvice is the remedy for an unopenable disk that has no recorded UUID.
-func (s *State) reopenAdvice(d *disk) string {
-	return fmt.Sprintf("check that block disk %s exists on node %s, and have Longhorn open it again with: %s", d.Path, d.host.name, s.reopenCommand(d))
+func (c commands) reopenAdvice(d *disk) string {
+	return fmt.Sprintf("check that block disk %s exists on node %s, and have Longhorn open it again with: %s", d.Path, d.host.name, c.reopenCommand(d))
 }
 
 // reopenCommand restarts the V2 instance manager. One that serves volumes is drained, which waits until Longhorn releases it.
-func (s *State) reopenCommand(d *disk) string {
+func (c commands) reopenCommand(d *disk) string {
 	if !d.host.usesV2() {
-		return prose.ShellWords("kubectl", "-n", s.namespace, "delete", "pod", d.host.runningManager(dataEngineV2).Name)
+		return prose.ShellWords("kubectl", "-n", c.namespace, "delete", "pod", d.host.runningManager(dataEngineV2).Name)
 	}
 
 	return prose.ShellWords("kubectl", "drain", d.host.name, "--ignore-daemonsets", "--delete-emptydir-data") + " && " + prose.ShellWords("kubectl", "uncordon", d.host.name)
@@ -80,8 +80,8 @@ func (h *host) usesV2() bool {
 }
 
 // unidentifiedBlockDisk returns an unopenable disk without a recorded UUID, or nil.
-func (s *State) unidentifiedBlockDisk() *disk {
-	for _, d := range s.disks {
+func (disks diskIndex) unidentifiedBlockDisk() *disk {
+	for _, d := range disks.all {
 		if d.unopenable && d.UUID == "" {
 			return d
 		}

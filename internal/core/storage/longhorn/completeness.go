@@ -6,7 +6,7 @@ import "cmp"
 
 // missingFromDump names an object that a dump refers to but does not contain. Live lists need no such check: there, a dangling reference
 // is a status that Longhorn has not updated yet.
-func (s *State) missingFromDump(o *Objects) string {
+func missingFromDump(s *State, o *Objects) string {
 	switch {
 	case len(o.KubernetesNodes) == 0:
 		return "the Kubernetes Nodes"
@@ -17,22 +17,22 @@ func (s *State) missingFromDump(o *Objects) string {
 	}
 
 	for i := range o.Nodes {
-		if node := &o.Nodes[i]; node.Status.Conditions.ready() && s.host(node.Name).kubernetes == nil {
+		if node := &o.Nodes[i]; node.Status.Conditions.ready() && s.hosts.get(node.Name).kubernetes == nil {
 			return "Kubernetes Node " + node.Name
 		}
 	}
 
 	for i := range o.KubernetesNodes {
-		if h := s.host(o.KubernetesNodes[i].Name); h.holdsData && h.longhorn == nil {
+		if h := s.hosts.get(o.KubernetesNodes[i].Name); h.holdsData && h.longhorn == nil {
 			return "Longhorn node " + h.name
 		}
 	}
 
-	return cmp.Or(s.missingData(), s.missingScheduledReplica(o))
+	return cmp.Or(missingData(s), missingScheduledReplica(s, o))
 }
 
 // missingData finds a volume whose data could be on any node.
-func (s *State) missingData() string {
+func missingData(s *State) string {
 	for i := range s.volumes {
 		switch v := &s.volumes[i]; {
 		case v.deleting() || v.Status.State == "creating":
@@ -48,7 +48,7 @@ func (s *State) missingData() string {
 	return ""
 }
 
-func (s *State) missingScheduledReplica(o *Objects) string {
+func missingScheduledReplica(s *State, o *Objects) string {
 	known := make(map[string]bool, len(o.Replicas))
 	for i := range o.Replicas {
 		known[o.Replicas[i].Name] = true
@@ -58,7 +58,7 @@ func (s *State) missingScheduledReplica(o *Objects) string {
 		known[o.Shards[i].Name] = true
 	}
 
-	for _, d := range s.disks {
+	for _, d := range s.disks.all {
 		// The disk status of a node that is down keeps listing replicas that were deleted.
 		if !d.host.ready() && len(known) > 0 {
 			continue

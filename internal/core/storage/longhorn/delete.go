@@ -33,9 +33,10 @@ func (s *State) Evacuation(request storage.Request) storage.Verdict {
 
 // removal evaluates the loss of one node's disks.
 type removal struct {
-	state   *State
-	request *storage.Request
-	host    *host
+	state      *State
+	redundancy redundancy
+	request    *storage.Request
+	host       *host
 
 	// operation is the TalosStorage field that holds the strategy.
 	operation string
@@ -45,7 +46,7 @@ type removal struct {
 }
 
 func (s *State) removal(request *storage.Request, evict bool, operation string) storage.Verdict {
-	r := removal{state: s, request: request, host: s.host(request.Node), operation: operation}
+	r := removal{state: s, redundancy: redundancy{s, request}, request: request, host: s.hosts.get(request.Node), operation: operation}
 
 	// Longhorn cancels the eviction of a node that is down.
 	if evict && r.host.reachable() {
@@ -54,7 +55,7 @@ func (s *State) removal(request *storage.Request, evict bool, operation string) 
 
 	volumes := r.host.volumes
 	if operation == "delete" {
-		volumes = s.volumesAtRisk(request)
+		volumes = volumesAtRisk(s, request)
 	}
 
 	verdict := s.evaluateVolumes(request.Node, volumes, r.check)
@@ -77,10 +78,10 @@ func (s *State) removal(request *storage.Request, evict bool, operation string) 
 
 // check applies the strategy, and then the guard to a deletion that the strategy would permit.
 func (r *removal) check(v *volumeState) storage.VolumeVerdict {
-	result := r.state.ifCurrent(r.volume)(v)
+	result := r.state.hosts.ifCurrent(r.volume)(v)
 
 	// What needs the user is reported before the eviction starts.
-	if engine := r.state.checkEngine(v, r.host.name); r.operation == "delete" && engine != pass() {
+	if engine := checkEngine(r.state, v, r.host.name); r.operation == "delete" && engine != pass() {
 		if result.Result == storage.ResultOK || (result.Evictable && engine.NeedsUser) {
 			result = engine
 		}
@@ -93,7 +94,7 @@ func (r *removal) check(v *volumeState) storage.VolumeVerdict {
 		return result
 	}
 
-	if guarded := r.state.erase(v, r.request); guarded != pass() {
+	if guarded := r.state.guard().erase(v, r.request); guarded != pass() {
 		return guarded
 	}
 
@@ -137,7 +138,7 @@ func (r *removal) evictsEmpty(v *volumeState) bool {
 	}
 
 	for _, replica := range v.replicas {
-		if !replica.empty() || !r.state.canStart(v, replica) {
+		if !replica.empty() || !r.state.disks.canStart(v, replica) {
 			return false
 		}
 	}
@@ -145,19 +146,9 @@ func (r *removal) evictsEmpty(v *volumeState) bool {
 	return v.operation().Result == storage.ResultOK
 }
 
-// canStart reports whether the replica is scheduled to a ready disk, on a ready node that runs the volume's data engine.
-func (s *State) canStart(v *volumeState, replica *Replica) bool {
-	d := s.diskByID[replica.Spec.DiskID]
-	if replica.Spec.NodeID == "" || d == nil {
-		return false
-	}
-
-	return d.ready() && d.host.runs(v.Spec.DataEngine)
-}
-
 func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 	stored := v.storedOn(r.host.name)
-	activity := r.state.activity(v, r.host.name)
+	activity := r.state.hosts.activity(v, r.host.name)
 
 	switch {
 	case !stored && (v.faulted() || !r.host.reachable()):
@@ -167,7 +158,7 @@ func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 	case !r.host.reachable():
 		return r.unreachable(v)
 	case v.faulted():
-		return r.state.denyFaulted(v)
+		return v.denyFaulted()
 	}
 
 	result := r.reachable(v)
@@ -181,31 +172,31 @@ func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 // unreachable requires only one other copy, because keeping a node that is down protects nothing more.
 func (r *removal) unreachable(v *volumeState) storage.VolumeVerdict {
 	if v.sharded() {
-		return r.state.tolerates(v, r.request)
+		return r.state.hosts.tolerates(v, r.request)
 	}
 
-	c := r.state.copies(v, r.request)
+	c := r.redundancy.copies(v)
 	if c.elsewhere == 0 && c.unusable.Reason == "" {
 		return ask(storage.ReasonNoHealthyReplicaElsewhere, "has no healthy replica on another node and this node is unreachable, so bring the node back")
 	}
 
-	return r.state.require(v, c, 1)
+	return r.redundancy.require(v, c, 1)
 }
 
 func (r *removal) reachable(v *volumeState) storage.VolumeVerdict {
-	c := r.state.copies(v, r.request)
+	c := r.redundancy.copies(v)
 
 	switch {
 	case v.strictLocal():
-		return ask(storage.ReasonStrictLocal, "is strict-local and cannot be moved, so delete it, or %s", r.state.localityAdvice(v))
+		return ask(storage.ReasonStrictLocal, "is strict-local and cannot be moved, so delete it, or %s", r.state.commands.localityAdvice(v))
 	case r.scheduler == nil && v.sharded():
-		return r.state.tolerates(v, r.request)
+		return r.state.hosts.tolerates(v, r.request)
 	case r.scheduler == nil:
-		return r.state.require(v, c, max(1, r.state.required(v, r.request)))
+		return r.redundancy.require(v, c, max(1, r.redundancy.required(v)))
 	case v.sharded() || c.here > 0:
 		return r.evict(v, c)
 	case c.elsewhere == 0 || c.elsewhere >= v.Spec.NumberOfReplicas || v.Status.Robustness == "healthy":
-		return r.state.require(v, c, 1)
+		return r.redundancy.require(v, c, 1)
 	}
 
 	// The replica on this node has failed, as after a drain. Wait for its replacement if there can be one.
@@ -220,7 +211,7 @@ func (r *removal) reachable(v *volumeState) storage.VolumeVerdict {
 func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 	alternative := "set TalosStorage spec." + r.operation + ".strategy: WaitHealthy"
 
-	lost := r.state.lostReplicaOn(r.host.name, v)
+	lost := r.state.disks.lostReplicaOn(r.host.name, v)
 
 	switch reason := r.host.longhorn.Status.Conditions.get("Ready").Reason; {
 	case reason == "ManagerPodDown" || reason == "ManagerPodMissing":
@@ -228,11 +219,11 @@ func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 	case r.host.manager != managerCurrent:
 		return r.host.checkManager().Because("must move to another node")
 	case lost != nil:
-		return r.state.denyLost(lost).Because("has a replica on a disk that this node no longer has")
+		return denyLost(r.state, lost).Because("has a replica on a disk that this node no longer has")
 	case c.here > 0 && c.elsewhere == 0 && !r.host.runs(v.Spec.DataEngine):
 		return deny(storage.ReasonReplicaStranded, "has its only usable replica on this node, where no instance manager runs, so uncordon node %s and check that one starts", r.host.name)
-	case r.state.rebuildsDisabled(v):
-		return ask(storage.ReasonRebuildLimitZero, "cannot be moved, so %s", r.state.rebuildLimitAdvice())
+	case v.rebuildsDisabled():
+		return ask(storage.ReasonRebuildLimitZero, "cannot be moved, so %s", r.state.commands.rebuildLimitAdvice())
 	case slices.ContainsFunc(v.replicas, func(replica *Replica) bool {
 		return replica.Spec.NodeID == r.host.name && r.state.cloneSources[replica.Name]
 	}):
@@ -261,7 +252,7 @@ func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 // evictionStarts denies the states in which Longhorn accepts an eviction request but never creates the new replica.
 func (r *removal) evictionStarts(v *volumeState, c copies) storage.VolumeVerdict {
 	// Longhorn attaches a detached volume to its owner. Ownership leaves a node that is down, but not one that is cordoned.
-	switch owner := r.state.host(v.Status.OwnerID); {
+	switch owner := r.state.hosts.get(v.Status.OwnerID); {
 	case v.attached() || !owner.reachable():
 	case owner.manager == managerDown:
 		return owner.checkManager().Because("can be moved only by the manager of its owner node")
@@ -273,7 +264,7 @@ func (r *removal) evictionStarts(v *volumeState, c copies) storage.VolumeVerdict
 	needsReplacement := c.here > 0 && !c.rebuildingElsewhere && c.elsewhere < v.Spec.NumberOfReplicas
 	if needsReplacement && slices.ContainsFunc(v.replicas, (*Replica).awaitsLocalDisk) {
 		return ask(storage.ReasonLocalReplicaUnscheduled, "cannot be moved while its local replica cannot be scheduled on its pod's node, "+
-			"so move the pod, or set dataLocality to disabled %s", r.state.specAdvice(v, "dataLocality", "disabled"))
+			"so move the pod, or set dataLocality to disabled %s", r.state.commands.specAdvice(v, "dataLocality", "disabled"))
 	}
 
 	return pass()
@@ -315,7 +306,7 @@ func (r *removal) hasOtherCopy(image *BackingImage) bool {
 	}
 
 	for uuid, file := range image.Status.Files {
-		d := r.state.diskByID[uuid]
+		d := r.state.disks.byID[uuid]
 		if file.State != "ready" || d == nil {
 			continue
 		}

@@ -5,5 +5,8 @@
 // Verdicts count healthy replicas by distinct usable nodes. They do not rely on a volume's robustness, which is unknown while the volume
 // is detached and healthy even if all replicas share one node.
 //
+// A State is an immutable snapshot. Each topic has a type that holds what it needs of it: reboot, removal, redundancy,
+// rebuilds, guard and scheduler.
+//
 // The package is pure. Package longhornapi reads and writes the objects.
 package longhorn

@@ -52,35 +52,35 @@ func (v *volumeState) runsOn(node string) bool {
 }
 
 // lastingTickets returns the tickets that keep the volume attached to the node after the cordon and the drain of the workloads.
-func (s *State) lastingTickets(v *volumeState, node string) []Ticket {
+func (v *volumeState) lastingTickets(node string) []Ticket {
 	if !v.runsOn(node) {
 		return nil
 	}
 
 	return slices.DeleteFunc(slices.Clone(v.tickets), func(t Ticket) bool {
-		endsWithCordon := t.Type == ticketManual && s.settings.of(v).enabled(settingDetachOnCordon, "")
+		endsWithCordon := t.Type == ticketManual && v.settings.enabled(settingDetachOnCordon, "")
 
 		return t.NodeID != node || t.forWorkload() || endsWithCordon
 	})
 }
 
 // checkEngine blocks on a volume that the drain will not detach from the node, unless its engine may stop with the node.
-func (s *State) checkEngine(v *volumeState, node string) storage.VolumeVerdict {
+func checkEngine(s *State, v *volumeState, node string) storage.VolumeVerdict {
 	if !s.Reachable(node) {
 		return pass()
 	}
 
 	if v.Spec.DataEngine == dataEngineV2 && v.runsOn(node) && v.Status.CurrentNodeID != node && v.operation() == pass() {
 		return ask(storage.ReasonVolumeAttached, "serves node %s from an engine on this node, so move the engine %s",
-			v.Status.CurrentNodeID, s.specAdvice(v, "engineNodeID", ""))
+			v.Status.CurrentNodeID, s.commands.specAdvice(v, "engineNodeID", ""))
 	}
 
 	result := pass()
 
-	for _, t := range s.lastingTickets(v, node) {
+	for _, t := range v.lastingTickets(node) {
 		switch t.Type {
 		case ticketManual:
-			return ask(storage.ReasonVolumeAttached, "was attached to this node in Longhorn's UI or API, which no drain undoes, so %s", s.detachAdvice(v, t))
+			return ask(storage.ReasonVolumeAttached, "was attached to this node in Longhorn's UI or API, which no drain undoes, so %s", s.commands.detachAdvice(v, t))
 		case ticketRestore, ticketEviction, ticketRebuild:
 			// These can last forever, and resume after a reboot. A restore that is copying data blocks as an operation.
 		default:
@@ -97,26 +97,26 @@ func (t Ticket) wait() storage.VolumeVerdict {
 	return pending(storage.ReasonVolumeBusy, fmt.Sprintf("waiting for its %s to finish (attachment ticket %s)", task, t.ID))
 }
 
-// checkLastReplica blocks on a volume for whose replica Longhorn keeps the budget, unless the volume may go down with the node.
-func (s *State) checkLastReplica(v *volumeState, request *storage.Request) storage.VolumeVerdict {
-	policy := s.settings.v1[settingDrainPolicy]
+// lastReplica blocks on a volume for whose replica Longhorn keeps the budget, unless the volume may go down with the node.
+func (b reboot) lastReplica(v *volumeState) storage.VolumeVerdict {
+	policy := b.state.settings.v1[settingDrainPolicy]
 	released := policy == policyAlwaysAllow || (policy == policyAllowIfStopped && v.detached())
 
-	usedHere := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.NodeID == request.Node && !r.empty() })
+	usedHere := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.NodeID == b.request.Node && !r.empty() })
 	protectedElsewhere := slices.ContainsFunc(v.replicas, func(r *Replica) bool {
-		h := s.host(r.Spec.NodeID)
+		h := b.state.hosts.get(r.Spec.NodeID)
 
-		return r.intact() && h.name != request.Node && !h.cordoned() && h.runs(v.Spec.DataEngine)
+		return r.intact() && h.name != b.request.Node && !h.cordoned() && h.runs(v.Spec.DataEngine)
 	})
 
 	switch {
 	case released || !usedHere || protectedElsewhere:
 		return pass()
-	case v.Spec.NumberOfReplicas <= 1 || s.kubernetesNodes == 1 || v.faulted():
-		return s.offline(v, request, storage.ReasonOnlyReplicaOnNode)
+	case v.Spec.NumberOfReplicas <= 1 || b.state.kubernetesNodes == 1 || v.faulted():
+		return b.offline(v, storage.ReasonOnlyReplicaOnNode)
 	}
 
-	return s.require(v, s.copies(v, request), 1)
+	return b.redundancy.require(v, b.redundancy.copies(v), 1)
 }
 
 // intact reports whether Longhorn's records show all data on the replica.
@@ -125,14 +125,16 @@ func (r *Replica) intact() bool { return r.Spec.HealthyAt != "" && r.Spec.Failed
 // KeptBudget explains why Longhorn will never release the node's instance managers to a drain, or returns "". It leaves out the last
 // replica of a volume that goes down with the node, which the verdict reports.
 func (s *State) KeptBudget(request storage.Request) string {
-	for _, v := range s.host(request.Node).volumes {
-		cause := s.keepsBudget(v, request.Node)
+	policy := s.settings.v1[settingDrainPolicy]
+
+	for _, v := range s.hosts.get(request.Node).volumes {
+		cause := keepsBudget(s.hosts, policy, v, request.Node)
 		if cause == "" {
 			continue
 		}
 
 		// The cordon starts an eviction, for which the drain waits.
-		if s.settings.v1[settingDrainPolicy] == policyEvict && s.Evacuation(request).Eviction == storage.EvictionFeasible {
+		if policy == policyEvict && s.Evacuation(request).Eviction == storage.EvictionFeasible {
 			return ""
 		}
 
@@ -142,19 +144,17 @@ func (s *State) KeptBudget(request storage.Request) string {
 	return ""
 }
 
-func (s *State) keepsBudget(v *volumeState, node string) string {
-	policy := s.settings.v1[settingDrainPolicy]
-
+func keepsBudget(hosts hostIndex, policy string, v *volumeState, node string) string {
 	switch {
 	case v.Spec.Standby && v.runsOn(node):
 		return "is a standby volume, which stays attached to the node"
-	case len(s.lastingTickets(v, node)) > 0:
+	case len(v.lastingTickets(node)) > 0:
 		return "stays attached to the node without a workload"
 	case policy == policyAlwaysAllow || !v.hasReplicaOn(node):
 		return ""
 	case policy == policyEvict:
 		return "has a replica on the node, which cannot be emptied as " + settingDrainPolicy + " " + policyEvict + " requires"
-	case slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.intact() && s.host(r.Spec.NodeID).kubernetes == nil }):
+	case slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.intact() && hosts.get(r.Spec.NodeID).kubernetes == nil }):
 		// Longhorn's ListVolumePDBProtectedHealthyReplicasRO then fails.
 		return "has a replica on a deleted Node"
 	}

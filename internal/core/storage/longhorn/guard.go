@@ -17,12 +17,20 @@ type loss struct {
 	disrupted, accepted []string
 }
 
-// guard is the check that every deletion of data passes: the replicas that Ichor deletes or advises to delete, and the deletion or
-// reset of a machine. It requires a complete copy of the volume on another physical disk, unless the user has accepted the loss.
-func (s *State) guard(v *volumeState, l loss) storage.VolumeVerdict {
-	result := s.checkStatus(v)
+// guard is what every deletion of data passes: the replicas that Ichor deletes or advises to delete, and the deletion or
+// reset of a machine.
+type guard struct {
+	hosts hostIndex
+	disks diskIndex
+}
+
+func (s *State) guard() guard { return guard{s.hosts, s.disks} }
+
+// check requires a complete copy of the volume on another physical disk, unless the user has accepted the loss.
+func (g guard) check(v *volumeState, l loss) storage.VolumeVerdict {
+	result := g.hosts.checkStatus(v)
 	if result.Result == storage.ResultOK {
-		result = s.otherCopy(v, l)
+		result = g.otherCopy(v, l)
 	}
 
 	if result.Result != storage.ResultOK && slices.Contains(l.accepted, v.Name) {
@@ -32,15 +40,15 @@ func (s *State) guard(v *volumeState, l loss) storage.VolumeVerdict {
 	return result
 }
 
-func (s *State) otherCopy(v *volumeState, l loss) storage.VolumeVerdict {
+func (g guard) otherCopy(v *volumeState, l loss) storage.VolumeVerdict {
 	if v.sharded() {
-		return s.tolerates(v, &storage.Request{Node: l.node, Disrupted: l.disrupted})
+		return g.hosts.tolerates(v, &storage.Request{Node: l.node, Disrupted: l.disrupted})
 	}
 
 	result := ask(storage.ReasonNoHealthyReplicaElsewhere, "has no complete replica on another ready disk, so restore one")
 
 	for _, r := range v.replicas {
-		d := s.readyDiskOf(r)
+		d := g.disks.readyDiskOf(r)
 		if d == nil || !v.complete(r) || l.includes(d) {
 			continue
 		}
@@ -57,31 +65,22 @@ func (l loss) includes(d *disk) bool {
 	return d.UUID == l.diskUUID || d.host.name == l.node || slices.Contains(l.disrupted, d.host.name)
 }
 
-// readyDiskOf returns the disk of a replica if that is reported as ready on the replica's node, or nil.
-func (s *State) readyDiskOf(r *Replica) *disk {
-	if d := s.diskByID[r.Spec.DiskID]; d != nil && d.ready() && d.host.name == r.Spec.NodeID {
-		return d
-	}
-
-	return nil
-}
-
 // Erase checks that no volume loses its last copy with the node's disks. Unlike Delete it applies no policy.
 // Only a fresh state may permit a reset.
 func (s *State) Erase(request storage.Request) storage.Verdict {
-	return s.evaluateVolumes(request.Node, s.volumesAtRisk(&request), func(v *volumeState) storage.VolumeVerdict { return s.erase(v, &request) })
+	return s.evaluateVolumes(request.Node, volumesAtRisk(s, &request), func(v *volumeState) storage.VolumeVerdict { return s.guard().erase(v, &request) })
 }
 
 // erase applies the guard to a volume that may have data on the node.
-func (s *State) erase(v *volumeState, request *storage.Request) storage.VolumeVerdict {
+func (g guard) erase(v *volumeState, request *storage.Request) storage.VolumeVerdict {
 	stored := v.storedOn(request.Node)
-	mayHaveMovedHere := s.host(request.Node).hasUnknownDisk() && slices.ContainsFunc(v.replicas, s.onMissingDisk)
+	mayHaveMovedHere := g.hosts.get(request.Node).hasUnknownDisk() && slices.ContainsFunc(v.replicas, g.disks.onMissingDisk)
 
 	if !v.used() || (!stored && !mayHaveMovedHere) {
 		return pass()
 	}
 
-	result := s.guard(v, loss{node: request.Node, disrupted: request.Disrupted, accepted: request.AcceptedLosses})
+	result := g.check(v, loss{node: request.Node, disrupted: request.Disrupted, accepted: request.AcceptedLosses})
 	if stored || result.Result != storage.ResultBlocked {
 		return result
 	}
@@ -91,8 +90,8 @@ func (s *State) erase(v *volumeState, request *storage.Request) storage.VolumeVe
 }
 
 // volumesAtRisk returns the volumes that use the node, and those whose last replica may be on a disk that was moved there.
-func (s *State) volumesAtRisk(request *storage.Request) []*volumeState {
-	h := s.host(request.Node)
+func volumesAtRisk(s *State, request *storage.Request) []*volumeState {
+	h := s.hosts.get(request.Node)
 	if !h.hasUnknownDisk() {
 		return h.volumes
 	}
@@ -105,7 +104,7 @@ func (s *State) volumesAtRisk(request *storage.Request) []*volumeState {
 		switch v := &s.volumes[i]; {
 		case len(usesNode) > 0 && usesNode[0] == v:
 			volumes, usesNode = append(volumes, v), usesNode[1:]
-		case s.erase(v, request) != pass():
+		case s.guard().erase(v, request) != pass():
 			volumes = append(volumes, v)
 		}
 	}
@@ -116,10 +115,4 @@ func (s *State) volumesAtRisk(request *storage.Request) []*volumeState {
 // hasUnknownDisk reports whether the node has a file system that Longhorn has not identified. It may be any other node's disk.
 func (h *host) hasUnknownDisk() bool {
 	return slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == "" || d.changed() })
-}
-
-func (s *State) onMissingDisk(r *Replica) bool {
-	d := s.readyDiskOf(r)
-
-	return r.Spec.NodeID != "" && (d == nil || !d.verified())
 }

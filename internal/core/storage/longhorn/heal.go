@@ -32,7 +32,7 @@ type Baseline struct {
 
 // Baseline returns what Healed compares with. Take it before the cordon, from the State that permitted the reboot.
 func (s *State) Baseline(node string) Baseline {
-	h := s.host(node)
+	h := s.hosts.get(node)
 	if h.longhorn == nil {
 		return Baseline{}
 	}
@@ -71,12 +71,12 @@ func (s *State) Healed(node string, before Baseline) storage.Verdict {
 		return storage.Permit(node)
 	}
 
-	h := s.host(node)
+	h := s.hosts.get(node)
 
 	if d := h.changedDisk(before); d != nil {
 		remedy := "check that the node has the right disk"
-		if lost := s.lostDisks[before.Disks[d.name]]; lost != nil {
-			remedy = s.denyLost(lost).Detail
+		if lost := s.disks.lost[before.Disks[d.name]]; lost != nil {
+			remedy = denyLost(s, lost).Detail
 		}
 
 		return storage.NodeVerdict(node, storage.ResultBlocked, storage.ReasonDiskChanged,
@@ -94,7 +94,7 @@ func (s *State) Healed(node string, before Baseline) storage.Verdict {
 		return storage.NodeVerdict(node, storage.ResultBlocked, storage.ReasonStorageNotReady, "Waiting for Longhorn on node "+node+": "+problem)
 	}
 
-	return s.evaluate(node, s.ifCurrent(func(v *volumeState) storage.VolumeVerdict { return s.healedVolume(v, h, before) }))
+	return s.evaluate(node, s.hosts.ifCurrent(func(v *volumeState) storage.VolumeVerdict { return healedVolume(s, v, h, before) }))
 }
 
 func (h *host) changedDisk(before Baseline) *disk {
@@ -146,14 +146,14 @@ func (h *host) serves(r *Replica, before Baseline) bool {
 	})
 }
 
-func (s *State) healedVolume(v *volumeState, h *host, before Baseline) storage.VolumeVerdict {
+func healedVolume(s *State, v *volumeState, h *host, before Baseline) storage.VolumeVerdict {
 	rebuilding := pending(storage.ReasonWaitingForRebuild, "waiting for Longhorn to rebuild its replica"+v.progressSuffix())
 	if v.sharded() && v.attached() && v.group.Status.State != "healthy" {
 		return rebuilding
 	}
 
 	result := pass()
-	c := s.copies(v, &storage.Request{Node: h.name})
+	c := redundancy{s, &storage.Request{Node: h.name}}.copies(v)
 
 	for _, r := range v.replicas {
 		switch {
@@ -162,7 +162,7 @@ func (s *State) healedVolume(v *volumeState, h *host, before Baseline) storage.V
 			if v.attached() && !h.serves(r, before) {
 				return rebuilding
 			}
-		case c.rebuildingElsewhere, s.willRebuild(v, r, before):
+		case c.rebuildingElsewhere, willRebuild(s.disks, v, r, before):
 			return rebuilding
 		default:
 			result = warn("stays degraded: Longhorn is not rebuilding its replica on this node")
@@ -173,9 +173,9 @@ func (s *State) healedVolume(v *volumeState, h *host, before Baseline) storage.V
 }
 
 // willRebuild reports whether Longhorn can be expected to repair an unhealthy replica in place.
-func (s *State) willRebuild(v *volumeState, r *Replica, before Baseline) bool {
-	staysDetached := !v.attached() && (v.faulted() || !s.rebuildsOffline(v))
-	if s.rebuildsDisabled(v) || staysDetached {
+func willRebuild(disks diskIndex, v *volumeState, r *Replica, before Baseline) bool {
+	staysDetached := !v.attached() && (v.faulted() || !v.rebuildsOffline())
+	if v.rebuildsDisabled() || staysDetached {
 		return false
 	}
 
@@ -191,7 +191,7 @@ func (s *State) willRebuild(v *volumeState, r *Replica, before Baseline) bool {
 		return false
 	}
 
-	d := s.diskByID[r.Spec.DiskID]
+	d := disks.byID[r.Spec.DiskID]
 
 	return d != nil && d.enabled() && d.Conditions.schedulable()
 }

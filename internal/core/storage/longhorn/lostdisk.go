@@ -37,23 +37,23 @@ func (d *disk) changed() bool {
 	return d.UUID != "" && (d.unopenable || d.Conditions.get("Ready").Reason == "DiskFilesystemChanged")
 }
 
-func (s *State) indexLostDisks() {
-	for _, d := range s.disks {
-		if d.changed() && !s.moved(d) {
-			lost := s.addLostDisk(d.host, d.UUID)
+func indexLostDisks(s *State) {
+	for _, d := range s.disks.all {
+		if d.changed() && !s.disks.moved(d) {
+			lost := addLostDisk(s, d.host, d.UUID)
 			lost.host, lost.record = d.host, d
 		}
 	}
 
 	s.forEachReplica(func(_ *volumeState, r *Replica) {
-		if s.onLostDisk(r) {
-			s.addLostDisk(s.host(r.Spec.NodeID), r.Spec.DiskID)
+		if onLostDisk(s, r) {
+			addLostDisk(s, s.hosts.get(r.Spec.NodeID), r.Spec.DiskID)
 		}
 	})
 
 	s.forEachReplica(func(v *volumeState, r *Replica) {
-		if lost := s.lostDisks[r.Spec.DiskID]; lost != nil {
-			lost.add(r, s.guard(v, loss{diskUUID: lost.uuid}))
+		if lost := s.disks.lost[r.Spec.DiskID]; lost != nil {
+			lost.add(r, s.guard().check(v, loss{diskUUID: lost.uuid}))
 		}
 	})
 }
@@ -67,18 +67,18 @@ func (s *State) forEachReplica(visit func(*volumeState, *Replica)) {
 }
 
 // moved reports whether a changed record's disk is known under another record.
-func (s *State) moved(d *disk) bool { return d.changed() && !s.diskByID[d.UUID].changed() }
+func (disks diskIndex) moved(d *disk) bool { return d.changed() && !disks.byID[d.UUID].changed() }
 
-func (s *State) addLostDisk(h *host, uuid string) *lostDisk {
-	if s.lostDisks[uuid] == nil {
-		s.lostDisks[uuid] = &lostDisk{host: h, uuid: uuid}
+func addLostDisk(s *State, h *host, uuid string) *lostDisk {
+	if s.disks.lost[uuid] == nil {
+		s.disks.lost[uuid] = &lostDisk{host: h, uuid: uuid}
 	}
 
-	if !slices.Contains(h.lostDisks, s.lostDisks[uuid]) {
-		h.lostDisks = append(h.lostDisks, s.lostDisks[uuid])
+	if !slices.Contains(h.lostDisks, s.disks.lost[uuid]) {
+		h.lostDisks = append(h.lostDisks, s.disks.lost[uuid])
 	}
 
-	return s.lostDisks[uuid]
+	return s.disks.lost[uuid]
 }
 
 func (l *lostDisk) add(r *Replica, guarded storage.VolumeVerdict) {
@@ -97,16 +97,16 @@ func (l *lostDisk) add(r *Replica, guarded storage.VolumeVerdict) {
 // needed reports whether any replica on the disk fails the guard.
 func (l *lostDisk) needed() bool { return len(l.lastReplicas) > 0 || l.unknown.Result != "" }
 
-func (s *State) onLostDisk(r *Replica) bool {
+func onLostDisk(s *State, r *Replica) bool {
 	if r.Spec.NodeID == "" || r.Spec.DiskID == "" {
 		return false
 	}
 
-	if d := s.diskByID[r.Spec.DiskID]; d != nil {
+	if d := s.disks.byID[r.Spec.DiskID]; d != nil {
 		return d.changed()
 	}
 
-	return s.host(r.Spec.NodeID).knowsItsDisks()
+	return s.hosts.get(r.Spec.NodeID).knowsItsDisks()
 }
 
 // knowsItsDisks is false while a disk that Longhorn has yet to identify may turn out to be a missing one.
@@ -125,7 +125,7 @@ func (v *volumeState) complete(r *Replica) bool {
 func (l *lostDisk) harmful() bool { return l.record != nil || l.unfailed || len(l.lastReplicas) > 0 }
 
 // denyLost blocks because of a lost disk. The Detail is the remedy.
-func (s *State) denyLost(l *lostDisk) storage.VolumeVerdict {
+func denyLost(s *State, l *lostDisk) storage.VolumeVerdict {
 	mount := "mount the original disk of node " + l.host.name
 	if l.record != nil && l.record.block() {
 		mount = "connect the original block disk of node " + l.host.name + " and reboot it"
@@ -144,19 +144,19 @@ func (s *State) denyLost(l *lostDisk) storage.VolumeVerdict {
 			"cluster prints: %s", mount, l.uuid, prose.ShellWords("clusterctl", "ichor", "storage", "check", "--node", l.host.name, "--for", "delete"))
 	}
 
-	commands := []string{prose.ShellWords("kubectl", "-n", s.namespace, "delete", "replicas.longhorn.io", "-l", "longhorndiskuuid="+l.uuid)}
+	commands := []string{prose.ShellWords("kubectl", "-n", s.commands.namespace, "delete", "replicas.longhorn.io", "-l", "longhorndiskuuid="+l.uuid)}
 	if l.record != nil {
-		commands = append(commands, s.forgetCommand(l.record))
+		commands = append(commands, s.commands.forgetCommand(l.record))
 	}
 
 	return ask(storage.ReasonDiskChanged, "%s, or give up its replicas with: %s", mount, strings.Join(commands, " && "))
 }
 
-func (s *State) forgetCommand(d *disk) string {
-	command := prose.ShellWords("kubectl", "-n", s.namespace, "patch", "nodes.longhorn.io", d.host.name, "--subresource=status", "--type=merge",
+func (c commands) forgetCommand(d *disk) string {
+	command := prose.ShellWords("kubectl", "-n", c.namespace, "patch", "nodes.longhorn.io", d.host.name, "--subresource=status", "--type=merge",
 		"-p", prose.Patch("", "status", "diskStatus", d.name, "diskUUID"))
 	if d.unopenable {
-		command += " && " + s.reopenCommand(d)
+		command += " && " + c.reopenCommand(d)
 	}
 
 	return command
@@ -166,20 +166,20 @@ func (s *State) forgetCommand(d *disk) string {
 func (s *State) ChangedDisks(node string) []string {
 	var problems []string
 
-	for _, lost := range s.host(node).lostDisks {
+	for _, lost := range s.hosts.get(node).lostDisks {
 		if lost.harmful() {
-			problems = append(problems, s.denyLost(lost).Because("a Longhorn disk was wiped or replaced").Detail)
+			problems = append(problems, denyLost(s, lost).Because("a Longhorn disk was wiped or replaced").Detail)
 		}
 	}
 
-	for _, d := range s.host(node).disks {
-		if now := s.diskByID[d.UUID]; s.moved(d) {
+	for _, d := range s.hosts.get(node).disks {
+		if now := s.disks.byID[d.UUID]; s.disks.moved(d) {
 			problems = append(problems, fmt.Sprintf("the Longhorn disk at %s has moved to %s on node %s, so remove disk %s from the Longhorn node, "+
-				"or use its new file system with: %s", d.Path, now.Path, now.host.name, d.name, s.forgetCommand(d)))
+				"or use its new file system with: %s", d.Path, now.Path, now.host.name, d.name, s.commands.forgetCommand(d)))
 		}
 
 		if d.unopenable && d.UUID == "" {
-			problems = append(problems, "Longhorn cannot open a disk, so "+s.reopenAdvice(d))
+			problems = append(problems, "Longhorn cannot open a disk, so "+s.commands.reopenAdvice(d))
 		}
 	}
 
@@ -193,9 +193,9 @@ func ForgetDiskPatch(disk string) string {
 }
 
 // lostReplicaOn returns the lost disk that holds an unfailed replica of the volume on the node, or nil.
-func (s *State) lostReplicaOn(node string, v *volumeState) *lostDisk {
+func (disks diskIndex) lostReplicaOn(node string, v *volumeState) *lostDisk {
 	for _, r := range v.replicas {
-		if lost := s.lostDisks[r.Spec.DiskID]; lost != nil && r.Spec.NodeID == node && r.Spec.FailedAt == "" {
+		if lost := disks.lost[r.Spec.DiskID]; lost != nil && r.Spec.NodeID == node && r.Spec.FailedAt == "" {
 			return lost
 		}
 	}

@@ -25,7 +25,7 @@ const (
 	managerCurrent
 )
 
-func (s *State) indexManagers(o *Objects) {
+func indexManagers(s *State, o *Objects) {
 	s.lacksPods = o.Dump && len(o.ManagerPods)+len(o.InstanceManagerPods) == 0
 	if s.lacksPods {
 		for _, h := range s.hosts {
@@ -41,7 +41,7 @@ func (s *State) indexManagers(o *Objects) {
 	for i := range o.ManagerPods {
 		// The pod of an unreachable node keeps its last status.
 		if pod := &o.ManagerPods[i]; s.Reachable(pod.Spec.NodeName) {
-			h := s.host(pod.Spec.NodeName)
+			h := s.hosts.get(pod.Spec.NodeName)
 			h.hasManagerPod = true
 			h.manager = max(h.manager, min(best, pod.managerState(o.ReadAt)))
 		}
@@ -52,7 +52,7 @@ func (s *State) indexManagers(o *Objects) {
 	// controllers create the node's instance manager pod, which survives no reboot.
 	for i := range o.InstanceManagerPods {
 		if pod := &o.InstanceManagerPods[i]; pod.Status.Conditions.caughtUp(o.ReadAt) {
-			s.host(pod.Spec.NodeName).sampledDisks = true
+			s.hosts.get(pod.Spec.NodeName).sampledDisks = true
 		}
 	}
 }
@@ -137,19 +137,19 @@ func (h *host) checkDisks() storage.VolumeVerdict {
 
 // checkStatus is unknown if the volume may be in use while no manager records which replicas receive its writes. A detached volume
 // cannot change, because only its manager attaches it.
-func (s *State) checkStatus(v *volumeState) storage.VolumeVerdict {
+func (hosts hostIndex) checkStatus(v *volumeState) storage.VolumeVerdict {
 	if v.detached() {
 		return pass()
 	}
 
 	result := pass()
 	if v.Status.OwnerID != "" {
-		result = s.host(v.Status.OwnerID).checkManager()
+		result = hosts.get(v.Status.OwnerID).checkManager()
 	}
 
 	// An engine outlives the manager of its node, even after another manager has taken the volume over.
 	for _, e := range v.engines {
-		if h := s.host(e.Spec.NodeID); result.Result == storage.ResultOK && h.reachable() {
+		if h := hosts.get(e.Spec.NodeID); result.Result == storage.ResultOK && h.reachable() {
 			result = h.checkManager()
 		}
 	}
@@ -158,9 +158,9 @@ func (s *State) checkStatus(v *volumeState) storage.VolumeVerdict {
 }
 
 // ifCurrent applies check only to a volume whose status can be trusted.
-func (s *State) ifCurrent(check func(*volumeState) storage.VolumeVerdict) func(*volumeState) storage.VolumeVerdict {
+func (hosts hostIndex) ifCurrent(check func(*volumeState) storage.VolumeVerdict) func(*volumeState) storage.VolumeVerdict {
 	return func(v *volumeState) storage.VolumeVerdict {
-		if result := s.checkStatus(v); result.Result != storage.ResultOK {
+		if result := hosts.checkStatus(v); result.Result != storage.ResultOK {
 			return result
 		}
 

@@ -9,12 +9,12 @@ import (
 )
 
 // offline permits a volume to go down with the node if it is detached, or if the drain is still to detach it.
-func (s *State) offline(v *volumeState, request *storage.Request, reason storage.Reason) storage.VolumeVerdict {
-	if result := s.staysDetached(v, reason); result != pass() {
+func (b reboot) offline(v *volumeState, reason storage.Reason) storage.VolumeVerdict {
+	if result := b.staysDetached(v, reason); result != pass() {
 		return result
 	}
 
-	if v.detached() || (!request.Drained && v.Status.CurrentNodeID == request.Node) {
+	if v.detached() || (!b.request.Drained && v.Status.CurrentNodeID == b.request.Node) {
 		result := warn("will be unavailable until the node is back")
 		result.Offline = true
 
@@ -29,8 +29,8 @@ func (s *State) offline(v *volumeState, request *storage.Request, reason storage
 	result := deny(reason, "has no replica on another node and is still attached, so stop the workload that uses it")
 	result.NeedsUser = inUse && !v.usedOnlyByJobs()
 
-	if !v.strictLocal() && s.kubernetesNodes > 1 {
-		result.Detail += ", or " + s.replicasAdvice(v, v.Spec.NumberOfReplicas+1)
+	if !v.strictLocal() && b.state.kubernetesNodes > 1 {
+		result.Detail += ", or " + b.state.commands.replicasAdvice(v, v.Spec.NumberOfReplicas+1)
 	}
 
 	return result
@@ -43,8 +43,8 @@ func (v *volumeState) usedOnlyByJobs() bool {
 }
 
 // staysDetached blocks on a volume that Longhorn itself would attach while its last replica is cordoned or down, with lasting effect.
-func (s *State) staysDetached(v *volumeState, reason storage.Reason) storage.VolumeVerdict {
-	settings := s.settings.of(v)
+func (b reboot) staysDetached(v *volumeState, reason storage.Reason) storage.VolumeVerdict {
+	settings := v.settings
 	cordonEvicts := settings[settingDrainPolicy] == policyEvict || settings[settingDrainPolicy] == policyEvictLastReplica
 	rebuildsOffline := settings.enabled(settingOfflineRebuilding, v.Spec.OfflineRebuilding)
 
@@ -52,13 +52,13 @@ func (s *State) staysDetached(v *volumeState, reason storage.Reason) storage.Vol
 	case v.faulted():
 	case v.Spec.Standby:
 		// Longhorn never detaches a standby volume, and never salvages one.
-		return ask(reason, "is a standby volume with no replica on another node, so activate it, or %s", s.replicasAdvice(v, v.Spec.NumberOfReplicas+1))
-	case s.kubernetesNodes == 1:
-	case cordonEvicts && s.rebuildsDisabled(v):
-		return ask(reason, "would be attached for an eviction that cannot finish, so %s", s.rebuildLimitAdvice())
+		return ask(reason, "is a standby volume with no replica on another node, so activate it, or %s", b.state.commands.replicasAdvice(v, v.Spec.NumberOfReplicas+1))
+	case b.state.kubernetesNodes == 1:
+	case cordonEvicts && v.rebuildsDisabled():
+		return ask(reason, "would be attached for an eviction that cannot finish, so %s", b.state.commands.rebuildLimitAdvice())
 	case rebuildsOffline && !settings.enabled(settingAutoSalvage, ""):
 		return ask(reason, "would be attached for an offline rebuild while its only replica is down, and stay faulted, so turn on %s %s",
-			settingAutoSalvage, s.patchAdvice("settings", settingAutoSalvage, "true", "value"))
+			settingAutoSalvage, b.state.commands.patchAdvice("settings", settingAutoSalvage, "true", "value"))
 	}
 
 	return pass()

@@ -73,7 +73,7 @@ func (s *State) Overview() Overview {
 	replicas := map[string]int{}
 
 	for i := range s.volumes {
-		overview.Volumes[i] = s.volumeOverview(&s.volumes[i])
+		overview.Volumes[i] = volumeOverview(s.hosts, &s.volumes[i])
 
 		for _, replica := range overview.Volumes[i].Replicas {
 			replicas[replica.Node]++
@@ -92,10 +92,10 @@ func (s *State) Overview() Overview {
 	return overview
 }
 
-func (s *State) volumeOverview(v *volumeState) VolumeOverview {
+func volumeOverview(hosts hostIndex, v *volumeState) VolumeOverview {
 	result := VolumeOverview{
 		Name: v.Name, Namespace: v.Status.KubernetesStatus.Namespace, PVC: v.Status.KubernetesStatus.PVCName,
-		AttachedTo: v.Status.CurrentNodeID, Wanted: v.Spec.NumberOfReplicas, Replicas: s.replicaOverviews(v),
+		AttachedTo: v.Status.CurrentNodeID, Wanted: v.Spec.NumberOfReplicas, Replicas: replicaOverviews(hosts, v),
 	}
 
 	if v.group != nil {
@@ -109,7 +109,7 @@ func (s *State) volumeOverview(v *volumeState) VolumeOverview {
 	}
 
 	switch {
-	case s.checkStatus(v).Result != storage.ResultOK:
+	case hosts.checkStatus(v).Result != storage.ResultOK:
 		result.Health = HealthUnknown
 	case v.faulted():
 		result.Health = HealthFaulted
@@ -124,11 +124,11 @@ func (s *State) volumeOverview(v *volumeState) VolumeOverview {
 	return result
 }
 
-func (s *State) replicaOverviews(v *volumeState) []ReplicaOverview {
+func replicaOverviews(hosts hostIndex, v *volumeState) []ReplicaOverview {
 	replicas := make([]ReplicaOverview, 0, len(v.replicas)+len(v.shards))
 
 	add := func(node string, health Health) {
-		if health == HealthHealthy && !s.host(node).ready() {
+		if health == HealthHealthy && !hosts.get(node).ready() {
 			health = HealthUnavailable
 		}
 

@@ -5,7 +5,6 @@ package longhorn
 import (
 	"fmt"
 	"path"
-	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -17,8 +16,8 @@ import (
 func (s *State) SettingsProblems(object *bootstrapv1.TalosStorage) []string {
 	var problems []string
 
-	if expected := storage.PolicyOf(object).Namespace; s.namespace != expected {
-		problems = append(problems, fmt.Sprintf("Longhorn runs in namespace %s, not %s, so correct spec.namespace", s.namespace, expected))
+	if expected := storage.PolicyOf(object).Namespace; s.commands.namespace != expected {
+		problems = append(problems, fmt.Sprintf("Longhorn runs in namespace %s, not %s, so correct spec.namespace", s.commands.namespace, expected))
 	}
 
 	// Without the setting, Longhorn ignores the disk annotation. That is harmless only if its default disk is equivalent.
@@ -40,9 +39,9 @@ func (s *State) SettingsProblems(object *bootstrapv1.TalosStorage) []string {
 
 // DiskProblem explains why Longhorn does not use the volume that a TalosStorage prepared on a node, or returns "".
 func (s *State) DiskProblem(spec *bootstrapv1.TalosStorageSpec, node *corev1.Node) string {
-	h := s.host(node.Name)
+	h := s.hosts.get(node.Name)
 	want := storage.DiskPath(spec)
-	i := slices.IndexFunc(h.disks, func(d *disk) bool { return path.Clean(d.Path) == want })
+	d := h.diskAt(want)
 	dedicated := spec.Volume.Type == bootstrapv1.StorageVolumePartition || spec.Volume.Type == bootstrapv1.StorageVolumeDisk
 	changed := s.ChangedDisks(node.Name)
 
@@ -54,13 +53,13 @@ func (s *State) DiskProblem(spec *bootstrapv1.TalosStorageSpec, node *corev1.Nod
 		return "Longhorn has not registered the node, so check that longhorn-manager runs on it"
 	case h.manager == managerDown:
 		return "longhorn-manager is not running on the node, so check the node and that pod"
-	case i < 0:
+	case d == nil:
 		return "Longhorn has no disk at " + want + ", so check that the Talos volume is ready, or add the disk to the Longhorn node"
-	case len(h.disks[i].Conditions) == 0:
+	case len(d.Conditions) == 0:
 		return "Longhorn has yet to check the new disk at " + want + ", which takes up to 30 seconds"
-	case !h.disks[i].Conditions.ready():
-		return fmt.Sprintf("the Longhorn disk at %s is not ready (%s), so check the Talos volume", want, h.disks[i].Conditions.get("Ready").Reason)
-	case dedicated && h.disks[i].StorageMaximum == node.Status.Capacity.StorageEphemeral().Value():
+	case !d.Conditions.ready():
+		return fmt.Sprintf("the Longhorn disk at %s is not ready (%s), so check the Talos volume", want, d.Conditions.get("Ready").Reason)
+	case dedicated && d.StorageMaximum == node.Status.Capacity.StorageEphemeral().Value():
 		return "the Longhorn disk at " + want + " has the size of EPHEMERAL, so check that the Talos volume is mounted and no kubelet mount hides it"
 	}
 

@@ -13,7 +13,7 @@ import (
 // node does not return; the health of the node itself does not matter. Strategy Evict also requires that the node has been evacuated,
 // and the verdict's Eviction then reports whether that is feasible.
 func (s *State) Reboot(request storage.Request) storage.Verdict {
-	verdict := s.reboot(&request)
+	verdict := reboot{state: s, request: &request, redundancy: redundancy{s, &request}}.verdict()
 	holdsLastReplica := slices.ContainsFunc(verdict.Volumes, func(v storage.VolumeVerdict) bool { return v.Offline })
 
 	// Strategy None blocks only on what is known to hold up the drain, or to corrupt data.
@@ -26,25 +26,32 @@ func (s *State) Reboot(request storage.Request) storage.Verdict {
 	return verdict
 }
 
-func (s *State) reboot(request *storage.Request) storage.Verdict {
-	if s.EvictsBeforeReboot(*request) {
-		if evacuation := s.Evacuation(*request); !evacuation.OK() {
+// reboot evaluates the absence of one node for a while.
+type reboot struct {
+	state      *State
+	request    *storage.Request
+	redundancy redundancy
+}
+
+func (b reboot) verdict() storage.Verdict {
+	if b.state.EvictsBeforeReboot(*b.request) {
+		if evacuation := b.state.Evacuation(*b.request); !evacuation.OK() {
 			return evacuation
 		}
 	}
 
-	check := s.ifCurrent(func(v *volumeState) storage.VolumeVerdict { return s.rebootVolume(v, request) })
-	if request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
-		check = s.knownPurge
+	check := b.state.hosts.ifCurrent(b.volume)
+	if b.request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
+		check = b.state.hosts.knownPurge
 	}
 
-	return s.evaluate(request.Node, func(v *volumeState) storage.VolumeVerdict {
+	return b.state.evaluate(b.request.Node, func(v *volumeState) storage.VolumeVerdict {
 		result := check(v)
-		if result.Result != storage.ResultOK || request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip {
+		if result.Result != storage.ResultOK || b.request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip {
 			return result
 		}
 
-		for _, drain := range []storage.VolumeVerdict{s.checkEngine(v, request.Node), s.checkLastReplica(v, request)} {
+		for _, drain := range []storage.VolumeVerdict{checkEngine(b.state, v, b.request.Node), b.lastReplica(v)} {
 			if drain != pass() {
 				return drain
 			}
@@ -55,8 +62,8 @@ func (s *State) reboot(request *storage.Request) storage.Verdict {
 }
 
 // knownPurge ignores a status that may be outdated, for the checks that do not wait for a longhorn-manager.
-func (s *State) knownPurge(v *volumeState) storage.VolumeVerdict {
-	if s.checkStatus(v) != pass() {
+func (hosts hostIndex) knownPurge(v *volumeState) storage.VolumeVerdict {
+	if hosts.checkStatus(v) != pass() {
 		return pass()
 	}
 
@@ -76,12 +83,12 @@ func (s *State) Repair(request storage.Request) storage.Verdict {
 
 	return s.evaluate(request.Node, func(v *volumeState) storage.VolumeVerdict {
 		switch {
-		case !v.attached() || !s.host(request.Node).runs(v.Spec.DataEngine):
+		case !v.attached() || !s.hosts.get(request.Node).runs(v.Spec.DataEngine):
 			return pass()
-		case s.knownPurge(v) != pass():
+		case s.hosts.knownPurge(v) != pass():
 			return v.purge()
 		case v.sharded():
-			return s.tolerates(v, &request)
+			return s.hosts.tolerates(v, &request)
 		}
 
 		servesHere := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return v.healthy(r) && r.Spec.NodeID == request.Node })
@@ -89,7 +96,7 @@ func (s *State) Repair(request storage.Request) storage.Verdict {
 			other := r.Spec.NodeID
 			staysUp := other != request.Node && !slices.Contains(request.Disrupted, other)
 
-			return v.healthy(r) && staysUp && s.host(other).runs(v.Spec.DataEngine)
+			return v.healthy(r) && staysUp && s.hosts.get(other).runs(v.Spec.DataEngine)
 		})
 
 		if servesHere && !servesElsewhere {
@@ -111,74 +118,74 @@ func (s *State) SkipsInstanceManagers(request storage.Request) bool {
 	return request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip || s.Reboot(request).KeepsPods
 }
 
-func (s *State) rebootVolume(v *volumeState, request *storage.Request) storage.VolumeVerdict {
-	stored := v.storedOn(request.Node)
+func (b reboot) volume(v *volumeState) storage.VolumeVerdict {
+	stored := v.storedOn(b.request.Node)
 
-	switch activity := s.activity(v, request.Node); {
+	switch activity := b.state.hosts.activity(v, b.request.Node); {
 	case !stored && (v.faulted() || v.detached()):
 		return pass()
 	case v.faulted():
-		return s.denyFaulted(v)
+		return v.denyFaulted()
 	case activity.Result != storage.ResultOK:
 		return activity
-	case s.kubernetesNodes == 1 && request.AllowDowntime:
-		return s.offline(v, request, storage.ReasonOnlyReplicaOnNode)
+	case b.state.kubernetesNodes == 1 && b.request.AllowDowntime:
+		return b.offline(v, storage.ReasonOnlyReplicaOnNode)
 	case v.sharded():
-		return s.tolerates(v, request)
+		return b.state.hosts.tolerates(v, b.request)
 	}
 
-	c := s.copies(v, request)
+	c := b.redundancy.copies(v)
 
-	switch lost := s.lostReplicaOn(request.Node, v); {
+	switch lost := b.state.disks.lostReplicaOn(b.request.Node, v); {
 	case !stored:
-		return s.require(v, c, min(s.required(v, request), v.Spec.NumberOfReplicas))
+		return b.redundancy.require(v, c, min(b.redundancy.required(v), v.Spec.NumberOfReplicas))
 	case lost != nil && c.elsewhere == 0:
-		return s.denyLost(lost).Because("has a replica on a disk that this node no longer has")
+		return denyLost(b.state, lost).Because("has a replica on a disk that this node no longer has")
 	case c.elsewhere == 0 && v.Spec.NumberOfReplicas <= 1:
-		return s.rebootOnlyReplica(v, request)
+		return b.onlyReplica(v)
 	}
 
-	return s.adviseOnlyNode(v, s.require(v, c, s.required(v, request)))
+	return b.adviseOnlyNode(v, b.redundancy.require(v, c, b.redundancy.required(v)))
 }
 
 // adviseOnlyNode names the downtime that lets the only node, or the only one with disks, reboot.
-func (s *State) adviseOnlyNode(v *volumeState, result storage.VolumeVerdict) storage.VolumeVerdict {
+func (b reboot) adviseOnlyNode(v *volumeState, result storage.VolumeVerdict) storage.VolumeVerdict {
 	switch {
 	case result.Result == storage.ResultOK:
-	case s.kubernetesNodes == 1:
+	case b.state.kubernetesNodes == 1:
 		result.NeedsUser = true
 		result.Detail = "has all its replicas on the only node, so add nodes or set spec.nodeOperations.allowDowntime on the TalosControlPlane"
-	case s.replicaNodes == 1 && result.NeedsUser:
-		result.Detail += ", or set TalosStorage spec.reboot.singleReplica to AllowStopped and lower its numberOfReplicas " + s.specAdvice(v, "numberOfReplicas", 1)
+	case b.state.replicaNodes == 1 && result.NeedsUser:
+		result.Detail += ", or set TalosStorage spec.reboot.singleReplica to AllowStopped and lower its numberOfReplicas " + b.state.commands.specAdvice(v, "numberOfReplicas", 1)
 	}
 
 	return result
 }
 
-func (s *State) rebootOnlyReplica(v *volumeState, request *storage.Request) storage.VolumeVerdict {
-	switch policy := request.Policy.Reboot; {
+func (b reboot) onlyReplica(v *volumeState) storage.VolumeVerdict {
+	switch policy := b.request.Policy.Reboot; {
 	case !v.strictLocal() && policy.SingleReplica == bootstrapv1.SingleReplicaAllowStopped:
-		return s.offline(v, request, storage.ReasonOnlyReplicaOnNode)
+		return b.offline(v, storage.ReasonOnlyReplicaOnNode)
 	case !v.strictLocal():
 		return ask(storage.ReasonOnlyReplicaOnNode,
-			"has its only replica on this node, so set TalosStorage spec.reboot.singleReplica to AllowStopped, or %s", s.replicasAdvice(v, 2))
+			"has its only replica on this node, so set TalosStorage spec.reboot.singleReplica to AllowStopped, or %s", b.state.commands.replicasAdvice(v, 2))
 	case policy.StrictLocal != bootstrapv1.StrictLocalAllowWithAcknowledgement:
 		return ask(storage.ReasonStrictLocal,
-			"is strict-local, so set TalosStorage spec.reboot.strictLocal to AllowWithAcknowledgement, or %s", s.localityAdvice(v))
-	case !slices.Contains(request.Acknowledged, v.Name):
+			"is strict-local, so set TalosStorage spec.reboot.strictLocal to AllowWithAcknowledgement, or %s", b.state.commands.localityAdvice(v))
+	case !slices.Contains(b.request.Acknowledged, v.Name):
 		return ask(storage.ReasonStrictLocal, "is strict-local, so acknowledge its downtime by adding %s to the Machine annotation %s",
 			v.Name, bootstrapv1.AcknowledgeStrictLocalAnnotation)
 	}
 
-	return s.offline(v, request, storage.ReasonStrictLocal)
+	return b.offline(v, storage.ReasonStrictLocal)
 }
 
-func (s *State) denyFaulted(v *volumeState) storage.VolumeVerdict {
+func (v *volumeState) denyFaulted() storage.VolumeVerdict {
 	result := deny(storage.ReasonVolumeFaulted, "is faulted and may need the replica on this node, so salvage or delete it")
 
 	// The crash of an engine also faults a volume, but fails no replica.
 	allFailed := !slices.ContainsFunc(v.replicas, (*Replica).intact)
-	salvagedByLonghorn := s.settings.of(v).enabled(settingAutoSalvage, "") && !v.Status.RestoreRequired
+	salvagedByLonghorn := v.settings.enabled(settingAutoSalvage, "") && !v.Status.RestoreRequired
 	result.NeedsUser = allFailed && !salvagedByLonghorn
 
 	return result

@@ -18,18 +18,23 @@ const (
 	offlineIgnored  = "ignored"
 )
 
-// planRebuilds enables offline rebuilding for degraded volumes, because by default Longhorn rebuilds only attached ones.
-func (s *State) planRebuilds(recovery *Recovery) {
-	for i := range s.volumes {
-		v := &s.volumes[i]
+// rebuilds predicts whether Longhorn gives degraded volumes their replicas back.
+type rebuilds struct{ state *State }
+
+func rebuildsOf(s *State) rebuilds { return rebuilds{s} }
+
+// plan enables offline rebuilding for degraded volumes, because by default Longhorn rebuilds only attached ones.
+func (b rebuilds) plan(recovery *Recovery) {
+	for i := range b.state.volumes {
+		v := &b.state.volumes[i]
 		enabledByIchor := v.Annotations.Rebuild != ""
 
 		switch {
-		case enabledByIchor && s.rebuildHasEnded(v):
+		case enabledByIchor && b.hasEnded(v):
 			recovery.Rebuilt = append(recovery.Rebuilt, *v.Volume)
 		case enabledByIchor:
 			recovery.Pending = true
-		case s.needsOfflineRebuild(v):
+		case b.needsOffline(v):
 			// An attached volume needs no help, unless it is detached before its rebuild ends.
 			recovery.Pending = true
 
@@ -40,66 +45,47 @@ func (s *State) planRebuilds(recovery *Recovery) {
 	}
 }
 
-func (s *State) rebuildHasEnded(v *volumeState) bool {
-	return s.intactReplicas(v) >= s.attainableReplicas(v) || v.faulted() || v.Spec.OfflineRebuilding == offlineDisabled
+func (b rebuilds) hasEnded(v *volumeState) bool {
+	return b.state.disks.intactReplicas(v) >= b.attainableReplicas(v) || v.faulted() || v.Spec.OfflineRebuilding == offlineDisabled
 }
 
-// needsOfflineRebuild respects a volume's own choice. A replica whose node is only down needs no rebuild.
-func (s *State) needsOfflineRebuild(v *volumeState) bool {
-	leftToIchor := v.Spec.OfflineRebuilding == offlineIgnored && !s.settings.of(v).enabled(settingOfflineRebuilding, "")
-	if !leftToIchor || v.deleting() || s.recordedReplicas(v) >= s.attainableReplicas(v) {
+// needsOffline respects a volume's own choice. A replica whose node is only down needs no rebuild.
+func (b rebuilds) needsOffline(v *volumeState) bool {
+	leftToIchor := v.Spec.OfflineRebuilding == offlineIgnored && !v.settings.enabled(settingOfflineRebuilding, "")
+	if !leftToIchor || v.deleting() || b.state.hosts.recordedReplicas(v) >= b.attainableReplicas(v) {
 		return false
 	}
 
 	// Longhorn counts such a replica as healthy, and does not check the volume again when it is removed (longhorn-manager,
 	// controller/volume_rebuilding_controller.go).
-	if slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.FailedAt == "" && s.onLostDisk(r) }) {
+	if slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.FailedAt == "" && onLostDisk(b.state, r) }) {
 		return false
 	}
 
 	// Without a source, the attachment would fault the volume.
-	hasSource := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return (r.intact() || v.complete(r)) && s.onWorkingDisk(r) })
+	hasSource := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return (r.intact() || v.complete(r)) && b.state.disks.onWorkingDisk(r) })
 
-	return hasSource && !s.rebuildsDisabled(v)
+	return hasSource && !v.rebuildsDisabled()
 }
 
-func (s *State) rebuildsDisabled(v *volumeState) bool {
-	return s.settings.of(v).number(settingRebuildLimit) == 0
+func (v *volumeState) rebuildsDisabled() bool {
+	return v.settings.number(settingRebuildLimit) == 0
 }
 
 // rebuildsOffline reports whether the volume is rebuilt while it is detached, by Longhorn's settings or at Ichor's request.
-func (s *State) rebuildsOffline(v *volumeState) bool {
-	return v.Spec.OfflineRebuilding == offlineIgnored || s.settings.of(v).enabled(settingOfflineRebuilding, v.Spec.OfflineRebuilding)
+func (v *volumeState) rebuildsOffline() bool {
+	return v.Spec.OfflineRebuilding == offlineIgnored || v.settings.enabled(settingOfflineRebuilding, v.Spec.OfflineRebuilding)
 }
 
 // recordedReplicas counts the replicas on existing Nodes that offline rebuilding takes for healthy (isVolumeReplicasHealthy).
-func (s *State) recordedReplicas(v *volumeState) int {
+func (hosts hostIndex) recordedReplicas(v *volumeState) int {
 	count := 0
 
 	for _, r := range v.replicas {
 		neverStarted := !v.attached() && r.Spec.LastHealthyAt == "" && r.Spec.LastFailedAt == ""
 		healthy := r.Spec.FailedAt == "" && (r.Spec.HealthyAt != "" || neverStarted)
 
-		if h := s.hosts[r.Spec.NodeID]; healthy && h != nil && h.kubernetes != nil {
-			count++
-		}
-	}
-
-	return count
-}
-
-// onWorkingDisk reports whether a running manager reports the replica's disk as ready.
-func (s *State) onWorkingDisk(r *Replica) bool {
-	d := s.readyDiskOf(r)
-
-	return d != nil && d.host.manager == managerCurrent
-}
-
-func (s *State) intactReplicas(v *volumeState) int {
-	count := 0
-
-	for _, r := range v.replicas {
-		if v.complete(r) && s.onWorkingDisk(r) {
+		if h := hosts[r.Spec.NodeID]; healthy && h != nil && h.kubernetes != nil {
 			count++
 		}
 	}
@@ -108,20 +94,20 @@ func (s *State) intactReplicas(v *volumeState) int {
 }
 
 // attainableReplicas allows one replica on each node, or as many as are placed already, which soft anti-affinity permits.
-func (s *State) attainableReplicas(v *volumeState) int {
+func (b rebuilds) attainableReplicas(v *volumeState) int {
 	placed := 0
 
 	for _, r := range v.replicas {
-		if s.host(r.Spec.NodeID).kubernetes != nil {
+		if b.state.hosts.get(r.Spec.NodeID).kubernetes != nil {
 			placed++
 		}
 	}
 
-	return min(v.Spec.NumberOfReplicas, max(s.replicaNodes, placed))
+	return min(v.Spec.NumberOfReplicas, max(b.state.replicaNodes, placed))
 }
 
-// awaitRebuild blocks on a degraded volume. The Detail is the remedy, which needs the user if no rebuild will start.
-func (s *State) awaitRebuild(v *volumeState, deletedNode string) storage.VolumeVerdict {
+// await blocks on a degraded volume. The Detail is the remedy, which needs the user if no rebuild will start.
+func (b rebuilds) await(v *volumeState, deletedNode string) storage.VolumeVerdict {
 	const reason = storage.ReasonVolumeDegraded
 
 	goal := "rebuild it"
@@ -129,47 +115,49 @@ func (s *State) awaitRebuild(v *volumeState, deletedNode string) storage.VolumeV
 		goal = "replace its replica on deleted node " + deletedNode
 	}
 
-	enable := func() string { return s.specAdvice(v, "offlineRebuilding", offlineEnabled) }
-	stranded := slices.IndexFunc(v.tickets, func(t Ticket) bool { return t.Type == ticketManual && s.host(t.NodeID).kubernetes == nil })
+	enable := func() string { return b.state.commands.specAdvice(v, "offlineRebuilding", offlineEnabled) }
+	stranded := slices.IndexFunc(v.tickets, func(t Ticket) bool { return t.Type == ticketManual && b.state.hosts.get(t.NodeID).kubernetes == nil })
 
 	switch {
-	case s.rebuildsDisabled(v):
-		return ask(reason, "%s", s.rebuildLimitAdvice())
+	case v.rebuildsDisabled():
+		return ask(reason, "%s", b.state.commands.rebuildLimitAdvice())
 	case stranded >= 0:
-		return ask(reason, "undo its manual attachment to deleted node %s: %s", v.tickets[stranded].NodeID, s.detachAdvice(v, v.tickets[stranded]))
+		return ask(reason, "undo its manual attachment to deleted node %s: %s", v.tickets[stranded].NodeID, b.state.commands.detachAdvice(v, v.tickets[stranded]))
 	case !v.detached():
 	case v.Spec.OfflineRebuilding == offlineDisabled:
 		return ask(reason, "attach it to let Longhorn %s, or enable its offlineRebuilding %s", goal, enable())
-	case !s.rebuildsOffline(v):
+	case !v.rebuildsOffline():
 		return ask(reason, "attach it or enable offline replica rebuilding to let Longhorn %s", goal)
-	case s.recordedReplicas(v) >= v.Spec.NumberOfReplicas:
+	case b.state.hosts.recordedReplicas(v) >= v.Spec.NumberOfReplicas:
 		return ask(reason, "attach it to let Longhorn check its replicas")
 	}
 
-	if d := s.unidentifiedBlockDisk(); d != nil && v.Spec.DataEngine == dataEngineV2 {
-		return ask(reason, "%s", s.reopenAdvice(d))
+	if d := b.state.disks.unidentifiedBlockDisk(); d != nil && v.Spec.DataEngine == dataEngineV2 {
+		return ask(reason, "%s", b.state.commands.reopenAdvice(d))
 	}
 
-	if obstacle := s.rebuildObstacle(v); obstacle != nil {
+	if obstacle := b.obstacle(v); obstacle != nil {
 		return ask(reason, "it needs a new replica, which %s", obstacle.detail)
 	}
 
-	if v.detached() && s.needsOfflineRebuild(v) {
+	if v.detached() && b.needsOffline(v) {
 		return deny(reason, "wait for Ichor to let Longhorn %s, or enable its offlineRebuilding %s", goal, enable())
 	}
 
 	return deny(reason, "wait for Longhorn to rebuild it, or check why it cannot")
 }
 
-// rebuildObstacle returns the rule by which the existing nodes reject a new replica, or nil. A failed replica may be reused instead, and
+// obstacle returns the rule by which the existing nodes reject a new replica, or nil. A failed replica may be reused instead, and
 // a node that is missing or not ready may be about to join.
-func (s *State) rebuildObstacle(v *volumeState) *obstacle {
-	reusable := slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.FailedAt != "" && s.host(r.Spec.NodeID).kubernetes != nil })
+func (b rebuilds) obstacle(v *volumeState) *obstacle {
+	reusable := slices.ContainsFunc(v.replicas, func(r *Replica) bool {
+		return r.Spec.FailedAt != "" && b.state.hosts.get(r.Spec.NodeID).kubernetes != nil
+	})
 	if reusable {
 		return nil
 	}
 
-	scheduler := newScheduler(s, &storage.Request{})
+	scheduler := newScheduler(b.state, &storage.Request{})
 	if obstacle := scheduler.place(v); obstacle != nil && obstacle.reason != storage.ReasonNoNodeLeft && scheduler.usesAllNodes() {
 		return obstacle
 	}

@@ -53,14 +53,14 @@ func (s *State) PlanRecovery() Recovery {
 
 		recovery.Pending = true
 
-		s.forgetBlockDisks(h, &recovery)
+		s.guard().forgetBlockDisks(h, &recovery)
 
 		if h.ready() && h.manager == managerCurrent {
-			s.recoverNode(h, &recovery)
+			recoverNode(s, h, &recovery)
 		}
 	}
 
-	s.planRebuilds(&recovery)
+	rebuildsOf(s).plan(&recovery)
 
 	return recovery
 }
@@ -73,7 +73,7 @@ func (h *host) previousDisks() []string {
 	return strings.Split(h.longhorn.Annotations.PreviousDisks, ",")
 }
 
-func (s *State) recoverNode(h *host, recovery *Recovery) {
+func recoverNode(s *State, h *host, recovery *Recovery) {
 	previous := h.previousDisks()
 
 	for _, lost := range h.lostDisks {
@@ -83,16 +83,16 @@ func (s *State) recoverNode(h *host, recovery *Recovery) {
 	}
 
 	for _, d := range h.disks {
-		if d.changed() && !d.block() && slices.Contains(previous, d.UUID) && s.mayForget(d) {
+		if d.changed() && !d.block() && slices.Contains(previous, d.UUID) && s.disks.mayForget(d) {
 			recovery.Disks = append(recovery.Disks, NodeDisk{Node: h.name, Disk: d.name})
 		}
 	}
 
 	remaining := slices.DeleteFunc(slices.Clone(previous), func(uuid string) bool {
-		d := s.diskByID[uuid]
+		d := s.disks.byID[uuid]
 		expected := slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == uuid && d.changed() })
 		survived := d != nil && d.verified() && !expected
-		forgotten := d == nil && s.lostDisks[uuid] == nil && h.knowsItsDisks()
+		forgotten := d == nil && s.disks.lost[uuid] == nil && h.knowsItsDisks()
 
 		return survived || forgotten
 	})
@@ -103,10 +103,10 @@ func (s *State) recoverNode(h *host, recovery *Recovery) {
 }
 
 // mayForget reports whether a changed record may take on the new file system. Longhorn then rejects the original one at that path.
-func (s *State) mayForget(d *disk) bool {
-	if s.moved(d) {
-		return s.diskByID[d.UUID].verified()
+func (disks diskIndex) mayForget(d *disk) bool {
+	if disks.moved(d) {
+		return disks.byID[d.UUID].verified()
 	}
 
-	return !s.lostDisks[d.UUID].needed()
+	return !disks.lost[d.UUID].needed()
 }

@@ -45,7 +45,7 @@ var obstacles = [...]obstacle{
 func newScheduler(s *State, request *storage.Request) *scheduler {
 	result := &scheduler{state: s, request: request}
 
-	for _, d := range s.disks {
+	for _, d := range s.disks.all {
 		h := d.host
 
 		nodeAccepts := result.stays(h) && !h.cordoned() && h.longhorn.Status.Conditions.schedulable()
@@ -92,7 +92,7 @@ type placement struct {
 }
 
 func (s *scheduler) placement(v *volumeState) placement {
-	settings := s.state.settings.of(v)
+	settings := v.settings
 	p := placement{
 		volume: v, wanted: v.Spec.NumberOfReplicas, size: v.Spec.Size.Value(), actualSize: v.Status.ActualSize,
 		overProvisioning: settings.number(settingOverProvisioning), minimalAvailable: settings.number(settingMinimalAvailable),
@@ -103,7 +103,7 @@ func (s *scheduler) placement(v *volumeState) placement {
 	}
 
 	for _, r := range v.replicas {
-		d := s.state.diskByID[r.Spec.DiskID]
+		d := s.state.disks.byID[r.Spec.DiskID]
 		if r.Spec.NodeID == "" || d == nil {
 			continue
 		}
@@ -122,7 +122,7 @@ func (s *scheduler) placement(v *volumeState) placement {
 		p.shareNode = false
 
 		for _, shard := range v.shards {
-			if h := s.state.host(shard.Spec.NodeID); s.stays(h) {
+			if h := s.state.hosts.get(shard.Spec.NodeID); s.stays(h) {
 				p.used = append(p.used, &disk{host: h})
 			}
 		}

@@ -56,8 +56,8 @@ func newSettings(all []Setting) settings {
 	return s
 }
 
-func (s settings) of(v *volumeState) engineSettings {
-	if v.Spec.DataEngine == dataEngineV2 {
+func (s settings) of(dataEngine string) engineSettings {
+	if dataEngine == dataEngineV2 {
 		return s.v2
 	}
 

@@ -32,29 +32,32 @@ func pending(reason storage.Reason, detail string) storage.VolumeVerdict {
 	return storage.VolumeVerdict{Result: storage.ResultBlocked, Reason: reason, Detail: detail, Evictable: true}
 }
 
+// commands writes the remedies that name objects in Longhorn's namespace.
+type commands struct{ namespace string }
+
 // patchAdvice ends a remedy with the command that applies a merge patch to one of Longhorn's objects.
-func (s *State) patchAdvice(resource, name string, value any, path ...string) string {
+func (c commands) patchAdvice(resource, name string, value any, path ...string) string {
 	return "in the workload cluster with: " +
-		prose.ShellWords("kubectl", "-n", s.namespace, "patch", resource+".longhorn.io", name, "--type=merge", "-p", prose.Patch(value, path...))
+		prose.ShellWords("kubectl", "-n", c.namespace, "patch", resource+".longhorn.io", name, "--type=merge", "-p", prose.Patch(value, path...))
 }
 
-func (s *State) specAdvice(v *volumeState, field string, value any) string {
-	return s.patchAdvice("volumes", v.Name, value, "spec", field)
+func (c commands) specAdvice(v *volumeState, field string, value any) string {
+	return c.patchAdvice("volumes", v.Name, value, "spec", field)
 }
 
-func (s *State) replicasAdvice(v *volumeState, replicas int) string {
-	return "raise its numberOfReplicas " + s.specAdvice(v, "numberOfReplicas", replicas)
+func (c commands) replicasAdvice(v *volumeState, replicas int) string {
+	return "raise its numberOfReplicas " + c.specAdvice(v, "numberOfReplicas", replicas)
 }
 
-func (s *State) localityAdvice(v *volumeState) string {
-	return "detach it and change its dataLocality " + s.specAdvice(v, "dataLocality", "disabled")
+func (c commands) localityAdvice(v *volumeState) string {
+	return "detach it and change its dataLocality " + c.specAdvice(v, "dataLocality", "disabled")
 }
 
-func (s *State) detachAdvice(v *volumeState, t Ticket) string {
-	return "detach it " + s.patchAdvice("volumeattachments", v.Name, nil, "spec", "attachmentTickets", t.ID)
+func (c commands) detachAdvice(v *volumeState, t Ticket) string {
+	return "detach it " + c.patchAdvice("volumeattachments", v.Name, nil, "spec", "attachmentTickets", t.ID)
 }
 
-func (s *State) rebuildLimitAdvice() string {
+func (c commands) rebuildLimitAdvice() string {
 	return "raise the Longhorn setting " + settingRebuildLimit + " from 0 " +
-		s.patchAdvice("settings", settingRebuildLimit, settingDefaults[settingRebuildLimit], "value")
+		c.patchAdvice("settings", settingRebuildLimit, settingDefaults[settingRebuildLimit], "value")
 }

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package longhorn
+
+import (
+	"github.com/maesh-dev/ichor/internal/core/storage"
+)
+
+// diskIndex holds Longhorn's records of disks. byID and lost are by UUID.
+type diskIndex struct {
+	all  []*disk
+	byID map[string]*disk
+	lost map[string]*lostDisk
+}
+
+type disk struct {
+	DiskSpec
+	DiskStatus
+
+	name string
+	host *host
+
+	// unopenable is true for a block disk that the node's V2 instance manager has failed to open.
+	unopenable bool
+}
+
+func (d *disk) ready() bool { return d.Conditions.ready() && d.host.ready() }
+
+// verified reports whether the disk is ready by a status that is current.
+func (d *disk) verified() bool { return d.ready() && d.host.checkDisks().Result == storage.ResultOK }
+
+func (d *disk) evicting() bool { return d.EvictionRequested || d.host.longhorn.Spec.EvictionRequested }
+
+// enabled reports whether the user allows new replicas on the disk.
+func (d *disk) enabled() bool {
+	return d.AllowScheduling && d.host.longhorn.Spec.AllowScheduling && !d.evicting()
+}
+
+// readyDiskOf returns the disk of a replica if that is reported as ready on the replica's node, or nil.
+func (disks diskIndex) readyDiskOf(r *Replica) *disk {
+	if d := disks.byID[r.Spec.DiskID]; d != nil && d.ready() && d.host.name == r.Spec.NodeID {
+		return d
+	}
+
+	return nil
+}
+
+func (disks diskIndex) onMissingDisk(r *Replica) bool {
+	d := disks.readyDiskOf(r)
+
+	return r.Spec.NodeID != "" && (d == nil || !d.verified())
+}
+
+// onWorkingDisk reports whether a running manager reports the replica's disk as ready.
+func (disks diskIndex) onWorkingDisk(r *Replica) bool {
+	d := disks.readyDiskOf(r)
+
+	return d != nil && d.host.manager == managerCurrent
+}
+
+func (disks diskIndex) intactReplicas(v *volumeState) int {
+	count := 0
+
+	for _, r := range v.replicas {
+		if v.complete(r) && disks.onWorkingDisk(r) {
+			count++
+		}
+	}
+
+	return count
+}
+
+// canStart reports whether the replica is scheduled to a ready disk, on a ready node that runs the volume's data engine.
+func (disks diskIndex) canStart(v *volumeState, replica *Replica) bool {
+	d := disks.byID[replica.Spec.DiskID]
+	if replica.Spec.NodeID == "" || d == nil {
+		return false
+	}
+
+	return d.ready() && d.host.runs(v.Spec.DataEngine)
+}
