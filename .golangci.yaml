@@ -94,6 +94,7 @@ linters:
             - $gostd
             - github.com/blang/semver/v4
             - github.com/evanphx/json-patch/v5
+            - github.com/go-openapi/jsonpointer
             - github.com/google/cel-go
             - github.com/google/go-containerregistry/pkg/name
             - github.com/hashicorp/go-multierror

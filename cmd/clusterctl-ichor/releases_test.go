@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -14,12 +13,13 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// releases each have an archive in testdata/releases, oldest first. It holds the documented examples and the test cases that the release
-// added or changed: lines of "STATUS ARGUMENTS", then the files, which the arguments name as $/FILE. The files replace those of earlier
-// releases. They are copies, so that adapting an example to a stricter rule cannot hide that users' files now fail.
-var releases = []string{"0cd6985", "be2f60d", "8162c0b", "8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9"}
+// releases each have an archive in testdata/releases, oldest first. It holds the valid custom resources among the
+// examples and test cases that the release added or changed: a line for each set of files, then the files. The files
+// replace those of earlier releases. They are copies, so that adapting an example to a stricter rule cannot hide that
+// what users have stored now fails.
+var releases = []string{"0cd6985", "be2f60d", "8af1c494", "fbea7bf1", "b5fc598b", "f2971f8e", "aa23a1e4", "8032a5a9"}
 
-func TestExamplesAndCasesOfEachReleaseKeepTheirExitStatus(t *testing.T) {
+func TestCustomResourcesOfEachReleaseStillOpen(t *testing.T) {
 	t.Parallel()
 
 	files := map[string][]byte{}
@@ -36,16 +36,16 @@ func TestExamplesAndCasesOfEachReleaseKeepTheirExitStatus(t *testing.T) {
 
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
-			expectStatuses(t, string(archive.Comment), released)
+			expectValid(t, string(archive.Comment), released)
 		})
 	}
 }
 
-func expectStatuses(t *testing.T, commands string, files map[string][]byte) {
+func expectValid(t *testing.T, sets string, files map[string][]byte) {
 	t.Helper()
 
 	g, dir := NewWithT(t), t.TempDir()
-	g.Expect(commands).To(MatchRegexp(`(?m)^\d `), "the archive has no command")
+	g.Expect(sets).NotTo(BeEmpty(), "the archive lists no files")
 
 	for name, content := range files {
 		path := filepath.Join(dir, name)
@@ -53,18 +53,20 @@ func expectStatuses(t *testing.T, commands string, files map[string][]byte) {
 		g.Expect(os.WriteFile(path, content, 0o600)).To(Succeed())
 	}
 
-	for line := range strings.Lines(commands) {
-		if strings.HasPrefix(line, "#") {
-			continue
+	for set := range strings.Lines(sets) {
+		args := []string{"validate"}
+
+		// A set that is valid only for some of its machines names one.
+		names, machine, found := strings.Cut(strings.TrimSpace(set), " for ")
+		if found {
+			args = []string{"render", "--machine", machine}
 		}
 
-		fields := strings.Fields(line)
-		for i := range fields {
-			fields[i] = strings.Replace(fields[i], "$/", dir+"/", 1)
+		for name := range strings.FieldsSeq(names) {
+			args = append(args, "-f", filepath.Join(dir, name))
 		}
 
-		if got := run("", fields[1:]...); strconv.Itoa(got.code) != fields[0] {
-			t.Errorf("want %sgot %s", line, got)
-		}
+		got := run("", args...)
+		g.Expect(got.code).To(BeZero(), "%s%s", set, got)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -125,12 +124,7 @@ func write(dir, pattern string, files map[string][]byte) error {
 	for name, source := range files {
 		path := filepath.Join(dir, name)
 
-		have, err := os.ReadFile(path)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("read the existing file: %w", err)
-		}
-
-		if bytes.Equal(have, source) {
+		if have, err := os.ReadFile(path); err == nil && bytes.Equal(have, source) {
 			continue // preserve the modification time, so that builds stay cached
 		}
 

@@ -4,10 +4,11 @@ package configchange
 
 import (
 	"cmp"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
@@ -118,14 +119,7 @@ func (c Changes) Touch(locations ...string) bool {
 }
 
 // Paths returns the locations of the changes.
-func (c Changes) Paths() []string {
-	paths := make([]string, len(c))
-	for i, change := range c {
-		paths[i] = change.String()
-	}
-
-	return paths
-}
+func (c Changes) Paths() []string { return xslices.Map(c, Change.String) }
 
 // Node holds the facts about a node that the effect of a change depends on. The zero value is a node about which nothing is known.
 type Node struct {
@@ -204,10 +198,7 @@ func compare(changes Changes, at Change, before, after any) Changes {
 	case reflect.DeepEqual(before, after):
 		return changes
 	case (beforeIsMap || before == nil) && (afterIsMap || after == nil):
-		keys := slices.AppendSeq(slices.Collect(maps.Keys(beforeFields)), maps.Keys(afterFields))
-		slices.Sort(keys)
-
-		for _, key := range slices.Compact(keys) {
+		for _, key := range keysOfBoth(beforeFields, afterFields) {
 			child := at
 			child.Path = append(slices.Clip(at.Path), key)
 			changes = compare(changes, child, beforeFields[key], afterFields[key])

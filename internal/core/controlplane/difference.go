@@ -67,7 +67,7 @@ func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now 
 		out = append(out, *d)
 	}
 
-	if after := spec.Rollout.After.Time; !after.IsZero() && !after.After(now) && stored.Machine.CreationTimestamp.Time.Before(after) {
+	if after := spec.Rollout.After.Time; RolloutIsDue(after, stored.Machine.CreationTimestamp.Time, now) {
 		out = append(out, Difference{rolloutAfter, "Created before spec.rollout.after", false})
 	}
 
@@ -139,4 +139,10 @@ func withDefaults(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec 
 	spec.Install.Wipe = cmp.Or(spec.Install.Wipe, new(bool))
 
 	return spec
+}
+
+// RolloutIsDue reports whether the time in a spec.rollout.after has come, and is later than a Machine's creation.
+// A forecast passes after as now.
+func RolloutIsDue(after, created, now time.Time) bool {
+	return !after.After(now) && created.Before(after)
 }

@@ -53,9 +53,7 @@ func Apply(config machineryconfig.Provider, patch *yaml.Node) (patched machinery
 }
 
 func applyDocument(config machineryconfig.Provider, document *yaml.Node) (machineryconfig.Provider, error) {
-	tree, _ := clone(document)
-
-	data, err := yamlsyntax.Dump(tree, false)
+	data, err := yamlsyntax.Dump(document, false)
 	if err != nil {
 		return nil, err
 	}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // clusterValue is a Talos setting that Ichor takes from the Cluster.
@@ -99,7 +100,7 @@ func (e *endpoint) UnmarshalText(text []byte) error {
 // checkEndpoint reports a malformed endpoint in a complete config, which cannot be converted without one.
 func (s *source) checkEndpoint() {
 	pointer := endpointValue.pointer(s.id)
-	if node := find(s.root, pointer); pointer != "" && node != nil && node.Decode(&endpoint{}) != nil {
+	if node := yamlsyntax.Find(s.root, pointer); pointer != "" && node != nil && node.Decode(&endpoint{}) != nil {
 		s.addError(pointer, node.Line, "must have the form https://host:port: set the cluster's real endpoint")
 	}
 }
@@ -113,12 +114,12 @@ func (c *converter) extractClusterValues(s *source) {
 			continue
 		}
 
-		node, into := find(s.root, pointer), value.target(&c.out.Cluster)
+		node, into := yamlsyntax.Find(s.root, pointer), value.target(&c.out.Cluster)
 		if node != nil {
 			c.out.inCluster = append(c.out.inCluster, clusterPlace{value.field, s.at(pointer)})
 		}
 
-		if node == nil || isNull(node) || node.Kind == yaml.MappingNode || node.Decode(into) != nil {
+		if node == nil || yamlsyntax.IsNull(node) || node.Kind == yaml.MappingNode || node.Decode(into) != nil {
 			continue
 		}
 

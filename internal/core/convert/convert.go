@@ -17,6 +17,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -186,7 +187,7 @@ func (c *converter) parse(documents []Document) []*source {
 		case len(found) > 0:
 			resources = append(resources, found...)
 		case s.lacksSeparator():
-			s.addError("", find(s.root, "/version").Line, `another config starts here without a "---" line: pass the output of talosctl get machineconfig unchanged`)
+			s.addError("", yamlsyntax.Find(s.root, "/version").Line, `another config starts here without a "---" line: pass the output of talosctl get machineconfig unchanged`)
 			c.faults = append(c.faults, s.faults...)
 		case len(resources) > 0:
 			after = append(after, c.limitSize(s))

@@ -43,7 +43,7 @@ func (r removal) deletion() (bootstrapv1.PatchDeletion, error) {
 
 // setAgain returns the pointer at which s sets the deleted value, if it does.
 func (r removal) setAgain(s *source) (string, bool) {
-	node := find(s.root, r.pointer())
+	node := yamlsyntax.Find(s.root, r.pointer())
 
 	switch {
 	case s.document == nil || node == nil:

@@ -84,7 +84,7 @@ func (d *differ) node(base, want *yaml.Node, tokens []string) bool {
 // fields reduces a map. The keys in keep identify it and always stay.
 func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) (needed bool) {
 	for pair := range slices.Chunk(base.Content, 2) {
-		if _, value := yamlsyntax.Child(want, pair[0].Value); (value == nil || isNull(value) && !sameValue(pair[1], emptyString)) && !slices.Contains(keep, pair[0].Value) {
+		if _, value := yamlsyntax.Child(want, pair[0].Value); (value == nil || yamlsyntax.IsNull(value) && !sameValue(pair[1], emptyString)) && !slices.Contains(keep, pair[0].Value) {
 			d.remove(want, pair[1], below(tokens, pair[0].Value))
 		}
 	}

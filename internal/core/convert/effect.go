@@ -15,6 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -171,7 +172,7 @@ func (c *converter) effectOf(sources []*source, place Place) ([]*source, error) 
 // checkBeforeApplying reports the errors of a document at their own lines, which its effect no longer has.
 func (s *source) checkBeforeApplying() bool {
 	root := s.root
-	s.root, _ = clone(root)
+	s.root = yamlsyntax.Clone(root)
 
 	if IsJSONPatch(root) {
 		s.reportPlaceholders(root, "")

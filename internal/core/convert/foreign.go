@@ -141,7 +141,7 @@ func describeForeignList(root *yaml.Node) string {
 
 // describeEncrypted returns a message if the file has SOPS metadata, or "".
 func describeEncrypted(root *yaml.Node) string {
-	if metadata := find(root, "/sops"); metadata == nil || metadata.Kind != yaml.MappingNode {
+	if metadata := yamlsyntax.Find(root, "/sops"); metadata == nil || metadata.Kind != yaml.MappingNode {
 		return ""
 	}
 
@@ -161,7 +161,7 @@ func hint(root *yaml.Node, id merge.ID, detail *merge.Error) string {
 		return "; a Talos document has no metadata: and spec:, unlike a Kubernetes object: write name: and the fields at the top level, next to kind:"
 	}
 
-	if found := find(root, detail.Pointer); found != nil && found.Kind == yaml.SequenceNode {
+	if found := yamlsyntax.Find(root, detail.Pointer); found != nil && found.Kind == yaml.SequenceNode {
 		if form := mapForms[path.Base(detail.Pointer)]; form != "" {
 			return "; write it as " + form
 		}

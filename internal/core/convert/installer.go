@@ -11,6 +11,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/installer"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -28,8 +29,8 @@ func (c *converter) extractInstaller(s *source) {
 		return
 	}
 
-	node, place := find(s.root, pointer), s.at(pointer)
-	if node == nil || node.Value == "" || isNull(node) {
+	node, place := yamlsyntax.Find(s.root, pointer), s.at(pointer)
+	if node == nil || node.Value == "" || yamlsyntax.IsNull(node) {
 		return
 	}
 
@@ -58,11 +59,11 @@ func (c *converter) extractInstaller(s *source) {
 func installExample(s *source, image string) string {
 	var install bootstrapv1.InstallSpec
 
-	if disk := find(s.root, path.Join(image, "../disk")); disk != nil {
+	if disk := yamlsyntax.Find(s.root, path.Join(image, "../disk")); disk != nil {
 		install.Disk = disk.Value
 	}
 
-	if match := find(s.root, "/provisioning/diskSelector/match"); match != nil {
+	if match := yamlsyntax.Find(s.root, "/provisioning/diskSelector/match"); match != nil {
 		install.DiskSelector = match.Value
 	}
 

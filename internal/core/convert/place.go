@@ -10,7 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/go-openapi/jsonpointer"
+
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -54,7 +55,7 @@ func plainPointer(tokens []string) string {
 			plain = strings.TrimSuffix(token, "From")
 		}
 
-		b.WriteString("/" + merge.EscapePointer(plain))
+		b.WriteString("/" + jsonpointer.Escape(plain))
 
 		if refers {
 			break

@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 const (
@@ -43,7 +44,7 @@ var (
 // isPlaceholder reports whether the value of a secret cannot be the real one.
 func isPlaceholder(pointer string, node *yaml.Node) bool {
 	switch {
-	case node.Value == "" || isNull(node):
+	case node.Value == "" || yamlsyntax.IsNull(node):
 		return neverEmptyField.MatchString(pointer)
 	case pemField.MatchString(pointer):
 		decoded, _ := base64.StdEncoding.DecodeString(node.Value) // a damaged secret is reported later
@@ -58,7 +59,7 @@ func isPlaceholder(pointer string, node *yaml.Node) bool {
 func (s *source) secretValues() map[string]*yaml.Node {
 	values := map[string]*yaml.Node{}
 	for _, pointer := range pointersIn(s.root) {
-		node := find(s.root, pointer) // nil below a repeated key
+		node := yamlsyntax.Find(s.root, pointer) // nil below a repeated key
 		isSecret := pemField.MatchString(pointer) || textField.MatchString(pointer)
 		isAddition := s.id.Kind == merge.LegacyKind && strings.Contains(pointer, "/acceptedCAs")
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
 
@@ -58,7 +59,7 @@ func (w *walker) refer(out map[string]any, reference, plain reflect.StructField,
 // referPlugin moves the configuration of an admission plugin into the ConfigMap, or into the Secret if it contains a credential. It
 // returns false for PodSecurity, which has a typed form.
 func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, pointer string) bool {
-	if plugin := find(w.s.root, path.Join(pointer, "../name")); plugin == nil || plugin.Value == "PodSecurity" {
+	if plugin := yamlsyntax.Find(w.s.root, path.Join(pointer, "../name")); plugin == nil || plugin.Value == "PodSecurity" {
 		return false
 	}
 
@@ -94,7 +95,7 @@ func (w *walker) referEntries(out map[string]any, name string, plain reflect.Str
 	for i, entry := range slices.Collect(slices.Chunk(node.Content, step)) {
 		value := entry[step-1]
 
-		key, text, at := entry[0].Value, value.Value, pointer+"/"+merge.EscapePointer(entry[0].Value)
+		key, text, at := entry[0].Value, value.Value, pointer+"/"+jsonpointer.Escape(entry[0].Value)
 		if node.Kind == yaml.SequenceNode {
 			key, text, _ = strings.Cut(text, "=")
 			at = pointer + "/" + strconv.Itoa(i)
@@ -110,7 +111,7 @@ func (w *walker) referEntries(out map[string]any, name string, plain reflect.Str
 			w.reordered = append(w.reordered, pointer)
 		}
 
-		if ref, ok := w.put(text, value.Line, pointer+"/"+merge.EscapePointer(key)); ok {
+		if ref, ok := w.put(text, value.Line, pointer+"/"+jsonpointer.Escape(key)); ok {
 			moved[key] = map[string]any{"secretKeyRef": ref}
 		}
 
@@ -242,7 +243,7 @@ func (w *walker) leaves(document config.Document) map[string]string {
 
 		if i := strings.LastIndexByte(pointer, '/'); i >= 0 && slices.Contains(w.reordered, pointer[:i]) {
 			name, _, _ := strings.Cut(text, "=")
-			pointer = pointer[:i] + "/" + merge.EscapePointer(name)
+			pointer = pointer[:i] + "/" + jsonpointer.Escape(name)
 		}
 
 		if slices.Contains(w.credentials, pointer) {

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 const (
@@ -39,7 +40,7 @@ func (r resource) place() Place {
 
 // resourceType returns the type of a Talos resource, or "" for any other node.
 func resourceType(root *yaml.Node) string {
-	if name := find(root, "/metadata/type"); name != nil && strings.HasSuffix(name.Value, ".dev") {
+	if name := yamlsyntax.Find(root, "/metadata/type"); name != nil && strings.HasSuffix(name.Value, ".dev") {
 		return name.Value
 	}
 
@@ -60,12 +61,12 @@ func resourcesOf(s *source) []resource {
 	var resources []resource
 
 	for _, item := range items {
-		spec := find(item, "/spec")
+		spec := yamlsyntax.Find(item, "/spec")
 		if resourceType(item) != machineConfigType || spec == nil {
 			return nil
 		}
 
-		resources = append(resources, resource{outer: s, node: scalarField(item, "node"), id: scalarField(find(item, "/metadata"), "id"), spec: spec})
+		resources = append(resources, resource{outer: s, node: scalarField(item, "node"), id: scalarField(yamlsyntax.Find(item, "/metadata"), "id"), spec: spec})
 	}
 
 	return resources

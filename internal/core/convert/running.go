@@ -35,7 +35,7 @@ func normalizeRunning(file []*source, running, base machineryconfig.Provider) {
 		case s.id.Kind == merge.LegacyKind:
 			s.normalizeLegacy(running, base)
 		case s.id.Kind == k8s.KubeStaticPodConfig:
-			dropUnknownPodFields(find(s.root, "/pod"))
+			dropUnknownPodFields(yamlsyntax.Find(s.root, "/pod"))
 		case s.id.Kind == runtime.UnattendedInstallConfigKind:
 			// Ichor's default differs from that of Talos.
 			s.setDefault("/provisioning/wipe", boolean(running.UnattendedInstallConfig().VolumeWipe()))
@@ -48,7 +48,7 @@ func (s *source) normalizeLegacy(running, base machineryconfig.Provider) {
 		prune(s.root, field.Pointer)
 	}
 
-	if pods := find(s.root, "/machine/pods"); pods != nil {
+	if pods := yamlsyntax.Find(s.root, "/machine/pods"); pods != nil {
 		for _, pod := range pods.Content {
 			dropUnknownPodFields(pod)
 		}
@@ -70,7 +70,7 @@ func (s *source) prepareLegacyFallback(running, base machineryconfig.Provider) {
 	}
 
 	for _, section := range []string{"/machine/kubelet", "/cluster/apiServer", "/cluster/controllerManager", "/cluster/scheduler"} {
-		if image := find(s.root, section+"/image"); image != nil && slices.Contains(generated, image.Value) {
+		if image := yamlsyntax.Find(s.root, section+"/image"); image != nil && slices.Contains(generated, image.Value) {
 			prune(s.root, section+"/image")
 		}
 	}
@@ -90,14 +90,14 @@ func (s *source) prepareLegacyFallback(running, base machineryconfig.Provider) {
 
 // setDefault sets a field unless it has a value or its parent is missing.
 func (s *source) setDefault(pointer string, value *yaml.Node) {
-	parent, present := find(s.root, path.Dir(pointer)), find(s.root, pointer)
-	if parent == nil || present != nil && !isNull(present) {
+	parent, present := yamlsyntax.Find(s.root, path.Dir(pointer)), yamlsyntax.Find(s.root, pointer)
+	if parent == nil || present != nil && !yamlsyntax.IsNull(present) {
 		return
 	}
 
 	prune(s.root, pointer)
 
-	parent.Content = append(parent.Content, &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: path.Base(pointer)}, value)
+	parent.Content = append(parent.Content, yamlsyntax.Scalar(path.Base(pointer)), value)
 }
 
 func boolean(value bool) *yaml.Node {

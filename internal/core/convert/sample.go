@@ -11,6 +11,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // sampleFormats holds the strings that Talos parses while it decodes a document. Each takes a number that makes the sample distinct.
@@ -58,9 +59,8 @@ func sampleOf(t reflect.Type, text string, serial int) any {
 
 // withSamples returns a copy of the document in which samples replace the placeholders of values that Talos could not decode.
 func (s *source) withSamples() *yaml.Node {
-	tree, pointers := clone(s.root)
-
-	for node, pointer := range pointers {
+	tree := yamlsyntax.Clone(s.root)
+	for node, pointer := range pointersOf(tree) {
 		if sample, ok := s.samples[pointer]; ok {
 			node.SetString(sample)
 		}
@@ -74,7 +74,7 @@ func (s *source) findValues() bool {
 	s.samples = map[string]string{}
 
 	for _, pointer := range pointersIn(s.root) {
-		node := find(s.root, pointer)
+		node := yamlsyntax.Find(s.root, pointer)
 		if node == nil || len(values.In(node.Value)) == 0 {
 			continue
 		}

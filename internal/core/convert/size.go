@@ -12,6 +12,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // checkLimits counts a document's values. If they exceed the limits of a patch, it records an error and returns false.
@@ -47,7 +48,7 @@ func (c *converter) countValues(s *source, node *yaml.Node, pointer string) bool
 		return false
 	}
 
-	for below, value := range children(node, pointer) {
+	for below, value := range yamlsyntax.Children(node, pointer) {
 		if !c.countValues(s, value, below) {
 			return false
 		}
@@ -71,7 +72,7 @@ func (r *Result) checkLargest() error {
 			}
 
 			name := "the value"
-			if node := find(s.root, path.Join(leaf.Pointer, "../name")); node != nil {
+			if node := yamlsyntax.Find(s.root, path.Join(leaf.Pointer, "../name")); node != nil {
 				name = strconv.Quote(node.Value)
 			}
 

@@ -121,7 +121,7 @@ func (s *source) readStream(data []byte) (documents []*yaml.Node, ok bool) {
 
 		s.comments = s.comments || hasComments(&node)
 
-		if node.Kind == yaml.DocumentNode && len(node.Content) == 1 && !isNull(node.Content[0]) {
+		if node.Kind == yaml.DocumentNode && len(node.Content) == 1 && !yamlsyntax.IsNull(node.Content[0]) {
 			documents = append(documents, &node)
 		}
 	}
@@ -233,7 +233,8 @@ func (s *source) findEscapedPatch() (found bool) {
 // reportLoadErrors records a load error and any further ones. merge.Load stops at the first error, so reportLoadErrors removes the invalid
 // field and retries. It returns the remaining patch, or nil if that cannot be loaded.
 func (s *source) reportLoadErrors(err error) *merge.Patch {
-	tree, pointers := clone(s.withSamples())
+	tree := s.withSamples()
+	pointers := pointersOf(tree)
 
 	for {
 		detail, ok := errors.AsType[*merge.Error](err)
@@ -248,7 +249,7 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 			line = s.at(pointer).Line // the error's line is one of the encoded tree
 		}
 
-		if node := find(tree, pointer); node != nil {
+		if node := yamlsyntax.Find(tree, pointer); node != nil {
 			pointer = pointers[node]
 			line = s.at(pointer).Line
 		}
@@ -289,7 +290,7 @@ func (s *source) reportPlaceholders(node *yaml.Node, pointer string) {
 		// The tag may be an unquoted password.
 		s.addError(pointer, node.Line, "has a YAML tag, which another tool resolves: run that tool first, or quote a string that begins with !")
 	case node.Kind != yaml.ScalarNode:
-		for below, value := range children(node, pointer) {
+		for below, value := range yamlsyntax.Children(node, pointer) {
 			s.reportPlaceholders(value, below)
 		}
 	case node.Value == merge.Mask:
@@ -329,7 +330,7 @@ func (s *source) at(pointer string) Place {
 // drop removes a field and the ancestors that this leaves empty.
 func (s *source) drop(pointer string) {
 	for prune(s.root, pointer) {
-		if pointer = path.Dir(pointer); pointer == "/" || len(find(s.root, pointer).Content) > 0 {
+		if pointer = path.Dir(pointer); pointer == "/" || len(yamlsyntax.Find(s.root, pointer).Content) > 0 {
 			break
 		}
 	}
@@ -344,7 +345,7 @@ func (s *source) isEmpty() bool {
 	}
 
 	for pair := range slices.Chunk(s.root.Content, 2) {
-		if pair[0].Value != "version" && !isNull(pair[1]) {
+		if pair[0].Value != "version" && !yamlsyntax.IsNull(pair[1]) {
 			return false
 		}
 	}

@@ -4,10 +4,8 @@ package convert
 
 import (
 	"errors"
-	"iter"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -152,7 +150,7 @@ func isBareKey(key, value *yaml.Node) bool {
 	hasSeparator := value.Line > key.Line || value.Column >= key.Column+utf8.RuneCountInString(key.Value+": ")
 	hasColon := key.Style == 0 && strings.Contains(key.Value, ":")
 
-	return isNull(value) && value.Value == "" && (hasColon || !hasSeparator)
+	return yamlsyntax.IsNull(value) && value.Value == "" && (hasColon || !hasSeparator)
 }
 
 func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {
@@ -183,100 +181,44 @@ func (e *expander) mergePairs(node, out *yaml.Node, depth int) error {
 	}
 }
 
-// children yields the values of a map or the items of a list, each with its JSON Pointer.
-func children(node *yaml.Node, pointer string) iter.Seq2[string, *yaml.Node] {
-	return func(yield func(string, *yaml.Node) bool) {
-		for i, each := range node.Content {
-			if node.Kind == yaml.SequenceNode && !yield(pointer+"/"+strconv.Itoa(i), each) {
-				return
-			}
-
-			if node.Kind == yaml.MappingNode && i%2 == 1 && !yield(pointer+"/"+merge.EscapePointer(node.Content[i-1].Value), each) {
-				return
-			}
-		}
-	}
-}
-
 // pointersIn returns the sorted JSON Pointers of a node and of all values below it.
 func pointersIn(root *yaml.Node) []string {
-	_, pointers := clone(root)
-
-	return slices.Sorted(maps.Values(pointers))
+	return slices.Sorted(maps.Values(pointersOf(root)))
 }
 
-// clone copies an alias-free tree and returns the JSON Pointer of each copied node.
-func clone(root *yaml.Node) (*yaml.Node, map[*yaml.Node]string) {
+// pointersOf returns the JSON Pointer of each value of an alias-free tree.
+func pointersOf(root *yaml.Node) map[*yaml.Node]string {
 	pointers := map[*yaml.Node]string{}
 
-	var walk func(node *yaml.Node, pointer string) *yaml.Node
+	var walk func(node *yaml.Node, pointer string)
 
-	walk = func(node *yaml.Node, pointer string) *yaml.Node {
-		out := *node
-		out.Content = slices.Clone(node.Content)
-
-		for i := range out.Content {
-			switch {
-			case node.Kind == yaml.SequenceNode:
-				out.Content[i] = walk(node.Content[i], pointer+"/"+strconv.Itoa(i))
-			case i%2 == 1:
-				out.Content[i] = walk(node.Content[i], pointer+"/"+merge.EscapePointer(node.Content[i-1].Value))
-			}
-		}
-
-		pointers[&out] = pointer
-
-		return &out
-	}
-
-	return walk(root, ""), pointers
-}
-
-func find(node *yaml.Node, pointer string) *yaml.Node {
-	for _, token := range merge.PointerTokens(pointer) {
-		if _, node = yamlsyntax.Child(node, token); node == nil {
-			return nil
+	walk = func(node *yaml.Node, pointer string) {
+		pointers[node] = pointer
+		for below, child := range yamlsyntax.Children(node, pointer) {
+			walk(child, below)
 		}
 	}
 
-	return node
+	walk(root, "")
+
+	return pointers
 }
 
 // prune removes the value at the pointer and reports whether it existed.
 func prune(root *yaml.Node, pointer string) bool {
 	tokens := merge.PointerTokens(pointer)
+	last := len(tokens) - 1
 
-	parent := find(root, merge.JoinPointer(tokens[:len(tokens)-1]))
-	if parent == nil {
-		return false
-	}
-
-	key, value := yamlsyntax.Child(parent, tokens[len(tokens)-1])
-	if value == nil {
-		return false
-	}
-
-	i := slices.Index(parent.Content, key)
-	if parent.Kind == yaml.SequenceNode {
-		parent.Content = slices.Delete(parent.Content, i, i+1)
-	} else {
-		parent.Content = slices.Delete(parent.Content, i, i+2)
-	}
-
-	return true
+	return yamlsyntax.RemoveChild(yamlsyntax.Find(root, merge.JoinPointer(tokens[:last])), tokens[last])
 }
 
 // scalarField returns the value of a scalar field, or "".
 func scalarField(node *yaml.Node, key string) string {
-	if _, value := yamlsyntax.Child(node, key); value != nil && value.Kind == yaml.ScalarNode && !isNull(value) {
+	if _, value := yamlsyntax.Child(node, key); value != nil && value.Kind == yaml.ScalarNode && !yamlsyntax.IsNull(value) {
 		return value.Value
 	}
 
 	return ""
-}
-
-func isNull(node *yaml.Node) bool {
-	return node.Kind == yaml.ScalarNode && node.ShortTag() == "!!null"
 }
 
 func hasComments(node *yaml.Node) bool {

@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"go.yaml.in/yaml/v4"
 	"k8s.io/apimachinery/pkg/util/sets"
 	kjson "sigs.k8s.io/json"
@@ -140,7 +141,7 @@ func (w *walker) root(t reflect.Type) any {
 	for i := 0; i+1 < len(w.s.root.Content); i += 2 {
 		key, value := w.s.root.Content[i], w.s.root.Content[i+1]
 
-		if key.Value == "version" && w.s.id.Kind == merge.LegacyKind && value.Value != "v1alpha1" && !isNull(value) {
+		if key.Value == "version" && w.s.id.Kind == merge.LegacyKind && value.Value != "v1alpha1" && !yamlsyntax.IsNull(value) {
 			w.s.addError("/version", key.Line, "is not v1alpha1, the only supported version")
 		}
 
@@ -200,7 +201,7 @@ func (w *walker) customValue(node *yaml.Node, t reflect.Type, pointer string) an
 		return w.items(node, t, pointer)
 	case node.Kind != yaml.ScalarNode:
 		return freeForm(node)
-	case isNull(node) && t.Kind() == reflect.Slice:
+	case yamlsyntax.IsNull(node) && t.Kind() == reflect.Slice:
 		return ""
 	case node.ShortTag() == "!!int" && t.Kind() == reflect.Struct:
 		return w.scalar(node, reflect.TypeFor[int64](), pointer)
@@ -211,7 +212,7 @@ func (w *walker) customValue(node *yaml.Node, t reflect.Type, pointer string) an
 
 // text returns a scalar as a string, normalizing the case of enum values and size units.
 func (w *walker) text(node *yaml.Node, t reflect.Type, pointer string) any {
-	if isNull(node) {
+	if yamlsyntax.IsNull(node) {
 		return ""
 	}
 
@@ -265,11 +266,11 @@ func (w *walker) structure(node *yaml.Node, t reflect.Type, pointer string) any 
 
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		key, value := node.Content[i], node.Content[i+1]
-		if isNull(value) {
+		if yamlsyntax.IsNull(value) {
 			continue // null sets nothing, as in Talos
 		}
 
-		at := pointer + "/" + merge.EscapePointer(key.Value)
+		at := pointer + "/" + jsonpointer.Escape(key.Value)
 
 		field, ok := fields.byName[key.Value]
 		if !ok {
@@ -304,7 +305,7 @@ func (w *walker) forget(pointer string) {
 func (w *walker) entries(node *yaml.Node, t reflect.Type, pointer string) any {
 	out := map[string]any{}
 	for pair := range slices.Chunk(node.Content, 2) {
-		out[pair[0].Value] = w.value(pair[1], t.Elem(), pointer+"/"+merge.EscapePointer(pair[0].Value))
+		out[pair[0].Value] = w.value(pair[1], t.Elem(), pointer+"/"+jsonpointer.Escape(pair[0].Value))
 	}
 
 	return out
@@ -385,7 +386,7 @@ func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
 		}
 
 		message := other
-		if node := find(w.s.root, pointer); node != nil && isNull(node) {
+		if node := yamlsyntax.Find(w.s.root, pointer); node != nil && yamlsyntax.IsNull(node) {
 			message = "is null, which a TalosConfigPatch cannot keep: remove it, or to remove what other patches set, write {$patch: delete} instead"
 		}
 

@@ -24,6 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -46,9 +47,9 @@ func (s *source) isWholeConfig() bool {
 		return false
 	}
 
-	machine := find(s.root, "/machine")
+	machine := yamlsyntax.Find(s.root, "/machine")
 
-	return machine != nil && has(machine, "type", "token", "ca") && find(s.root, "/cluster/token") != nil
+	return machine != nil && has(machine, "type", "token", "ca") && yamlsyntax.Find(s.root, "/cluster/token") != nil
 }
 
 // reduceWholeConfig reduces the file that holds a complete machine config to its differences from the base config that Ichor generates.
@@ -119,7 +120,7 @@ func (c *converter) dropRepetitions(sources []*source) []*source {
 
 // lacksSeparator reports whether a legacy config follows a document without a separator, as in the output of jq -r .spec.
 func (s *source) lacksSeparator() bool {
-	return s.root != nil && find(s.root, "/kind") != nil && find(s.root, "/version") != nil && find(s.root, "/machine") != nil
+	return s.root != nil && yamlsyntax.Find(s.root, "/kind") != nil && yamlsyntax.Find(s.root, "/version") != nil && yamlsyntax.Find(s.root, "/machine") != nil
 }
 
 // decodeAll decodes the sources, and returns false if one of them has errors.
@@ -161,7 +162,7 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 		c.extractClusterValues(s)
 	}
 
-	if node := find(legacy.root, "/machine/type"); node != nil && oldMachineTypes[node.Value] != "" {
+	if node := yamlsyntax.Find(legacy.root, "/machine/type"); node != nil && oldMachineTypes[node.Value] != "" {
 		c.note(legacy.at("/machine/type"), "%s is deprecated, and is converted as %s", node.Value, oldMachineTypes[node.Value])
 		node.Value = oldMachineTypes[node.Value]
 	}
@@ -334,7 +335,7 @@ func (c *converter) bundleSecret(bundle *secrets.Bundle, contract version.Contra
 		return nil, err
 	}
 
-	holder := valueStore{name: c.options.Name + "-secrets-bundle", namespace: c.options.Namespace, values: map[string]string{secrets.BundleKey: string(data)}}
+	store := valueStore{name: c.options.Name + "-secrets-bundle", namespace: c.options.Namespace, values: map[string]string{secrets.BundleKey: string(data)}}
 
-	return holder.object(), nil
+	return store.object(), nil
 }

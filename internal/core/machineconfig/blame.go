@@ -11,13 +11,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// maxNarrowing limits the search for the offending field. A step that sets more values is reported as a whole.
+// maxNarrowing limits the search for the offending field. An edit that sets more values is reported as a whole.
 const maxNarrowing = 64
 
 // maxAttributed limits how many errors are attributed and reported at once.
 const maxAttributed = 16
 
-// Culprits that are not steps.
+// Culprits that are not edits.
 const (
 	inBase = -1
 	absent = -2
@@ -39,27 +39,24 @@ func (r *render) attributeAll(findings []rules.Finding) []error {
 	return errs
 }
 
-// culprits replays the steps and returns, for each finding, the index of the step after which it persists.
+// culprits replays the edits and returns, for each finding, the index of the edit after which it persists.
 func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []rules.Finding) []int {
 	if len(findings) == 0 {
 		return nil
 	}
 
-	culprits := make([]int, len(findings))
-	for i := range culprits {
-		culprits[i] = absent
-	}
+	culprits := slices.Repeat([]int{absent}, len(findings))
 
 	replay := merge.New(r.provider)
 
-	for i := inBase; i < len(r.steps); i++ {
+	for i := inBase; i < len(r.edits); i++ {
 		if i != inBase {
-			if err := r.steps[i].apply(replay, nil); err != nil {
+			if err := r.edits[i].apply(replay, nil); err != nil {
 				break
 			}
 		}
 
-		if i != inBase && !slices.ContainsFunc(findings, r.steps[i].mayAffect) {
+		if i != inBase && !slices.ContainsFunc(findings, r.edits[i].mayAffect) {
 			continue
 		}
 
@@ -77,7 +74,7 @@ func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []
 	return culprits
 }
 
-// settledFindings checks a partly merged config as if no step followed. The conflicts that settle resolves would otherwise hide
+// settledFindings checks a partly merged config as if no edit followed. The conflicts that settle resolves would otherwise hide
 // Talos' own errors.
 func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
 	scratch := *r
@@ -91,10 +88,10 @@ func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
 	return r.findings(settled)
 }
 
-// mayAffect reports whether the step can cause or resolve a finding. That requires touching the finding's document, or the legacy document
-// that others are checked against. Any step can affect a finding without a document, or an enforced one, which spans documents.
-func (s step) mayAffect(f rules.Finding) bool {
-	return f.Document == (merge.ID{}) || f.Enforced || slices.ContainsFunc(s.touches, func(id merge.ID) bool {
+// mayAffect reports whether the edit can cause or resolve a finding. That requires touching the finding's document, or the legacy document
+// that others are checked against. Any edit can affect a finding without a document, or an enforced one, which spans documents.
+func (e edit) mayAffect(f rules.Finding) bool {
+	return f.Document == (merge.ID{}) || f.Enforced || slices.ContainsFunc(e.touches, func(id merge.ID) bool {
 		return id == f.Document || id.Kind == merge.LegacyKind || f.Document.Kind == merge.LegacyKind
 	})
 }
@@ -112,7 +109,7 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 		return fault
 	}
 
-	fault.Source = r.steps[culprit].source
+	fault.Source = r.edits[culprit].source
 	if fault.Field == "" {
 		fault.Document, fault.Field = r.narrow(culprit, f, fault.Document)
 	}
@@ -120,8 +117,8 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 	return fault
 }
 
-// narrow identifies the field that causes a finding, by removing the step's values one at a time. If that fails and the document existed
-// before the step, it returns the common parent of those values.
+// narrow identifies the field that causes a finding, by removing the edit's values one at a time. If that fails and the document existed
+// before the edit, it returns the common parent of those values.
 func (r *render) narrow(culprit int, f rules.Finding, document string) (string, string) {
 	merged := merge.New(r.provider)
 
@@ -129,7 +126,7 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 
 	created := map[merge.ID]bool{}
 
-	for i, each := range r.steps[:culprit+1] {
+	for i, each := range r.edits[:culprit+1] {
 		var observe merge.Observer
 		if i == culprit {
 			observe = func(change merge.Change) {
@@ -147,7 +144,7 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 		}
 	}
 
-	// Prefer values in the finding's document. If the step set none, the cause is in another document.
+	// Prefer values in the finding's document. If the edit set none, the cause is in another document.
 	if within := slices.DeleteFunc(slices.Clone(set), func(each address) bool { return each.id != f.Document }); len(within) > 0 {
 		set = within
 	}
@@ -160,7 +157,7 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 		return culprit.id.String(), culprit.pointer
 	}
 
-	// In a document that the step created, the cause may be any field, including a missing one.
+	// In a document that the edit created, the cause may be any field, including a missing one.
 	id := set[0].id
 	if created[id] {
 		return id.String(), ""

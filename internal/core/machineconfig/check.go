@@ -109,7 +109,7 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 			continue
 		}
 
-		if patch := r.steps[culprit].patch; patch != nil && !slices.Contains(patch.policy.Allowed, overridden[i].Rule) {
+		if patch := r.edits[culprit].patch; patch != nil && !slices.Contains(patch.policy.Allowed, overridden[i].Rule) {
 			blocking = append(blocking, overridden[i])
 		}
 	}
@@ -126,7 +126,7 @@ func (r *render) allowedWithPort(found rules.Finding) bool {
 
 	setter := r.setters()[address{found.Document, found.Field}]
 
-	for _, each := range r.steps {
+	for _, each := range r.edits {
 		if each.patch != nil && each.source == setter {
 			return slices.Contains(each.patch.policy.Allowed, found.Rule)
 		}
@@ -148,7 +148,7 @@ func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 	for i, culprit := range r.culprits(findings, r.settledFindings) {
 		cause := ObjectKey{Kind: KindCluster, Name: r.in.Cluster.Name}
 		if culprit >= 0 {
-			cause = ObjectKey{Kind: r.steps[culprit].source.Kind, Name: r.steps[culprit].source.Name}
+			cause = ObjectKey{Kind: r.edits[culprit].source.Kind, Name: r.edits[culprit].source.Name}
 		}
 
 		inUse := findings[i].Enforced && r.in.InUse[cause] && r.sharedWithJoinedNode(findings[i])
@@ -160,7 +160,7 @@ func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 	return kept
 }
 
-// findings checks a partly merged config. An error that a later step resolves, such as a missing install disk, must not hide others.
+// findings checks a partly merged config. An error that a later edit resolves, such as a missing install disk, must not hide others.
 func (r *render) findings(merged *merge.Config) []rules.Finding {
 	machine := r.machine
 	machine.Exhaustive = true
@@ -192,13 +192,13 @@ func withTwin(found rules.Finding, setters map[address]Source) rules.Finding {
 	return found
 }
 
-// setters replays the steps and returns, for each field, the source that last set it or anything below it.
+// setters replays the edits and returns, for each field, the source that last set it or anything below it.
 func (r *render) setters() map[address]Source {
 	setters := map[address]Source{}
 	replay := merge.New(r.provider)
 
-	for _, each := range r.steps {
-		// The same steps have already succeeded once.
+	for _, each := range r.edits {
+		// The same edits have already succeeded once.
 		_ = each.apply(replay, func(change merge.Change) {
 			for end := len(change.Pointer); change.Op == merge.OpSet && end >= 0; end = strings.LastIndexByte(change.Pointer[:end], '/') {
 				setters[address{change.ID, change.Pointer[:end]}] = each.source

@@ -9,6 +9,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/go-openapi/jsonpointer"
+
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
@@ -29,7 +31,7 @@ func emptyFields(object map[string]any, parent string) []string {
 	var pointers []string
 
 	for _, key := range slices.Sorted(maps.Keys(object)) {
-		pointer := parent + "/" + merge.EscapePointer(key)
+		pointer := parent + "/" + jsonpointer.Escape(key)
 
 		if nested, ok := object[key].(map[string]any); ok {
 			pointers = append(pointers, emptyFields(nested, pointer)...)
@@ -41,8 +43,8 @@ func emptyFields(object map[string]any, parent string) []string {
 	return pointers
 }
 
-// warnOfCleared warns if the next step overwrites a value with an empty string. Templates write one for "not set", and talosctl ignores it.
-func (r *render) warnOfCleared(merged *merge.Config, next step) {
+// warnOfCleared warns if the next edit overwrites a value with an empty string. Templates write one for "not set", and talosctl ignores it.
+func (r *render) warnOfCleared(merged *merge.Config, next edit) {
 	for _, pointer := range next.emptied {
 		if value, set := merged.Value(next.touches[0], pointer); set && value.Reveal() != "" {
 			r.warn(next.source, rules.Finding{Rule: rules.ClearedValue, Document: next.touches[0], Field: pointer, Err: errCleared})

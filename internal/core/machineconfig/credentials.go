@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/cert"
 
@@ -89,10 +91,7 @@ func SecretNames(config *bootstrapv1.TalosClusterConfig) []string {
 		return nil
 	}
 
-	var names []string
-	for _, use := range secretUses(config) {
-		names = append(names, use.name)
-	}
+	names := xslices.Map(secretUses(config), func(use secretUse) string { return use.name })
 
 	slices.Sort(names)
 
@@ -292,11 +291,4 @@ func (a *acceptedCAs) resolve(name string, secrets map[string]Object) error {
 	return nil
 }
 
-func quoted(items []string) string {
-	out := make([]string, len(items))
-	for i, item := range items {
-		out[i] = fmt.Sprintf("%q", item)
-	}
-
-	return strings.Join(out, ", ")
-}
+func quoted(items []string) string { return strings.Join(xslices.Map(items, strconv.Quote), ", ") }

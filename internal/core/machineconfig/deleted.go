@@ -12,17 +12,17 @@ import (
 
 // warnOfDeletedSettings warns about each document of a patch that loses a value to a deletion in another patch.
 func (r *render) warnOfDeletedSettings() {
-	steps := r.steps[:r.lastDeletionAfterAnotherPatch()+1]
-	if len(steps) == 0 {
+	edits := r.edits[:r.lastDeletionAfterAnotherPatch()+1]
+	if len(edits) == 0 {
 		return
 	}
 
 	replay, setters := merge.New(r.provider), map[address][]Source{}
 
-	for _, each := range steps {
+	for _, each := range edits {
 		var reported []Source
 
-		// The same steps have already succeeded once.
+		// The same edits have already succeeded once.
 		_ = each.apply(replay, func(change merge.Change) {
 			at := address{change.ID, change.Pointer}
 
@@ -47,12 +47,12 @@ func (r *render) warnOfDeletedSettings() {
 	}
 }
 
-// lastDeletionAfterAnotherPatch returns the index of that step, or -1. It saves most renders the replay.
+// lastDeletionAfterAnotherPatch returns the index of that edit, or -1. It saves most renders the replay.
 func (r *render) lastDeletionAfterAnotherPatch() int {
-	for i, each := range slices.Backward(r.steps) {
-		losesValues := func(earlier step) bool { return !earlier.deletes && each.deletesFrom(earlier.source) }
+	for i, each := range slices.Backward(r.edits) {
+		losesValues := func(earlier edit) bool { return !earlier.deletes && each.deletesFrom(earlier.source) }
 
-		if slices.ContainsFunc(r.steps[:i], losesValues) {
+		if slices.ContainsFunc(r.edits[:i], losesValues) {
 			return i
 		}
 	}
@@ -60,9 +60,9 @@ func (r *render) lastDeletionAfterAnotherPatch() int {
 	return -1
 }
 
-// deletesFrom reports whether the step is a patch's deletion, and the source is another patch.
-func (s step) deletesFrom(source Source) bool {
-	return s.deletes && s.patch != nil && source.Kind == KindTalosConfigPatch && source.Name != s.source.Name
+// deletesFrom reports whether the edit is a patch's deletion, and the source is another patch.
+func (e edit) deletesFrom(source Source) bool {
+	return e.deletes && e.patch != nil && source.Kind == KindTalosConfigPatch && source.Name != e.source.Name
 }
 
 func deletedBy(deletion Source, at address) rules.Finding {

@@ -12,12 +12,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// mergeForDiscovery merges the steps. If they enable the legacy discovery settings, which Talos rejects beside a DiscoveryIdentityConfig,
+// mergeLayers merges the edits. If they enable the legacy discovery settings, which Talos rejects beside a DiscoveryIdentityConfig,
 // it merges them again into a base that has the cluster's identity in the legacy fields.
-func (r *render) mergeForDiscovery() (*merge.Config, *Provenance, error) {
+func (r *render) mergeLayers() (*merge.Config, *Provenance, error) {
 	unmerged := *r
 
-	merged, provenance, err := r.merge()
+	merged, provenance, err := r.mergeOnce()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -43,5 +43,5 @@ func (r *render) mergeForDiscovery() (*merge.Config, *Provenance, error) {
 		return nil, nil, err
 	}
 
-	return r.merge()
+	return r.mergeOnce()
 }

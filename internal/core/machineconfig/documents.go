@@ -14,12 +14,13 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// addDocumentsStep moves the legacy settings of the base and the system layer to their documents. A section stays while a patch uses its
+// addDocumentsEdit moves the legacy settings of the base and the system layer to their documents. A section stays while a patch uses its
 // legacy form, so that the field and the patches need not change at the same moment.
-func (r *render) addDocumentsStep() error {
+func (r *render) addDocumentsEdit() error {
 	config := r.in.ClusterConfig
 	if config == nil || config.Spec.Talos.ConfigDocuments == "" {
 		return nil
@@ -45,7 +46,7 @@ func (r *render) addDocumentsStep() error {
 		}
 	}
 
-	r.steps = append(r.steps, step{source: source, apply: func(merged *merge.Config, observer merge.Observer) error {
+	r.edits = append(r.edits, edit{source: source, apply: func(merged *merge.Config, observer merge.Observer) error {
 		return modern.Move(merged, sections, observer)
 	}})
 
@@ -102,7 +103,7 @@ func bodyOf(document machineconfigv1alpha1.Document) (*yaml.Node, error) {
 		return nil, err
 	}
 
-	return modern.Get(root.Content[0], "/"+document.Kind.FieldName()), nil
+	return yamlsyntax.Find(root.Content[0], "/"+document.Kind.FieldName()), nil
 }
 
 // intentionallyIneffective returns the parts of rewritten patches that are meant to change nothing: the empty document that guards a deletion, and

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
@@ -92,12 +94,7 @@ func Errors(err error) []*Error {
 	}
 
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		var all []*Error
-		for _, each := range joined.Unwrap() {
-			all = append(all, Errors(each)...)
-		}
-
-		return all
+		return xslices.FlatMap(joined.Unwrap(), Errors)
 	}
 
 	if fault, ok := errors.AsType[*Error](err); ok {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
@@ -42,7 +43,7 @@ func (r *render) completeLegacy(merged *merge.Config) error {
 			return err
 		}
 
-		for _, each := range r.steps {
+		for _, each := range r.edits {
 			if id := merge.IDOf(generated); each.patch == nil && slices.Contains(each.touches, id) {
 				r.warn(each.source, rules.Finding{Rule: rules.ClearedValue, Document: id, Err: errDeletedSetting})
 			}
@@ -98,10 +99,5 @@ func subnetsOr[T fmt.Stringer](set []string, defaults []T) []string {
 		return set
 	}
 
-	subnets := make([]string, len(defaults))
-	for i, subnet := range defaults {
-		subnets[i] = subnet.String()
-	}
-
-	return subnets
+	return xslices.Map(defaults, T.String)
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
@@ -192,10 +194,7 @@ func (p *Patch) ValueNames() []string {
 }
 
 func namesOf(fields []values.Field) []string {
-	var names []string
-	for _, field := range fields {
-		names = append(names, field.Names...)
-	}
+	names := xslices.FlatMap(fields, func(field values.Field) []string { return field.Names })
 
 	slices.Sort(names)
 

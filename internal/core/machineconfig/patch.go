@@ -97,7 +97,7 @@ func (p *Patch) checkDeletions() []error {
 	for i, deletion := range p.object.Spec.Deletions {
 		id, source := merge.ID{Kind: deletion.Kind, Name: deletion.Name}, p.source(deletionPath(i))
 		if err := merge.CheckDeletion(id, deletion.Path); err != nil {
-			errs = append(errs, stepError(source, err))
+			errs = append(errs, editError(source, err))
 		} else {
 			errs = append(errs, p.record(source, rules.CheckDeletion(id, deletion.Path, documents))...)
 		}
@@ -187,7 +187,7 @@ func (p *Patch) read(i int, document *machineconfigv1alpha1.Document, references
 	}
 
 	if err != nil {
-		fault := stepError(source, err)
+		fault := editError(source, err)
 		if fault.Document == "" {
 			fault.Document = string(document.Kind)
 		}

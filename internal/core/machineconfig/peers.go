@@ -153,7 +153,7 @@ func (r *render) configOf(peer Peer) []config.Document {
 		return nil
 	}
 
-	merged, _, err := other.merge()
+	merged, _, err := other.mergeOnce()
 	if err != nil {
 		return nil
 	}

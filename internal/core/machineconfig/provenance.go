@@ -100,7 +100,7 @@ func (p *Provenance) observer(source Source) merge.Observer {
 				p.effective[source] = true
 			}
 
-			// No step records base values, so take them from the first change that overrides them.
+			// No edit records base values, so take them from the first change that overrides them.
 			if len(p.history[at]) == 0 && change.Old != nil {
 				p.history[at] = append(p.history[at], Setting{originOf(p.in, change.ID, change.Pointer), *change.Old})
 			}
@@ -138,10 +138,10 @@ func (p *Provenance) finish(merged *merge.Config) {
 }
 
 // addValues finds the leaves that placeholders became. A merge moves list items, and Talos normalizes some strings, so a leaf is recognized by
-// its step, the name of its field and its content.
-func (p *Provenance) addValues(steps []step) {
+// its edit, the name of its field and its content.
+func (p *Provenance) addValues(edits []edit) {
 	fields := map[Source][]values.Field{}
-	for _, each := range steps {
+	for _, each := range edits {
 		fields[each.source] = append(fields[each.source], each.fields...)
 	}
 

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
@@ -67,12 +69,7 @@ func ReferencedObjects(in Input) []ObjectKey {
 		return nil
 	}
 
-	var objects []ObjectKey
-	for _, patch := range patches {
-		objects = append(objects, patch.objects...)
-	}
-
-	return sortedObjects(objects)
+	return sortedObjects(xslices.FlatMap(patches, (*Patch).Objects))
 }
 
 func sortedObjects(objects []ObjectKey) []ObjectKey {
@@ -203,12 +200,7 @@ func masked(err error, hidden *strings.Replacer) error {
 
 		return &fault
 	case interface{ Unwrap() []error }:
-		var parts []error
-		for _, part := range each.Unwrap() {
-			parts = append(parts, masked(part, hidden))
-		}
-
-		return errors.Join(parts...)
+		return errors.Join(xslices.Map(each.Unwrap(), func(part error) error { return masked(part, hidden) })...)
 	}
 
 	if inner := errors.Unwrap(err); inner != nil {
@@ -246,12 +238,5 @@ func (r References) replacer(patches []*Patch) *strings.Replacer {
 	}
 
 	// Sort longest first, because a Replacer uses the first match at each position.
-	slices.SortFunc(texts, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
-
-	pairs := make([]string, 0, 2*len(texts))
-	for _, text := range slices.Compact(texts) {
-		pairs = append(pairs, text, merge.Mask)
-	}
-
-	return strings.NewReplacer(pairs...)
+	return merge.Masker(texts)
 }

@@ -54,19 +54,19 @@ type Warned struct {
 	Text string
 }
 
-// step is one change that an object makes to the config.
-type step struct {
+// edit is one change that an object makes to the config.
+type edit struct {
 	source  Source
 	touches []merge.ID
 	apply   func(*merge.Config, merge.Observer) error
 
-	// patch is nil for a step of the system layer.
+	// patch is nil for an edit of the system layer.
 	patch *Patch
 	// deletes is set for a deletion.
 	deletes bool
-	// emptied are the pointers that the step sets to an empty string.
+	// emptied are the pointers that the edit sets to an empty string.
 	emptied []string
-	// fields are the strings that the step has taken values for.
+	// fields are the strings that the edit has taken values for.
 	fields []values.Field
 }
 
@@ -95,7 +95,7 @@ func renderConfig(in *Input) (Config, error) {
 		return Config{}, err
 	}
 
-	merged, provenance, err := r.mergeForDiscovery()
+	merged, provenance, err := r.mergeLayers()
 	if err != nil {
 		return Config{}, err
 	}
@@ -144,7 +144,7 @@ func Unvalidated(in Input) ([]byte, error) {
 		return nil, in.References.hide(err, in.Patches)
 	}
 
-	merged, _, err := r.mergeForDiscovery()
+	merged, _, err := r.mergeLayers()
 	if err != nil {
 		return nil, in.References.hide(err, in.Patches)
 	}
@@ -160,7 +160,7 @@ type render struct {
 	in       *Input
 	settings talosSettings
 	provider machineryconfig.Provider
-	steps    []step
+	edits    []edit
 	patches  []*Patch
 	warnings []string
 	warned   []Warned
@@ -177,11 +177,11 @@ type render struct {
 	// userHostname is set if a patch contains a HostnameConfig.
 	userHostname bool
 
-	// hadVIP is set if the endpoint was a virtual IP of the config after any step.
+	// hadVIP is set if the endpoint was a virtual IP of the config after any edit.
 	hadVIP bool
 }
 
-// prepare generates the base config and collects the steps to apply to it.
+// prepare generates the base config and collects the edits to apply to it.
 func prepare(in *Input) (*render, error) {
 	if in.Bundle == nil {
 		return nil, errors.New("the secrets bundle is missing")
@@ -214,12 +214,12 @@ func prepare(in *Input) (*render, error) {
 	r.warnings = layer.warnings
 
 	for _, each := range layer.contributions {
-		s, err := each.step()
+		e, err := each.edit()
 		if err != nil {
 			return nil, err
 		}
 
-		r.steps = append(r.steps, s)
+		r.edits = append(r.edits, e)
 	}
 
 	if r.patches, err = selectPatches(in); err != nil {
@@ -232,7 +232,7 @@ func prepare(in *Input) (*render, error) {
 
 	r.warnings = append(r.warnings, crossClusterReferenceWarnings(in)...)
 
-	if err = r.addDocumentsStep(); err != nil {
+	if err = r.addDocumentsEdit(); err != nil {
 		return nil, err
 	}
 
@@ -243,34 +243,34 @@ func prepare(in *Input) (*render, error) {
 	return r, err
 }
 
-func (c contribution) step() (step, error) {
+func (c contribution) edit() (edit, error) {
 	if c.remove != nil {
-		return deletionStep(c.source, c.remove.id, c.remove.pointer), nil
+		return deletionEdit(c.source, c.remove.id, c.remove.pointer), nil
 	}
 
 	built, err := merge.Build(c.document)
 	if err != nil {
-		return step{}, renderError(c.source, "", err)
+		return edit{}, renderError(c.source, "", err)
 	}
 
-	return mergeStep(c.source, built), nil
+	return mergeEdit(c.source, built), nil
 }
 
-func deletionStep(source Source, id merge.ID, pointer string) step {
-	return step{source: source, touches: []merge.ID{id}, deletes: true, apply: func(merged *merge.Config, observer merge.Observer) error {
+func deletionEdit(source Source, id merge.ID, pointer string) edit {
+	return edit{source: source, touches: []merge.ID{id}, deletes: true, apply: func(merged *merge.Config, observer merge.Observer) error {
 		_, err := merged.Delete(id, pointer, observer)
 
 		return err
 	}}
 }
 
-func mergeStep(source Source, patch *merge.Patch) step {
-	s := step{source: source, apply: func(merged *merge.Config, observer merge.Observer) error { return merged.Apply(patch, observer) }}
+func mergeEdit(source Source, patch *merge.Patch) edit {
+	e := edit{source: source, apply: func(merged *merge.Config, observer merge.Observer) error { return merged.Apply(patch, observer) }}
 	for _, document := range patch.Documents() {
-		s.touches = append(s.touches, document.ID)
+		e.touches = append(e.touches, document.ID)
 	}
 
-	return s
+	return e
 }
 
 func (r *render) addPatches(patches []*Patch) error {
@@ -304,23 +304,23 @@ func (r *render) addPatches(patches []*Patch) error {
 			}
 
 			r.userHostname = r.userHostname || slices.ContainsFunc(document.Documents(), isHostname)
-			s := mergeStep(patch.source(documentPath(i)), document)
-			s.patch, s.emptied, s.fields = patch, patch.emptied[i], patch.fields[i]
-			r.steps = append(r.steps, s)
+			e := mergeEdit(patch.source(documentPath(i)), document)
+			e.patch, e.emptied, e.fields = patch, patch.emptied[i], patch.fields[i]
+			r.edits = append(r.edits, e)
 		}
 
 		for i, deletion := range patch.object.Spec.Deletions {
-			s := deletionStep(patch.source(deletionPath(i)), merge.ID{Kind: deletion.Kind, Name: deletion.Name}, deletion.Path)
-			s.patch = patch
-			r.steps = append(r.steps, s)
+			e := deletionEdit(patch.source(deletionPath(i)), merge.ID{Kind: deletion.Kind, Name: deletion.Name}, deletion.Path)
+			e.patch = patch
+			r.edits = append(r.edits, e)
 		}
 	}
 
 	return errors.Join(errs...)
 }
 
-// merge applies the steps to the base.
-func (r *render) merge() (*merge.Config, *Provenance, error) {
+// mergeOnce applies the edits to the base.
+func (r *render) mergeOnce() (*merge.Config, *Provenance, error) {
 	merged := merge.New(r.provider)
 
 	var provenance *Provenance
@@ -328,11 +328,11 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 		provenance = newProvenance(r.in)
 	}
 
-	for _, each := range r.steps {
+	for _, each := range r.edits {
 		r.warnOfCleared(merged, each)
 
 		if err := each.apply(merged, provenance.observer(each.source)); err != nil {
-			return nil, nil, stepError(each.source, err)
+			return nil, nil, editError(each.source, err)
 		}
 
 		r.hadVIP = r.hadVIP || r.in.Machine.ControlPlane && rules.HoldsVIP(merged.Documents(), r.in.Cluster.Spec.ControlPlaneEndpoint)
@@ -348,19 +348,19 @@ func (r *render) merge() (*merge.Config, *Provenance, error) {
 		}
 
 		provenance.finish(merged)
-		provenance.addValues(r.steps)
+		provenance.addValues(r.edits)
 	}
 
 	return merged, provenance, nil
 }
 
-// settle makes the changes that follow the last step.
+// settle makes the changes that follow the last edit.
 func (r *render) settle(merged *merge.Config) error {
 	return errors.Join(r.completeLegacy(merged), r.settleHostname(merged), r.settleInstall(merged), r.settleDocuments(merged))
 }
 
-// stepError attributes a merge error, which names the document and field, to the step's source.
-func stepError(source Source, err error) *Error {
+// editError attributes a merge error, which names the document and field, to the edit's source.
+func editError(source Source, err error) *Error {
 	fault := renderError(source, "", err)
 
 	if detail, ok := errors.AsType[*merge.Error](err); ok {
@@ -370,7 +370,7 @@ func stepError(source Source, err error) *Error {
 	return fault
 }
 
-// inputs returns the objects behind the steps, without duplicates.
+// inputs returns the objects behind the edits, without duplicates.
 func (r *render) inputs() []Source {
 	kind := r.in.Machine.Kind
 	inputs := []Source{
@@ -396,7 +396,7 @@ func (r *render) inputs() []Source {
 		}
 	}
 
-	for _, each := range r.steps {
+	for _, each := range r.edits {
 		add(each.source.Object())
 	}
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/utils/ptr"
@@ -56,10 +57,7 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 		return selected[0], nil
 	}
 
-	names := make([]string, len(selected))
-	for i, config := range selected {
-		names[i] = config.Name
-	}
+	names := xslices.Map(selected, func(config *bootstrapv1.TalosClusterConfig) string { return config.Name })
 
 	slices.Sort(names)
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
@@ -165,7 +166,7 @@ func (s *system) certSANs(source Source, names []string) {
 }
 
 // addEndpointSANs adds the hosts of spec.talosAPI.endpoints to the Talos API certificate of a new control-plane node, so that the
-// talosconfig works. A running node keeps those that it has, and gets no others. The step is the last, in order to repeat no patch's name.
+// talosconfig works. A running node keeps those that it has, and gets no others. The edit is the last, in order to repeat no patch's name.
 func (r *render) addEndpointSANs() {
 	config := r.in.ClusterConfig
 	if config == nil || len(config.Spec.TalosAPI.Endpoints) == 0 || !r.in.Machine.ControlPlane {
@@ -191,7 +192,7 @@ func (r *render) addEndpointSANs() {
 		hosts = slices.DeleteFunc(hosts, func(host string) bool { return !slices.Contains(running.MachineCertSANs, host) })
 	}
 
-	r.steps = append(r.steps, step{
+	r.edits = append(r.edits, edit{
 		source: clusterConfigSource(LayerSystem, config, "spec.talosAPI.endpoints"), touches: []merge.ID{{Kind: merge.LegacyKind}},
 		apply: func(merged *merge.Config, observer merge.Observer) error {
 			return addMissingSANs(merged, hosts, observer)
@@ -217,7 +218,7 @@ func addMissingSANs(merged *merge.Config, names []string, observer merge.Observe
 
 func (s *system) allowScheduling(source Source) {
 	if s.modernKubernetes() {
-		s.remove(source, kubeNodeConfig, "/taints/"+merge.EscapePointer(constants.LabelNodeRoleControlPlane))
+		s.remove(source, kubeNodeConfig, "/taints/"+jsonpointer.Escape(constants.LabelNodeRoleControlPlane))
 
 		return
 	}

@@ -32,7 +32,7 @@ func (s *system) taints() {
 }
 
 // addPermanentTaints registers the Always taints. A running node keeps those that it registers with, and gets no others, because Cluster
-// API sets them on its Node. The step follows the patches, because the API server rejects a Node that has a taint twice.
+// API sets them on its Node. The edit follows the patches, because the API server rejects a Node that has a taint twice.
 func (r *render) addPermanentTaints() {
 	taints := r.in.Machine.workerTaints(clusterv1.MachineTaintPropagationAlways)
 
@@ -45,7 +45,7 @@ func (r *render) addPermanentTaints() {
 		return
 	}
 
-	r.steps = append(r.steps, step{
+	r.edits = append(r.edits, edit{
 		source: r.in.Machine.taintSource(), touches: []merge.ID{{Kind: merge.LegacyKind}, {Kind: k8s.KubeletConfig}},
 		apply: func(merged *merge.Config, observer merge.Observer) error {
 			return addMissingTaints(merged, taints, observer)

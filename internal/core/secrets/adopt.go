@@ -219,10 +219,7 @@ func compareKey(object *corev1.Secret, own *x509.PEMEncodedKey) error {
 		return err
 	}
 
-	theirs, err := parseKey(data)
-	if err != nil {
-		return fmt.Errorf("secret %s: %w", object.Name, err)
-	}
+	theirs, _ := parseKey(data) // suppliedKey has parsed it.
 
 	if own != nil {
 		if ours, err := parseKey(own.Key); err == nil && samePublicKey(ours.Public(), theirs.Public()) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/siderolabs/crypto/x509"
+	"github.com/siderolabs/gen/xslices"
 	machinerysecrets "github.com/siderolabs/talos/pkg/machinery/config/generate/secrets"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -282,14 +283,7 @@ func (r CARotation) HasReplaced(fingerprints []string) bool {
 }
 
 // Fingerprints identifies the certificates in PEM data. It skips anything else.
-func Fingerprints(data []byte) []string {
-	var all []string
-	for _, certificate := range parseCertificates(data) {
-		all = append(all, fingerprint(certificate))
-	}
-
-	return all
-}
+func Fingerprints(data []byte) []string { return xslices.Map(parseCertificates(data), fingerprint) }
 
 // IssuerOf returns the fingerprint of the CA that has signed a certificate, or "" if it is none of the given ones. Both are PEM data.
 func IssuerOf(certificate, cas []byte) string {

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
@@ -115,10 +116,10 @@ func checkForm(node *yaml.Node, form field, at string) error {
 
 		below, known := form.fields[key.Value]
 		if !known || key.Kind != yaml.ScalarNode {
-			return fmt.Errorf("%sline %d: unknown field", prefixed(at), key.Line)
+			return errors.New(prose.JoinNonEmpty(": ", at, fmt.Sprintf("line %d: unknown field", key.Line)))
 		}
 
-		path := joined(at, key.Value)
+		path := prose.JoinNonEmpty(".", at, key.Value)
 		if seen[key.Value] {
 			return fmt.Errorf("%s: line %d: given twice", path, key.Line)
 		}
@@ -166,20 +167,4 @@ func checkValue(value *yaml.Node, form field, path string) error {
 	}
 
 	return nil
-}
-
-func joined(at, name string) string {
-	if at == "" {
-		return name
-	}
-
-	return at + "." + name
-}
-
-func prefixed(at string) string {
-	if at == "" {
-		return ""
-	}
-
-	return at + ": "
 }

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
 // Report is the result of validating an object.
@@ -67,7 +67,7 @@ func (f Fault) Path() string {
 	path.WriteString(f.Field + "." + document)
 
 	for token := range strings.SplitSeq(strings.TrimPrefix(f.Pointer, "/"), "/") {
-		token = merge.UnescapePointer(token)
+		token = jsonpointer.Unescape(token)
 		if identifier.MatchString(token) {
 			path.WriteString("." + token)
 		} else {

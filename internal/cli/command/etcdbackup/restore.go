@@ -333,13 +333,13 @@ func (r *restoration) apiServerResponds(ctx context.Context) bool {
 }
 
 // bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.
-func (r *restoration) bootstrapRecord(ctx context.Context) (controlplane.BootstrapRecord, error) {
+func (e *Etcd) bootstrapRecord(ctx context.Context) (controlplane.BootstrapRecord, error) {
 	secret := &corev1.Secret{}
-	if err := r.Client.Get(ctx, client.ObjectKey{Namespace: r.Cluster.Namespace, Name: secrets.BundleName(r.Cluster.Name)}, secret); err != nil {
+	if err := e.Client.Get(ctx, client.ObjectKey{Namespace: e.Cluster.Namespace, Name: secrets.BundleName(e.Cluster.Name)}, secret); err != nil {
 		return controlplane.BootstrapRecord{}, fmt.Errorf("read the secrets bundle, without which a snapshot cannot be used: %w", err)
 	}
 
-	value := cmp.Or(secret.Annotations[controlplanev1.BootstrapAnnotation], r.ControlPlane.Annotations[controlplanev1.BootstrapAnnotation])
+	value := cmp.Or(secret.Annotations[controlplanev1.BootstrapAnnotation], e.ControlPlane.Annotations[controlplanev1.BootstrapAnnotation])
 
 	return controlplane.ParseBootstrapMark(value, value != "").Record, nil
 }

@@ -42,7 +42,7 @@ func (e *Etcd) target(ctx context.Context) (snapshot.Store, error) {
 // describe returns the Info of a snapshot that would be taken now.
 func (e *Etcd) describe(ctx context.Context) (snapshot.Info, error) {
 	bundle, _, bundleErr := analysis.ReadBundle(ctx, e.Client, e.Cluster)
-	record, err := (&restoration{Etcd: e}).bootstrapRecord(ctx)
+	record, err := e.bootstrapRecord(ctx)
 
 	if err := cmp.Or(bundleErr, err); err != nil {
 		return snapshot.Info{}, err

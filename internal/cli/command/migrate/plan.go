@@ -58,8 +58,8 @@ type Plan struct {
 // planner builds a Plan. It collects errors, so that each step is one statement.
 type planner struct {
 	*source
-	*Plan
 
+	plan  *Plan
 	model *adopt.Model
 
 	// result holds the objects as they will be, for the verification.
@@ -68,7 +68,7 @@ type planner struct {
 }
 
 func newPlan(s *source, model *adopt.Model, options Options) (*Plan, error) {
-	p := &planner{source: s, model: model, Plan: &Plan{Namespace: s.cluster.Namespace, Cluster: s.cluster.Name}}
+	p := &planner{source: s, model: model, plan: &Plan{Namespace: s.cluster.Namespace, Cluster: s.cluster.Name}}
 	s.cluster.TypeMeta = adopt.TypeOf(clusterv1.GroupVersion, clusterv1.ClusterKind)
 
 	p.stopOldProviders()
@@ -86,9 +86,9 @@ func newPlan(s *source, model *adopt.Model, options Options) (*Plan, error) {
 		return nil, cmp.Or(checkNetwork(s.cluster, model.Network), err)
 	}
 
-	p.Notes = append(p.Notes, model.Notes...)
+	p.plan.Notes = append(p.plan.Notes, model.Notes...)
 
-	return p.Plan, nil
+	return p.plan, nil
 }
 
 // checkNetwork finds subnets that a patch of the old provider has set. Ichor takes them from the Cluster.
@@ -142,7 +142,7 @@ func (p *planner) change(object client.Object, description string, edit func()) 
 	backward, backwardErr := jsonpatch.CreateMergePatch(after, before)
 
 	p.errs = append(p.errs, forwardErr, backwardErr)
-	p.Steps = append(p.Steps, Step{Description: fmt.Sprintf(description, refTo(object)), Object: refTo(object), Forward: forward, Backward: backward})
+	p.plan.Steps = append(p.plan.Steps, Step{Description: fmt.Sprintf(description, refTo(object)), Object: refTo(object), Forward: forward, Backward: backward})
 }
 
 func (p *planner) create(objects ...any) {
@@ -150,17 +150,17 @@ func (p *planner) create(objects ...any) {
 		object, _ := each.(client.Object)
 
 		p.result = append(p.result, object.DeepCopyObject())
-		p.Steps = append(p.Steps, Step{Description: "create " + refTo(object).String(), Object: refTo(object), Create: p.encode(object)})
+		p.plan.Steps = append(p.plan.Steps, Step{Description: "create " + refTo(object).String(), Object: refTo(object), Create: p.encode(object)})
 	}
 }
 
 func (p *planner) await(object client.Object, state State, description string) {
-	p.Steps = append(p.Steps, Step{Description: fmt.Sprintf(description, refTo(object)), Object: refTo(object), Await: state})
+	p.plan.Steps = append(p.plan.Steps, Step{Description: fmt.Sprintf(description, refTo(object)), Object: refTo(object), Await: state})
 }
 
 func (p *planner) awaitForward(object client.Object, state State, description string) {
 	p.await(object, state, description)
-	p.Steps[len(p.Steps)-1].ForwardOnly = true
+	p.plan.Steps[len(p.plan.Steps)-1].ForwardOnly = true
 }
 
 func pause(object client.Object) {
@@ -172,17 +172,17 @@ func pause(object client.Object) {
 // stopOldProviders pauses the old objects for good, because their controllers keep working after the references have changed.
 func (p *planner) stopOldProviders() {
 	p.change(p.controlPlane, "pause the old %s", func() { pause(p.controlPlane) })
-	p.Old = append(p.Old, refTo(p.controlPlane))
+	p.plan.Old = append(p.plan.Old, refTo(p.controlPlane))
 
 	for i := range p.machines {
 		config := p.configs[p.machines[i].Name]
 
 		p.change(config, "pause the old %s", func() { pause(config) })
-		p.Old = append(p.Old, refTo(config))
+		p.plan.Old = append(p.plan.Old, refTo(config))
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(p.templates)) {
-		p.Old = append(p.Old, refTo(p.templates[name]))
+		p.plan.Old = append(p.plan.Old, refTo(p.templates[name]))
 	}
 
 	// A rollback also needs the wait: with a stale cache, an unpaused MachineDeployment would start a rollout.
@@ -219,7 +219,7 @@ func (p *planner) templateSpec(pool string) bootstrapv1.TalosConfigSpec {
 	spec.ConfigContract = p.model.ContractOf(p.members(pool))
 
 	if spec.Platform == bootstrapv1.PlatformMetal && spec.Install.Disk == "" && spec.Install.DiskSelector == "" {
-		p.Notes = append(p.Notes, fmt.Sprintf("new Machines of %s do not get the installer image of the TalosClusterConfig, because its nodes have "+
+		p.plan.Notes = append(p.plan.Notes, fmt.Sprintf("new Machines of %s do not get the installer image of the TalosClusterConfig, because its nodes have "+
 			"no common install disk or use another image: set install in its TalosConfig spec", cmp.Or(pool, "the control plane")))
 	}
 
@@ -266,7 +266,7 @@ func (p *planner) createObjects() *controlplanev1.TalosControlPlane {
 	}
 
 	manifests, err := yamlsyntax.MarshalAll(public...)
-	p.Manifests, p.errs = manifests, append(p.errs, err)
+	p.plan.Manifests, p.errs = manifests, append(p.errs, err)
 
 	pause(controlPlane)
 	p.create(slices.Concat(model.Secrets, public)...)
@@ -293,7 +293,7 @@ func (p *planner) switchMachines() {
 		p.create(config)
 		p.switchMachine(machine, m.Kubernetes.String())
 		p.reparent(ptr.Deref(machine.Spec.Bootstrap.DataSecretName, ""), machine)
-		p.Machines, p.result = append(p.Machines, m.Name), append(p.result, machine)
+		p.plan.Machines, p.result = append(p.plan.Machines, m.Name), append(p.result, machine)
 	}
 
 	p.reparent(secret.Name(p.cluster.Name, secret.Kubeconfig), p.cluster)
@@ -306,7 +306,7 @@ func (p *planner) checkVersion(machine *clusterv1.Machine, node, first *adopt.Me
 		p.errs = append(p.errs, fmt.Errorf("%s runs Kubernetes %s, but %s runs %s: finish the upgrade with talosctl upgrade-k8s, and do not edit spec.version",
 			node.Source, node.Kubernetes, first.Source, first.Kubernetes))
 	case machine.Spec.Version != node.Kubernetes.String():
-		p.Notes = append(p.Notes, fmt.Sprintf("%s has spec.version %s, but its node runs Kubernetes %s: the migration sets that version, and keeps the Machine",
+		p.plan.Notes = append(p.plan.Notes, fmt.Sprintf("%s has spec.version %s, but its node runs Kubernetes %s: the migration sets that version, and keeps the Machine",
 			node.Source, machine.Spec.Version, node.Kubernetes))
 	}
 }
@@ -337,7 +337,7 @@ func (p *planner) switchMachine(machine *clusterv1.Machine, kubernetes string) {
 	}
 
 	// A rollback must also remove the readiness gates that Ichor adds later.
-	step := &p.Steps[len(p.Steps)-1]
+	step := &p.plan.Steps[len(p.plan.Steps)-1]
 	later := p.encode(map[string]any{"spec": map[string]any{"readinessGates": gates}})
 
 	backward, err := jsonpatch.MergeMergePatches(step.Backward, later)

@@ -16,7 +16,6 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
@@ -68,9 +67,9 @@ func editDocument(text []byte, kind string, change editor) ([]byte, error) {
 	}
 
 	object := root.Content[0]
-	encrypted := modern.Get(object, "/sops") != nil
+	encrypted := yamlsyntax.Find(object, "/sops") != nil
 
-	if modern.Text(object, "/kind") != kind || encrypted || json.Valid(text) {
+	if yamlsyntax.Text(object, "/kind") != kind || encrypted || json.Valid(text) {
 		return text, nil
 	}
 
@@ -78,7 +77,7 @@ func editDocument(text []byte, kind string, change editor) ([]byte, error) {
 
 	changed, err := change(object)
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: %w", kind, modern.Text(object, "/metadata/name"), err)
+		return nil, fmt.Errorf("%s %s: %w", kind, yamlsyntax.Text(object, "/metadata/name"), err)
 	}
 
 	if !changed {

@@ -23,6 +23,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -117,8 +118,8 @@ func Rewrite(original *manifest.Set, load Loader) (Result, error) {
 func useDocuments(clusterConfig *yaml.Node) (bool, error) {
 	const field = "/spec/talos/configDocuments"
 
-	changed := modern.Text(clusterConfig, field) != contract
-	modern.Set(clusterConfig, field, modern.Scalar(contract))
+	changed := yamlsyntax.Text(clusterConfig, field) != contract
+	modern.Set(clusterConfig, field, yamlsyntax.Scalar(contract))
 
 	return changed, nil
 }

@@ -10,6 +10,7 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 const (
@@ -25,8 +26,8 @@ func moveSection(section modern.Section) editor {
 			documents, deletions []*yaml.Node
 		)
 
-		for _, document := range items(patch, documentsField) {
-			legacy := modern.Get(document, "/config")
+		for _, document := range yamlsyntax.Items(patch, documentsField) {
+			legacy := yamlsyntax.Find(document, "/config")
 			if !section.In(legacy) {
 				documents = append(documents, document)
 
@@ -42,10 +43,10 @@ func moveSection(section modern.Section) editor {
 			}
 		}
 
-		for _, deletion := range items(patch, deletionsField) {
-			path := modern.Text(deletion, "/path")
+		for _, deletion := range yamlsyntax.Items(patch, deletionsField) {
+			path := yamlsyntax.Text(deletion, "/path")
 
-			if modern.Text(deletion, "/kind") != merge.LegacyKind || !section.Overlaps(path) {
+			if yamlsyntax.Text(deletion, "/kind") != merge.LegacyKind || !section.Overlaps(path) {
 				deletions = append(deletions, deletion)
 
 				continue
@@ -75,14 +76,6 @@ func moveSection(section modern.Section) editor {
 	}
 }
 
-func items(patch *yaml.Node, field string) []*yaml.Node {
-	if list := modern.Get(patch, field); list != nil {
-		return list.Content
-	}
-
-	return nil
-}
-
 func setItems(patch *yaml.Node, field string, content []*yaml.Node) {
 	if len(content) == 0 {
 		modern.Remove(patch, field)
@@ -104,7 +97,7 @@ func deletionItem(deletion modern.Deletion) *yaml.Node {
 
 	for pair := range slices.Chunk([]string{"/kind", deletion.ID.Kind, "/name", deletion.ID.Name, "/path", deletion.Pointer}, 2) {
 		if pair[1] != "" {
-			modern.Set(item, pair[0], modern.Scalar(pair[1]))
+			modern.Set(item, pair[0], yamlsyntax.Scalar(pair[1]))
 		}
 	}
 

@@ -165,7 +165,7 @@ func (o *ConvertOptions) Run() error {
 	case err == nil && isRepository:
 		return o.convertRepository(read)
 	case err == nil && o.Write:
-		o.printWarnings(xslices.FlatMap(xslices.Map(read, documentOf), sidero.Leftovers))
+		o.printWarnings(xslices.FlatMap(xslices.Map(read, manifest.Document.ForConversion), sidero.Leftovers))
 
 		return errors.New("--write replaces the objects of Sidero's Talos providers, and the input has none")
 	}
@@ -176,7 +176,7 @@ func (o *ConvertOptions) Run() error {
 		return err
 	}
 
-	return o.convertPatches(xslices.Map(read, documentOf))
+	return o.convertPatches(xslices.Map(read, manifest.Document.ForConversion))
 }
 
 // pipeKustomizations makes their output the standard input, because it belongs to no file that could be rewritten.
@@ -194,10 +194,6 @@ func (o *ConvertOptions) pipeKustomizations() error {
 
 func (o *ConvertOptions) inputs() manifest.Files {
 	return manifest.Files{Names: o.Files, Stdin: o.In, Recursive: o.Recursive, RecursiveFlag: "-R", Note: o.PrintNote}
-}
-
-func documentOf(read manifest.Document) convert.Document {
-	return convert.Document{File: read.File, Index: read.Document, Data: read.Data, Commented: read.Commented}
 }
 
 func (o *ConvertOptions) convertPatches(documents []convert.Document) (err error) {

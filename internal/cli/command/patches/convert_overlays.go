@@ -46,7 +46,7 @@ type conversion struct {
 
 // readRepository adds the kustomizations to the documents, because their patches can select the old kinds.
 func (o *ConvertOptions) readRepository(read []manifest.Document) (*repository, error) {
-	r := &repository{documents: xslices.Map(read, documentOf), inPlace: o.Write}
+	r := &repository{documents: xslices.Map(read, manifest.Document.ForConversion), inPlace: o.Write}
 	kustomizations, _ := o.inputs().Others()
 
 	for _, file := range kustomizations {
@@ -55,7 +55,7 @@ func (o *ConvertOptions) readRepository(read []manifest.Document) (*repository, 
 			return nil, err
 		}
 
-		r.documents = append(r.documents, xslices.Map(manifest.Split(file, data), documentOf)...)
+		r.documents = append(r.documents, xslices.Map(manifest.Split(file, data), manifest.Document.ForConversion)...)
 
 		if inputs := kustomize.Inputs(file); slices.ContainsFunc(inputs, func(in kustomize.Input) bool { return sidero.Mentioned(in.Data) }) {
 			r.overlays = append(r.overlays, overlay{file, inputs, o.commandFor(filepath.Dir(file))})

@@ -14,6 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
+	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/text/suggest"
 )
 
@@ -170,5 +171,5 @@ func (p configPath) covers(leaf machineconfig.Leaf) bool {
 		return false
 	}
 
-	return leaf.Path == p.pointer || strings.HasPrefix(leaf.Path, p.pointer+"/")
+	return merge.Within(leaf.Path, p.pointer)
 }

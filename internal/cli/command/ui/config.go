@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
@@ -169,9 +170,9 @@ func newConfigView(r *request, explained explanation) configView {
 
 // selects searches only what the page shows, so that a search reveals nothing about a secret.
 func (v *configView) selects(value analysis.ExplainedValue) bool {
-	dotted := merge.UnescapePointer(strings.ReplaceAll(value.Path, "/", "."))
+	dotted := jsonpointer.Unescape(strings.ReplaceAll(value.Path, "/", "."))
 
-	texts := []string{value.Document + ":" + value.Path, merge.UnescapePointer(value.Path), dotted, value.Value, originText(value.SetBy)}
+	texts := []string{value.Document + ":" + value.Path, jsonpointer.Unescape(value.Path), dotted, value.Value, originText(value.SetBy)}
 	for _, covered := range value.Covered {
 		texts = append(texts, covered.Value, originText(covered.SetBy))
 	}

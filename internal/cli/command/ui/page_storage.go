@@ -156,7 +156,7 @@ func countHealth(volumes []longhorn.VolumeOverview) []phaseCount {
 
 // filter returns the matching nodes with their volumes, and the matching volumes with their nodes.
 func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeOverview, volumes []*longhorn.VolumeOverview) {
-	named, holders := map[string]bool{}, map[string]bool{}
+	named, hasReplica := map[string]bool{}, map[string]bool{}
 
 	for _, node := range overview.Nodes {
 		named[node.Name] = matches(v.Search, node.Name)
@@ -172,7 +172,7 @@ func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeO
 
 		for _, replica := range volume.Replicas {
 			onNamed = onNamed || named[replica.Node]
-			holders[replica.Node] = holders[replica.Node] || found || named[replica.Node]
+			hasReplica[replica.Node] = hasReplica[replica.Node] || found || named[replica.Node]
 		}
 
 		if found || onNamed {
@@ -181,7 +181,7 @@ func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeO
 	}
 
 	return slices.DeleteFunc(slices.Clone(overview.Nodes), func(node longhorn.NodeOverview) bool {
-		return !holders[node.Name] && (v.OnlyProblems || !named[node.Name])
+		return !hasReplica[node.Name] && (v.OnlyProblems || !named[node.Name])
 	}), volumes
 }
 

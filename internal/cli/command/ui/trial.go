@@ -33,8 +33,9 @@ const (
 
 // trial previews one patch. Each stage runs only if the earlier ones found no error.
 type trial struct {
-	*server
 	*request
+
+	server *server
 
 	view triedView
 
@@ -147,7 +148,7 @@ func (t *trial) compare(patch *bootstrapv1.TalosConfigPatch) {
 	ctx, cancel := t.wait(inputWait)
 	defer cancel()
 
-	before, notices := t.Source.Inputs(ctx, t.Objects, t.cluster, patch)
+	before, notices := t.server.Source.Inputs(ctx, t.Objects, t.cluster, patch)
 	t.view.Notices = slices.Concat(t.Notices(fleet.ConfigKinds...), notices, t.view.Notices)
 
 	after := *before

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -20,7 +22,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/core/convert"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
@@ -67,7 +68,7 @@ func (t *trial) read() *bootstrapv1.TalosConfigPatch {
 		err = unstructured.SetNestedSlice(content, []any{document}, "spec", "documents")
 	}
 
-	rejected, checkErr := t.Rules.Check(content)
+	rejected, checkErr := t.server.Rules.Check(content)
 	for _, finding := range rejected {
 		t.report(analysis.SeverityError, finding.Field, "", "", finding.Message)
 	}
@@ -125,7 +126,7 @@ func (t *trial) readTarget() *bootstrapv1.TalosConfigPatch {
 
 // readForm returns the document of the form for a kind.
 func (t *trial) readForm(kind string) map[string]any {
-	schema := t.kindSchema(kind)
+	schema := t.server.kindSchema(kind)
 	if schema == nil {
 		t.fail("", "A patch has no such document kind: reload the page")
 
@@ -145,7 +146,7 @@ func (t *trial) readForm(kind string) map[string]any {
 		tokens = tokens[min(4, len(tokens)):]
 
 		for _, token := range strings.Split(pointer, "/")[1:] {
-			tokens = append(tokens, merge.UnescapePointer(token))
+			tokens = append(tokens, jsonpointer.Unescape(token))
 		}
 
 		return place{Input: submission.NameOf(tokens)}
@@ -156,11 +157,7 @@ func (t *trial) readForm(kind string) map[string]any {
 
 // readPasted adds the documents and deletions of a Talos patch, as the convert command does.
 func (t *trial) readPasted(patch *bootstrapv1.TalosConfigPatch) {
-	var documents []convert.Document
-
-	for _, each := range manifest.Split(pasteInput, []byte(t.PostForm.Get(pasteInput))) {
-		documents = append(documents, convert.Document{File: each.File, Index: each.Document, Data: each.Data, Commented: each.Commented})
-	}
+	documents := xslices.Map(manifest.Split(pasteInput, []byte(t.PostForm.Get(pasteInput))), manifest.Document.ForConversion)
 
 	result, err := convert.Convert(documents, convert.Options{
 		Name: patch.Name, Namespace: patch.Namespace, Layer: patch.Spec.Layer, Role: patch.Spec.Role, Secrets: true,

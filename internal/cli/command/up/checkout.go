@@ -13,7 +13,7 @@ import (
 
 // checkAge refuses a folder that is older than the applied one. It returns the objects for which it cannot tell.
 func (r *run) checkAge(ctx context.Context) (conflicting []string, err error) {
-	history, folder := r.history(), r.checkout()
+	history, folder := r.State.AppliedHistory(), r.checkout()
 	differing := history.Differing(folder)
 
 	if r.Revert || len(differing) == 0 {
@@ -24,36 +24,21 @@ func (r *run) checkAge(ctx context.Context) (conflicting []string, err error) {
 		return differing, nil
 	}
 
-	verdict := history.Judge(folder, checkout.Directory(r.Folder.Path).RelationTo(ctx, history.Origin))
-	if len(verdict.Undone) > 0 {
+	missing := history.Compare(folder, checkout.Directory(r.Folder.Path).RelationTo(ctx, history.Origin))
+	if len(missing.Undone) > 0 {
 		return nil, refusef("nothing was applied: %s is older than the folder that was applied last, and would revert edits of %s: "+
-			"update it, for example with git pull once those edits are pushed. To revert them on purpose, add --revert", r.Folder.Path, prose.Names(verdict.Undone))
+			"update it, for example with git pull once those edits are pushed. To revert them on purpose, add --revert", r.Folder.Path, prose.Names(missing.Undone))
 	}
 
-	return verdict.Conflicting, nil
+	return missing.Conflicting, nil
 }
 
 // recordFolder makes the folder the applied one. The caller saves the state.
 func (r *run) recordFolder(ctx context.Context, c *changes) {
-	history := r.history()
+	history := r.State.AppliedHistory()
 	history.Record(r.checkout(), checkout.Directory(r.Folder.Path).Origin(ctx))
 
 	r.State.History, r.State.Objects = history, c.entries
-}
-
-// history starts from the applied objects if an earlier release wrote the state.
-func (r *run) history() checkout.History {
-	history := r.State.History
-	if history.Edits == 0 {
-		applied := checkout.Folder{Digests: map[string]string{}}
-		for _, entry := range r.State.Objects {
-			applied.Digests[entry.Ref.String()] = entry.Digest
-		}
-
-		history.Record(applied, checkout.Origin{})
-	}
-
-	return history
 }
 
 // checkout counts an object that need not stay in the folder as unchanged when it is missing.

@@ -79,7 +79,7 @@ func inspectAll(ctx context.Context, inspect Inspector, all []*infrastructurev1.
 	return found
 }
 
-// addInstalls adds the disks of the hosts that are in maintenance mode now. The gate asks for any other host once it is.
+// addInstalls adds the disks of the hosts that are in maintenance mode now. The guard asks for any other host once it is.
 func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
 	all := xslices.Map(p.installs, func(subject *inventory.Subject) *infrastructurev1.TalosHost { return subject.Host(p.after) })
 	renderer := inventory.NewPreviewRenderer(p.after)

@@ -189,7 +189,7 @@ func (c *computer) up(lifetime time.Duration, watch bool) (err error) {
 	defer o.State.Unlock()
 
 	c.importPulledObjects()
-	c.current = &run{Options: o, server: c, client: c.user(), reader: c.api, gate: consent.NewGate("lab")}
+	c.current = &run{Options: o, server: c, client: c.user(), reader: c.api, guard: consent.NewGuard("lab")}
 
 	return c.current.runAsHolder(ctx)
 }

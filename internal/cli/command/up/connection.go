@@ -47,19 +47,19 @@ func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error)
 
 	kubeconfig := state.Path(local.ManagementKubeconfigFile)
 
-	var holder *local.InUseError
+	var inUse *local.InUseError
 
 	switch err := state.Lock(c.Command); {
 	case err == nil:
 		defer state.Unlock()
 
 		return c.runWithoutManagers(ctx, state, cluster, func() error { return run(kubeconfig) })
-	case !errors.As(err, &holder) || (c.NeedsManagers || c.Writes) && holder.Command != Command:
+	case !errors.As(err, &inUse) || (c.NeedsManagers || c.Writes) && inUse.Command != Command:
 		return err
 	}
 
 	if _, err := os.Stat(kubeconfig); err != nil {
-		return fmt.Errorf("process %s is starting or stopping the management cluster of %s: try again", holder.PID, c.Directory)
+		return fmt.Errorf("process %s is starting or stopping the management cluster of %s: try again", inUse.PID, c.Directory)
 	}
 
 	return run(kubeconfig)

@@ -86,12 +86,12 @@ func (w *world) up(c commit, prune, fickle bool) {
 		return nil
 	}
 
-	w.gate, w.accepted, w.interrupt, w.untilInterrupt = consent.NewGate("lab"), "", interrupt, -1
+	w.guard, w.accepted, w.interrupt, w.untilInterrupt = consent.NewGuard("lab"), "", interrupt, -1
 	if fickle && w.random.IntN(3) == 0 {
 		w.untilInterrupt = w.random.IntN(10)
 	}
 
-	r := &run{server: w, client: w.user(), reader: w.api, gate: w.gate, Options: w.options(c, &shown)}
+	r := &run{server: w, client: w.user(), reader: w.api, guard: w.guard, Options: w.options(c, &shown)}
 	r.Prune, r.Confirm = prune, confirm
 
 	var err error

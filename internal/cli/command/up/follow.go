@@ -99,7 +99,7 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 
 // askForPending asks for the disruptions that the controllers have attempted without consent. They retry by themselves.
 func (f *follower) askForPending(ctx context.Context) error {
-	wanted := f.gate.Wanted()
+	wanted := f.guard.Wanted()
 	if len(wanted) == 0 {
 		return nil
 	}

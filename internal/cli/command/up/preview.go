@@ -29,7 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// preview is what a run will probably do. The consent.Gate stops whatever it misses.
+// preview is what a run will probably do. The consent.Guard stops whatever it misses.
 type preview struct {
 	lines       []string
 	disruptions consent.Set

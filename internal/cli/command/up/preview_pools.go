@@ -18,6 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
@@ -73,7 +74,7 @@ func (p *preview) addPools(after analysis.Side, now snapshot) {
 				installed++
 			}
 
-			if m.CreationTimestamp.Before(&each.rolloutAfter) {
+			if after := each.rolloutAfter.Time; controlplane.RolloutIsDue(after, m.CreationTimestamp.Time, after) {
 				p.addReplacement(m, now)
 			}
 		}
@@ -115,7 +116,7 @@ func (p *preview) addKubernetesUpgrades(now snapshot) {
 	}
 }
 
-// addReplacement adds the deletion of a Machine, and another config for the Talos that its reset leaves. The gate asks for the volumes
+// addReplacement adds the deletion of a Machine, and another config for the Talos that its reset leaves. The guard asks for the volumes
 // once the host shows what they will find.
 func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 	p.inPlace[consent.HostOf(m)] = false

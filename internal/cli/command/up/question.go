@@ -38,7 +38,7 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 		return fmt.Errorf("%w%s", err, r.forFolder(r.latest.cancelHints(disruptions)))
 	}
 
-	r.gate.Accept(disruptions)
+	r.guard.Accept(disruptions)
 
 	return nil
 }

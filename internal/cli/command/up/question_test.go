@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
-// The control plane resets a node that never joined etcd, and stores no record that the gate could reject.
+// The control plane resets a node that never joined etcd, and stores no record that the guard could reject.
 func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 	w, s := newWorld(t, 1, nil), healthy()
 	w.must(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(&s.hosts[cp]))
@@ -22,11 +22,11 @@ func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 
 	var shown strings.Builder
 
-	f := &follower{run: &run{client: w.api, gate: consent.NewGate("lab"), latest: s, Options: Options{
+	f := &follower{run: &run{client: w.api, guard: consent.NewGuard("lab"), latest: s, Options: Options{
 		Folder: &Folder{Cluster: s.cluster}, Out: &shown, Confirm: func(context.Context) error { return nil },
 	}}}
 
-	w.Expect(f.gate.Admits(&s.machines[cp], nil)).To(BeFalse())
+	w.Expect(f.guard.Admits(&s.machines[cp], nil)).To(BeFalse())
 	w.must(f.askForPending(t.Context()))
 	w.Expect(shown.String()).To(And(MatchRegexp("ERASES, to reset cp .*system disk"), MatchRegexp("ERASES, to reset cp .*/dev/sdb"), Not(ContainSubstring("worker"))))
 }
@@ -37,7 +37,7 @@ func TestUnattendedRunRevokesTheSecretsFileOnlyOnPurpose(t *testing.T) {
 
 	var shown strings.Builder
 
-	r := &run{gate: consent.NewGate("lab"), latest: s, Options: Options{
+	r := &run{guard: consent.NewGuard("lab"), latest: s, Options: Options{
 		Folder: &Folder{Cluster: s.cluster}, State: w.state, Out: &shown, Confirm: func(context.Context) error { return nil }, Yes: true,
 	}}
 

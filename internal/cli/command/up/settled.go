@@ -19,6 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -106,8 +107,10 @@ func (s snapshot) rolloutDue(now time.Time) bool {
 	}
 
 	for pool, due := range after {
-		isOlder := func(m *clusterv1.Machine) bool { return m.CreationTimestamp.Time.Before(due.Time) }
-		if now.After(due.Time) && slices.ContainsFunc(s.machinesOf(pool), isOlder) {
+		isDue := func(m *clusterv1.Machine) bool {
+			return controlplane.RolloutIsDue(due.Time, m.CreationTimestamp.Time, now)
+		}
+		if slices.ContainsFunc(s.machinesOf(pool), isDue) {
 			return true
 		}
 	}

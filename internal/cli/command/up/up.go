@@ -102,7 +102,7 @@ type run struct {
 
 	server managers
 	client client.Client
-	gate   *consent.Gate
+	guard  *consent.Guard
 
 	// reader is the client, or the cluster's copy of the state while no management cluster runs.
 	reader client.Reader
@@ -135,7 +135,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		return fmt.Errorf("--port %d is not available: choose another, or omit the flag: %w", o.Port, err)
 	}
 
-	r := &run{Options: o, began: time.Now(), gate: consent.NewGate(o.Folder.Cluster.Name)}
+	r := &run{Options: o, began: time.Now(), guard: consent.NewGuard(o.Folder.Cluster.Name)}
 
 	work, err := r.finishIfSettled(ctx)
 	if work == "" || err != nil {
@@ -160,7 +160,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
 
-	if err := r.gate.Serve(serving, server.Cluster, o.Scheme, r.announce); err != nil {
+	if err := r.guard.Serve(serving, server.Cluster, o.Scheme, r.announce); err != nil {
 		return err
 	}
 

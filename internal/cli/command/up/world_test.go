@@ -40,7 +40,7 @@ import (
 )
 
 // world models the controllers and the hardware behind a run. Hosts go through their real life cycle. Like the real controllers, the
-// model does whatever the stored objects require and the gate admits.
+// model does whatever the stored objects require and the guard admits.
 type world struct {
 	*WithT
 
@@ -58,7 +58,7 @@ type world struct {
 	rotation string
 
 	// The rest belongs to one run. accepted is the text to which the user has answered yes.
-	gate           *consent.Gate
+	guard          *consent.Guard
 	accepted       string
 	interrupt      func()
 	untilInterrupt int
@@ -123,7 +123,7 @@ func (w *world) tick(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// user returns the client of the command itself, which the gate does not check.
+// user returns the client of the command itself, which the guard does not check.
 func (w *world) user() client.Client {
 	return interceptor.NewClient(w.api, interceptor.Funcs{
 		Apply: func(ctx context.Context, _ client.WithWatch, applied runtime.ApplyConfiguration, options ...client.ApplyOption) error {
@@ -260,7 +260,7 @@ func (w *world) rotate(tcp *controlplanev1.TalosControlPlane) {
 	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
 
 	// The rotate-ca command may request one at any time.
-	if (rotation.Pending() || w.random.IntN(100) == 0) && w.gate.Admits(&corev1.Secret{}, rotating) {
+	if (rotation.Pending() || w.random.IntN(100) == 0) && w.guard.Admits(&corev1.Secret{}, rotating) {
 		w.disrupts("rotated", "Rotates the Talos CA.* lab")
 		w.rotation = rotation.Request
 	}
@@ -284,7 +284,7 @@ func (w *world) reconcilePool(ctx context.Context, s snapshot, role string, repl
 	replaced := role == "worker" && (w.random.IntN(50) == 0 || m.Spec.Version != kubernetes && nodeops.SettingsFor(&s.controlPlane, m).Replace)
 
 	if len(machines) > int(*replicas) || replaced {
-		if w.gate.Admits(m, nil) {
+		if w.guard.Admits(m, nil) {
 			w.deletes("deleted", m)
 			w.must(w.api.Delete(ctx, m))
 		}
@@ -299,7 +299,7 @@ func (w *world) upgrade(ctx context.Context, m *clusterv1.Machine, kubernetes, t
 	rebooting := m.DeepCopy()
 	w.must(nodeops.State{Record: nodeops.Record{ID: "id", Step: nodeops.StepPull, Work: nodeops.Work{Impact: nodeops.ImpactReboot}}}.Store(rebooting.Annotations))
 
-	if m.Annotations[talosAnnotation] != talos && w.gate.Admits(m, rebooting) {
+	if m.Annotations[talosAnnotation] != talos && w.guard.Admits(m, rebooting) {
 		w.disrupts("rebooted", `Reboots (.*, )?%s(, .*)?`, consent.HostOf(m))
 		m.Annotations[talosAnnotation] = talos
 	}
@@ -336,7 +336,7 @@ func (w *world) reconcileHost(ctx context.Context, host *infrastructurev1.TalosH
 	decision, before := hosts.Next(s), host.DeepCopy()
 	w.must(decision.Record.Store(host))
 
-	if !w.gate.Admits(before, host) {
+	if !w.guard.Admits(before, host) {
 		before.DeepCopyInto(host)
 
 		return

@@ -160,9 +160,7 @@ func (m *Member) findTalos(given string) (err error) {
 
 // convert reduces the config to its differences from the base config of a contract.
 func (m *Member) convert(options Options, contract version.Contract) (*convert.Result, error) {
-	documents := xslices.Map(manifest.Split(m.Source, m.Config), func(each manifest.Document) convert.Document {
-		return convert.Document{File: each.File, Index: each.Document, Data: each.Data}
-	})
+	documents := xslices.Map(manifest.Split(m.Source, m.Config), manifest.Document.ForConversion)
 
 	// Braces that a node runs are meant for one of its programs.
 	allow := append(slices.Clone(options.Allow), rules.TemplateSyntax)

@@ -186,8 +186,8 @@ func (c *collector) applies(object *unstructured.Unstructured) bool {
 // mayRunOn reports whether the Cluster holds a TalosHost, or could claim it.
 func (c *collector) mayRunOn(object *unstructured.Unstructured) bool {
 	host := as[infrastructurev1.TalosHost](c, object)
-	if holder := host.Status.Claim.ClusterName; holder != "" {
-		return holder == c.cluster.Name
+	if claimedBy := host.Status.Claim.ClusterName; claimedBy != "" {
+		return claimedBy == c.cluster.Name
 	}
 
 	return slices.ContainsFunc(c.hostRequests, func(request hosts.Request) bool {

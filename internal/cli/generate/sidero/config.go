@@ -17,8 +17,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -100,7 +100,7 @@ var configFields = map[string]yaml.Kind{
 var isControlPlaneType = map[string]bool{"init": true, "controlplane": true, "join": false, "worker": false}
 
 func checkConfig(config *yaml.Node) error {
-	generateType := modern.Text(config, "/generateType")
+	generateType := yamlsyntax.Text(config, "/generateType")
 
 	if generateType == "none" {
 		return errors.New("generateType none has a complete config with the cluster's secrets: convert its data as a file of its own, or use migrate")
@@ -125,7 +125,7 @@ func checkConfig(config *yaml.Node) error {
 		}
 	}
 
-	if source := modern.Text(config, "/hostname/source"); source != "" && HostnameSource(source) == "" {
+	if source := yamlsyntax.Text(config, "/hostname/source"); source != "" && HostnameSource(source) == "" {
 		errs = append(errs, errors.New("hostname.source: must be MachineName or InfrastructureName"))
 	}
 
@@ -137,7 +137,7 @@ var minorVersion = regexp.MustCompile(`^v?(1\.\d+)`)
 // contractsFor returns the contracts that an object may have been written for, the most likely first. Without a talosVersion, the old
 // provider used that of its own release, and it generated the same for any later version.
 func (c *conversion) contractsFor(o *object) (contracts []version.Contract, certain bool, err error) {
-	given := modern.Text(o.config(), "/talosVersion")
+	given := yamlsyntax.Text(o.config(), "/talosVersion")
 	fixed := minorVersion.MatchString(given)
 
 	if !fixed && !c.Contract.IsZero() || c.overridesVersion(o) {
@@ -163,7 +163,7 @@ func (c *conversion) contractsFor(o *object) (contracts []version.Contract, cert
 
 // overridesVersion reports whether an object's talosVersion is newer than the contract that the user has specified.
 func (c *conversion) overridesVersion(o *object) bool {
-	match := minorVersion.FindStringSubmatch(modern.Text(o.config(), "/talosVersion"))
+	match := minorVersion.FindStringSubmatch(yamlsyntax.Text(o.config(), "/talosVersion"))
 	if match == nil || c.Contract.IsZero() {
 		return false
 	}
@@ -199,14 +199,14 @@ func patchesOf(config *yaml.Node) ([]patch, error) {
 		}
 	}
 
-	if operations := modern.Get(config, "/configPatches"); operations != nil && len(operations.Content) > 0 {
+	if operations := yamlsyntax.Find(config, "/configPatches"); operations != nil && len(operations.Content) > 0 {
 		text, err := asKubernetesReadsIt(operations)
 		errs = append(errs, err)
 
 		add("configPatches", operations, text)
 	}
 
-	for i, item := range itemsAt(config, "/strategicPatches") {
+	for i, item := range yamlsyntax.Items(config, "/strategicPatches") {
 		if item.Kind != yaml.ScalarNode {
 			errs = append(errs, fmt.Errorf("strategicPatches[%d] (line %d): must be a string: put a | before it", i, item.Line))
 		}
@@ -287,7 +287,7 @@ func (s surroundings) machine(o *object) machineconfig.Machine {
 
 	return machineconfig.Machine{
 		Name: o.name(), Kind: machineconfig.KindMachine, KubernetesVersion: kubernetes,
-		ControlPlane: isControlPlaneType[modern.Text(o.config(), "/generateType")],
+		ControlPlane: isControlPlaneType[yamlsyntax.Text(o.config(), "/generateType")],
 	}
 }
 

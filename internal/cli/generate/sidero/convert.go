@@ -20,6 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -82,7 +83,7 @@ type object struct {
 	clusterConfig *bootstrapv1.TalosClusterConfig
 }
 
-func (o *object) field(pointer string) string { return modern.Text(o.root, pointer) }
+func (o *object) field(pointer string) string { return yamlsyntax.Text(o.root, pointer) }
 func (o *object) kind() string                { return o.field("/kind") }
 func (o *object) name() string                { return o.field("/metadata/name") }
 func (o *object) namespace() string           { return o.field("/metadata/namespace") }
@@ -166,7 +167,7 @@ func (c *conversion) rewrite(o *object) {
 		return
 	}
 
-	if modern.Get(o.root, "/sops") != nil {
+	if yamlsyntax.Find(o.root, "/sops") != nil {
 		c.fail(o, errors.New("is encrypted with SOPS, which rejects an edited file: decrypt it first, and encrypt the result"))
 	}
 
@@ -217,13 +218,4 @@ func visit(node *yaml.Node, path []string, each func(*yaml.Node, []string)) {
 			visit(child, append(slices.Clip(path), content[i-1].Value), each)
 		}
 	}
-}
-
-// itemsAt returns the items of a list, which may be missing.
-func itemsAt(node *yaml.Node, pointer string) []*yaml.Node {
-	if list := modern.Get(node, pointer); list != nil && list.Kind == yaml.SequenceNode {
-		return list.Content
-	}
-
-	return nil
 }

@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // This file follows reconcileGenerate and genConfigs of cluster-api-bootstrap-provider-talos v0.7.
@@ -39,7 +39,7 @@ func (t *translation) applyPatches(spec *yaml.Node) error {
 
 	t.patched = t.base.Clone()
 
-	source := HostnameSource(modern.Text(spec, "/hostname/source"))
+	source := HostnameSource(yamlsyntax.Text(spec, "/hostname/source"))
 	named := source != "" && t.owner.kind() != machineconfig.KindMachinePool
 	namedFirst := named && !t.input.Contract.AtLeast(12)
 
@@ -161,7 +161,7 @@ func (s surroundings) endpoint() string {
 func (s surroundings) network(field string) []string {
 	var given []string
 
-	visit(modern.Get(s.cluster.root, "/spec/clusterNetwork/"+field), nil, func(node *yaml.Node, _ []string) {
+	visit(yamlsyntax.Find(s.cluster.root, "/spec/clusterNetwork/"+field), nil, func(node *yaml.Node, _ []string) {
 		if node.Value != "" {
 			given = append(given, node.Value)
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/installer"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
@@ -54,7 +54,7 @@ func (t *translation) installDisk() (install bootstrapv1.InstallSpec, found bool
 
 // factoryOf returns the fork's imageFactory, or nil if there is none or a patch overrides its installer.
 func (t *translation) factoryOf(o *object) *yaml.Node {
-	if factory := modern.Get(o.config(), "/imageFactory"); factory != nil && factory.Kind == yaml.MappingNode && *t.installerField() == "" {
+	if factory := yamlsyntax.Find(o.config(), "/imageFactory"); factory != nil && factory.Kind == yaml.MappingNode && *t.installerField() == "" {
 		return factory
 	}
 
@@ -64,7 +64,7 @@ func (t *translation) factoryOf(o *object) *yaml.Node {
 // imageOf returns the settings for the image of the old config, which are empty if it names none. It fails if spec.talos cannot express them.
 func (t *translation) imageOf(o *object) (bootstrapv1.TalosSpec, error) {
 	if factory := t.factoryOf(o); factory != nil {
-		return factoryImage(factory, modern.Text(o.config(), "/talosVersion"))
+		return factoryImage(factory, yamlsyntax.Text(o.config(), "/talosVersion"))
 	}
 
 	if *t.installerField() == "" {

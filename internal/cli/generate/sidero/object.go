@@ -44,12 +44,12 @@ func (o *object) specPointer() string {
 
 // config returns the old TalosConfig spec of an object, or nil.
 func (o *object) config() *yaml.Node {
-	spec := modern.Get(o.root, o.specPointer())
+	spec := yamlsyntax.Find(o.root, o.specPointer())
 	if !o.isControlPlane() {
 		return spec
 	}
 
-	return cmp.Or(modern.Get(spec, "/controlPlaneConfig/controlplane"), modern.Get(spec, "/controlPlaneConfig/init"))
+	return cmp.Or(yamlsyntax.Find(spec, "/controlPlaneConfig/controlplane"), yamlsyntax.Find(spec, "/controlPlaneConfig/init"))
 }
 
 // convertObject returns the text of Ichor's object, followed by its patch. An overlay may have only some of the fields.
@@ -64,13 +64,13 @@ func (c *conversion) convertObject(o *object) (string, error) {
 	root.Style = 0
 
 	api, _ := successor(o.field("/apiVersion"), o.kind())
-	modern.Get(root, "/apiVersion").Value = api.String()
+	yamlsyntax.Find(root, "/apiVersion").Value = api.String()
 	modern.Remove(root, "/status")
-	removeLastApplied(root)
+	yamlsyntax.RemoveChild(yamlsyntax.Find(root, "/metadata/annotations"), corev1.LastAppliedConfigAnnotation)
 
 	configPointer := o.specPointer()
 
-	if spec := modern.Get(root, configPointer); spec != nil && o.isControlPlane() {
+	if spec := yamlsyntax.Find(root, configPointer); spec != nil && o.isControlPlane() {
 		if err = c.convertControlPlane(o, spec); err != nil {
 			return "", err
 		}
@@ -146,7 +146,7 @@ const syncWave = "argocd.argoproj.io/sync-wave"
 // tool may select by those.
 func (c *conversion) derive(source *object, generated metav1.Object) (*yaml.Node, error) {
 	var inherited struct{ Labels, Annotations map[string]string }
-	if metadata := modern.Get(source.root, "/metadata"); metadata == nil || metadata.Decode(&inherited) != nil {
+	if metadata := yamlsyntax.Find(source.root, "/metadata"); metadata == nil || metadata.Decode(&inherited) != nil {
 		return nil, errors.New("metadata: must be a map, and its labels and annotations must be maps of strings")
 	}
 
@@ -155,18 +155,6 @@ func (c *conversion) derive(source *object, generated metav1.Object) (*yaml.Node
 	generated.SetLabels(labels.Merge(inherited.Labels, generated.GetLabels()))
 
 	return c.variables.tree(generated)
-}
-
-// removeLastApplied drops kubectl's copy of the old object, which repeats the patches with their credentials.
-func removeLastApplied(root *yaml.Node) {
-	annotations := modern.Get(root, "/metadata/annotations")
-	if annotations == nil {
-		return
-	}
-
-	if key, value := yamlsyntax.Child(annotations, corev1.LastAppliedConfigAnnotation); value != nil {
-		annotations.Content = slices.DeleteFunc(annotations.Content, func(node *yaml.Node) bool { return node == key || node == value })
-	}
 }
 
 // movedFields are the fields of a control plane that have another place in Ichor's. All others keep theirs.
@@ -195,12 +183,12 @@ func (c *conversion) convertControlPlane(o *object, spec *yaml.Node) error {
 
 	modern.Remove(spec, "/controlPlaneConfig")
 
-	if modern.Text(spec, "/rolloutStrategy/type") == "OnDelete" {
+	if yamlsyntax.Text(spec, "/rolloutStrategy/type") == "OnDelete" {
 		modern.Remove(spec, "/rolloutStrategy/rollingUpdate")
 	}
 
 	for _, each := range movedFields {
-		if value := modern.Get(spec, each[0]); value != nil {
+		if value := yamlsyntax.Find(spec, each[0]); value != nil {
 			modern.Remove(spec, each[0])
 			modern.Set(spec, each[1], value)
 		}

@@ -12,10 +12,11 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 func groupOf(ref *yaml.Node) string {
-	return cmp.Or(modern.Text(ref, "/apiVersion"), modern.Text(ref, "/apiGroup"), modern.Text(ref, "/group"))
+	return cmp.Or(yamlsyntax.Text(ref, "/apiVersion"), yamlsyntax.Text(ref, "/apiGroup"), yamlsyntax.Text(ref, "/group"))
 }
 
 // switchReferences points references and selectors at Ichor's kinds. It edits the text, so that everything else keeps its bytes.
@@ -28,17 +29,17 @@ func (c *conversion) switchReferences(o *object) string {
 	var edits []edit
 
 	visit(o.root, nil, func(node *yaml.Node, _ []string) {
-		api, old := successor(groupOf(node), modern.Text(node, "/kind"))
+		api, old := successor(groupOf(node), yamlsyntax.Text(node, "/kind"))
 		if !old {
 			return
 		}
 
-		if modern.Get(node, "/spec") != nil {
+		if yamlsyntax.Find(node, "/spec") != nil {
 			c.fail(o, errors.New("contains an object of the old providers: move that to a document of its own"))
 		}
 
 		for pointer, value := range map[string]string{"/apiVersion": api.String(), "/apiGroup": api.Group, "/group": api.Group, "/version": api.Version} {
-			if at := modern.Get(node, pointer); at != nil {
+			if at := yamlsyntax.Find(node, pointer); at != nil {
 				edits = append(edits, edit{at, value})
 			}
 		}

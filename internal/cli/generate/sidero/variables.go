@@ -16,7 +16,6 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
@@ -100,7 +99,7 @@ var listIndex = regexp.MustCompile(`^\d+$`)
 
 // useSamples replaces the variables of an old patch that Talos could not decode.
 func (t *translation) useSamples(patch *yaml.Node) {
-	kind := cmp.Or(modern.Text(patch, "/kind"), merge.LegacyKind)
+	kind := cmp.Or(yamlsyntax.Text(patch, "/kind"), merge.LegacyKind)
 
 	replace := func(node *yaml.Node, path []string) {
 		if !token.MatchString(node.Value) {
@@ -134,12 +133,12 @@ func (t *translation) useSamples(patch *yaml.Node) {
 	}
 
 	for _, operation := range patch.Content {
-		path := merge.PointerTokens(modern.Text(operation, "/path"))
+		path := merge.PointerTokens(yamlsyntax.Text(operation, "/path"))
 		for i := range path {
 			path[i] = listIndex.ReplaceAllString(path[i], "-")
 		}
 
-		visit(modern.Get(operation, "/value"), path, replace)
+		visit(yamlsyntax.Find(operation, "/value"), path, replace)
 	}
 }
 
@@ -156,7 +155,7 @@ func (v *variables) restoreSamples(patch *yaml.Node, samples []sample) error {
 			continue
 		}
 
-		*found[0] = *modern.Scalar(each.text)
+		*found[0] = *yamlsyntax.Scalar(each.text)
 
 		if _, isString := each.value.(string); isString {
 			v.quote(found[0])
@@ -169,8 +168,8 @@ func (v *variables) restoreSamples(patch *yaml.Node, samples []sample) error {
 func (s sample) find(patch *yaml.Node) []*yaml.Node {
 	var found []*yaml.Node
 
-	for _, document := range itemsAt(patch, "/spec/documents") {
-		if modern.Text(document, "/kind") != s.kind {
+	for _, document := range yamlsyntax.Items(patch, "/spec/documents") {
+		if yamlsyntax.Text(document, "/kind") != s.kind {
 			continue
 		}
 

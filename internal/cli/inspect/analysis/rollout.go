@@ -73,7 +73,9 @@ func templateChanges(old, subject *inventory.Subject) (causes []string) {
 }
 
 func isForced(old, subject *inventory.Subject) bool {
-	return subject.RolloutAfter.After(old.RolloutAfter.Time)
+	after := subject.RolloutAfter.Time
+
+	return controlplane.RolloutIsDue(after, old.RolloutAfter.Time, after)
 }
 
 // ofControlPlane asks the control plane's planner about a Machine that was created from the earlier spec.

@@ -5,6 +5,8 @@ package dump
 import (
 	"bytes"
 	"fmt"
+	"regexp"
+	"slices"
 
 	yamlv4 "go.yaml.in/yaml/v4"
 	"k8s.io/apimachinery/pkg/util/json"
@@ -34,18 +36,18 @@ func (f *fragment) readLine(s *stream) (err error) {
 	return err
 }
 
-// parse returns the fragment's value. It resolves aliases with the anchors of earlier fragments, and adds its own.
-func (f *fragment) parse(known *anchors) (any, error) {
+// parse returns the fragment's value.
+func (f *fragment) parse() (any, error) {
+	if err := f.rejectAnchors(); err != nil {
+		return nil, err
+	}
+
 	// The parser ignores text that follows a complete top-level value. Below a key, such text is an error.
 	nested := append([]byte("value:\n "), bytes.ReplaceAll(f.text, []byte("\n"), []byte("\n "))...)
 
-	if usesAnchors(f.text) {
-		return known.parse(f, nested)
-	}
-
 	data, err := yaml.YAMLToJSONStrict(nested)
 	if err != nil {
-		return nil, f.explain(f.text, 0)
+		return nil, f.explain()
 	}
 
 	var parsed map[string]any
@@ -55,19 +57,44 @@ func (f *fragment) parse(known *anchors) (any, error) {
 	return parsed["value"], err
 }
 
-// explain replaces the parser's error, which can quote a Secret. text is the fragment after a number of added lines.
-func (f *fragment) explain(text []byte, added int) error {
-	err := yamlv4.Unmarshal(text, &yamlv4.Node{})
-	if err == nil {
-		return f.invalid()
+// anchorStart also matches inside strings, which only costs time.
+var anchorStart = regexp.MustCompile(`(?:^|[^\w&])&[\w-]`)
+
+// rejectAnchors keeps aliases from expanding without limit. Neither kubectl nor a support bundle writes them.
+func (f *fragment) rejectAnchors() error {
+	if !bytes.ContainsRune(f.text, '&') || !anchorStart.Match(f.text) {
+		return nil
 	}
 
-	syntax := yamlsyntax.Explain(text, err)
-	index := min(max(syntax.Line-added, 1), len(f.lines)) - 1
+	root := &yamlv4.Node{}
+	if yamlv4.Unmarshal(f.text, root) != nil {
+		return f.explain()
+	}
+
+	if hasAnchor(root) {
+		return fmt.Errorf("%s: YAML anchors (&name) and aliases (*name) are not supported; %s", f.lineRange(), remedy)
+	}
+
+	return nil
+}
+
+func hasAnchor(node *yamlv4.Node) bool {
+	return node.Anchor != "" || slices.ContainsFunc(node.Content, hasAnchor)
+}
+
+// explain replaces the parser's error, which can quote a Secret.
+func (f *fragment) explain() error {
+	err := yamlv4.Unmarshal(f.text, &yamlv4.Node{})
+	if err == nil {
+		return fmt.Errorf("%s: a key is repeated or a value is invalid; separate documents with ---, or %s", f.lineRange(), remedy)
+	}
+
+	syntax := yamlsyntax.Explain(f.text, err)
+	index := min(max(syntax.Line, 1), len(f.lines)) - 1
 
 	return fmt.Errorf("line %d: %w; %s", f.lines[index], syntax, remedy)
 }
 
-func (f *fragment) invalid() error {
-	return fmt.Errorf("lines %d to %d: a key is repeated or a value is invalid; separate documents with ---, or %s", f.lines[0], f.lines[len(f.lines)-1], remedy)
+func (f *fragment) lineRange() string {
+	return fmt.Sprintf("lines %d to %d", f.lines[0], f.lines[len(f.lines)-1])
 }

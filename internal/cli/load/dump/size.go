@@ -20,9 +20,6 @@ const (
 	// maxUntypedSize limits the items that wait for the kind of their list.
 	maxUntypedSize = 128 << 20
 
-	// maxAliasSize limits what the YAML aliases of a file expand to, together with the values of its anchors.
-	maxAliasSize = 128 << 20
-
 	// maxPipeBuffer is the size above which piped input is copied to a temporary file.
 	maxPipeBuffer = 4 << 20
 )
@@ -30,8 +27,6 @@ const (
 var (
 	errTooLarge = fmt.Errorf("the input exceeds the limit of %d GiB; "+
 		"dump only the Nodes and longhorn.io objects, unzip a support bundle, or check the live cluster without -f", maxSize>>30)
-	errAliasesTooLarge = fmt.Errorf("YAML aliases expand to more than %d MiB in one object or %d MiB in the file; use the output of kubectl get -o yaml or -o json",
-		maxObjectSize>>20, maxAliasSize>>20)
 	errObjectTooLarge = fmt.Errorf("an object exceeds the limit of %d MiB; use the output of kubectl get -o yaml or -o json", maxObjectSize>>20)
 )
 

@@ -35,9 +35,6 @@ type stream struct {
 
 	// line is the number of the line that is read next.
 	line int
-
-	// expanded is the number of bytes that YAML aliases have added, and that anchors hold.
-	expanded int
 }
 
 // decode passes each object of a file to add. The file has any number of YAML or JSON documents, each an object or a list.

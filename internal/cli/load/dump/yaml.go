@@ -22,7 +22,6 @@ type yamlReader struct {
 	document *document
 
 	item, rest fragment
-	anchors    *anchors
 
 	// inItems is true below the top-level key "items". itemIndent is the column of the dashes there.
 	inItems    bool
@@ -33,7 +32,7 @@ type yamlReader struct {
 }
 
 func readYAML(s *stream, d *document) error {
-	r := &yamlReader{document: d, anchors: &anchors{values: map[string][]byte{}, expanded: &s.expanded}, openingKeys: map[string]bool{}}
+	r := &yamlReader{document: d, openingKeys: map[string]bool{}}
 
 	for {
 		line, err := s.peekLine()
@@ -85,12 +84,7 @@ func (r *yamlReader) route(line []byte) (*fragment, error) {
 		return &r.rest, nil
 	}
 
-	// Items may refer to anchors in the lines before them.
-	if r.inItems = itemsLine.Match(line); r.inItems && usesAnchors(r.rest.text) {
-		if _, err := r.rest.parse(r.anchors); err != nil {
-			return nil, err
-		}
-	}
+	r.inItems = itemsLine.Match(line)
 
 	if key := keyOf(line); r.isOpening(key) {
 		r.openingKeys[key] = true
@@ -110,7 +104,7 @@ func (r *yamlReader) addItem() error {
 		return nil
 	}
 
-	items, err := r.item.parse(r.anchors)
+	items, err := r.item.parse()
 	if err != nil {
 		return err
 	}
@@ -125,7 +119,7 @@ func (r *yamlReader) finish() error {
 		return err
 	}
 
-	value, err := r.rest.parse(r.anchors)
+	value, err := r.rest.parse()
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/convert"
 )
 
 // Stdin is the file name that selects standard input.
@@ -290,4 +292,9 @@ func splitJSON(c chunk) []chunk {
 		parts = append(parts, chunk{c.line + strings.Count(rest[:end-len(value)], "\n"), []string{string(jsonAsYAML(value))}, c.commented})
 		c.line, rest = c.line+strings.Count(rest[:end], "\n"), rest[end:]
 	}
+}
+
+// ForConversion returns the document as package convert takes it.
+func (d Document) ForConversion() convert.Document {
+	return convert.Document{File: d.File, Index: d.Document, Data: d.Data, Commented: d.Commented}
 }

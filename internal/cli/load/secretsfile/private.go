@@ -44,22 +44,23 @@ func differentContentError(name string) error {
 }
 
 // WritePrivate atomically writes a file that only its owner can read.
-func WritePrivate(name string, data []byte) (err error) {
+func WritePrivate(name string, data []byte) error {
 	file, err := os.CreateTemp(filepath.Dir(name), ".secret-*") // created with mode 0600
 	if err != nil {
 		return err
 	}
 
-	defer func() {
-		if err != nil {
-			_ = os.Remove(file.Name()) // keep the original error
-		}
-	}()
+	return Replace(name, file, data)
+}
 
-	_, err = file.Write(data)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+// Replace replaces a file atomically: it writes a temporary file of the same directory, closes it, and renames it.
+func Replace(name string, temporary *os.File, data []byte) error {
+	defer os.Remove(temporary.Name()) //nolint:errcheck // It is gone after a successful rename.
+
+	_, err := temporary.Write(data)
+	if err = errors.Join(err, temporary.Sync(), temporary.Close()); err != nil {
 		return err
 	}
 
-	return os.Rename(file.Name(), name)
+	return os.Rename(temporary.Name(), name)
 }

@@ -24,7 +24,7 @@ const (
 	job = "cd ..; rm -rf .git lab; git init; git fetch --depth 1 file://$PWD/../origin $(git -C ../origin rev-parse %s); git checkout FETCH_HEAD"
 )
 
-// A step is a shell command in the folder of a, b or c, or "up" with the expected verdict.
+// A step is a shell command in the folder of a, b or c, or "up" with the expected result.
 var sequences = map[string][]string{
 	"an older commit":                   {"b " + addWorker + push, "b up", "a up undoes pool worker", "a git pull", "a up"},
 	"an older commit with a new edit":   {"b " + addWorker + push, "b up", "a echo 1 >patch.yaml" + commit, "a up undoes pool worker"},
@@ -129,11 +129,11 @@ func (m *team) up(dir string) string {
 		folder.Digests[strings.TrimSuffix(filepath.Base(file), ".yaml")] = string(content)
 	}
 
-	switch verdict := m.history.Judge(folder, Directory(dir).RelationTo(m.t.Context(), m.history.Origin)); {
-	case len(verdict.Undone) > 0:
-		return "up undoes " + strings.Join(verdict.Undone, " ")
-	case len(verdict.Conflicting) > 0:
-		return "up asks about " + strings.Join(verdict.Conflicting, " ")
+	switch missing := m.history.Compare(folder, Directory(dir).RelationTo(m.t.Context(), m.history.Origin)); {
+	case len(missing.Undone) > 0:
+		return "up undoes " + strings.Join(missing.Undone, " ")
+	case len(missing.Conflicting) > 0:
+		return "up asks about " + strings.Join(missing.Conflicting, " ")
 	default:
 		m.history.Record(folder, Directory(dir).Origin(m.t.Context()))
 

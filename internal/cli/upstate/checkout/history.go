@@ -48,8 +48,8 @@ type Versions struct {
 	Edit int `json:"edit"`
 }
 
-// Verdict names the objects whose applied version a folder lacks. It is empty for a current folder.
-type Verdict struct {
+// Missing names the objects whose applied version a folder lacks. It is empty for a current folder.
+type Missing struct {
 	// Undone is set if the folder is older.
 	Undone []string
 
@@ -65,8 +65,8 @@ func (h *History) Differing(f Folder) []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return h.Objects[name].Applied == f.Digests[name] })
 }
 
-// Judge compares a folder with the last edit. git is how its repository relates to the Origin.
-func (h *History) Judge(f Folder, git Relation) Verdict {
+// Compare returns what a folder lacks of the last edit. git is how its repository relates to the Origin.
+func (h *History) Compare(f Folder, git Relation) Missing {
 	var reverted, unseen []string
 
 	differing, lastSeen := h.Differing(f), h.lastEditSeenBy(f)
@@ -84,13 +84,13 @@ func (h *History) Judge(f Folder, git Relation) Verdict {
 
 	switch {
 	case git == Precedes:
-		return Verdict{Undone: differing}
+		return Missing{Undone: differing}
 	case git == Includes, hadLastEdit:
-		return Verdict{}
+		return Missing{}
 	case git == Lacks, len(reverted) > 0:
-		return Verdict{Undone: append(reverted, unseen...)}
+		return Missing{Undone: append(reverted, unseen...)}
 	default:
-		return Verdict{Conflicting: unseen}
+		return Missing{Conflicting: unseen}
 	}
 }
 

@@ -136,7 +136,7 @@ func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost,
 func describeMachine(m *clusterv1.Machine) string { return fmt.Sprintf("%s (%s)", HostOf(m), m.Name) }
 
 // AddResets adds the resets that follow the deletions in the set. They must be accepted together, because the control plane resets a
-// node that never joined etcd without a write that the Gate could reject.
+// node that never joined etcd without a write that the Guard could reject.
 func (s Set) AddResets(machines []clusterv1.Machine, all []infrastructurev1.TalosHost, teardown bool) {
 	for i := range machines {
 		if m := &machines[i]; s.Has(Deletes, describeMachine(m)) {

@@ -35,11 +35,11 @@ const path = "/consent"
 // timeoutSeconds is the longest that the API server allows. Announcer may have to wait for a cluster that does not respond.
 const timeoutSeconds = 30
 
-// Announcer receives each record that the gate admits, before it is stored. An error rejects the write.
+// Announcer receives each record that the guard admits, before it is stored. An error rejects the write.
 type Announcer func(ctx context.Context, key string, content []byte) error
 
-// Serve enforces the gate in a management cluster until ctx is done. The API server rejects the same writes while nothing serves it.
-func (g *Gate) Serve(ctx context.Context, cluster *management.Cluster, scheme *runtime.Scheme, announce Announcer) error {
+// Serve enforces the guard in a management cluster until ctx is done. The API server rejects the same writes while nothing serves it.
+func (g *Guard) Serve(ctx context.Context, cluster *management.Cluster, scheme *runtime.Scheme, announce Announcer) error {
 	address, err := cluster.NewWebhookServer()
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (g *Gate) Serve(ctx context.Context, cluster *management.Cluster, scheme *r
 	return nil
 }
 
-func (g *Gate) handler(decoder runtime.Decoder, announce Announcer) admission.HandlerFunc {
+func (g *Guard) handler(decoder runtime.Decoder, announce Announcer) admission.HandlerFunc {
 	return func(ctx context.Context, request admission.Request) admission.Response {
 		if ptr.Deref(request.DryRun, false) {
 			return admission.Allowed("")
@@ -119,7 +119,7 @@ func storedForm(before, after runtime.Object) []byte {
 }
 
 // registration matches only controllers, which all have ServiceAccounts. The user's own commands need no consent.
-func (g *Gate) registration() *registration.ValidatingWebhookApplyConfiguration {
+func (g *Guard) registration() *registration.ValidatingWebhookApplyConfiguration {
 	rule := func(group, resource string, operations ...admissionregistrationv1.OperationType) *registration.RuleWithOperationsApplyConfiguration {
 		return registration.RuleWithOperations().WithAPIGroups(group).WithAPIVersions("*").WithResources(resource).WithOperations(operations...)
 	}

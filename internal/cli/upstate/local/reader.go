@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gobuffalo/flect"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
@@ -114,10 +115,5 @@ func (r Reader) asJSON(key string) ([]byte, error) {
 }
 
 func resourceOf(kind schema.GroupVersionKind) schema.GroupResource {
-	resource := strings.ToLower(kind.Kind)
-	if strings.HasSuffix(resource, "ch") || strings.HasSuffix(resource, "s") {
-		resource += "e"
-	}
-
-	return schema.GroupResource{Group: kind.Group, Resource: resource + "s"}
+	return schema.GroupResource{Group: kind.Group, Resource: flect.Pluralize(strings.ToLower(kind.Kind))}
 }

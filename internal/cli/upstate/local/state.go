@@ -17,6 +17,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/maesh-dev/ichor/internal/cli/load/manifest"
+	"github.com/maesh-dev/ichor/internal/cli/load/secretsfile"
 	"github.com/maesh-dev/ichor/internal/cli/upstate/checkout"
 )
 
@@ -158,6 +159,22 @@ func (s *State) parse(content []byte, source string) (r Record, err error) {
 	}
 }
 
+// AppliedHistory returns History, which starts from the applied objects if an earlier release wrote the state without one.
+// parse leaves History empty in that case, because a state without one cannot tell the age of a folder.
+func (r *Record) AppliedHistory() checkout.History {
+	history := r.History
+	if history.Edits == 0 {
+		applied := checkout.Folder{Digests: map[string]string{}}
+		for _, entry := range r.Objects {
+			applied.Digests[entry.Ref.String()] = entry.Digest
+		}
+
+		history.Record(applied, checkout.Origin{})
+	}
+
+	return history
+}
+
 // Settle records that the controllers have nothing left to do.
 func (s *State) Settle() error {
 	s.Settled = s.version
@@ -181,7 +198,7 @@ func isNewerRelease(stored, own string) bool {
 type InUseError struct {
 	Dir string
 
-	// Command and PID identify the holder.
+	// Command and PID identify the process that has the lock.
 	Command, PID string
 }
 
@@ -202,8 +219,8 @@ func (s *State) Lock(command string) (err error) {
 	err = syscall.Flock(int(s.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		content, _ := os.ReadFile(s.Path(lockFile)) // It only improves the message.
-		pid, holder, _ := strings.Cut(string(content), " ")
-		err = &InUseError{Dir: s.Dir, Command: holder, PID: pid}
+		pid, owner, _ := strings.Cut(string(content), " ")
+		err = &InUseError{Dir: s.Dir, Command: owner, PID: pid}
 	}
 
 	if err == nil {
@@ -239,10 +256,5 @@ func (s *State) Write(name string, content []byte) error {
 		return err
 	}
 
-	_, err = file.Write(content)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-
-	return os.Rename(file.Name(), s.Path(name))
+	return secretsfile.Replace(s.Path(name), file, content)
 }

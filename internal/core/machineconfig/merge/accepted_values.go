@@ -3,12 +3,12 @@
 package merge
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 	"go.yaml.in/yaml/v4"
 
@@ -61,12 +61,9 @@ func describeNode(node *yaml.Node) string {
 
 // unknownField returns an error that suggests a similar field, if any.
 func unknownField(p *plan, name string) error {
-	names := make([]string, 0, len(p.fields))
-	for i := range p.fields {
-		names = append(names, p.fields[i].name)
-	}
+	names := xslices.Map(p.fields, func(f field) string { return f.name })
 
-	if near := cmp.Or(suggest.Nearest(name, names), suggest.Longer(name, names)); near != "" {
+	if near := suggest.Best(name, names); near != "" {
 		return &UnknownFieldError{Suggestion: near}
 	}
 

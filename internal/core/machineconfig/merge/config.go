@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	coreconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
@@ -272,12 +273,7 @@ func (c *Config) delete(id ID, del Deletion, observe Observer) (bool, error) {
 
 // Documents returns the documents in order. Callers must not modify them.
 func (c *Config) Documents() []config.Document {
-	docs := make([]config.Document, len(c.docs))
-	for i, d := range c.docs {
-		docs[i] = d.doc
-	}
-
-	return docs
+	return xslices.Map(c.docs, func(d *document) config.Document { return d.doc })
 }
 
 // Provider returns a machinery Provider that shares the Config's documents. It fails if Talos does not allow them together.

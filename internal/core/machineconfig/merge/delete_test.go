@@ -152,12 +152,13 @@ func TestDeleteRemovesDocumentsFieldsAndElements(t *testing.T) {
 }
 
 func TestElementsAfterADeletedOneKeepTheirProvenance(t *testing.T) {
+	names := map[Op]string{OpSet: "set", OpDelete: "delete", OpMove: "move"}
 	c := configFrom(t, "machine: {network: {interfaces: [{interface: eth0}, {interface: eth1, mtu: 1}]}}")
 
 	var got []string
 
 	_, err := c.Delete(ID{Kind: LegacyKind}, "/machine/network/interfaces/eth0", func(change Change) {
-		got = append(got, change.Op.String()+" "+change.From+" "+change.Pointer)
+		got = append(got, names[change.Op]+" "+change.From+" "+change.Pointer)
 	})
 	check.NoError(t, err)
 

@@ -8,8 +8,11 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Deletion removes the value at Tokens, or the whole document if Tokens is empty. If Key is set, Tokens refers to a list,
@@ -27,7 +30,7 @@ func (d Deletion) String() string {
 		return JoinPointer(d.Tokens)
 	}
 
-	return JoinPointer(d.Tokens) + "/" + EscapePointer(d.Key+"="+d.Value)
+	return JoinPointer(d.Tokens) + "/" + jsonpointer.Escape(d.Key+"="+d.Value)
 }
 
 // CheckDeletion rejects a deletion that can never apply: an unknown kind, a missing or unexpected name, an invalid path, or
@@ -74,17 +77,9 @@ type deletionTaker struct{ out []Deletion }
 
 // isDelete reports whether a mapping contains `$patch: delete`.
 func isDelete(node *yaml.Node) bool {
-	if node.Kind != yaml.MappingNode {
-		return false
-	}
+	_, directive := yamlsyntax.Child(node, "$patch")
 
-	for i := 0; i+1 < len(node.Content); i += 2 {
-		if node.Content[i].Value == "$patch" && node.Content[i+1].Value == "delete" {
-			return true
-		}
-	}
-
-	return false
+	return directive != nil && directive.Value == "delete"
 }
 
 // walk extracts deletions and reports whether the node became empty and should be dropped.

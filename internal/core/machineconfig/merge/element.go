@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/go-openapi/jsonpointer"
 )
 
 // ElementPointer converts a `$patch: delete` selector on the list at the given pointer to a JSON Pointer for
@@ -33,13 +35,13 @@ func ElementPointer(id ID, list, key, value string) (string, error) {
 		}
 
 		if p.list != nil && slices.Contains(p.list.keys, key) && value != "" {
-			return list + "/" + EscapePointer(value), nil
+			return list + "/" + jsonpointer.Escape(value), nil
 		}
 	} else if p.shape != shapeFreeForm {
 		return "", errors.New("there is no list")
 	}
 
-	return list + "/" + EscapePointer(key+"="+value), nil
+	return list + "/" + jsonpointer.Escape(key+"="+value), nil
 }
 
 // target dereferences pointer plans.

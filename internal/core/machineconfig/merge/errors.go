@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Error describes a problem at one location in a patch. Its message names the document, index and field, and never contains
@@ -28,7 +30,6 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string {
 	var document []string
-
 	if e.Index >= 0 {
 		document = append(document, "document "+strconv.Itoa(e.Index))
 	}
@@ -37,8 +38,7 @@ func (e *Error) Error() string {
 		document = append(document, "("+e.ID.String()+")")
 	}
 
-	location := slices.DeleteFunc([]string{strings.Join(document, " "), e.Pointer}, func(part string) bool { return part == "" })
-	message := strings.Join(append(location, e.Err.Error()), ": ")
+	message := prose.JoinNonEmpty(": ", strings.Join(document, " "), e.Pointer, e.Err.Error())
 
 	if e.Line > 0 {
 		message += " (line " + strconv.Itoa(e.Line) + ")"

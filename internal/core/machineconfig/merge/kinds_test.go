@@ -16,6 +16,7 @@ import (
 	"time"
 	_ "unsafe" // for go:linkname
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
@@ -325,7 +326,7 @@ func decodedLeaves(value any, pointer string, out map[string]bool) {
 	switch value := value.(type) {
 	case map[string]any:
 		for key, v := range value {
-			decodedLeaves(v, pointer+"/"+EscapePointer(key), out)
+			decodedLeaves(v, pointer+"/"+jsonpointer.Escape(key), out)
 		}
 
 		if len(value) == 0 {

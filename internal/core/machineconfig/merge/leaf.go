@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 )
@@ -64,14 +66,7 @@ type Leaf struct {
 
 // Leaves lists every leaf of the config as it is encoded, in the order of the
 // documents and of their fields; the keys of maps are sorted.
-func (c *Config) Leaves() []Leaf {
-	var leaves []Leaf
-	for _, d := range c.docs {
-		leaves = append(leaves, d.flat()...)
-	}
-
-	return leaves
-}
+func (c *Config) Leaves() []Leaf { return xslices.FlatMap(c.docs, (*document).flat) }
 
 // LeavesOf lists every leaf of one document as it is encoded.
 func LeavesOf(doc config.Document) []Leaf { return flatten(IDOf(doc), doc, nil) }
@@ -124,7 +119,7 @@ func (f *flattener) leaf(text string, secrets *secretNode) {
 func (f *flattener) atField(token string, visit func()) {
 	length := len(f.path)
 	f.path = append(f.path, '/')
-	f.path = append(f.path, EscapePointer(token)...)
+	f.path = append(f.path, jsonpointer.Escape(token)...)
 
 	visit()
 

@@ -45,7 +45,7 @@ func Load(data []byte) (_ *Patch, err error) {
 			return nil, &Error{Index: index, Line: broken.Line, Err: broken}
 		}
 
-		if node.Kind != yaml.DocumentNode || len(node.Content) != 1 || isNull(node.Content[0]) {
+		if node.Kind != yaml.DocumentNode || len(node.Content) != 1 || yamlsyntax.IsNull(node.Content[0]) {
 			continue
 		}
 

@@ -5,9 +5,10 @@ package merge
 import (
 	"bytes"
 	"fmt"
-	"strconv"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // EncodeMasked is like Encode but replaces every secret with Mask, for display.
@@ -40,7 +41,7 @@ func maskYAML(encoded []byte, secrets map[string]bool) ([]byte, error) {
 		return nil, err
 	}
 
-	maskNode(&root, "", secrets)
+	maskNode(root.Content[0], "", secrets)
 
 	var buf bytes.Buffer
 
@@ -56,24 +57,10 @@ func maskYAML(encoded []byte, secrets map[string]bool) ([]byte, error) {
 
 func maskNode(node *yaml.Node, pointer string, secrets map[string]bool) {
 	if secrets[pointer] {
-		*node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: Mask}
-
-		return
+		*node = *yamlsyntax.Scalar(Mask)
 	}
 
-	switch node.Kind {
-	case yaml.DocumentNode:
-		for _, child := range node.Content {
-			maskNode(child, pointer, secrets)
-		}
-	case yaml.MappingNode:
-		for i := 0; i+1 < len(node.Content); i += 2 {
-			maskNode(node.Content[i+1], pointer+"/"+EscapePointer(node.Content[i].Value), secrets)
-		}
-	case yaml.SequenceNode:
-		for i, child := range node.Content {
-			maskNode(child, pointer+"/"+strconv.Itoa(i), secrets)
-		}
-	case yaml.ScalarNode, yaml.AliasNode, yaml.StreamNode:
+	for below, child := range yamlsyntax.Children(node, pointer) {
+		maskNode(child, below, secrets)
 	}
 }

@@ -5,6 +5,8 @@ package merge
 import (
 	"strconv"
 	"strings"
+
+	"github.com/go-openapi/jsonpointer"
 )
 
 // Op is the type of change to a leaf.
@@ -18,20 +20,6 @@ const (
 	// OpMove means that the leaf's pointer changed because an earlier list element was removed.
 	OpMove
 )
-
-// String returns "set", "delete" or "move".
-func (o Op) String() string {
-	switch o {
-	case OpSet:
-		return "set"
-	case OpDelete:
-		return "delete"
-	case OpMove:
-		return "move"
-	default:
-		return "unknown"
-	}
-}
 
 // Change describes the effect of a patch or deletion on one leaf. Replaying the changes in order on the old leaves yields
 // the new leaves.
@@ -80,7 +68,7 @@ func (r *recorder) push(token string) {
 	}
 
 	r.ends = append(r.ends, len(r.path))
-	r.path = append(append(r.path, '/'), EscapePointer(token)...)
+	r.path = append(append(r.path, '/'), jsonpointer.Escape(token)...)
 }
 
 func (r *recorder) pop() {
@@ -185,24 +173,14 @@ func (r *recorder) moved(pointer string) (string, bool) {
 		return pointer, false
 	}
 
-	token, rest, deeper := strings.Cut(rest, "/")
+	token, _, _ := strings.Cut(rest, "/")
 
-	for i := r.gone; i < r.length; i++ {
-		if token != strconv.Itoa(i) {
-			continue
-		}
-
-		if i == r.gone {
-			return pointer, true
-		}
-
-		moved := r.list + "/" + strconv.Itoa(i-1)
-		if deeper {
-			moved += "/" + rest
-		}
-
-		return moved, false
+	switch i, err := strconv.Atoi(token); {
+	case err != nil || i < r.gone || i >= r.length:
+		return pointer, false
+	case i == r.gone:
+		return pointer, true
+	default:
+		return r.list + "/" + strconv.Itoa(i-1) + rest[len(token):], false
 	}
-
-	return pointer, false
 }

@@ -6,30 +6,17 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"github.com/go-openapi/jsonpointer"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
-
-var (
-	pointerEscaper   = strings.NewReplacer("~", "~0", "/", "~1")
-	pointerUnescaper = strings.NewReplacer("~1", "/", "~0", "~")
-)
-
-// EscapePointer escapes a key as a JSON Pointer reference token (RFC 6901).
-func EscapePointer(key string) string {
-	if !strings.ContainsAny(key, "~/") {
-		return key
-	}
-
-	return pointerEscaper.Replace(key)
-}
-
-// UnescapePointer reverses EscapePointer.
-func UnescapePointer(token string) string { return pointerUnescaper.Replace(token) }
 
 // JoinPointer returns the JSON Pointer of unescaped tokens.
 func JoinPointer(tokens []string) string {
 	var b strings.Builder
 	for _, token := range tokens {
-		b.WriteString("/" + EscapePointer(token))
+		b.WriteString("/" + jsonpointer.Escape(token))
 	}
 
 	return b.String()
@@ -43,7 +30,7 @@ func PointerTokens(pointer string) []string {
 
 	tokens := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
 	for i, token := range tokens {
-		tokens[i] = UnescapePointer(token)
+		tokens[i] = jsonpointer.Unescape(token)
 	}
 
 	return tokens
@@ -70,23 +57,9 @@ func Within(pointer, ancestor string) bool {
 
 // FieldPointer converts a field path such as "jwt[0].issuer.url" to a JSON Pointer. Bracketed keys may contain dots.
 func FieldPointer(path string) string {
-	if path == "" || path == "<nil>" {
+	if path == "<nil>" {
 		return ""
 	}
 
-	var b strings.Builder
-
-	for path != "" {
-		key := cutAtAny(path, ".[")
-		rest := path[len(key):]
-
-		if path[0] == '[' {
-			key, rest, _ = strings.Cut(path[1:], "]")
-		}
-
-		b.WriteString("/" + EscapePointer(key))
-		path = strings.TrimPrefix(rest, ".")
-	}
-
-	return b.String()
+	return JoinPointer(yamlsyntax.PathTokens(path))
 }

@@ -9,6 +9,8 @@ import (
 	"strconv"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // presence records which parts of a value the source explicitly set. It distinguishes an explicit zero from an omitted field.
@@ -70,10 +72,6 @@ func (r *reader) enter(node *yaml.Node) (*yaml.Node, error) {
 	return node, nil
 }
 
-func isNull(node *yaml.Node) bool {
-	return node.Kind == yaml.ScalarNode && node.ShortTag() == "!!null"
-}
-
 // read returns nil for a null, which sets nothing.
 func (r *reader) read(node *yaml.Node, p *plan) (*presence, error) {
 	node, err := r.enter(node)
@@ -81,7 +79,7 @@ func (r *reader) read(node *yaml.Node, p *plan) (*presence, error) {
 		return nil, err
 	}
 
-	if isNull(node) {
+	if yamlsyntax.IsNull(node) {
 		return nil, nil //nolint:nilnil // null sets nothing, and that is no error
 	}
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 )
 
@@ -88,10 +89,7 @@ func printNode(node *yaml.Node) string {
 		return node.Value
 	}
 
-	items := make([]string, len(node.Content))
-	for i, item := range node.Content {
-		items[i] = strconv.Quote(item.Value)
-	}
+	items := xslices.Map(node.Content, func(item *yaml.Node) string { return strconv.Quote(item.Value) })
 
 	return "[" + strings.Join(items, ", ") + "]"
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
@@ -121,12 +122,7 @@ func (c *Config) ReachedPointers(id ID) []string {
 	f := flattener{id: id, items: true, leaves: make([]Leaf, 0, 16)}
 	f.value(root, p, nil)
 
-	pointers := make([]string, len(f.leaves))
-	for i, leaf := range f.leaves {
-		pointers[i] = leaf.Pointer
-	}
-
-	return pointers
+	return xslices.Map(f.leaves, func(leaf Leaf) string { return leaf.Pointer })
 }
 
 // Value returns the value of one leaf, and false if the leaf is missing or null.

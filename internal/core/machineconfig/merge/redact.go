@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 )
 
@@ -36,11 +37,7 @@ func Redactor(config []byte, values ...string) (func(string) string, error) {
 		return nil, errors.New("the machine config cannot be decoded") // The error may quote it.
 	}
 
-	var secrets []string
-
-	for _, value := range values {
-		secrets = append(secrets, spellings(value)...)
-	}
+	secrets := xslices.FlatMap(values, spellings)
 
 	for _, document := range provider.Documents() {
 		for _, leaf := range LeavesOf(document) {
@@ -51,14 +48,7 @@ func Redactor(config []byte, values ...string) (func(string) string, error) {
 	}
 
 	// A Replacer uses the first match at each position.
-	slices.SortFunc(secrets, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
-
-	pairs := make([]string, 0, 2*len(secrets))
-	for _, secret := range secrets {
-		pairs = append(pairs, secret, Mask)
-	}
-
-	replacer := strings.NewReplacer(pairs...)
+	replacer := Masker(secrets)
 
 	return func(text string) string { return maskByShape(replacer.Replace(text)) }, nil
 }
@@ -99,4 +89,11 @@ func spellings(value string) []string {
 	}
 
 	return all
+}
+
+// Masker returns a replacer that masks the texts. The longest go first, so that a part does not leave the rest readable.
+func Masker(texts []string) *strings.Replacer {
+	slices.SortFunc(texts, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
+
+	return strings.NewReplacer(xslices.FlatMap(slices.Compact(texts), func(text string) []string { return []string{text, Mask} })...)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"go.yaml.in/yaml/v4"
@@ -217,7 +218,7 @@ func plainLeaves(value any, pointer string, secrets map[string]bool, out map[str
 	switch value := value.(type) {
 	case map[string]any:
 		for key, v := range value {
-			plainLeaves(v, pointer+"/"+EscapePointer(key), secrets, out)
+			plainLeaves(v, pointer+"/"+jsonpointer.Escape(key), secrets, out)
 		}
 	case []any:
 		for i, v := range value {

@@ -45,13 +45,7 @@ func copyURL(u *url.URL) *url.URL {
 		return nil
 	}
 
-	c := *u
-	if u.User != nil {
-		user := *u.User
-		c.User = &user
-	}
-
-	return &c
+	return new(*u) // Its Userinfo is immutable.
 }
 
 var (

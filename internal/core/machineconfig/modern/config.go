@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Move moves the sections of a complete config to their documents, except those with a setting that has no equivalent.
@@ -33,7 +34,7 @@ func Move(merged *merge.Config, sections []Section, observer merge.Observer) err
 			continue
 		}
 
-		rest := clone(legacy)
+		rest := yamlsyntax.Clone(legacy)
 		if !section.hasRequired(legacy) || section.Take(rest, &moved) != nil {
 			continue
 		}
@@ -83,17 +84,6 @@ func legacyOf(merged *merge.Config) (*yaml.Node, error) {
 	return root.Content[0], nil
 }
 
-func clone(node *yaml.Node) *yaml.Node {
-	copied := *node
-	copied.Content = make([]*yaml.Node, len(node.Content))
-
-	for i, child := range node.Content {
-		copied.Content[i] = clone(child)
-	}
-
-	return &copied
-}
-
 func (s Section) impliedFor(merged *merge.Config, legacy *yaml.Node, controlPlane bool) string {
 	hasDocument := slices.ContainsFunc(merged.Documents(), func(each config.Document) bool { return merge.IDOf(each) == idOf(s.kind) })
 
@@ -110,7 +100,7 @@ func (s Section) impliedFor(merged *merge.Config, legacy *yaml.Node, controlPlan
 }
 
 func (s Section) hasRequired(legacy *yaml.Node) bool {
-	return !slices.ContainsFunc(s.fields, func(each field) bool { return each.required && Get(legacy, each.from) == nil })
+	return !slices.ContainsFunc(s.fields, func(each field) bool { return each.required && yamlsyntax.Find(legacy, each.from) == nil })
 }
 
 // replace replaces the legacy section with its documents.

@@ -8,6 +8,8 @@ import (
 	"strconv"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // field is a legacy field and its equivalent.
@@ -80,7 +82,7 @@ func enabledUnless(disabled string) field {
 func eachItem(kind, nameField string, renamed map[string]string) mover {
 	return func(list *yaml.Node, _ string, out *Moved) bool {
 		for _, item := range list.Content {
-			name := Text(item, "/"+nameField)
+			name := yamlsyntax.Text(item, "/"+nameField)
 			if name == "" || out.find(kind+"/"+name) != nil {
 				return false
 			}
@@ -101,7 +103,7 @@ func eachItem(kind, nameField string, renamed map[string]string) mover {
 }
 
 func staticHostname(value *yaml.Node, kind string, out *Moved) bool {
-	off := Scalar("off")
+	off := yamlsyntax.Scalar("off")
 	off.Style = yaml.DoubleQuotedStyle // Kubernetes reads a plain off as false.
 
 	Set(out.document(kind), "/auto", off)
@@ -118,7 +120,7 @@ func nameservers(list *yaml.Node, kind string, out *Moved) bool {
 
 func mirrors(registries *yaml.Node, _ string, out *Moved) bool {
 	for pair := range slices.Chunk(registries.Content, 2) {
-		mirror, endpoints := pair[1], Get(pair[1], "/endpoints")
+		mirror, endpoints := pair[1], yamlsyntax.Find(pair[1], "/endpoints")
 		if endpoints == nil || endpoints.Kind != yaml.SequenceNode {
 			return false
 		}
@@ -127,13 +129,13 @@ func mirrors(registries *yaml.Node, _ string, out *Moved) bool {
 		document.HeadComment = pair[0].HeadComment
 		Set(document, "/endpoints", wrapped(endpoints, "/url"))
 
-		if overridePath := Get(mirror, "/overridePath"); overridePath != nil {
-			for _, endpoint := range Get(document, "/endpoints").Content {
+		if overridePath := yamlsyntax.Find(mirror, "/overridePath"); overridePath != nil {
+			for _, endpoint := range yamlsyntax.Find(document, "/endpoints").Content {
 				Set(endpoint, "/overridePath", overridePath)
 			}
 		}
 
-		if skipFallback := Get(mirror, "/skipFallback"); skipFallback != nil {
+		if skipFallback := yamlsyntax.Find(mirror, "/skipFallback"); skipFallback != nil {
 			Set(document, "/skipFallback", skipFallback)
 		}
 	}

@@ -7,75 +7,49 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Mapping returns a YAML mapping of alternating keys and string values.
 func Mapping(pairs ...string) *yaml.Node {
 	node := &yaml.Node{Kind: yaml.MappingNode}
 	for _, text := range pairs {
-		node.Content = append(node.Content, Scalar(text))
+		node.Content = append(node.Content, yamlsyntax.Scalar(text))
 	}
 
 	return node
-}
-
-// Scalar returns a YAML string.
-func Scalar(text string) *yaml.Node {
-	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
-}
-
-// Get returns the value at a pointer without escapes, or nil. It does not follow aliases.
-func Get(node *yaml.Node, pointer string) *yaml.Node {
-	for _, name := range strings.Split(pointer, "/")[1:] {
-		i := indexOf(node, name)
-		if i < 0 {
-			return nil
-		}
-
-		node = node.Content[i+1]
-	}
-
-	return node
-}
-
-// Text returns the scalar at a pointer, or "".
-func Text(node *yaml.Node, pointer string) string {
-	if value := Get(node, pointer); value != nil {
-		return value.Value
-	}
-
-	return ""
 }
 
 // Set sets the value at a pointer, creates its parents, and returns its key.
 func Set(node *yaml.Node, pointer string, value *yaml.Node) *yaml.Node {
 	name, rest, nested := strings.Cut(pointer[1:], "/")
 
-	i := indexOf(node, name)
-	if i < 0 {
-		i = len(node.Content)
-		node.Content = append(node.Content, Scalar(name), Mapping())
+	key, present := yamlsyntax.Child(node, name)
+	if key == nil {
+		key = yamlsyntax.Scalar(name)
+		present = Mapping()
+		node.Content = append(node.Content, key, present)
 	}
 
 	if nested {
-		return Set(node.Content[i+1], "/"+rest, value)
+		return Set(present, "/"+rest, value)
 	}
 
-	node.Content[i+1] = value
+	node.Content[slices.Index(node.Content, key)+1] = value
 
-	return node.Content[i]
+	return key
 }
 
 // Remove removes the value at a pointer, with the parents that have nothing else. It returns the comments above the removed keys.
 func Remove(node *yaml.Node, pointer string) (comments string) {
 	name, rest, nested := strings.Cut(pointer[1:], "/")
 
-	i := indexOf(node, name)
-	if i < 0 {
+	key, value := yamlsyntax.Child(node, name)
+	if key == nil {
 		return ""
 	}
-
-	key, value := node.Content[i], node.Content[i+1]
 
 	if nested {
 		if comments = Remove(value, "/"+rest); !isEmpty(value) {
@@ -83,27 +57,9 @@ func Remove(node *yaml.Node, pointer string) (comments string) {
 		}
 	}
 
-	node.Content = slices.Delete(node.Content, i, i+2)
+	yamlsyntax.RemoveChild(node, name)
 
-	return joinComments(key.HeadComment, key.LineComment, key.FootComment, comments)
-}
-
-func joinComments(comments ...string) string {
-	return strings.Join(slices.DeleteFunc(comments, func(comment string) bool { return comment == "" }), "\n")
-}
-
-func indexOf(node *yaml.Node, name string) int {
-	if node == nil || node.Kind != yaml.MappingNode {
-		return -1
-	}
-
-	for i := 0; i < len(node.Content); i += 2 {
-		if node.Content[i].Value == name {
-			return i
-		}
-	}
-
-	return -1
+	return prose.JoinNonEmpty("\n", key.HeadComment, key.LineComment, key.FootComment, comments)
 }
 
 func isEmpty(node *yaml.Node) bool { return node == nil || len(node.Content) == 0 && node.Value == "" }

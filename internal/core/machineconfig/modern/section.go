@@ -11,6 +11,8 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
 // Section is a group of legacy settings that move together, because Talos rejects or combines a mix of their two forms.
@@ -79,7 +81,7 @@ func (m *Moved) document(document string) *yaml.Node {
 
 	id, content := idOf(document), Mapping()
 	if id.Name != "" {
-		Set(content, "/name", Scalar(id.Name))
+		Set(content, "/name", yamlsyntax.Scalar(id.Name))
 	}
 
 	m.Documents = append(m.Documents, Document{id, content})
@@ -103,7 +105,7 @@ func (s Section) pointers() []string {
 
 // In reports whether a legacy document has a part of the section.
 func (s Section) In(legacy *yaml.Node) bool {
-	return slices.ContainsFunc(s.pointers(), func(pointer string) bool { return Get(legacy, pointer) != nil })
+	return slices.ContainsFunc(s.pointers(), func(pointer string) bool { return yamlsyntax.Find(legacy, pointer) != nil })
 }
 
 // Overlaps reports whether a field of the legacy document is a part of the section, or contains one.
@@ -114,7 +116,7 @@ func (s Section) Overlaps(field string) bool {
 // Take removes the section from a legacy document, and adds its new form to out. After an error, discard both.
 func (s Section) Take(legacy *yaml.Node, out *Moved) error {
 	for _, each := range s.fields {
-		value := Get(legacy, each.from)
+		value := yamlsyntax.Find(legacy, each.from)
 		comments := Remove(legacy, each.from)
 
 		switch {
@@ -125,7 +127,7 @@ func (s Section) Take(legacy *yaml.Node, out *Moved) error {
 			return fmt.Errorf("Ichor knows no exact equivalent of the value of %s", each.from) //nolint:staticcheck // a proper noun
 		case len(out.Documents) > 0:
 			last := out.Documents[len(out.Documents)-1].Content
-			last.HeadComment = joinComments(comments, last.HeadComment)
+			last.HeadComment = prose.JoinNonEmpty("\n", comments, last.HeadComment)
 		}
 	}
 
@@ -133,7 +135,7 @@ func (s Section) Take(legacy *yaml.Node, out *Moved) error {
 		return nil
 	}
 
-	if remaining := firstSet(Get(legacy, s.root), s.root); remaining != "" {
+	if remaining := firstSet(yamlsyntax.Find(legacy, s.root), s.root); remaining != "" {
 		return fmt.Errorf("Ichor knows no exact equivalent of %s", remaining) //nolint:staticcheck // a proper noun
 	}
 

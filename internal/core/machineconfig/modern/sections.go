@@ -5,6 +5,7 @@ package modern
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
 
@@ -225,12 +226,7 @@ func byHand(name string, hint field) Section {
 
 // same returns fields that keep their names.
 func same(parent string, names ...string) []field {
-	fields := make([]field, len(names))
-	for i, name := range names {
-		fields[i] = field{from: parent + "/" + name, to: "/" + name}
-	}
-
-	return fields
+	return xslices.Map(names, func(name string) field { return field{from: parent + "/" + name, to: "/" + name} })
 }
 
 func staticPod(parent string) []field {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
@@ -122,7 +124,7 @@ type arguments struct {
 }
 
 func (a arguments) finding(flag string, err error) Finding {
-	return Finding{Document: a.document, Field: a.pointer + merge.EscapePointer(flag), Err: err}
+	return Finding{Document: a.document, Field: a.pointer + jsonpointer.Escape(flag), Err: err}
 }
 
 func (a arguments) has(flag string) bool {
@@ -140,12 +142,7 @@ func (a arguments) isUsual(flag string) bool {
 
 // argumentsOf returns the extra arguments from legacy and modern documents.
 func argumentsOf(documents []config.Document) []arguments {
-	var all []arguments
-	for _, each := range components {
-		all = append(all, each.argumentsIn(documents)...)
-	}
-
-	return all
+	return xslices.FlatMap(components, func(each component) []arguments { return each.argumentsIn(documents) })
 }
 
 func (c component) argumentsIn(documents []config.Document) []arguments {

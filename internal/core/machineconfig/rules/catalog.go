@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // ID identifies one of Ichor's rules. IDs are stable, because users store them in annotations. Talos' own validation has the empty ID.
@@ -172,12 +174,7 @@ func (id ID) Severity() Severity { return severities[id] }
 
 // ForNewMachines returns the outage and install rules as a comma-separated list.
 func ForNewMachines() string {
-	var names []string
-	for _, id := range NewerThan("") {
-		names = append(names, string(id))
-	}
-
-	return strings.Join(names, ",")
+	return strings.Join(xslices.Map(NewerThan(""), func(id ID) string { return string(id) }), ",")
 }
 
 // NewerThan returns the outage and install rules that are not in the ForNewMachines of another release.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -18,8 +19,6 @@ import (
 	kubeletv1beta1 "k8s.io/kubelet/config/v1beta1"
 	"k8s.io/utils/cpuset"
 	"k8s.io/utils/ptr"
-
-	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
 // kubeletRules reimplements the kubelet's machine-independent startup checks, which no Kubernetes library exports. Machinery
@@ -189,7 +188,7 @@ func kubeletEviction(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 
 	checkField := func(field string, values map[string]string, check func(string) error) {
 		for _, signal := range slices.Sorted(maps.Keys(values)) {
-			at := field + "/" + merge.EscapePointer(signal)
+			at := field + "/" + jsonpointer.Escape(signal)
 
 			if !slices.Contains(evictionSignals, signal) {
 				problems = append(problems, fieldProblem{at, fmt.Errorf("the kubelet has no such signal: use one of %s", strings.Join(evictionSignals, ", "))})
@@ -213,7 +212,7 @@ func kubeletEviction(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 	for _, signal := range slices.Sorted(maps.Keys(c.EvictionSoft)) {
 		if _, ok := c.EvictionSoftGracePeriod[signal]; !ok && slices.Contains(evictionSignals, signal) {
 			problems = append(problems, fieldProblem{
-				"/evictionSoft/" + merge.EscapePointer(signal), errors.New("needs an entry in evictionSoftGracePeriod, and the kubelet does not start without it"),
+				"/evictionSoft/" + jsonpointer.Escape(signal), errors.New("needs an entry in evictionSoftGracePeriod, and the kubelet does not start without it"),
 			})
 		}
 	}
@@ -267,7 +266,7 @@ func kubeletReservations(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem 
 
 	for field, reserved := range map[string]map[string]string{"/systemReserved": c.SystemReserved, "/kubeReserved": c.KubeReserved} {
 		for _, name := range slices.Sorted(maps.Keys(reserved)) {
-			at := field + "/" + merge.EscapePointer(name)
+			at := field + "/" + jsonpointer.Escape(name)
 
 			if !slices.Contains(reservable, name) {
 				problems = append(problems, fieldProblem{at, fmt.Errorf("the kubelet cannot reserve this: use %s", strings.Join(reservable, ", "))})

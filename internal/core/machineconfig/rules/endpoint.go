@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
@@ -31,11 +32,7 @@ func hostIP(endpoint clusterv1.APIEndpoint) (netip.Addr, bool) {
 }
 
 func virtualIPs(documents []config.Document) []netip.Addr {
-	var addresses []netip.Addr
-
-	for _, vip := range merge.FindAll[config.NetworkVirtualIPConfig](documents) {
-		addresses = append(addresses, vip.VIP())
-	}
+	addresses := xslices.Map(merge.FindAll[config.NetworkVirtualIPConfig](documents), config.NetworkVirtualIPConfig.VIP)
 
 	for _, device := range legacyDevices(documents) {
 		addresses = append(addresses, parseAddresses(orEmpty(device.DeviceVIPConfig).SharedIP)...)

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/cri"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
@@ -189,7 +190,7 @@ func (s *valueChecker) legacyServices(machine *v1alpha1.MachineConfig) {
 	hosts := func(pointer string, names []string) {
 		for _, name := range names {
 			if !isRegistry(name) {
-				s.add(pointer+merge.EscapePointer(name), errHostKey)
+				s.add(pointer+jsonpointer.Escape(name), errHostKey)
 			}
 		}
 	}
@@ -201,7 +202,7 @@ func (s *valueChecker) legacyServices(machine *v1alpha1.MachineConfig) {
 
 	for _, name := range slices.Sorted(maps.Keys(machine.MachineRegistries.RegistryMirrors)) {
 		mirror := orEmpty(machine.MachineRegistries.RegistryMirrors[name])
-		s.each(mirrors+merge.EscapePointer(name)+"/endpoints", mirror.MirrorEndpoints, isWebURL, errWebURL)
+		s.each(mirrors+jsonpointer.Escape(name)+"/endpoints", mirror.MirrorEndpoints, isWebURL, errWebURL)
 	}
 
 	for i, destination := range orEmpty(machine.MachineLogging).LoggingDestinations {

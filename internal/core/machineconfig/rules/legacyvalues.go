@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
@@ -145,7 +146,7 @@ func (s *valueChecker) variables(document config.Document) {
 	checkField := func(pointer string, env map[string]string, right func(string) bool) {
 		for _, name := range slices.Sorted(maps.Keys(env)) {
 			if !right(name) {
-				s.add(pointer+"/"+merge.EscapePointer(name), errors.New("is not a valid environment variable name: use letters, digits and '_', and do not start with a digit"))
+				s.add(pointer+"/"+jsonpointer.Escape(name), errors.New("is not a valid environment variable name: use letters, digits and '_', and do not start with a digit"))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	kubeletapis "k8s.io/kubelet/pkg/apis"
 
@@ -55,7 +56,7 @@ func (n nodeSettings) finding(sort, key string, err error) Finding {
 		sort = strings.ToUpper(sort[:1]) + sort[1:]
 	}
 
-	return Finding{Document: n.id, Field: n.base + sort + "/" + merge.EscapePointer(key), Err: err}
+	return Finding{Document: n.id, Field: n.base + sort + "/" + jsonpointer.Escape(key), Err: err}
 }
 
 var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, so Talos would apply no labels: put it on the Machine if Cluster API syncs it (node-role.kubernetes.io, node-restriction.kubernetes.io), or use another prefix")

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 
@@ -90,7 +91,7 @@ func (m *Machine) protectedSysctls(documents []config.Document) []Finding {
 				continue
 			}
 
-			byName[name] = Finding{Document: id, Field: pointer + "/" + merge.EscapePointer(key), Enforced: true, Err: fmt.Errorf(
+			byName[name] = Finding{Document: id, Field: pointer + "/" + jsonpointer.Escape(key), Enforced: true, Err: fmt.Errorf(
 				"the kubelet exits at its next start unless %s is %d: remove the setting", strings.ReplaceAll(name, "/", "."), required)}
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
@@ -46,13 +48,7 @@ func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 
 // SecretPairs returns the JSON Pointers of the values that namedPairs reports.
 func SecretPairs(leaves []merge.Leaf) []string {
-	var pointers []string
-
-	for _, finding := range namedPairs(merge.ID{}, leaves, nil) {
-		pointers = append(pointers, finding.Field)
-	}
-
-	return pointers
+	return xslices.Map(namedPairs(merge.ID{}, leaves, nil), func(finding Finding) string { return finding.Field })
 }
 
 // assignmentLine matches "NAME=value" and "name: value" for names that may denote a secret, unless the value is empty, a path or a variable.

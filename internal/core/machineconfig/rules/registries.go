@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
@@ -301,7 +302,7 @@ func (c *registryChecker) locate(kind, host, field string) address {
 		return address{id, field}
 	}
 
-	return address{legacyID, fmt.Sprintf(legacyRegistries[kind], merge.EscapePointer(host)) + field}
+	return address{legacyID, fmt.Sprintf(legacyRegistries[kind], jsonpointer.Escape(host)) + field}
 }
 
 func (c *registryChecker) locateEndpoint(mirror string, index int) address {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
@@ -105,7 +106,7 @@ func (m *Machine) webhookFiles(documents []config.Document) []Finding {
 	if server, ok := merge.Find[*k8s.KubeAPIServerConfigV1Alpha1](documents); ok {
 		for _, flag := range slices.Sorted(maps.Keys(server.ExtraArgs())) {
 			if strings.HasPrefix(flag, "authentication-token-webhook-") {
-				findings = append(findings, findingf(merge.IDOf(server), "/extraArgs/"+merge.EscapePointer(flag),
+				findings = append(findings, findingf(merge.IDOf(server), "/extraArgs/"+jsonpointer.Escape(flag),
 					"is a flag that Talos %s rejects: remove it and authenticate with a KubeAuthenticationConfig, or keep the machine on Talos 1.14", m.Talos))
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/go-multierror"
+	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
@@ -243,12 +244,7 @@ func flatten(err error) []error {
 	}
 
 	if list := listOf(err); list != nil {
-		var flat []error
-		for _, each := range list {
-			flat = append(flat, flatten(each)...)
-		}
-
-		return flat
+		return xslices.FlatMap(list, flatten)
 	}
 
 	inner := errors.Unwrap(err)
@@ -258,12 +254,7 @@ func flatten(err error) []error {
 
 	prefix := strings.TrimSuffix(err.Error(), inner.Error())
 
-	var flat []error
-	for _, each := range flatten(inner) {
-		flat = append(flat, fmt.Errorf("%s%w", prefix, each))
-	}
-
-	return flat
+	return xslices.Map(flatten(inner), func(each error) error { return fmt.Errorf("%s%w", prefix, each) })
 }
 
 // listOf returns the errors of a list of errors, and nil for anything else.

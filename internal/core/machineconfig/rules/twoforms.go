@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/cri"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
@@ -73,7 +74,7 @@ func (t *twoForms) entries(legacy map[string]string, id merge.ID, current map[st
 
 	for _, key := range slices.Sorted(maps.Keys(legacy)) {
 		if other, both := spellings[name(key)]; both && legacy[key] != current[other] {
-			t.conflict(setting.Pointer+"/"+merge.EscapePointer(key), address{id, setting.Field + "/" + merge.EscapePointer(other)},
+			t.conflict(setting.Pointer+"/"+jsonpointer.Escape(key), address{id, setting.Field + "/" + jsonpointer.Escape(other)},
 				winsDocument, setting.Write)
 		}
 	}
@@ -121,7 +122,7 @@ func (t *twoForms) compare(legacy *v1alpha1.Config, document config.Document) {
 }
 
 func (t *twoForms) registry(machine *v1alpha1.MachineConfig, id merge.ID, document config.Document) {
-	host := merge.EscapePointer(id.Name)
+	host := jsonpointer.Escape(id.Name)
 	credentials := combinedWith(cri.RegistryAuthConfig).Pointer + "/" + host
 
 	switch typed := document.(type) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-openapi/jsonpointer"
 	"github.com/pelletier/go-toml/v2"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/cri"
@@ -102,7 +103,7 @@ func (s *valueChecker) parameters(pointer string, parameters map[string]string, 
 	spellings := map[string]string{}
 
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
-		at, one := pointer+"/"+merge.EscapePointer(name), kernelParameter(name)
+		at, one := pointer+"/"+jsonpointer.Escape(name), kernelParameter(name)
 
 		switch other, twice := spellings[one]; {
 		case slices.ContainsFunc(strings.Split(one, "/"), notFile):
@@ -147,7 +148,7 @@ func (s *valueChecker) udev(pointer string, rules []string) {
 // headers checks names and values. A value may be a token, and is not shown.
 func (s *valueChecker) headers(pointer string, headers map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		at := pointer + "/" + merge.EscapePointer(name)
+		at := pointer + "/" + jsonpointer.Escape(name)
 
 		switch {
 		case !httpguts.ValidHeaderFieldName(name):

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/go-openapi/jsonpointer"
+
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
@@ -248,14 +250,12 @@ func fill(v reflect.Value, pointer string, replace func(Field) string) {
 	}
 }
 
-var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
-
 func fillMap(v reflect.Value, pointer string, replace func(Field) string) {
 	keys := v.MapKeys()
 	slices.SortFunc(keys, func(a, b reflect.Value) int { return cmp.Compare(a.String(), b.String()) })
 
 	for _, key := range keys {
-		at := pointer + "/" + pointerEscaper.Replace(key.String())
+		at := pointer + "/" + jsonpointer.Escape(key.String())
 
 		// A key is only reported, because two could become one.
 		if names := In(key.String()); len(names) > 0 {

@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -59,7 +61,7 @@ type Live struct {
 	objects *Objects
 
 	// version is the sum of the mirrors' versions from which objects was built.
-	version int
+	versions map[string]string
 }
 
 // Watch starts to watch a namespace, or all if it is empty, until ctx is done. It watches no Secrets: it gets those that a page needs.
@@ -77,7 +79,7 @@ func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 		m.options, m.attempted, m.heartbeat = append(m.options, client.InNamespace(namespace)), make(chan struct{}), heartbeat
 		l.mirrors[m.kind] = m
 
-		go m.run(ctx, c)
+		m.start(ctx, c)
 	}
 
 	context.AfterFunc(ctx, l.nodes.Close)
@@ -102,19 +104,20 @@ func newMirrors() []*mirror {
 		{kind: KindHost, emptyList: &infrastructurev1.TalosHostList{}, optional: true},
 		{kind: kindHostTemplate, emptyList: &infrastructurev1.TalosHostMachineTemplateList{}, optional: true},
 		{kind: KindPlan, emptyList: &corev1.ConfigMapList{}, options: []client.ListOption{client.HasLabels{disruption.Label}}},
-		{kind: KindEvent, emptyList: &corev1.EventList{}, keep: concernsFleet},
+		{kind: KindEvent, emptyList: &corev1.EventList{}},
 	}
 }
 
-func concernsFleet(object client.Object) bool {
-	group := object.(*corev1.Event).InvolvedObject.GroupVersionKind().Group
+func concernsFleet(event *corev1.Event) bool {
+	group := event.InvolvedObject.GroupVersionKind().Group
 
 	return strings.HasSuffix(group, clusterv1.GroupVersion.Group) || strings.HasSuffix(group, ".ichor.maesh.dev")
 }
 
 // Snapshot returns the current objects. It waits for the first lists until ctx is done.
 func (l *Live) Snapshot(ctx context.Context) Snapshot {
-	snapshot, version := Snapshot{notices: map[string][]Notice{}, live: l}, 0
+	snapshot := Snapshot{notices: map[string][]Notice{}, live: l}
+	versions := map[string]string{}
 
 	for kind, m := range l.mirrors {
 		select {
@@ -122,20 +125,21 @@ func (l *Live) Snapshot(ctx context.Context) Snapshot {
 		case <-ctx.Done():
 		}
 
-		own, notices := m.status()
+		version, notices := m.status()
 		snapshot.notices[kind] = notices
 
 		// Events are not part of Objects.
 		if kind != KindEvent {
-			version += own
+			versions[kind] = version
 		}
 	}
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	if l.objects == nil || l.version != version {
-		l.objects, l.version = l.collect(), version
+	if !maps.Equal(l.versions, versions) {
+		l.objects = l.collect()
+		l.versions = versions
 	}
 
 	snapshot.Objects = l.objects
@@ -165,7 +169,9 @@ func (l *Live) collect() *Objects {
 
 // Events returns the events of Cluster API's and Ichor's objects in a namespace. They must not be modified.
 func (l *Live) Events(namespace string) []*corev1.Event {
-	return slices.DeleteFunc(sorted[*corev1.Event](l.mirrors[KindEvent]), func(event *corev1.Event) bool { return event.Namespace != namespace })
+	return xslices.Filter(sorted[*corev1.Event](l.mirrors[KindEvent]), func(event *corev1.Event) bool {
+		return event.Namespace == namespace && concernsFleet(event)
+	})
 }
 
 // reader lists from a snapshot, and gets from the API server.

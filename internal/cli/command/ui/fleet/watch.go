@@ -10,18 +10,22 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/go-logr/logr"
+	"github.com/gobuffalo/flect"
+	"github.com/siderolabs/gen/xslices"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/tools/cache"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 const (
-	pageSize    = 500
 	listTimeout = 30 * time.Second
 
 	// retryInterval is the delay after a watch ends, and absentInterval the delay if the kind is not installed.
@@ -52,7 +56,8 @@ func startHeartbeat(ctx context.Context, c client.Reader, namespace string) *hea
 	return h
 }
 
-// mirror keeps the objects of one kind up to date. Unlike an informer, it reports since when they are stale, and why.
+// mirror keeps the objects of one kind up to date, and reports since when they are stale, and why. It runs a reflector
+// itself, because an informer hides a refused connection, and waits up to a minute before it retries.
 type mirror struct {
 	kind      string
 	emptyList client.ObjectList
@@ -62,135 +67,83 @@ type mirror struct {
 	// optional kinds may not be installed.
 	optional bool
 
-	// keep selects the objects to store. Nil selects all.
-	keep func(client.Object) bool
-
 	// attempted is closed once the first attempt has a result.
 	attempted chan struct{}
 	once      sync.Once
 
-	mu      sync.Mutex
-	objects map[client.ObjectKey]client.Object
-
-	// version counts the changes to objects.
-	version int
+	objects   cache.Store
+	reflector *cache.Reflector
 
 	// watching is set while the objects are current. Otherwise, asOf is when they last were, and err is why they are not.
+	mu       sync.Mutex
 	watching bool
 	asOf     time.Time
 	err      error
 }
 
-func (m *mirror) newList() client.ObjectList { return m.emptyList.DeepCopyObject().(client.ObjectList) }
+func (m *mirror) start(ctx context.Context, c client.WithWatch) {
+	m.objects = cache.NewStore(cache.MetaNamespaceKeyFunc, cache.WithTransformer(slim))
+	m.reflector = cache.NewReflectorWithOptions(listFirst{m.listWatch(c)}, nil, m.objects, cache.ReflectorOptions{
+		Backoff: &wait.Backoff{Duration: retryInterval},
+	})
 
-func (m *mirror) run(ctx context.Context, c client.WithWatch) {
-	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		err := m.listAndWatch(ctx, c)
+	go wait.UntilWithContext(logr.NewContext(ctx, logr.Discard()), m.run, retryInterval)
+}
 
-		if absent := meta.IsNoMatchError(err) || apierrors.IsNotFound(err); absent && m.optional {
-			m.replace(nil)
-			m.setStatus(true, nil)
+func (m *mirror) run(ctx context.Context) {
+	err := m.reflector.ListAndWatchWithContext(ctx)
 
-			select {
-			case <-ctx.Done():
-			case <-time.After(absentInterval):
-			}
-
-			return
-		}
-
+	if absent := meta.IsNoMatchError(err) || apierrors.IsNotFound(err); !absent || !m.optional {
 		m.setStatus(false, err)
-	}, retryInterval)
-}
-
-// listAndWatch returns nil if the watch ends without an error. The caller lists again even then, because client-go reports a broken
-// connection in the same way.
-func (m *mirror) listAndWatch(ctx context.Context, c client.WithWatch) error {
-	resourceVersion, err := m.list(ctx, c)
-	if err != nil {
-		return err
-	}
-
-	from := &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: resourceVersion}}
-
-	watcher, err := c.Watch(ctx, m.newList(), append(slices.Clone(m.options), from)...)
-	if err != nil {
-		return err
-	}
-	defer watcher.Stop()
-
-	m.setStatus(true, nil)
-
-	for event := range watcher.ResultChan() {
-		object, ok := event.Object.(client.Object)
-		if !ok {
-			return apierrors.FromObject(event.Object)
-		}
-
-		m.apply(object, event.Type == watch.Deleted)
-	}
-
-	return nil
-}
-
-func (m *mirror) list(ctx context.Context, c client.Reader) (resourceVersion string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, listTimeout)
-	defer cancel()
-
-	objects := map[client.ObjectKey]client.Object{}
-
-	for next := ""; ; {
-		list := m.newList()
-		if err := c.List(ctx, list, append(slices.Clone(m.options), client.Limit(pageSize), client.Continue(next))...); err != nil {
-			return "", err
-		}
-
-		if err := meta.EachListItemWithAlloc(list, func(item runtime.Object) error {
-			m.store(objects, item.(client.Object))
-
-			return nil
-		}); err != nil {
-			return "", err
-		}
-
-		if next = list.GetContinue(); next == "" {
-			m.replace(objects)
-
-			return list.GetResourceVersion(), nil
-		}
-	}
-}
-
-func (m *mirror) store(objects map[client.ObjectKey]client.Object, object client.Object) {
-	if m.keep != nil && !m.keep(object) {
-		delete(objects, client.ObjectKeyFromObject(object))
 
 		return
 	}
 
-	object.SetManagedFields(nil)
-	objects[client.ObjectKeyFromObject(object)] = object
+	m.setStatus(true, nil)
+
+	select {
+	case <-ctx.Done():
+	case <-time.After(absentInterval):
+	}
 }
 
-func (m *mirror) replace(objects map[client.ObjectKey]client.Object) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (m *mirror) listWatch(c client.WithWatch) *cache.ListWatch {
+	newList := func() client.ObjectList { return m.emptyList.DeepCopyObject().(client.ObjectList) }
 
-	m.objects, m.asOf = objects, time.Now()
-	m.version++
+	return &cache.ListWatch{
+		ListWithContextFunc: func(ctx context.Context, page metav1.ListOptions) (runtime.Object, error) {
+			ctx, cancel := context.WithTimeout(ctx, listTimeout)
+			defer cancel()
+
+			list, paging := newList(), &client.ListOptions{Limit: page.Limit, Continue: page.Continue}
+
+			return list, c.List(ctx, list, append(slices.Clone(m.options), paging)...)
+		},
+		WatchFuncWithContext: func(ctx context.Context, from metav1.ListOptions) (watch.Interface, error) {
+			from.AllowWatchBookmarks = false // Each would count as a change.
+
+			watcher, err := c.Watch(ctx, newList(), append(slices.Clone(m.options), &client.ListOptions{Raw: &from})...)
+			m.setStatus(err == nil, err)
+
+			return watcher, err
+		},
+	}
 }
 
-func (m *mirror) apply(object client.Object, deleted bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// listFirst makes a reflector list before it watches, so that the objects are complete once a watch starts.
+type listFirst struct{ *cache.ListWatch }
 
-	if deleted {
-		delete(m.objects, client.ObjectKeyFromObject(object))
-	} else {
-		m.store(m.objects, object)
+func (listFirst) IsWatchListSemanticsUnSupported() bool { return true }
+
+// slim drops the managed fields, and the content of the events of other objects.
+func slim(object any) (any, error) {
+	if event, isEvent := object.(*corev1.Event); isEvent && !concernsFleet(event) {
+		return &corev1.Event{ObjectMeta: metav1.ObjectMeta{Namespace: event.Namespace, Name: event.Name}}, nil
 	}
 
-	m.version++
+	object.(client.Object).SetManagedFields(nil)
+
+	return object, nil
 }
 
 func (m *mirror) setStatus(watching bool, err error) {
@@ -198,7 +151,14 @@ func (m *mirror) setStatus(watching bool, err error) {
 	defer m.mu.Unlock()
 
 	m.asOf = m.lastCurrent()
-	m.watching, m.err = watching, err
+
+	// A list is current once it is stored, even if the watch after it is denied.
+	if listed := m.reflector.LastSyncResourceVersion() != ""; watching || (listed && m.asOf.IsZero()) {
+		m.asOf = time.Now()
+	}
+
+	m.watching = watching
+	m.err = err
 	m.once.Do(func() { close(m.attempted) })
 }
 
@@ -212,11 +172,11 @@ func (m *mirror) lastCurrent() time.Time {
 }
 
 // status returns the version of the objects, and a notice if they are not current.
-func (m *mirror) status() (version int, notices []Notice) {
+func (m *mirror) status() (version string, notices []Notice) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	switch what, asOf := plural(m.kind), m.lastCurrent(); {
+	switch what, asOf := flect.Pluralize(m.kind), m.lastCurrent(); {
 	case m.err != nil:
 		notices = []Notice{failure(what, m.err, asOf)}
 	case asOf.IsZero():
@@ -228,26 +188,12 @@ func (m *mirror) status() (version int, notices []Notice) {
 		notices = []Notice{{Kind: Stale, Message: "Lost the watch of " + what + "; reconnecting", AsOf: asOf}}
 	}
 
-	return m.version, notices
-}
-
-func plural(kind string) string {
-	if kind == KindPatch {
-		return kind + "es"
-	}
-
-	return kind + "s"
+	return m.reflector.LastSyncResourceVersion(), notices
 }
 
 // sorted returns the objects by namespace and name. They must not be modified.
 func sorted[T client.Object](m *mirror) []T {
-	var typed []T
-
-	m.mu.Lock()
-	for _, object := range m.objects {
-		typed = append(typed, object.(T))
-	}
-	m.mu.Unlock()
+	typed := xslices.Map(m.objects.List(), func(object any) T { return object.(T) })
 
 	slices.SortFunc(typed, func(a, b T) int {
 		return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetName(), b.GetName()))

@@ -16,19 +16,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// Gate admits the writes of controllers that the user has accepted, and collects the others.
-type Gate struct {
+// Guard admits the writes of controllers that the user has accepted, and collects the others.
+type Guard struct {
 	cluster string
 
 	mu               sync.Mutex
 	accepted, wanted Set
 }
 
-// NewGate returns a gate for the named Cluster that has accepted nothing.
-func NewGate(cluster string) *Gate { return &Gate{cluster: cluster, accepted: Set{}, wanted: Set{}} }
+// NewGuard returns a guard for the named Cluster that has accepted nothing.
+func NewGuard(cluster string) *Guard { return &Guard{cluster: cluster, accepted: Set{}, wanted: Set{}} }
 
 // Accept admits the disruptions from now on.
-func (g *Gate) Accept(disruptions Set) {
+func (g *Guard) Accept(disruptions Set) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
@@ -37,7 +37,7 @@ func (g *Gate) Accept(disruptions Set) {
 }
 
 // Wanted returns the disruptions that a controller has attempted, and that are not accepted.
-func (g *Gate) Wanted() Set {
+func (g *Guard) Wanted() Set {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
@@ -45,7 +45,7 @@ func (g *Gate) Wanted() Set {
 }
 
 // Admits reports whether a controller may change an object. after is nil for a deletion.
-func (g *Gate) Admits(before, after runtime.Object) bool {
+func (g *Guard) Admits(before, after runtime.Object) bool {
 	needed := g.needs(before, after)
 
 	g.mu.Lock()
@@ -58,7 +58,7 @@ func (g *Gate) Admits(before, after runtime.Object) bool {
 }
 
 // needs returns the disruptions that follow from a write.
-func (g *Gate) needs(before, after runtime.Object) Set {
+func (g *Guard) needs(before, after runtime.Object) Set {
 	needed := Set{}
 
 	switch before := before.(type) {

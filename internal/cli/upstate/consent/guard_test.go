@@ -32,30 +32,30 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	}
 	rotating := &corev1.Secret{Data: map[string][]byte{secrets.CARotationKey: fmt.Appendf(nil, `{"phase":%q}`, secrets.CADrop)}}
 
-	gate := consent.NewGate("lab")
+	guard := consent.NewGuard("lab")
 	admitted := func() map[string]bool {
 		return map[string]bool{
-			"deletion":    gate.Admits(idle, nil),
-			"reboot":      gate.Admits(idle, running(nodeops.StepPull, nodeops.Work{Impact: nodeops.ImpactReboot})),
-			"formatting":  gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{Formats: true})),
-			"CA rotation": gate.Admits(&corev1.Secret{}, rotating),
+			"deletion":    guard.Admits(idle, nil),
+			"reboot":      guard.Admits(idle, running(nodeops.StepPull, nodeops.Work{Impact: nodeops.ImpactReboot})),
+			"formatting":  guard.Admits(idle, running(nodeops.StepTry, nodeops.Work{Formats: true})),
+			"CA rotation": guard.Admits(&corev1.Secret{}, rotating),
 		}
 	}
 
-	g.Expect(gate.Admits(idle, running(nodeops.StepTry, nodeops.Work{}))).To(BeTrue(), "a live change")
-	g.Expect(gate.Admits(idle, running(nodeops.StepRestore, nodeops.Work{Impact: nodeops.ImpactReboot}))).To(BeTrue(), "the end of a reboot")
-	g.Expect(gate.Admits(rotating, rotating)).To(BeTrue(), "a rotation that has started")
+	g.Expect(guard.Admits(idle, running(nodeops.StepTry, nodeops.Work{}))).To(BeTrue(), "a live change")
+	g.Expect(guard.Admits(idle, running(nodeops.StepRestore, nodeops.Work{Impact: nodeops.ImpactReboot}))).To(BeTrue(), "the end of a reboot")
+	g.Expect(guard.Admits(rotating, rotating)).To(BeTrue(), "a rotation that has started")
 
-	gate.Accept(consent.Set{{Kind: consent.Reboots, Subject: "other"}: true, {Kind: consent.Shrinks, Subject: "workers"}: true})
+	guard.Accept(consent.Set{{Kind: consent.Reboots, Subject: "other"}: true, {Kind: consent.Shrinks, Subject: "workers"}: true})
 	g.Expect(admitted()).To(HaveEach(false))
-	g.Expect(gate.Wanted().String()).To(And(ContainSubstring("Deletes the Machine of h (m)"), ContainSubstring("Reboots h\n")))
+	g.Expect(guard.Wanted().String()).To(And(ContainSubstring("Deletes the Machine of h (m)"), ContainSubstring("Reboots h\n")))
 
-	gate.Accept(gate.Wanted())
+	guard.Accept(guard.Wanted())
 	g.Expect(admitted()).To(HaveEach(true))
-	g.Expect(gate.Wanted()).To(BeEmpty())
+	g.Expect(guard.Wanted()).To(BeEmpty())
 }
 
-// The real life cycle of a host runs behind the gate, while its disks and its address are edited, and runs are declined or interrupted.
+// The real life cycle of a host runs behind the guard, while its disks and its address are edited, and runs are declined or interrupted.
 func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 	g := NewWithT(t)
 	calls := map[hosts.Call]int{}
@@ -63,7 +63,7 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Name: "h"}}
-		gate, accepted := consent.NewGate("lab"), ""
+		guard, accepted := consent.NewGuard("lab"), ""
 		s := hosts.Snapshot{Timing: hosts.DefaultTiming(), Record: hosts.Record{Phase: infrastructurev1.HostAvailable}, Node: hosts.Node{Mode: hosts.Maintenance}}
 		s.Install.Disks.System, s.Spec.Address = "/dev/sda", "192.0.2.1"
 
@@ -82,10 +82,10 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 			case 4:
 				s.Claimant = hosts.Claimant{}
 			case 5:
-				gate, accepted = consent.NewGate("lab"), ""
+				guard, accepted = consent.NewGuard("lab"), ""
 			case 6, 7, 8:
-				accepted += gate.Wanted().String()
-				gate.Accept(gate.Wanted())
+				accepted += guard.Wanted().String()
+				guard.Accept(guard.Wanted())
 			}
 
 			if s.Record.Phase == infrastructurev1.HostAvailable {
@@ -97,7 +97,7 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 			decision, changed := hosts.Next(s), host.DeepCopy()
 			g.Expect(decision.Record.Store(changed)).To(Succeed())
 
-			if !gate.Admits(host, changed) {
+			if !guard.Admits(host, changed) {
 				continue
 			}
 
