@@ -4,11 +4,8 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"runtime/debug"
-
-	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 )
@@ -25,8 +22,5 @@ func main() {
 		debug.SetGCPercent(gcPercent)
 	}
 
-	if err := setup.Run(ctrl.SetupSignalHandler(), version, os.Args[1:], os.Stdout); err != nil {
-		fmt.Fprintf(os.Stderr, "error: %v\n", err)
-		os.Exit(1)
-	}
+	setup.Program().Main(version, os.Args[1:])
 }

@@ -4,10 +4,7 @@
 package main
 
 import (
-	"fmt"
 	"os"
-
-	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/maesh-dev/ichor/controlplane/setup"
 )
@@ -16,8 +13,5 @@ import (
 var version = "unknown"
 
 func main() {
-	if err := setup.Run(ctrl.SetupSignalHandler(), version, os.Args[1:], os.Stdout); err != nil {
-		fmt.Fprintf(os.Stderr, "error: %v\n", err)
-		os.Exit(1)
-	}
+	setup.Program().Main(version, os.Args[1:])
 }

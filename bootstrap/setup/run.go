@@ -5,12 +5,15 @@ package setup
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
-	"github.com/spf13/pflag"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
@@ -48,7 +51,7 @@ type Options struct {
 
 // NewOptions returns the defaults.
 func NewOptions() *Options {
-	options := &Options{Options: *launch.NewOptions(), Settle: settle}
+	options := &Options{Options: *launch.NewOptions("TalosConfigs"), Settle: settle}
 	options.Concurrency = concurrency
 
 	// Concurrency already bounds the requests in flight, and API Priority and Fairness protects the server. These limits
@@ -58,32 +61,18 @@ func NewOptions() *Options {
 	return options
 }
 
-// Run runs the manager with command-line arguments until ctx is done. Help goes to out.
-func Run(ctx context.Context, version string, args []string, out io.Writer) error {
-	return program().Run(ctx, version, args, out)
-}
-
-// Flags returns the manager's flags with their defaults.
-func Flags() (*pflag.FlagSet, error) { return program().Flags() }
-
-func program() launch.Program {
-	options := NewOptions()
-
-	return launch.Program{
-		Name:     managerName,
-		Options:  &options.Options,
-		AddFlags: func(set *pflag.FlagSet) { options.AddFlags(set, "TalosConfigs") },
-		Validate: options.Validate,
-		NewManager: func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
-			return NewManager(ctx, config, options)
-		},
-	}
-}
+// Program returns the manager binary.
+func Program() launch.Program { return launch.NewProgram(managerName, NewOptions(), NewManager) }
 
 // NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
 // controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
-	mgr, err := launch.Manager{Name: managerName, Scheme: managerScheme(), Kind: &bootstrapv1.TalosConfig{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
+	// The scheme has only the API groups that the manager's client reads and writes.
+	scheme := runtime.NewScheme()
+	groups := runtime.NewSchemeBuilder(corev1.AddToScheme, clusterv1.AddToScheme, ipamv1.AddToScheme, bootstrapv1.AddToScheme)
+	utilruntime.Must(groups.AddToScheme(scheme))
+
+	mgr, err := launch.Manager{Name: managerName, Scheme: scheme, Kind: &bootstrapv1.TalosConfig{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+	"sigs.k8s.io/cluster-api/feature"
 
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 )
@@ -29,7 +30,7 @@ func TestRunRejectsInvalidFlags(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		err := setup.Run(t.Context(), "test", test.args, &bytes.Buffer{})
+		err := setup.Program().Run(t.Context(), "test", test.args, &bytes.Buffer{})
 		NewWithT(t).Expect(err).To(MatchError(ContainSubstring(test.want)), name)
 	}
 }
@@ -39,12 +40,24 @@ func TestHelpListsTheContractFlags(t *testing.T) {
 	g := NewWithT(t)
 	out := &bytes.Buffer{}
 
-	g.Expect(setup.Run(t.Context(), "test", []string{"--help"}, out)).To(Succeed())
+	g.Expect(setup.Program().Run(t.Context(), "test", []string{"--help"}, out)).To(Succeed())
 
 	for _, flag := range []string{
 		"--namespace", "--watch-filter", "--concurrency", "--leader-elect", "--health-addr", "--diagnostics-address", "--webhook-port", "--webhook-cert-dir", "--tls-min-version", "--logging-format",
 		"--kubeconfig", "--feature-gates", "--kube-api-qps", "--sync-period",
 	} {
 		g.Expect(out.String()).To(ContainSubstring(flag+" "), flag)
+	}
+}
+
+func TestRunRejectsTheFeatureGatesThatAllowStaleReads(t *testing.T) {
+	for _, gate := range []string{"ReconcilerRateLimiting", "PriorityQueue"} {
+		t.Run(gate, func(t *testing.T) {
+			g := NewWithT(t)
+			t.Cleanup(func() { g.Expect(feature.MutableGates.Set(gate + "=true")).To(Succeed()) })
+
+			err := setup.Program().Run(t.Context(), "test", []string{"--feature-gates=" + gate + "=false"}, &bytes.Buffer{})
+			g.Expect(err).To(MatchError(ContainSubstring("leave both on")))
+		})
 	}
 }

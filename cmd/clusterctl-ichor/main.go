@@ -5,28 +5,25 @@
 package main
 
 import (
-	"context"
-	"fmt"
-	"io"
 	"os"
 
 	"k8s.io/cli-runtime/pkg/genericiooptions"
-	ctrl "sigs.k8s.io/controller-runtime"
 
 	bootstrap "github.com/maesh-dev/ichor/bootstrap/setup"
 	controlplane "github.com/maesh-dev/ichor/controlplane/setup"
 	infrastructure "github.com/maesh-dev/ichor/infrastructure/setup"
 	"github.com/maesh-dev/ichor/internal/cli"
+	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
 // version is set by the build.
 var version string
 
 // managers are the hidden subcommands that the up command runs as processes.
-var managers = map[string]func(ctx context.Context, version string, args []string, out io.Writer) error{
-	"ichor-bootstrap-manager":      bootstrap.Run,
-	"ichor-controlplane-manager":   controlplane.Run,
-	"ichor-infrastructure-manager": infrastructure.Run,
+var managers = map[string]func() launch.Program{
+	"ichor-bootstrap-manager":      bootstrap.Program,
+	"ichor-controlplane-manager":   controlplane.Program,
+	"ichor-infrastructure-manager": infrastructure.Program,
 }
 
 func main() {
@@ -34,8 +31,5 @@ func main() {
 		os.Exit(cli.Main(os.Args, version, genericiooptions.IOStreams{In: os.Stdin, Out: os.Stdout, ErrOut: os.Stderr}))
 	}
 
-	if err := managers[os.Args[1]](ctrl.SetupSignalHandler(), version, os.Args[2:], os.Stdout); err != nil {
-		fmt.Fprintf(os.Stderr, "error: %v\n", err)
-		os.Exit(1)
-	}
+	managers[os.Args[1]]().Main(version, os.Args[2:])
 }

@@ -69,7 +69,7 @@ type Options struct {
 // NewOptions returns the defaults.
 func NewOptions() *Options {
 	options := &Options{
-		Options:                     *launch.NewOptions(),
+		Options:                     *launch.NewOptions("TalosControlPlanes"),
 		RemoteConditionsGracePeriod: 5 * time.Minute,
 		HealthInterval:              time.Minute,
 		PollInterval:                20 * time.Second,
@@ -86,7 +86,7 @@ func NewOptions() *Options {
 
 // AddFlags adds a flag for each setting. The names are those of Cluster API's own managers.
 func (o *Options) AddFlags(set *pflag.FlagSet) {
-	o.Options.AddFlags(set, "TalosControlPlanes")
+	o.Options.AddFlags(set)
 
 	set.DurationVar(&o.RemoteConditionsGracePeriod, "remote-conditions-grace-period", o.RemoteConditionsGracePeriod,
 		"How long a workload cluster or node may be unreachable before its conditions become Unknown.")

@@ -7,11 +7,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
-	"github.com/spf13/pflag"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
@@ -19,7 +18,9 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 
+	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/extension"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/evacuation"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/formermembers"
@@ -47,27 +48,8 @@ const managerName = "ichor-controlplane-manager"
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
-// Run runs the manager with command-line arguments until ctx is done. Help goes to out.
-func Run(ctx context.Context, version string, args []string, out io.Writer) error {
-	return program().Run(ctx, version, args, out)
-}
-
-// Flags returns the manager's flags with their defaults.
-func Flags() (*pflag.FlagSet, error) { return program().Flags() }
-
-func program() launch.Program {
-	options := NewOptions()
-
-	return launch.Program{
-		Name:     managerName,
-		Options:  &options.Options,
-		AddFlags: options.AddFlags,
-		Validate: options.Validate,
-		NewManager: func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
-			return NewManager(ctx, config, options)
-		},
-	}
-}
+// Program returns the manager binary.
+func Program() launch.Program { return launch.NewProgram(managerName, NewOptions(), NewManager) }
 
 // NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
 // controller-runtime options.
@@ -78,8 +60,9 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 	}
 
 	change = append(slices.Clip(change), hooks.Attach)
+	scheme := launch.NewScheme(apiextensionsv1.AddToScheme, bootstrapv1.AddToScheme, controlplanev1.AddToScheme, infrastructurev1.AddToScheme)
 
-	mgr, err := launch.Manager{Name: managerName, Scheme: NewScheme(), Kind: &controlplanev1.TalosControlPlane{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
+	mgr, err := launch.Manager{Name: managerName, Scheme: scheme, Kind: &controlplanev1.TalosControlPlane{}, Objects: cached()}.New(ctx, restConfig, &options.Options, change...)
 	if err != nil {
 		return nil, err
 	}

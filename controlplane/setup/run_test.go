@@ -29,7 +29,7 @@ func TestRunRejectsInvalidFlags(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		err := setup.Run(t.Context(), "test", test.args, &bytes.Buffer{})
+		err := setup.Program().Run(t.Context(), "test", test.args, &bytes.Buffer{})
 		NewWithT(t).Expect(err).To(MatchError(ContainSubstring(test.want)), name)
 	}
 }
@@ -39,7 +39,7 @@ func TestHelpListsTheContractFlags(t *testing.T) {
 	g := NewWithT(t)
 	out := &bytes.Buffer{}
 
-	g.Expect(setup.Run(t.Context(), "test", []string{"--help"}, out)).To(Succeed())
+	g.Expect(setup.Program().Run(t.Context(), "test", []string{"--help"}, out)).To(Succeed())
 
 	for _, flag := range []string{
 		"--namespace", "--watch-filter", "--concurrency", "--leader-elect", "--health-addr", "--diagnostics-address", "--webhook-port", "--webhook-cert-dir", "--tls-min-version", "--logging-format",

@@ -6,19 +6,15 @@ package setup
 import (
 	"context"
 	"errors"
-	"io"
 	"time"
 
 	"github.com/spf13/pflag"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
-	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -64,15 +60,21 @@ type Options struct {
 
 // NewOptions returns the defaults.
 func NewOptions() *Options {
-	options := &Options{Options: *launch.NewOptions(), HealthInterval: time.Minute, PollInterval: 10 * time.Second, Timing: hosts.DefaultTiming()}
-	options.Concurrency, options.WithoutWebhooks = concurrency, true
+	options := &Options{
+		Options:        *launch.NewOptions("TalosHosts and TalosHostMachines"),
+		HealthInterval: time.Minute,
+		PollInterval:   10 * time.Second,
+		Timing:         hosts.DefaultTiming(),
+	}
+	options.Concurrency = concurrency
+	options.WithoutWebhooks = true
 
 	return options
 }
 
 // AddFlags adds a flag for each setting.
 func (o *Options) AddFlags(set *pflag.FlagSet) {
-	o.Options.AddFlags(set, "TalosHosts and TalosHostMachines")
+	o.Options.AddFlags(set)
 
 	set.DurationVar(&o.HealthInterval, "health-interval", o.HealthInterval, "Interval between polls of a ready host.")
 	set.DurationVar(&o.PollInterval, "poll-interval", o.PollInterval,
@@ -91,24 +93,8 @@ func (o *Options) Validate() error {
 		launch.AtLeast("release-timeout", o.Timing.ReleaseTimeout, 2*o.Timing.Retry))
 }
 
-// Run runs the manager with command-line arguments until ctx is done. Help goes to out.
-func Run(ctx context.Context, version string, args []string, out io.Writer) error {
-	return program().Run(ctx, version, args, out)
-}
-
-// Flags returns the manager's flags with their defaults.
-func Flags() (*pflag.FlagSet, error) { return program().Flags() }
-
-func program() launch.Program {
-	options := NewOptions()
-
-	return launch.Program{
-		Name: managerName, Options: &options.Options, AddFlags: options.AddFlags, Validate: options.Validate,
-		NewManager: func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
-			return NewManager(ctx, config, options)
-		},
-	}
-}
+// Program returns the manager binary.
+func Program() launch.Program { return launch.NewProgram(managerName, NewOptions(), NewManager) }
 
 // NewManager returns a manager with its reconcilers, ready to start. The change functions may modify the controller-runtime options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
@@ -140,16 +126,11 @@ func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, 
 	}
 	clusterReconciler := &taloshostcluster.Reconciler{Client: mgr.GetClient(), WatchFilter: options.WatchFilter}
 
+	each := retry.Within(options.PollInterval, mgr, fairqueue.Options(options.Concurrency))
+	each.ReconciliationTimeout = reconcileTimeout
+
 	return mgr, errors.Join(
-		clusterReconciler.SetupWithManager(mgr, options.controller()),
-		hostReconciler.SetupWithManager(mgr, options.controller()),
-		machineReconciler.SetupWithManager(ctx, mgr, options.controller()))
-}
-
-func (o *Options) controller() controller.Options {
-	options := fairqueue.Options(o.Concurrency)
-	options.ReconciliationTimeout = reconcileTimeout
-	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, o.PollInterval)
-
-	return options
+		clusterReconciler.SetupWithManager(mgr, each),
+		hostReconciler.SetupWithManager(mgr, each),
+		machineReconciler.SetupWithManager(ctx, mgr, each))
 }

@@ -8,19 +8,18 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	capicontroller "sigs.k8s.io/cluster-api/util/controller"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// conflictDelay is the requeue delay after a write conflict.
-const conflictDelay = time.Second
+// MaxBackoff is the longest delay before a failed reconcile is retried.
+const MaxBackoff = time.Minute
 
 // Condition returns a condition for conditions.Set, which fills in generation and time.
 func Condition(conditionType string, status metav1.ConditionStatus, reason, message string) metav1.Condition {
@@ -34,7 +33,7 @@ type Writer struct {
 
 	// Deferrer delays the next reconcile until the cache has this write. A stale read could skip a needed update, and status
 	// changes trigger no reconcile.
-	Deferrer consistency.Deferrer
+	Deferrer capicontroller.Controller
 }
 
 // Write patches the status if it changed. It requeues on a conflict and ignores NotFound.
@@ -43,18 +42,11 @@ func (w Writer) Write(ctx context.Context, before, now client.Object) (ctrl.Resu
 		return ctrl.Result{}, nil
 	}
 
-	err := w.Client.Status().Patch(ctx, now, objects.IfUnchanged(before))
-
-	switch {
-	case err == nil:
-		w.Deferrer.DeferNextReconcileUntilCacheUpToDate(now, w.Kind, now.GetResourceVersion())
-
-		return ctrl.Result{}, nil
-	case apierrors.IsNotFound(err):
-		return ctrl.Result{}, nil
-	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: conflictDelay}, nil
+	if err := w.Client.Status().Patch(ctx, now, objects.IfUnchanged(before)); err != nil {
+		return retry.OnConflict(ctrl.Result{}, client.IgnoreNotFound(fmt.Errorf("patch the status: %w", err)))
 	}
 
-	return ctrl.Result{}, fmt.Errorf("patch the status: %w", err)
+	w.Deferrer.DeferNextReconcileUntilCacheUpToDate(now, w.Kind, now.GetResourceVersion())
+
+	return ctrl.Result{}, nil
 }

@@ -18,12 +18,11 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 )
 
 // deferred records the resource versions that the next reconcile waits for.
 type deferred struct {
-	consistency.Deferrer
+	capicontroller.Controller
 
 	versions []string
 }

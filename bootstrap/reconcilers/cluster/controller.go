@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -22,6 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
@@ -36,9 +36,6 @@ const (
 
 	// maxRequeueDelay caps the requeue delay, because a six-month timer would miss clock changes.
 	maxRequeueDelay = 24 * time.Hour
-
-	// conflictDelay is the requeue delay after a write conflict.
-	conflictDelay = time.Second
 )
 
 // Reconciler keeps the secrets of Clusters that have TalosConfigs.
@@ -139,11 +136,8 @@ func (r *Reconciler) report(cluster *clusterv1.Cluster, next time.Time, err erro
 		return ctrl.Result{}, nil
 	}
 
-	switch {
-	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: conflictDelay}, nil
-	case err != nil:
-		return ctrl.Result{}, err
+	if err != nil {
+		return retry.OnConflict(ctrl.Result{}, err)
 	}
 
 	r.lastReported.Remove(cluster.UID)

@@ -4,7 +4,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
@@ -47,17 +47,12 @@ const bundleUserBatchDelay = time.Second
 //	Machine, MachinePool, TalosConfig  the Cluster, when one starts or stops using its secrets
 //	control-plane Machine              the Cluster, when its addresses change
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	if r.Client == nil || r.Metadata == nil || r.Secrets == nil || r.Clock == nil {
-		return errors.New("clustersecrets: Client, Metadata, Secrets and Clock must be set")
-	}
-
 	r.lastReported = lru.New[types.UID, string](maxReported)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "clustersecrets")
 
 	carrier := reporting.WakeLater(forBundleUser, bundleUserBatchDelay)
-	retried := reporting.Retry(r)
 
-	_, err := capicontroller.NewControllerManagedBy(mgr, log).
+	return capicontroller.NewControllerManagedBy(mgr, log).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(clusterChanged())).
 		Named("clustersecrets").
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(forSecret)).
@@ -69,14 +64,8 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(reporting.Typed(r.forClusterConfig)), predicate.GenerationChangedPredicate{}).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, handler.EnqueueRequestsFromMapFunc(forUnlabelled), mgr)).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forUserBundle), mgr)).
-		WatchesRawSource(retried.Source()).
-		WithOptions(options).
-		Build(ctx, retried)
-	if err != nil {
-		return fmt.Errorf("clustersecrets: build the controller: %w", err)
-	}
-
-	return nil
+		WithOptions(retry.Within(reporting.MaxBackoff, mgr, options)).
+		Complete(ctx, r)
 }
 
 // forSecret maps a Secret to the Cluster that reserves its name.

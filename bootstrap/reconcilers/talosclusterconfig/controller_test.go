@@ -26,7 +26,6 @@ import (
 	"github.com/maesh-dev/ichor/bootstrap/internal/moving"
 	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
@@ -77,7 +76,7 @@ func newReconcilerFixture(t *testing.T, objects ...client.Object) *reconcilerFix
 }
 
 // upToDate makes the reconciler's wait for an up-to-date cache a no-op. The fake client has no cache, so it always sees its own writes.
-type upToDate struct{ consistency.Deferrer }
+type upToDate struct{ capicontroller.Controller }
 
 func (upToDate) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
 }

@@ -24,10 +24,10 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/targeting"
@@ -41,16 +41,10 @@ import (
 //	Machine, MachinePool, TalosConfig, data Secret
 //	                            those that target its Cluster, when it starts or stops using the cluster's secrets
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	if r.Client == nil || r.APIReader == nil || r.Inputs == nil || r.Metadata == nil || r.Secrets == nil || r.Labels == nil {
-		return errors.New("talosclusterconfig: Client, APIReader, Inputs, Metadata, Secrets and Labels must be set")
-	}
-
 	r.objects, r.secrets = lru.New[types.UID, cachedObjectResult](maxObjects), lru.New[clusterKey, cachedClusterResult](maxClusters)
 	r.failing = reporting.NewFailing(clock.RealClock{})
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosclusterconfig")
 	carrier := reporting.WakeLater(r.forBundleUser, r.Settle)
-	retried := reporting.Retry(r)
-	guard := consistency.NewGuard(mgr, retried)
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosClusterConfig{}, builder.WithPredicates(predicate.Or(reporting.Own(), changedToNoCluster()))).
@@ -61,15 +55,14 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&bootstrapv1.TalosConfig{}, carrier, clustersecrets.CarrierChanged()).
 		Watches(&corev1.Secret{}, carrier, clustersecrets.CarrierChanged()).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forSecret), mgr)).
-		WatchesRawSource(retried.Source()).
-		WithOptions(options).
-		Build(ctx, guard)
+		WithOptions(retry.Within(reporting.MaxBackoff, mgr, options)).
+		Build(ctx, r)
 	if err != nil {
 		return fmt.Errorf("talosclusterconfig: build the controller: %w", err)
 	}
 
 	r.writer = reporting.Writer{
-		Client: r.Client, Kind: capicontroller.StructuredObject(bootstrapv1.GroupVersion, machineconfig.KindTalosClusterConfig), Deferrer: guard.Deferrer(built),
+		Client: r.Client, Kind: capicontroller.StructuredObject(bootstrapv1.GroupVersion, machineconfig.KindTalosClusterConfig), Deferrer: built,
 	}
 
 	return nil

@@ -26,10 +26,10 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -50,14 +50,8 @@ import (
 //
 // A TalosConfig is waiting if it has no data Secret or belongs to a MachinePool. Input changes affect no others.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	if r.Client == nil || r.APIReader == nil || r.Metadata == nil || r.Inputs == nil || r.Recorder == nil || r.Secrets == nil || r.Clock == nil {
-		return errors.New("talosconfig: Client, APIReader, Metadata, Inputs, Recorder, Secrets and Clock must be set")
-	}
-
 	r.refreshed, r.lastReported = lru.New[types.UID, refreshed](maxRefreshed), lru.New[string, string](maxReported)
 	r.failing = reporting.NewFailing(r.Clock)
-	retried := reporting.Retry(r)
-	guard := consistency.NewGuard(mgr, retried)
 	bundleUser := reporting.WakeGrouped(clustersecrets.CarrierOf, r.forBundleUser, 250*time.Millisecond)
 
 	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfig")
@@ -77,14 +71,13 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&bootstrapv1.TalosStorage{}, reporting.Wake(reporting.Typed(r.forStorage)), contentChanged()).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forSecretMetadata), mgr)).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindConfigMap, reporting.Wake(r.forConfigMapMetadata), mgr)).
-		WatchesRawSource(retried.Source()).
-		WithOptions(options).
-		Build(ctx, guard)
+		WithOptions(retry.Within(reporting.MaxBackoff, mgr, options)).
+		Build(ctx, r)
 	if err != nil {
 		return fmt.Errorf("talosconfig: build the controller: %w", err)
 	}
 
-	r.deferrer = guard.Deferrer(built)
+	r.deferrer = built
 
 	return nil
 }

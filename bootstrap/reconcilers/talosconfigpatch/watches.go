@@ -4,7 +4,6 @@ package talosconfigpatch
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,10 +22,10 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
@@ -37,10 +36,6 @@ import (
 // SetupWithManager registers the reconciler. A patch is reconciled when it changes, and after a delay when any render
 // input in its namespace does, because patches affect each other. Unchanged machine groups are not rendered again.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	if r.Client == nil || r.Inputs == nil || r.Metadata == nil || r.Labels == nil || r.Clock == nil {
-		return errors.New("talosconfigpatch: Client, Inputs, Metadata, Labels and Clock must be set")
-	}
-
 	r.judged, r.windows = lru.New[inputs.Fingerprint, verdict](maxVerdicts), lru.New[string, *window](maxWindows)
 	r.bundles = lru.New[version.Contract, *secrets.Bundle](maxPlaceholders)
 	r.failing = reporting.NewFailing(r.Clock)
@@ -49,8 +44,6 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	later := r.Settle + r.Settle/editedPatchDivisor
 	all := reporting.WakeLater(r.all, later)
 	grouped := reporting.WakeGrouped(r.noteChange, r.patches, later) // There may be a patch for each Machine.
-	retried := reporting.Retry(r)
-	guard := consistency.NewGuard(mgr, retried)
 	metadata := func(kind string) source.Source {
 		return reporting.Metadata(r.Metadata, kind, reporting.WakeLater(r.forReferenced(kind), later), mgr)
 	}
@@ -67,15 +60,14 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&corev1.Secret{}, all, pinChanged()).
 		WatchesRawSource(metadata(machineconfig.KindSecret)).
 		WatchesRawSource(metadata(machineconfig.KindConfigMap)).
-		WatchesRawSource(retried.Source()).
-		WithOptions(options).
-		Build(ctx, guard)
+		WithOptions(retry.Within(reporting.MaxBackoff, mgr, options)).
+		Build(ctx, r)
 	if err != nil {
 		return fmt.Errorf("talosconfigpatch: build the controller: %w", err)
 	}
 
 	r.writer = reporting.Writer{
-		Client: r.Client, Kind: capicontroller.StructuredObject(bootstrapv1.GroupVersion, machineconfig.KindTalosConfigPatch), Deferrer: guard.Deferrer(built),
+		Client: r.Client, Kind: capicontroller.StructuredObject(bootstrapv1.GroupVersion, machineconfig.KindTalosConfigPatch), Deferrer: built,
 	}
 
 	return nil

@@ -26,6 +26,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 )
 
 const (
@@ -37,11 +38,9 @@ const (
 
 // SetupWithManager adds the reconciler to the manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
-	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](conflictDelay, r.PollInterval)
-
 	byLabel := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
 
-	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(options).
+	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(retry.Within(r.PollInterval, mgr, options)).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(objects.Edited)).
 		Watches(&clusterv1.Machine{}, machineEvents, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
 		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(predicate.Or(objects.Edited, storageWaitBegins))).

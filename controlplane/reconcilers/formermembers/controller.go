@@ -15,7 +15,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/events"
-	"k8s.io/client-go/util/retry"
+	clientretry "k8s.io/client-go/util/retry"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -30,6 +30,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/former"
 )
@@ -65,7 +66,7 @@ type Reconciler struct {
 
 // SetupWithManager adds the reconciler to the manager. Nodes are polled.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
-	return ctrl.NewControllerManagedBy(mgr).Named("formermembers").WithOptions(options).
+	return ctrl.NewControllerManagedBy(mgr).Named("formermembers").WithOptions(retry.Within(slowInterval, mgr, options)).
 		For(&controlplanev1.TalosControlPlane{}, builder.WithPredicates(predicate.AnnotationChangedPredicate{})).
 		Complete(r)
 }
@@ -158,7 +159,7 @@ func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, 
 
 // save reads the TalosControlPlane again, because its status has often changed during the probes, and their evidence is gone by the next pass.
 func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten []string, report string) error {
-	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
+	return clientretry.RetryOnConflict(clientretry.DefaultBackoff, func() error {
 		tcp := &controlplanev1.TalosControlPlane{}
 		if err := r.APIReader.Get(ctx, key, tcp); err != nil {
 			return client.IgnoreNotFound(err)

@@ -67,7 +67,7 @@ type Reconciler struct {
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
 	changed := builder.WithPredicates(objects.Edited)
 
-	return ctrl.NewControllerManagedBy(mgr).Named("holding").WithOptions(options).
+	return ctrl.NewControllerManagedBy(mgr).Named("holding").WithOptions(retry.Within(r.PollInterval, mgr, options)).
 		For(&clusterv1.Cluster{}, changed).
 		Watches(&controlplanev1.TalosControlPlane{}, handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster), changed).
 		Complete(r)

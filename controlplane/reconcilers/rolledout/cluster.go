@@ -5,6 +5,7 @@ package rolledout
 import (
 	"context"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,7 +38,7 @@ type ClusterReconciler struct {
 
 // SetupWithManager adds the reconciler to the manager.
 func (r *ClusterReconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
-	return ctrl.NewControllerManagedBy(mgr).Named("rolledout-cluster").WithOptions(options).
+	return ctrl.NewControllerManagedBy(mgr).Named("rolledout-cluster").WithOptions(retry.Within(time.Minute, mgr, options)).
 		For(&clusterv1.Cluster{}).
 		Watches(&controlplanev1.TalosControlPlane{}, handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)).
 		Complete(r)

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -72,7 +73,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		return o.GetName() != disruption.Name(o.GetLabels()[clusterv1.ClusterNameLabel])
 	})
 
-	return ctrl.NewControllerManagedBy(mgr).Named("rolledout").WithOptions(options).
+	return ctrl.NewControllerManagedBy(mgr).Named("rolledout").WithOptions(retry.Within(time.Minute, mgr, options)).
 		Watches(&bootstrapv1.TalosClusterConfig{}, namespace).
 		Watches(&bootstrapv1.TalosConfigPatch{}, namespace).
 		Watches(&bootstrapv1.TalosStorage{}, namespace).

@@ -24,7 +24,6 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
@@ -85,7 +84,7 @@ type Reconciler struct {
 	// deletions deletes Machines and returns the updated object.
 	deletions capicontroller.ClientWithDeleteResponse
 
-	deferrer consistency.Deferrer
+	deferrer capicontroller.Controller
 	memory   *memory
 
 	// retries counts consecutive failures and computes their backoff.
@@ -157,7 +156,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return result, nil
 	}
 
-	return result, err
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+
+	return result, nil
 }
 
 // retryDelay is the longest wait after the first failure. Each further one doubles it, up to the interval at which nodes are polled.
@@ -169,7 +172,7 @@ func newRetries(longest time.Duration) workqueue.TypedRateLimiter[client.ObjectK
 }
 
 // nextReconcile sets the latest time of the next reconcile. After a failure that is at most the poll interval, so that one
-// failing write cannot stall health checks and rollouts. retry.Capped enforces it when Reconcile returns an error.
+// failing write cannot stall health checks and rollouts. If Reconcile returns an error, the work queue enforces that limit.
 func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fault error) ctrl.Result {
 	if fault == nil {
 		r.retries.Forget(key)

@@ -23,7 +23,11 @@ import (
 )
 
 // deferralCounter is a stub that counts how often the reconciler asks for its next reconcile to wait for an up-to-date cache.
-type deferralCounter struct{ times int }
+type deferralCounter struct {
+	capicontroller.Controller
+
+	times int
+}
 
 func (d *deferralCounter) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
 	d.times++

@@ -4,7 +4,6 @@ package taloscontrolplane
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -25,7 +24,6 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
-	"github.com/maesh-dev/ichor/internal/controller/consistency"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
@@ -46,11 +44,6 @@ const controllerName = "taloscontrolplane"
 //
 // Nodes are polled, not watched.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	if r.Client == nil || r.APIReader == nil || r.Metadata == nil || r.Recorder == nil || r.Secrets == nil || r.ClusterCache == nil ||
-		r.Talos == nil || r.Clock == nil || r.GracePeriod <= 0 || r.HealthInterval <= 0 || r.PollInterval <= 0 {
-		return errors.New("taloscontrolplane: Client, APIReader, Metadata, Recorder, Secrets, ClusterCache, Talos, Clock, GracePeriod, HealthInterval and PollInterval must be set")
-	}
-
 	r.memory, r.retries = newMemory(), newRetries(r.PollInterval)
 
 	var err error
@@ -63,9 +56,6 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", controllerName)
 
-	capped := retry.Within(r.PollInterval, r)
-	guard := consistency.NewGuard(mgr, capped)
-
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&controlplanev1.TalosControlPlane{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
 		Named(controllerName).
@@ -76,14 +66,13 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forSecret)).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forLabeled), predicate.Funcs{UpdateFunc: concernsControlPlane}).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(controllerName, forCluster, clustercache.WatchForProbeFailure(r.GracePeriod))).
-		WatchesRawSource(capped.Source()).
-		WithOptions(options).
-		Build(ctx, guard)
+		WithOptions(retry.Within(r.PollInterval, mgr, options)).
+		Build(ctx, r)
 	if err != nil {
 		return fmt.Errorf("%s: build the controller: %w", controllerName, err)
 	}
 
-	r.deferrer = guard.Deferrer(built)
+	r.deferrer = built
 
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"sync"
 
 	"k8s.io/client-go/util/workqueue"
-	"sigs.k8s.io/cluster-api/feature"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/controller/priorityqueue"
@@ -18,12 +17,8 @@ import (
 )
 
 // Options returns the options of a controller in which one namespace can reconcile that many objects at once. As many workers again are
-// left for the others. That needs the feature gate PriorityQueue, which is on by default.
+// left for the others.
 func Options(concurrency int) controller.Options {
-	if !feature.Gates.Enabled(feature.PriorityQueue) {
-		return controller.Options{MaxConcurrentReconciles: concurrency}
-	}
-
 	workers := 2 * concurrency
 
 	return controller.Options{

@@ -17,7 +17,6 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/klog/v2"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/feature"
 	"sigs.k8s.io/cluster-api/util/apiwarnings"
 	"sigs.k8s.io/cluster-api/util/flags"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -114,11 +113,8 @@ func (m Manager) options(o *Options) (ctrl.Options, error) {
 	}
 
 	return ctrl.Options{
-		Scheme: m.Scheme,
-		Controller: config.Controller{
-			UsePriorityQueue: new(feature.Gates.Enabled(feature.PriorityQueue)),
-			CacheSyncTimeout: cacheSyncTimeout,
-		},
+		Scheme:                     m.Scheme,
+		Controller:                 config.Controller{UsePriorityQueue: new(true), CacheSyncTimeout: cacheSyncTimeout},
 		LeaderElection:             o.LeaderElect,
 		LeaderElectionID:           LeaseName(m.Name),
 		LeaderElectionNamespace:    o.LeaseNamespace,

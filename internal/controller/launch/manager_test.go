@@ -16,7 +16,7 @@ import (
 func TestManagerReleasesItsLeaseBeforeItIsKilled(t *testing.T) {
 	g := NewWithT(t)
 
-	configured := NewOptions()
+	configured := NewOptions("Machines")
 	configured.Diagnostics.TLSMinVersion = "VersionTLS12"
 	options, err := Manager{Name: "test"}.options(configured)
 	g.Expect(err).NotTo(HaveOccurred())

@@ -62,12 +62,14 @@ type Options struct {
 	// Diagnostics is the endpoint for metrics and profiles, and the TLS settings of that and of the webhooks.
 	Diagnostics flags.ManagerOptions
 
-	logs *logs.Options
+	kinds string
+	logs  *logs.Options
 }
 
-// NewOptions returns the defaults.
-func NewOptions() *Options {
+// NewOptions returns the defaults. kinds names the manager's main kind in the plural, for example "TalosConfigs".
+func NewOptions(kinds string) *Options {
 	return &Options{
+		kinds:         kinds,
 		Concurrency:   1,
 		SyncPeriod:    10 * time.Minute,
 		LeaseDuration: 15 * time.Second,
@@ -86,19 +88,20 @@ func NewOptions() *Options {
 	}
 }
 
-// AddFlags adds a flag for each setting. The names are those of Cluster API's own managers. The manager's main kind is named in the
-// plural, for example "TalosConfigs".
-func (o *Options) AddFlags(set *pflag.FlagSet, kinds string) {
+func (o *Options) logOptions() *logs.Options { return o.logs }
+
+// AddFlags adds a flag for each setting. The names are those of Cluster API's own managers.
+func (o *Options) AddFlags(set *pflag.FlagSet) {
 	logsv1.AddFlags(o.logs, set)
 
 	set.StringVar(&o.Namespace, "namespace", o.Namespace,
 		"Namespace to watch. If unset, the manager watches all namespaces.")
 	set.StringVar(&o.WatchFilter, "watch-filter", o.WatchFilter,
-		fmt.Sprintf("Reconcile only the %s whose %s label has this value. If unset, all are reconciled.", kinds, clusterv1.WatchLabel))
+		fmt.Sprintf("Reconcile only the %s whose %s label has this value. If unset, all are reconciled.", o.kinds, clusterv1.WatchLabel))
 	set.IntVar(&o.Concurrency, "concurrency", o.Concurrency,
-		fmt.Sprintf("Number of %s to reconcile concurrently.", kinds))
+		fmt.Sprintf("Number of %s to reconcile concurrently.", o.kinds))
 	set.DurationVar(&o.SyncPeriod, "sync-period", o.SyncPeriod,
-		fmt.Sprintf("Interval at which unchanged %s are reconciled.", kinds))
+		fmt.Sprintf("Interval at which unchanged %s are reconciled.", o.kinds))
 
 	set.BoolVar(&o.LeaderElect, "leader-elect", o.LeaderElect,
 		"Enable leader election, so that only one manager replica is active.")
@@ -155,6 +158,12 @@ func (o *Options) Validate() error {
 
 	if o.KubeAPIQPS > 0 {
 		errs = append(errs, AtLeast("kube-api-burst", o.KubeAPIBurst, 1))
+	}
+
+	// Cluster API's controllers wait for their own writes only with both gates. Without that, a Machine could be created twice.
+	if !feature.Gates.Enabled(feature.ReconcilerRateLimiting) || !feature.Gates.Enabled(feature.PriorityQueue) {
+		errs = append(errs, errors.New("--feature-gates turns off ReconcilerRateLimiting or PriorityQueue: "+
+			"leave both on, because they keep the controllers from acting on a stale cache"))
 	}
 
 	if o.LeaderElect && (o.LeaseDuration <= o.RenewDeadline || o.RenewDeadline <= o.Retry) {

@@ -8,31 +8,48 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"os"
 	_ "time/tzdata" // an image holds only its manager, and so no time zones
 
 	"github.com/spf13/pflag"
 	_ "golang.org/x/crypto/x509roots/fallback" // nor the public CAs, which S3 and the Image Factory need
 	"k8s.io/client-go/rest"
 	cliflag "k8s.io/component-base/cli/flag"
+	"k8s.io/component-base/logs"
 	logsv1 "k8s.io/component-base/logs/api/v1"
 	"k8s.io/klog/v2"
 	ctrl "sigs.k8s.io/controller-runtime"
 )
 
-// Program describes a manager binary.
+// Program is a manager binary.
 type Program struct {
-	// Name of the manager, in its user agent.
-	Name string
+	name       string
+	settings   Settings
+	newManager func(context.Context, *rest.Config) (ctrl.Manager, error)
+}
 
-	// Options are the common settings. AddFlags and Validate must cover them.
-	Options *Options
+// Settings are the options of one manager, which embed Options.
+type Settings interface {
+	AddFlags(set *pflag.FlagSet)
+	Validate() error
+	logOptions() *logs.Options
+}
 
-	// AddFlags registers the flags, and Validate checks their values.
-	AddFlags func(set *pflag.FlagSet)
-	Validate func() error
+// NewProgram returns the binary that parses its flags into settings, and starts the manager that is built from them.
+func NewProgram[S Settings](
+	name string, settings S, newManager func(context.Context, *rest.Config, S, ...func(*ctrl.Options)) (ctrl.Manager, error),
+) Program {
+	return Program{name, settings, func(ctx context.Context, config *rest.Config) (ctrl.Manager, error) {
+		return newManager(ctx, config, settings)
+	}}
+}
 
-	// NewManager returns the manager, ready to be started.
-	NewManager func(ctx context.Context, config *rest.Config) (ctrl.Manager, error)
+// Main runs the program until it gets a signal. It exits the process after an error.
+func (p Program) Main(version string, args []string) {
+	if err := p.Run(ctrl.SetupSignalHandler(), version, args, os.Stdout); err != nil {
+		fmt.Fprintf(os.Stderr, "error: %v\n", err)
+		os.Exit(1)
+	}
 }
 
 // defaultVerbosity is the default of -v, as in Cluster API's own managers.
@@ -40,10 +57,10 @@ const defaultVerbosity = "2"
 
 // Flags returns the program's flags with their defaults.
 func (p Program) Flags() (*pflag.FlagSet, error) {
-	set := pflag.NewFlagSet(p.Name, pflag.ContinueOnError)
+	set := pflag.NewFlagSet(p.name, pflag.ContinueOnError)
 	set.SetNormalizeFunc(cliflag.WordSepNormalizeFunc)
 	set.AddGoFlagSet(flag.CommandLine) // --kubeconfig
-	p.AddFlags(set)
+	p.settings.AddFlags(set)
 
 	if err := set.Set("v", defaultVerbosity); err != nil {
 		return nil, fmt.Errorf("default log level: %w", err)
@@ -79,11 +96,11 @@ func (p Program) Run(ctx context.Context, version string, args []string, out io.
 		return fmt.Errorf("unexpected argument %q: every setting is a flag", set.Arg(0))
 	}
 
-	if err := p.Validate(); err != nil || *onlyCheck {
+	if err := p.settings.Validate(); err != nil || *onlyCheck {
 		return err
 	}
 
-	if err := logsv1.ValidateAndApply(p.Options.logs, nil); err != nil {
+	if err := logsv1.ValidateAndApply(p.settings.logOptions(), nil); err != nil {
 		return fmt.Errorf("logging flags: %w", err)
 	}
 
@@ -94,10 +111,10 @@ func (p Program) Run(ctx context.Context, version string, args []string, out io.
 		return fmt.Errorf("configuration of the management cluster: %w", err)
 	}
 
-	restConfig.UserAgent = fmt.Sprintf("%s/%s", p.Name, version)
+	restConfig.UserAgent = fmt.Sprintf("%s/%s", p.name, version)
 	logUnsupportedVersions(ctx, restConfig, klog.Background().WithName("setup"))
 
-	mgr, err := p.NewManager(ctx, restConfig)
+	mgr, err := p.newManager(ctx, restConfig)
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func TestLogLevelEndpointHasTheSameMaximumAsTheFlag(t *testing.T) {
 		g.Expect(err).NotTo(HaveOccurred())
 	}()
 
-	configured := NewOptions()
+	configured := NewOptions("Machines")
 	configured.Diagnostics.TLSMinVersion = "VersionTLS12"
 	options, err := Manager{Name: "test"}.options(configured)
 	g.Expect(err).NotTo(HaveOccurred())

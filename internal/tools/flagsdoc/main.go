@@ -31,9 +31,9 @@ var managers = []struct {
 	title string
 	flags func() (*pflag.FlagSet, error)
 }{
-	{"Bootstrap manager", bootstrap.Flags},
-	{"Control-plane manager", controlplane.Flags},
-	{"Infrastructure manager", infrastructure.Flags},
+	{"Bootstrap manager", bootstrap.Program().Flags},
+	{"Control-plane manager", controlplane.Program().Flags},
+	{"Infrastructure manager", infrastructure.Program().Flags},
 }
 
 func main() {

@@ -251,7 +251,7 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 
 	// This manager's client lists before it watches, as with an API server without streaming lists.
 	m := startWith(t, []string{"KUBE_FEATURE_WatchListClient=false"}, "again", managerUser,
-		"--feature-gates=ReconcilerRateLimiting=false", "--insecure-diagnostics", "--sync-period=2s")
+		"--insecure-diagnostics", "--sync-period=2s")
 	g.Eventually(m.reconciles, waitTimeout, interval).Should(HaveLen(len(kinds)), "a controller that the test does not know")
 
 	for controller := range kinds {

@@ -110,15 +110,14 @@ type manager struct {
 	t *testing.T
 }
 
-// start runs the manager as the given user until the test ends, and prints its log on failure. The limit of one reconcile per object per
-// second is off.
+// start runs the manager as the given user until the test ends, and prints its log on failure.
 func start(t *testing.T, name, user string, args ...string) *manager {
 	t.Helper()
 
-	return startWith(t, nil, name, user, append([]string{"--feature-gates=ReconcilerRateLimiting=false"}, args...)...)
+	return startWith(t, nil, name, user, args...)
 }
 
-// startWith is like start, with extra environment variables and Cluster API's default feature gates.
+// startWith is like start, with extra environment variables.
 func startWith(t *testing.T, env []string, name, user string, args ...string) *manager {
 	t.Helper()
 
@@ -129,7 +128,7 @@ func startWith(t *testing.T, env []string, name, user string, args ...string) *m
 func startControlPlane(t *testing.T, name, user string, args ...string) *manager {
 	t.Helper()
 
-	return launch(t, controlPlaneProgram, installation.ControlPlane, nil, name, user, append([]string{"--feature-gates=ReconcilerRateLimiting=false"}, args...)...)
+	return launch(t, controlPlaneProgram, installation.ControlPlane, nil, name, user, args...)
 }
 
 func launch(t *testing.T, program string, of installation.Provider, env []string, name, user string, args ...string) *manager {

@@ -21,7 +21,6 @@ import (
 	componentlogs "k8s.io/component-base/logs"
 	"k8s.io/klog/v2"
 	ipamv1 "sigs.k8s.io/cluster-api/api/ipam/v1beta2"
-	"sigs.k8s.io/cluster-api/feature"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -72,11 +71,6 @@ func run(m *testing.M) (code int, err error) {
 
 	// The Kubernetes client uses this verbosity to decide whether to log requests.
 	if _, err := componentlogs.GlogSetter("7"); err != nil {
-		return 1, err
-	}
-
-	// Disable the rate limit, because tests reconcile an object more than once a second.
-	if err := feature.MutableGates.Set("ReconcilerRateLimiting=false"); err != nil {
 		return 1, err
 	}
 
