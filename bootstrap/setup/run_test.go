@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
-	"sigs.k8s.io/cluster-api/feature"
 
 	"github.com/maesh-dev/ichor/bootstrap/setup"
 )
@@ -47,17 +46,5 @@ func TestHelpListsTheContractFlags(t *testing.T) {
 		"--kubeconfig", "--feature-gates", "--kube-api-qps", "--sync-period",
 	} {
 		g.Expect(out.String()).To(ContainSubstring(flag+" "), flag)
-	}
-}
-
-func TestRunRejectsTheFeatureGatesThatAllowStaleReads(t *testing.T) {
-	for _, gate := range []string{"ReconcilerRateLimiting", "PriorityQueue"} {
-		t.Run(gate, func(t *testing.T) {
-			g := NewWithT(t)
-			t.Cleanup(func() { g.Expect(feature.MutableGates.Set(gate + "=true")).To(Succeed()) })
-
-			err := setup.Program().Run(t.Context(), "test", []string{"--feature-gates=" + gate + "=false"}, &bytes.Buffer{})
-			g.Expect(err).To(MatchError(ContainSubstring("leave both on")))
-		})
 	}
 }

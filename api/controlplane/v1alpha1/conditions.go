@@ -43,9 +43,6 @@ const (
 	// DeletingCondition is true while the control plane is being deleted.
 	DeletingCondition = clusterv1.DeletingCondition
 
-	// PausedCondition is true while reconciliation is paused.
-	PausedCondition = clusterv1.PausedCondition
-
 	// NodeOperationsCondition reports on upgrades, config changes and reboots.
 	NodeOperationsCondition = "NodeOperations"
 )

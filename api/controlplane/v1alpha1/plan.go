@@ -141,13 +141,6 @@ const (
 	// PlanEtcdUnaccountedReason means an etcd member may belong to a Machine that has not reported its member ID.
 	PlanEtcdUnaccountedReason = "EtcdMemberUnaccounted"
 
-	// PlanRemediationDeferredReason means an unhealthy machine will be replaced as soon as something else is over.
-	PlanRemediationDeferredReason = MachineRemediationDeferredReason
-
-	// PlanCannotBeRemediatedReason means replacing an unhealthy machine would break the control plane, or has failed too
-	// often.
-	PlanCannotBeRemediatedReason = MachineCannotBeRemediatedReason
-
 	// PlanInPlaceReason means machines differ from the spec in what is changed in place.
 	PlanInPlaceReason = "WaitingForInPlaceUpdate"
 

@@ -154,8 +154,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 	return requeueForNotice(done), nil
 }
 
-// act decides and executes, leaving time to report a failure. The step is nil if observation failed.
-func (r *Reconciler) act(ctx context.Context, seen observation) (step, outcome, error) {
+// act decides and executes, leaving time to report a failure. The action is nil if observation failed.
+func (r *Reconciler) act(ctx context.Context, seen observation) (action, outcome, error) {
 	ctx, cancel := reporting.WithTimeToTell(ctx)
 	defer cancel()
 

@@ -130,9 +130,9 @@ func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 func TestDataSecretCreationAttemptReplacesWaitingConditions(t *testing.T) {
 	config := &bootstrapv1.TalosConfig{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}}
 	down := fmt.Errorf("secret c-talos: create: %w", apierrors.NewInternalError(errors.New("failed calling webhook: hunter2")))
-	refused := outcome{dataSecret: falseVerdict("NotAvailable", "The API server rejected Secret w-1: no team")}
-	made := outcome{bundle: trueVerdict("Available", ""), rendered: trueVerdict("ConfigRendered", "")}
-	yet := falseVerdict("NotAvailable", "Failed to create bootstrap data Secret w-1: see the controller logs for the error; retrying")
+	refused := outcome{dataSecret: falseState("NotAvailable", "The API server rejected Secret w-1: no team")}
+	made := outcome{bundle: trueState("Available", ""), rendered: trueState("ConfigRendered", "")}
+	yet := falseState("NotAvailable", "Failed to create bootstrap data Secret w-1: see the controller logs for the error; retrying")
 	behind := apierrors.NewConflict(schema.GroupResource{Resource: "secrets"}, "c-talos", errors.New("hunter2"))
 
 	tests := map[string]struct {
@@ -151,7 +151,7 @@ func TestDataSecretCreationAttemptReplacesWaitingConditions(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := &Reconciler{failing: reporting.NewFailing(clocktesting.NewFakePassiveClock(time.Now()))}
-			check.Equal(t, test.want, r.explain(observation{config: config}, render{}, test.done, test.err), cmp.AllowUnexported(outcome{}, verdict{}, description{}))
+			check.Equal(t, test.want, r.explain(observation{config: config}, render{}, test.done, test.err), cmp.AllowUnexported(outcome{}, conditionState{}, description{}))
 		})
 	}
 }
@@ -200,15 +200,15 @@ func TestFailedSecretAdoptionIsRetriedAndOnlyARejectionIsReported(t *testing.T) 
 	tests := map[string]struct {
 		joined bool
 		answer error
-		want   verdict
+		want   conditionState
 	}{
 		"rejected": {
 			false, denied,
-			falseVerdict("NotAvailable", "The API server rejected the owner reference that protects Secret w-1 from garbage collection: code 400"),
+			falseState("NotAvailable", "The API server rejected the owner reference that protects Secret w-1 from garbage collection: code 400"),
 		},
-		"rejected while the machine runs":     {true, denied, trueVerdict("Available", "")},
-		"webhook down: condition unchanged":   {false, down, verdict{}},
-		"webhook down while the machine runs": {true, down, trueVerdict("Available", "")},
+		"rejected while the machine runs":     {true, denied, trueState("Available", "")},
+		"webhook down: condition unchanged":   {false, down, conditionState{}},
+		"webhook down while the machine runs": {true, down, trueState("Available", "")},
 	}
 
 	for name, test := range tests {
@@ -216,7 +216,7 @@ func TestFailedSecretAdoptionIsRetriedAndOnlyARejectionIsReported(t *testing.T) 
 			seen := observation{config: &bootstrapv1.TalosConfig{}, owner: &owner{joined: test.joined}}
 
 			got, err := (&Reconciler{}).claimFailed(t.Context(), seen, secret, test.answer)
-			check.Equal(t, test.want, got.dataSecret, cmp.AllowUnexported(verdict{}))
+			check.Equal(t, test.want, got.dataSecret, cmp.AllowUnexported(conditionState{}))
 
 			if err == nil || errors.Is(err, reconcile.TerminalError(nil)) {
 				t.Errorf("got %v, want a retryable error", err)

@@ -15,10 +15,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// step is the one thing that a reconcile does.
+// action is the one thing that a reconcile does.
 //
 //sumtype:decl
-type step interface{ isStep() }
+type action interface{ isAction() }
 
 type (
 	// wait does nothing until the next watch event.
@@ -46,17 +46,17 @@ type (
 	skipLostSecret struct{ message string }
 )
 
-func (wait) isStep()           {}
-func (render) isStep()         {}
-func (keep) isStep()           {}
-func (refresh) isStep()        {}
-func (claim) isStep()          {}
-func (adopt) isStep()          {}
-func (refuse) isStep()         {}
-func (skipLostSecret) isStep() {}
+func (wait) isAction()           {}
+func (render) isAction()         {}
+func (keep) isAction()           {}
+func (refresh) isAction()        {}
+func (claim) isAction()          {}
+func (adopt) isAction()          {}
+func (refuse) isAction()         {}
+func (skipLostSecret) isAction() {}
 
-// decide picks the next step. It is pure. Existing data is checked before any wait, so a machine always keeps its config.
-func decide(seen observation) step {
+// decide picks the next action. It is pure. Existing data is checked before any wait, so a machine always keeps its config.
+func decide(seen observation) action {
 	config, owner := seen.config, seen.owner
 
 	switch {
@@ -143,22 +143,22 @@ func renderBlocker(seen observation) wait {
 // joinedMessage explains why a lost Secret is harmless.
 const joinedMessage = "the machine has joined and does not read it again"
 
-// decideSecret picks the step for an existing Secret with the TalosConfig's name.
-func decideSecret(seen observation) step {
-	holder := holderOf(seen.secret, seen.config, seen.owner)
+// decideSecret picks the action for an existing Secret with the TalosConfig's name.
+func decideSecret(seen observation) action {
+	ownership := ownershipOf(seen.secret, seen.config, seen.owner)
 
 	// A running machine must not be marked unready, and replaced, over a Secret it no longer needs.
 	if owner := seen.owner; owner != nil && owner.joined {
 		switch {
-		case holder == holderOther && owner.dataSecretName == seen.secret.Name:
+		case ownership == ownedByOther && owner.dataSecretName == seen.secret.Name:
 			return skipLostSecret{fmt.Sprintf("Secret %s was replaced by one that %s; %s", seen.secret.Name, describeOwner(seen.secret), joinedMessage)}
-		case holder != holderOther && isEmpty(seen.secret):
+		case ownership != ownedByOther && isEmpty(seen.secret):
 			return skipLostSecret{fmt.Sprintf("Secret %s has no value for the key %q any more; %s", seen.secret.Name, dataKey, joinedMessage)}
 		}
 	}
 
-	switch holder {
-	case holderConfig:
+	switch ownership {
+	case ownedByConfig:
 		if seen.secret.Labels[clusterv1.ClusterNameLabel] != seen.owner.clusterName {
 			return claim{seen.secret}
 		}
@@ -169,9 +169,9 @@ func decideSecret(seen observation) step {
 		}
 
 		return keep{seen.secret}
-	case holderLost:
+	case ownerLost:
 		return claim{seen.secret}
-	case holderUser:
+	case ownedByUser:
 		return adopt{seen.secret.Name}
 	default:
 		return refuse{bootstrapv1.TalosConfigDataSecretForeignReason, foreignMessage(seen.secret)}

@@ -129,7 +129,7 @@ func poolOfTest() *owner {
 	return poolOwner(pool)
 }
 
-func describeStep(s step) string {
+func describeStep(s action) string {
 	switch s := s.(type) {
 	case wait:
 		return "wait " + s.reason

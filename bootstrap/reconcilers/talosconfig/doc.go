@@ -2,7 +2,7 @@
 
 // Package talosconfig renders the machine config of each TalosConfig and writes it to the bootstrap data Secret.
 //
-// A reconcile reads from the cache (observe.go), picks one step (decide.go, pure), runs it (execute.go) and writes one
+// A reconcile reads from the cache (observe.go), picks one action (decide.go, pure), runs it (execute.go) and writes one
 // status patch (status.go).
 //
 // A Machine's Secret never changes, because the machine may boot from it at any time; the control-plane provider applies

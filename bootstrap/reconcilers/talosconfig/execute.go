@@ -35,8 +35,8 @@ import (
 // dataKey is the data Secret key required by Cluster API's bootstrap contract.
 const dataKey = "value"
 
-// execute runs the step and returns its outcome. Input errors are terminal, because a watch reports the fix.
-func (r *Reconciler) execute(ctx context.Context, seen observation, next step) (outcome, error) {
+// execute runs the action and returns its outcome. Input errors are terminal, because a watch reports the fix.
+func (r *Reconciler) execute(ctx context.Context, seen observation, next action) (outcome, error) {
 	switch next := next.(type) {
 	case wait:
 		ctrl.LoggerFrom(ctx).V(3).Info(next.message)
@@ -58,13 +58,13 @@ func (r *Reconciler) execute(ctx context.Context, seen observation, next step) (
 		return r.render(ctx, seen, next.again)
 	}
 
-	return outcome{}, fmt.Errorf("step %T is not known", next)
+	return outcome{}, fmt.Errorf("action %T is not known", next)
 }
 
 // keep restores status from the Secret's annotations, as needed after a move, and checks the cluster's secrets.
 func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.Secret) (outcome, error) {
 	done := kept(secret)
-	done.bundle = verdict{}
+	done.bundle = conditionState{}
 
 	if seen.cluster == nil || !seen.cluster.DeletionTimestamp.IsZero() {
 		return done, nil
@@ -74,11 +74,11 @@ func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.
 
 	switch fault, isFault := errors.AsType[*clustersecrets.FaultError](err); {
 	case isFault:
-		done.bundle = falseVerdict(fault.Reason, prose.Shorten(fault.Error()))
+		done.bundle = falseState(fault.Reason, prose.Shorten(fault.Error()))
 	case err != nil:
 		return outcome{}, err
 	case known:
-		done.bundle = trueVerdict(bootstrapv1.SecretsBundleAvailableReason, "")
+		done.bundle = trueState(bootstrapv1.SecretsBundleAvailableReason, "")
 	}
 
 	return done, nil
@@ -126,7 +126,7 @@ func (r *Reconciler) claimFailed(ctx context.Context, seen observation, secret *
 
 		return done, errors.Join(fault, keepErr)
 	case secrets.IsRefusal(err):
-		return outcome{dataSecret: falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
+		return outcome{dataSecret: falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
 			"The API server rejected the owner reference that protects Secret %s from garbage collection: %s", secret.Name, err))}, fault
 	default:
 		return outcome{}, fault

@@ -21,10 +21,10 @@ import (
 
 // explain adds a condition message for failures unrelated to inputs. Except for RBAC errors the message is fixed, because
 // varying error text would cause a write per retry. Conflicts are just retried.
-func (r *Reconciler) explain(seen observation, next step, done outcome, fault error) outcome {
+func (r *Reconciler) explain(seen observation, next action, done outcome, fault error) outcome {
 	_, rendering := next.(render)
 
-	if unexplained := done == (outcome{}) || rendering && done.dataSecret == (verdict{}); fault == nil || !unexplained {
+	if unexplained := done == (outcome{}) || rendering && done.dataSecret == (conditionState{}); fault == nil || !unexplained {
 		r.failing.Passed(seen.config.UID)
 
 		return done
@@ -45,7 +45,7 @@ func (r *Reconciler) explain(seen observation, next step, done outcome, fault er
 
 	// The failure does not block a machine that already has its Secret.
 	if !conditions.IsTrue(seen.config, bootstrapv1.TalosConfigDataSecretAvailableCondition) {
-		done.dataSecret = falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
+		done.dataSecret = falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf(
 			"Failed to check bootstrap data Secret %s: %s; retrying", seen.config.Name, cause))
 	}
 
@@ -69,7 +69,7 @@ func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, 
 		cause = ""
 	}
 
-	done.dataSecret = falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("Failed to create bootstrap data Secret %s: %s; retrying",
+	done.dataSecret = falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason, fmt.Sprintf("Failed to create bootstrap data Secret %s: %s; retrying",
 		config.Name, cmp.Or(cause, "see the controller logs for the error")))
 
 	return done
@@ -78,8 +78,8 @@ func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, 
 // behind reports that a MachinePool's Secret is usable but may be out of date.
 func behind(secret *corev1.Secret, cause string) outcome {
 	done := kept(secret)
-	done.bundle = verdict{}
-	done.rendered = falseVerdict(bootstrapv1.TalosConfigRenderFailedReason, fmt.Sprintf(
+	done.bundle = conditionState{}
+	done.rendered = falseState(bootstrapv1.TalosConfigRenderFailedReason, fmt.Sprintf(
 		"Secret %s, which new MachinePool instances boot from, may be out of date: %s; retrying", secret.Name, cause))
 
 	return done
@@ -92,12 +92,12 @@ func (r *Reconciler) createRejected(ctx context.Context, secret *corev1.Secret, 
 	fault := fmt.Errorf("secret %s: create: %w", secret.Name, err)
 
 	done := outcome{
-		bundle:   trueVerdict(bootstrapv1.SecretsBundleAvailableReason, ""),
-		rendered: trueVerdict(bootstrapv1.TalosConfigConfigRenderedReason, ""),
+		bundle:   trueState(bootstrapv1.SecretsBundleAvailableReason, ""),
+		rendered: trueState(bootstrapv1.TalosConfigConfigRenderedReason, ""),
 	}
 
 	if secrets.IsRefusal(err) {
-		done.dataSecret = falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
+		done.dataSecret = falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
 			prose.Shorten(fmt.Sprintf("The API server rejected Secret %s: %s", secret.Name, err)))
 	}
 

@@ -47,7 +47,7 @@ func TestAlternatingErrorsDoNotRewriteTheStatus(t *testing.T) {
 		clock.SetTime(clock.Now().Add(try.after))
 
 		// Pass the outcome of a reconcile in which the secrets bundle was available and only creating the data Secret failed.
-		done := outcome{bundle: trueVerdict(bootstrapv1.SecretsBundleAvailableReason, "")}
+		done := outcome{bundle: trueState(bootstrapv1.SecretsBundleAvailableReason, "")}
 
 		got := r.explain(seen, render{}, done, try.fault)
 		if !strings.Contains(got.dataSecret.message, try.want) || got.bundle != done.bundle {
@@ -81,16 +81,16 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 // No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
 func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
-		got := requeueForNotice(outcome{bundle: trueVerdict(bootstrapv1.SecretsBundleAvailableReason, message)})
+		got := requeueForNotice(outcome{bundle: trueState(bootstrapv1.SecretsBundleAvailableReason, message)})
 		check.EqualIn(t, message, want, got.RequeueAfter)
 	}
 
-	if got := requeueForNotice(outcome{bundle: falseVerdict(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {
+	if got := requeueForNotice(outcome{bundle: falseState(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {
 		t.Errorf("a fault is watched, got %s", got.RequeueAfter)
 	}
 }
 
-// When a step fails for a reason other than user input, the conditions that depend on it report the failure and the remedy, without quoting
+// When an action fails for a reason other than user input, the conditions that depend on it report the failure and the remedy, without quoting
 // the error. Other conditions are unchanged.
 func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 	down := apierrors.NewInternalError(errors.New("hunter2"))
@@ -102,7 +102,7 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 	const right = "is not allowed to read Secret registry (Forbidden): restore the RBAC permissions"
 
 	tests := map[string]struct {
-		next  step
+		next  action
 		fault error
 
 		// has is true if the TalosConfig's data Secret exists.
@@ -143,7 +143,7 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 						t.Errorf("got %+v, want nothing", reported)
 					}
 				} else {
-					got := map[string]verdict{
+					got := map[string]conditionState{
 						bootstrapv1.TalosConfigDataSecretAvailableCondition: reported.dataSecret, bootstrapv1.TalosConfigConfigRenderedCondition: reported.rendered,
 					}[test.condition]
 					if diff := cmp.Diff(metav1.ConditionFalse, got.status); diff != "" || !strings.Contains(got.message, want) || strings.Contains(got.message, "hunter2") {

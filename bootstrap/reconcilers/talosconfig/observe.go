@@ -148,44 +148,44 @@ func poolOwner(pool *clusterv1.MachinePool) *owner {
 	}
 }
 
-// holder identifies the owner of a Secret with the TalosConfig's name.
-type holder int
+// ownership identifies the owner of a Secret with the TalosConfig's name.
+type ownership int
 
 const (
-	// holderConfig means this TalosConfig.
-	holderConfig holder = iota
+	// ownedByConfig means this TalosConfig.
+	ownedByConfig ownership = iota
 
-	// holderLost means that the machine boots from the Secret, but a restore or move broke its owner reference to this
+	// ownerLost means that the machine boots from the Secret, but a restore or move broke its owner reference to this
 	// TalosConfig.
-	holderLost
+	ownerLost
 
-	// holderUser means that the machine boots from an ownerless Secret that Ichor did not render.
-	holderUser
+	// ownedByUser means that the machine boots from an ownerless Secret that Ichor did not render.
+	ownedByUser
 
-	// holderOther means something else: another object, a user, or an earlier TalosConfig of the same name.
-	holderOther
+	// ownedByOther means something else: another object, a user, or an earlier TalosConfig of the same name.
+	ownedByOther
 )
 
-// holderOf determines who owns the Secret. A matching name is not enough, because it may belong to a deleted Machine of
+// ownershipOf determines who owns the Secret. A matching name is not enough, because it may belong to a deleted Machine of
 // the same name. An ownerless Secret may be the user's; only the hash annotation shows that Ichor rendered it.
-func holderOf(secret *corev1.Secret, config *bootstrapv1.TalosConfig, owner *owner) holder {
+func ownershipOf(secret *corev1.Secret, config *bootstrapv1.TalosConfig, owner *owner) ownership {
 	controller := metav1.GetControllerOf(secret)
 
 	if controller != nil && controller.UID == config.UID {
-		return holderConfig
+		return ownedByConfig
 	}
 
 	switch bootsFromIt := owner != nil && owner.dataSecretName == secret.Name; {
 	case !bootsFromIt:
-		return holderOther
+		return ownedByOther
 	case controller != nil && refersToSameName(*controller, config):
-		return holderLost
+		return ownerLost
 	case controller != nil:
-		return holderOther
+		return ownedByOther
 	case descriptionOf(secret).hash != "":
-		return holderLost
+		return ownerLost
 	default:
-		return holderUser
+		return ownedByUser
 	}
 }
 

@@ -199,7 +199,7 @@ func updateFailed(secret *corev1.Secret, err error) (outcome, error) {
 	}
 
 	done := kept(secret)
-	done.rendered = falseVerdict(bootstrapv1.TalosConfigRenderFailedReason, cause)
+	done.rendered = falseState(bootstrapv1.TalosConfigRenderFailedReason, cause)
 
 	return done, fault
 }
@@ -210,7 +210,7 @@ func immutableSecret(seen observation, secret *corev1.Secret) (outcome, error) {
 		secret.Name, seen.owner.machine.Kind, seen.owner.machine.Name)
 
 	done := kept(secret)
-	done.rendered = falseVerdict(bootstrapv1.TalosConfigRenderFailedReason, fault.Error())
+	done.rendered = falseState(bootstrapv1.TalosConfigRenderFailedReason, fault.Error())
 
 	return done, reconcile.TerminalError(fault)
 }

@@ -30,18 +30,18 @@ var summarized = []string{
 	bootstrapv1.TalosConfigConfigRenderedCondition,
 }
 
-// verdict is a condition without its type and time. The zero value leaves the condition as it is.
-type verdict struct {
+// conditionState is a condition without its type and time. The zero value leaves the condition as it is.
+type conditionState struct {
 	status          metav1.ConditionStatus
 	reason, message string
 }
 
-func trueVerdict(reason, message string) verdict {
-	return verdict{metav1.ConditionTrue, reason, message}
+func trueState(reason, message string) conditionState {
+	return conditionState{metav1.ConditionTrue, reason, message}
 }
 
-func falseVerdict(reason, message string) verdict {
-	return verdict{metav1.ConditionFalse, reason, message}
+func falseState(reason, message string) conditionState {
+	return conditionState{metav1.ConditionFalse, reason, message}
 }
 
 // seeCondition is the message of a condition that is false because another is.
@@ -61,9 +61,9 @@ func isConsequence(config *bootstrapv1.TalosConfig, condition *metav1.Condition)
 		(unrendered || conditions.IsFalse(config, bootstrapv1.SecretsBundleAvailableCondition))
 }
 
-// outcome is what a step has found and done.
+// outcome is what an action has found and done.
 type outcome struct {
-	dataSecret, bundle, rendered verdict
+	dataSecret, bundle, rendered conditionState
 
 	// dataSecretName is empty to leave the status field unchanged.
 	dataSecretName string
@@ -74,7 +74,7 @@ type outcome struct {
 
 // fault returns the condition reason for a failed render, or "" if there is none.
 func (o outcome) fault() string {
-	for _, v := range []verdict{o.bundle, o.rendered, o.dataSecret} {
+	for _, v := range []conditionState{o.bundle, o.rendered, o.dataSecret} {
 		if v.status == metav1.ConditionFalse && v.reason != bootstrapv1.TalosConfigWaitingForInputsReason {
 			return v.reason
 		}
@@ -85,8 +85,8 @@ func (o outcome) fault() string {
 
 func waiting(next wait) outcome {
 	return outcome{
-		dataSecret: falseVerdict(next.reason, next.message),
-		rendered:   falseVerdict(bootstrapv1.TalosConfigWaitingForInputsReason, seeCondition(bootstrapv1.TalosConfigDataSecretAvailableCondition)),
+		dataSecret: falseState(next.reason, next.message),
+		rendered:   falseState(bootstrapv1.TalosConfigWaitingForInputsReason, seeCondition(bootstrapv1.TalosConfigDataSecretAvailableCondition)),
 	}
 }
 
@@ -96,15 +96,15 @@ func available(secret *corev1.Secret) outcome {
 	return outcome{
 		dataSecretName: secret.Name,
 		described:      &described,
-		dataSecret:     trueVerdict(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
-		bundle:         trueVerdict(bootstrapv1.SecretsBundleAvailableReason, ""),
-		rendered:       trueVerdict(bootstrapv1.TalosConfigConfigRenderedReason, ""),
+		dataSecret:     trueState(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
+		bundle:         trueState(bootstrapv1.SecretsBundleAvailableReason, ""),
+		rendered:       trueState(bootstrapv1.TalosConfigConfigRenderedReason, ""),
 	}
 }
 
 func damaged(name string) outcome {
 	return outcome{
-		dataSecret: falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
+		dataSecret: falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason,
 			fmt.Sprintf("Secret %s has no value for the key %q: delete the Secret to regenerate it", name, dataKey)),
 	}
 }
@@ -112,8 +112,8 @@ func damaged(name string) outcome {
 func adopted(name, kind string) outcome {
 	return outcome{
 		dataSecretName: name,
-		dataSecret:     trueVerdict(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
-		rendered: trueVerdict(bootstrapv1.TalosConfigAdoptedReason,
+		dataSecret:     trueState(bootstrapv1.TalosConfigDataSecretAvailableReason, ""),
+		rendered: trueState(bootstrapv1.TalosConfigAdoptedReason,
 			fmt.Sprintf("The %s already has bootstrap data in Secret %s", kind, name)),
 	}
 }
@@ -121,27 +121,27 @@ func adopted(name, kind string) outcome {
 func secretNotNeeded(name, message string) outcome {
 	return outcome{
 		dataSecretName: name,
-		dataSecret:     trueVerdict(bootstrapv1.TalosConfigDataSecretNotNeededReason, message),
-		rendered:       trueVerdict(bootstrapv1.TalosConfigConfigRenderedReason, ""),
+		dataSecret:     trueState(bootstrapv1.TalosConfigDataSecretNotNeededReason, message),
+		rendered:       trueState(bootstrapv1.TalosConfigConfigRenderedReason, ""),
 	}
 }
 
 func refused(next refuse) outcome {
-	return outcome{dataSecret: falseVerdict(next.reason, next.message)}
+	return outcome{dataSecret: falseState(next.reason, next.message)}
 }
 
 // failed classifies a render error. Bundle and input errors become conditions and are terminal; others are retried.
 func failed(in renderInputs, err error) (outcome, error) {
-	done := outcome{dataSecret: falseVerdict(bootstrapv1.TalosConfigDataSecretNotAvailableReason, seeCondition(bootstrapv1.TalosConfigConfigRenderedCondition))}
+	done := outcome{dataSecret: falseState(bootstrapv1.TalosConfigDataSecretNotAvailableReason, seeCondition(bootstrapv1.TalosConfigConfigRenderedCondition))}
 
 	if in.bundle != nil {
-		done.bundle = trueVerdict(bootstrapv1.SecretsBundleAvailableReason, "")
+		done.bundle = trueState(bootstrapv1.SecretsBundleAvailableReason, "")
 	}
 
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
-		done.bundle = falseVerdict(fault.Reason, prose.Shorten(fault.Error()))
+		done.bundle = falseState(fault.Reason, prose.Shorten(fault.Error()))
 		done.dataSecret.message = seeCondition(bootstrapv1.SecretsBundleAvailableCondition)
-		done.rendered = falseVerdict(bootstrapv1.TalosConfigWaitingForInputsReason, seeCondition(bootstrapv1.SecretsBundleAvailableCondition))
+		done.rendered = falseState(bootstrapv1.TalosConfigWaitingForInputsReason, seeCondition(bootstrapv1.SecretsBundleAvailableCondition))
 
 		if fault.Again {
 			return done, err
@@ -151,7 +151,7 @@ func failed(in renderInputs, err error) (outcome, error) {
 	}
 
 	if reason := machineconfig.ReasonOf(err); reason != "" {
-		done.rendered = falseVerdict(string(reason), faultMessage(machineconfig.Errors(err)))
+		done.rendered = falseState(string(reason), faultMessage(machineconfig.Errors(err)))
 
 		return done, reconcile.TerminalError(err)
 	}
@@ -231,8 +231,8 @@ func (r *Reconciler) updateStatus(ctx context.Context, config *bootstrapv1.Talos
 	return fmt.Errorf("update the status: %w", err)
 }
 
-func setCondition(config *bootstrapv1.TalosConfig, conditionType string, v verdict) {
-	if v == (verdict{}) {
+func setCondition(config *bootstrapv1.TalosConfig, conditionType string, v conditionState) {
+	if v == (conditionState{}) {
 		return
 	}
 

@@ -59,18 +59,18 @@ func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 		"bundle": {
 			err: fmt.Errorf("render: %w", &clustersecrets.FaultError{Reason: "Missing", Err: errors.New("secret c-talos does not exist")}),
 			want: outcome{
-				dataSecret: falseVerdict("NotAvailable", "See the condition SecretsBundleAvailable"),
-				bundle:     falseVerdict("Missing", "secret c-talos does not exist"),
-				rendered:   falseVerdict("WaitingForInputs", "See the condition SecretsBundleAvailable"),
+				dataSecret: falseState("NotAvailable", "See the condition SecretsBundleAvailable"),
+				bundle:     falseState("Missing", "secret c-talos does not exist"),
+				rendered:   falseState("WaitingForInputs", "See the condition SecretsBundleAvailable"),
 			},
 			wantTerminal: true,
 		},
 		"bundle rejected by the API server": {
 			err: &clustersecrets.FaultError{Reason: "NotAvailable", Again: true, Err: errors.New("exceeded quota")},
 			want: outcome{
-				dataSecret: falseVerdict("NotAvailable", "See the condition SecretsBundleAvailable"),
-				bundle:     falseVerdict("NotAvailable", "exceeded quota"),
-				rendered:   falseVerdict("WaitingForInputs", "See the condition SecretsBundleAvailable"),
+				dataSecret: falseState("NotAvailable", "See the condition SecretsBundleAvailable"),
+				bundle:     falseState("NotAvailable", "exceeded quota"),
+				rendered:   falseState("WaitingForInputs", "See the condition SecretsBundleAvailable"),
 			},
 		},
 		"inputs": {
@@ -78,7 +78,7 @@ func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 				&machineconfig.Error{Reason: machineconfig.ReasonInvalidReference, Err: errors.New("b")},
 				&machineconfig.Error{Reason: machineconfig.ReasonRenderFailed, Err: errors.New("a")},
 			),
-			want:         outcome{dataSecret: falseVerdict("NotAvailable", "See the condition ConfigRendered"), rendered: falseVerdict("InvalidReference", "a; b")},
+			want:         outcome{dataSecret: falseState("NotAvailable", "See the condition ConfigRendered"), rendered: falseState("InvalidReference", "a; b")},
 			wantTerminal: true,
 		},
 		"API server error": {err: errors.New("connection refused")},
@@ -87,7 +87,7 @@ func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			got, err := failed(renderInputs{}, test.err)
-			check.Equal(t, test.want, got, cmp.AllowUnexported(outcome{}, verdict{}, description{}))
+			check.Equal(t, test.want, got, cmp.AllowUnexported(outcome{}, conditionState{}, description{}))
 
 			if !errors.Is(err, test.err) {
 				t.Errorf("got %v, want it to wrap %v", err, test.err)
@@ -156,7 +156,7 @@ func TestLongErrorIsTruncatedInTheEvent(t *testing.T) {
 	}
 
 	config := &bootstrapv1.TalosConfig{}
-	setCondition(config, bootstrapv1.TalosConfigConfigRenderedCondition, falseVerdict("RenderFailed", message))
+	setCondition(config, bootstrapv1.TalosConfigConfigRenderedCondition, falseState("RenderFailed", message))
 
 	recorder := events.NewFakeRecorder(1)
 	(&Reconciler{Recorder: recorder}).recordFault(&bootstrapv1.TalosConfig{}, config)

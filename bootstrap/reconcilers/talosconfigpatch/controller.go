@@ -58,7 +58,7 @@ type Reconciler struct {
 
 	failing *reporting.Failing
 	writer  reporting.Writer
-	judged  *lru.Cache[inputs.Fingerprint, verdict]
+	results *lru.Cache[inputs.Fingerprint, groupResult]
 	// windows holds the last survey of each namespace.
 	windows *lru.Cache[string, *window]
 
@@ -66,13 +66,13 @@ type Reconciler struct {
 	bundles *lru.Cache[version.Contract, *secrets.Bundle]
 }
 
-// judged are the conditions set to Unknown when inputs cannot be read.
-var judged = []string{
+// evaluatedConditions are the conditions set to Unknown when inputs cannot be read.
+var evaluatedConditions = []string{
 	bootstrapv1.TalosConfigPatchValidCondition, bootstrapv1.TalosConfigPatchEffectiveCondition, bootstrapv1.TalosConfigPatchReadyCondition,
 }
 
-// maxVerdicts limits the cached results for machine groups.
-const maxVerdicts = 4096
+// maxResults limits the cached results for machine groups.
+const maxResults = 4096
 
 // maxPlaceholders exceeds the number of config contracts.
 const maxPlaceholders = 64
@@ -99,7 +99,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	surveyed, wait, err := r.survey(ctx, patch)
 	if err != nil {
-		return r.failing.NotRead(ctx, r.writer, before, patch, err, judged...)
+		return r.failing.NotRead(ctx, r.writer, before, patch, err, evaluatedConditions...)
 	}
 
 	if wait > 0 {

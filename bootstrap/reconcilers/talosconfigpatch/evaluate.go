@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// verdict is the result of rendering a machine group. It holds no config values.
-type verdict struct {
+// groupResult is the result of rendering a machine group. It holds no config values.
+type groupResult struct {
 	faults []fault
 
 	// ineffective are the names of the patches that change nothing.
@@ -28,18 +28,18 @@ type verdict struct {
 type fault struct{ patch, message string }
 
 // evaluate renders the group, or returns the cached result if its inputs are unchanged.
-func (p *pass) evaluate(ctx context.Context, group inputs.Group) (verdict, error) {
+func (p *pass) evaluate(ctx context.Context, group inputs.Group) (groupResult, error) {
 	pin, err := p.pin(ctx, group.Cluster)
 	if err != nil {
-		return verdict{}, err
+		return groupResult{}, err
 	}
 
-	current, err := p.Inputs.GroupFingerprint(ctx, group, pin)
+	current, err := p.inputs.GroupFingerprint(ctx, group, pin)
 	if err != nil {
-		return verdict{}, err
+		return groupResult{}, err
 	}
 
-	return p.judged.GetOrCompute(current, func() (verdict, error) { return p.render(group.Observed, pin) })
+	return p.results.GetOrCompute(current, func() (groupResult, error) { return p.render(group.Observed, pin) })
 }
 
 // pin is the config contract of the Cluster's first render.
@@ -50,7 +50,7 @@ func (p *pass) pin(ctx context.Context, cluster *clusterv1.Cluster) (string, err
 
 	secret := &corev1.Secret{}
 
-	err := p.Client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, secret)
+	err := p.client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, secret)
 	if client.IgnoreNotFound(err) != nil {
 		return "", fmt.Errorf("secret %s: %w", secrets.BundleName(cluster.Name), err)
 	}
@@ -60,15 +60,15 @@ func (p *pass) pin(ctx context.Context, cluster *clusterv1.Cluster) (string, err
 	return p.pins[cluster.Name], nil
 }
 
-func (p *pass) render(seen inputs.Observed, pin string) (verdict, error) {
+func (p *pass) render(seen inputs.Observed, pin string) (groupResult, error) {
 	config, err := p.config(seen, pin)
 	if err != nil {
 		faults := machineconfig.Errors(err)
 		if len(faults) == 0 {
-			return verdict{}, err
+			return groupResult{}, err
 		}
 
-		var found verdict
+		var found groupResult
 
 		for _, each := range faults {
 			name := ""
@@ -92,10 +92,10 @@ func (p *pass) render(seen inputs.Observed, pin string) (verdict, error) {
 
 	applied, err := seen.Applied()
 	if err != nil {
-		return verdict{}, err
+		return groupResult{}, err
 	}
 
-	found := verdict{ineffective: sets.New[string]()}
+	found := groupResult{ineffective: sets.New[string]()}
 
 	for _, patch := range applied {
 		spec := &patch.Object().Spec
@@ -130,7 +130,7 @@ func (p *pass) config(seen inputs.Observed, pin string) (machineconfig.Config, e
 
 	in.Contract, in.Provenance, in.PlaceholderBundle, in.Descriptive = contract, true, true, true
 	in.Bundle, err = p.bundles.GetOrCompute(contract, func() (*secrets.Bundle, error) {
-		return secrets.New(p.Clock, contract, secrets.WithECDSAServiceAccountKey())
+		return secrets.New(p.clock, contract, secrets.WithECDSAServiceAccountKey())
 	})
 	if err != nil {
 		return machineconfig.Config{}, fmt.Errorf("generate a placeholder secrets bundle: %w", err)

@@ -12,6 +12,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/sets"
+	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,9 +20,12 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
+	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
+	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
 // maxRendered limits the number of machine groups rendered per patch.
@@ -80,8 +84,8 @@ type findings struct {
 	groups, skipped int
 }
 
-// make evaluates all machines of a namespace.
-func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error) {
+// newSurvey evaluates all machines of a namespace.
+func (r *Reconciler) newSurvey(ctx context.Context, namespace string) (*survey, error) {
 	groups, patches, err := r.Inputs.Groups(ctx, namespace)
 	if err != nil {
 		return nil, err
@@ -92,7 +96,10 @@ func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error
 		made.patches[patch.Object().Name] = &findings{parsed: patch, clusters: sets.New[string]()}
 	}
 
-	pass := &pass{Reconciler: r, live: r.Inputs.Live(ctx, namespace), pins: map[string]string{}, running: map[string]map[string]int64{}}
+	pass := &pass{
+		client: r.Client, inputs: r.Inputs, clock: r.Clock, results: r.results, bundles: r.bundles,
+		live: r.Inputs.Live(ctx, namespace), pins: map[string]string{}, running: map[string]map[string]int64{},
+	}
 
 	for _, group := range groups {
 		if err := pass.evaluateGroup(ctx, made, group); err != nil {
@@ -105,7 +112,11 @@ func (r *Reconciler) make(ctx context.Context, namespace string) (*survey, error
 
 // pass builds one survey. Its renders share their live reads.
 type pass struct {
-	*Reconciler
+	client  client.Reader
+	inputs  *inputs.Reader
+	clock   clock.PassiveClock
+	results *lru.Cache[inputs.Fingerprint, groupResult]
+	bundles *lru.Cache[version.Contract, *secrets.Bundle]
 
 	live inputs.Lookup
 
@@ -149,7 +160,7 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 		return nil
 	}
 
-	verdict, err := p.evaluate(ctx, group)
+	result, err := p.evaluate(ctx, group)
 
 	switch {
 	case err == nil:
@@ -164,7 +175,7 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 
 	name := nameOf(group)
 	for _, found := range applied {
-		found.add(name, machines, verdict)
+		found.add(name, machines, result)
 	}
 
 	return nil
@@ -253,7 +264,7 @@ func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map
 	config := &bootstrapv1.TalosConfig{}
 
 	// Read-only, so skip the deep copy.
-	err := p.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.Bootstrap.ConfigRef.Name}, config, client.UnsafeDisableDeepCopy)
+	err := p.client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.Bootstrap.ConfigRef.Name}, config, client.UnsafeDisableDeepCopy)
 	if err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
@@ -290,17 +301,17 @@ func generations(all []bootstrapv1.RenderedInput) map[string]int64 {
 	return found
 }
 
-func (f *findings) add(name string, machines int32, verdict verdict) {
+func (f *findings) add(name string, machines int32, result groupResult) {
 	f.groups++
 	f.rendered += machines
 
-	if len(verdict.faults) > 0 {
+	if len(result.faults) > 0 {
 		f.failed += machines
 	}
 
 	patch := f.parsed.Object().Name
 
-	for _, fault := range verdict.faults {
+	for _, fault := range result.faults {
 		if fault.patch == patch {
 			f.own.Add(name, fault.message)
 		} else {
@@ -308,7 +319,7 @@ func (f *findings) add(name string, machines int32, verdict verdict) {
 		}
 	}
 
-	if len(verdict.faults) == 0 && verdict.ineffective.Has(patch) {
+	if len(result.faults) == 0 && result.ineffective.Has(patch) {
 		f.ineffective = append(f.ineffective, name)
 	}
 }

@@ -63,7 +63,7 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 	ctx, cancel := reporting.WithTimeToTell(ctx)
 	defer cancel()
 
-	made, err := r.make(ctx, patch.Namespace)
+	made, err := r.newSurvey(ctx, patch.Namespace)
 	if err != nil {
 		return nil, 0, err
 	}

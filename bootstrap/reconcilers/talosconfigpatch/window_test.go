@@ -63,7 +63,7 @@ func newWorld(t *testing.T, machines int, objects ...client.Object) *world {
 	w.client = fake.NewClientBuilder().WithScheme(launch.NewScheme(bootstrapv1.AddToScheme)).WithObjects(objects...).Build()
 	w.r = &Reconciler{
 		Client: w.client, Inputs: inputs.NewReader(w.client, w.client, w.client), Clock: w.clock, Settle: settle,
-		judged: lru.New[inputs.Fingerprint, verdict](maxVerdicts), windows: lru.New[string, *window](maxWindows),
+		results: lru.New[inputs.Fingerprint, groupResult](maxResults), windows: lru.New[string, *window](maxWindows),
 		bundles: lru.New[version.Contract, *secrets.Bundle](maxPlaceholders),
 	}
 
@@ -294,6 +294,6 @@ func TestPatchCountsAsAppliedOnlyOnNodesThatRunIt(t *testing.T) {
 	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, bootstrapv1.RunningInputsAnnotation, `[{"kind":"TalosConfigPatch","generation":1,"layer":"Cluster"}]`)
 	w.Expect(w.client.Update(t.Context(), machine)).To(Succeed())
 
-	pass := &pass{Reconciler: w.r, running: map[string]map[string]int64{}}
+	pass := &pass{client: w.r.Client, running: map[string]map[string]int64{}}
 	w.Expect(pass.runningGenerations(t.Context(), machine)).To(HaveKeyWithValue("a", BeEquivalentTo(1)))
 }

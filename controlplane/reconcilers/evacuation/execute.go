@@ -10,6 +10,8 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -32,7 +34,9 @@ import (
 
 // pass holds the reads from which all deletions of one reconcile are decided. remote is nil only if the state is unreadable.
 type pass struct {
-	*Reconciler
+	client   client.Client
+	recorder events.EventRecorder
+	clock    clock.PassiveClock
 
 	lease  *disruption.Lease
 	remote client.Client
@@ -62,12 +66,11 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 		}
 
 		if err != nil {
-			return r.report(ctx, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
+			return report(ctx, r.Client, r.Recorder, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
 		}
 	}
 
-	p := pass{Reconciler: r, lease: lease}
-	steps := p.plan(ctx, seen, deletions, identities)
+	p, steps := r.plan(ctx, seen, lease, deletions, identities)
 	seen.memo.markStalled(r.Clock.Now(), deletions, steps)
 
 	var errs []error
@@ -79,8 +82,11 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 }
 
 // plan decides from the cache, and again from a fresh state if a deletion would advance.
-func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.Deletion, identities []nodelookup.Identity) []storage.Step {
-	reader := workload.Storage{Management: p.Client, Clients: p.ClusterCache, Cluster: seen.key}
+func (r *Reconciler) plan(
+	ctx context.Context, seen *observation, lease *disruption.Lease, deletions []storage.Deletion, identities []nodelookup.Identity,
+) (*pass, []storage.Step) {
+	p := &pass{client: r.Client, recorder: r.Recorder, clock: r.Clock, lease: lease}
+	reader := workload.Storage{Management: r.Client, Clients: r.ClusterCache, Cluster: seen.key}
 
 	var (
 		source storage.Source
@@ -89,7 +95,7 @@ func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.
 	)
 
 	decide := func(state *longhorn.State) []storage.Step {
-		now := p.Clock.Now()
+		now := r.Clock.Now()
 
 		// Longhorn may have taken long to read.
 		if expiry.Age(opened, now) > expiry.Recent {
@@ -109,19 +115,19 @@ func (p *pass) plan(ctx context.Context, seen *observation, deletions []storage.
 
 	var err error
 
-	p.remote, err = workload.Connect(ctx, p.Client, p.ClusterCache, seen.key)
+	p.remote, err = workload.Connect(ctx, r.Client, r.ClusterCache, seen.key)
 	if err != nil {
-		return decide(longhorn.Unreadable(err))
+		return p, decide(longhorn.Unreadable(err))
 	}
 
 	namespace := deletions[0].Request.Policy.Namespace
 
 	steps := decide(reader.Cached(ctx, namespace))
 	if slices.ContainsFunc(steps, func(step storage.Step) bool { return step.NeedsFreshState }) {
-		return decide(reader.Fresh(ctx, namespace))
+		return p, decide(reader.Fresh(ctx, namespace))
 	}
 
-	return steps
+	return p, steps
 }
 
 // readLease returns the lease without the entries of Machines that no longer exist. It reads live if a deletion depends on it.
@@ -171,7 +177,7 @@ func (o *observation) holders(lease *disruption.Lease) map[string]storage.Holder
 func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage.Deletion, step storage.Step) error {
 	if current, held := p.lease.Entries[d.Machine]; step.Acquire && current.Operation != disruption.Deletion {
 		entry := disruption.Entry{Operation: disruption.Deletion, Node: d.Request.Node, ControlPlane: current.ControlPlane || (!held && d.ControlPlane)}
-		if err := p.lease.Acquire(ctx, p.Client, map[string]disruption.Entry{d.Machine: entry}); err != nil {
+		if err := p.lease.Acquire(ctx, p.client, map[string]disruption.Entry{d.Machine: entry}); err != nil {
 			return err
 		}
 	}
@@ -181,16 +187,16 @@ func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storag
 	} else if err != nil {
 		step = storage.Step{Reason: controlplanev1.StorageEvacuationBlockedReason, Message: "Retrying after an error; if it persists, check longhorn-manager: " + err.Error()}
 
-		return errors.Join(err, p.report(ctx, machine, step))
+		return errors.Join(err, report(ctx, p.client, p.recorder, machine, step))
 	}
 
-	if err := p.report(ctx, machine, step); err != nil {
+	if err := report(ctx, p.client, p.recorder, machine, step); err != nil {
 		return err
 	}
 
 	switch step.Action {
 	case storage.StepYield:
-		return p.lease.Release(ctx, p.Client, d.Machine)
+		return p.lease.Release(ctx, p.client, d.Machine)
 	case storage.StepAllowDrain:
 		return p.release(ctx, machine, preDrainHook)
 	case storage.StepAllowTermination:
@@ -202,7 +208,7 @@ func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storag
 
 // release removes hooks, unless the verdict has expired. The error then has the deletion checked again.
 func (p *pass) release(ctx context.Context, machine *clusterv1.Machine, hooks ...string) error {
-	return objects.UnlessExpired(ctx, p.Clock, p.checked, func(ctx context.Context) error { return p.setHooks(ctx, machine, false, hooks...) })
+	return objects.UnlessExpired(ctx, p.clock, p.checked, func(ctx context.Context) error { return setHooks(ctx, p.client, machine, false, hooks...) })
 }
 
 func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, step storage.Step) error {

@@ -133,7 +133,7 @@ func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 			g.Expect(lease.Acquire(t.Context(), c, map[string]disruption.Entry{commonName: *test.held})).To(Succeed())
 		}
 
-		p := pass{Reconciler: &Reconciler{Client: c, Recorder: recorder}, lease: lease, state: longhorn.NotInstalled()}
+		p := pass{client: c, recorder: recorder, lease: lease, state: longhorn.NotInstalled()}
 
 		for _, message := range []string{"10%", "20%"} {
 			step := storage.Step{Action: storage.StepEvict, Acquire: true, Reason: controlplanev1.StorageEvacuatingReason, Message: message}
@@ -203,7 +203,7 @@ func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
 	lease, err := disruption.Read(t.Context(), r.Client, cluster)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	p := pass{Reconciler: r, lease: lease, state: longhorn.NotInstalled()}
+	p := pass{client: r.Client, recorder: r.Recorder, lease: lease, state: longhorn.NotInstalled()}
 	step := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
 	g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName}, step)).To(Succeed())
 	g.Expect(disruption.Read(t.Context(), r.Client, cluster)).To(HaveField("Entries", BeEmpty()))

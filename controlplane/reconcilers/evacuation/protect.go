@@ -50,27 +50,27 @@ func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	var errs []error
 
 	for _, machine := range seen.protected {
-		errs = append(errs, r.setHooks(ctx, machine, true, preDrainHook, preTerminateHook))
+		errs = append(errs, setHooks(ctx, r.Client, machine, true, preDrainHook, preTerminateHook))
 	}
 
 	for _, machine := range seen.standby {
 		switch {
 		case seen.searchErr == nil && machine.Annotations[preDrainHook] != standbyValue:
-			errs = append(errs, r.patchHooks(ctx, machine, map[string]*string{preDrainHook: new(standbyValue)}))
+			errs = append(errs, patchHooks(ctx, r.Client, machine, map[string]*string{preDrainHook: new(standbyValue)}))
 		case !hasAnyHook(machine):
-			errs = append(errs, r.patchHooks(ctx, machine, map[string]*string{preDrainHook: new(uncheckedValue)}))
+			errs = append(errs, patchHooks(ctx, r.Client, machine, map[string]*string{preDrainHook: new(uncheckedValue)}))
 		}
 	}
 
 	for _, machine := range seen.unprotected {
-		errs = append(errs, r.setHooks(ctx, machine, false, preDrainHook, preTerminateHook))
+		errs = append(errs, setHooks(ctx, r.Client, machine, false, preDrainHook, preTerminateHook))
 	}
 
 	return errors.Join(errs...)
 }
 
 // setHooks adds or removes hooks. The patch is unconditional, because Cluster API writes to a new Machine too often to win a race.
-func (r *Reconciler) setHooks(ctx context.Context, machine *clusterv1.Machine, present bool, hooks ...string) error {
+func setHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine, present bool, hooks ...string) error {
 	if !slices.ContainsFunc(hooks, func(hook string) bool { return metav1.HasAnnotation(machine.ObjectMeta, hook) != present }) {
 		return nil
 	}
@@ -84,11 +84,11 @@ func (r *Reconciler) setHooks(ctx context.Context, machine *clusterv1.Machine, p
 		}
 	}
 
-	return r.patchHooks(ctx, machine, values)
+	return patchHooks(ctx, c, machine, values)
 }
 
-func (r *Reconciler) patchHooks(ctx context.Context, machine *clusterv1.Machine, values map[string]*string) error {
-	if err := objects.Annotate(ctx, r.Client, machine.DeepCopy(), values); client.IgnoreNotFound(err) != nil {
+func patchHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine, values map[string]*string) error {
+	if err := objects.Annotate(ctx, c, machine.DeepCopy(), values); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("update storage hooks of Machine %s: %w", machine.Name, err)
 	}
 

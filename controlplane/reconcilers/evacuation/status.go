@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
 	"k8s.io/klog/v2"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -59,7 +60,7 @@ func (m *memo) markStalled(now time.Time, deletions []storage.Deletion, steps []
 }
 
 // report sets the StorageEvacuated condition, and emits an event when its reason changes.
-func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, step storage.Step) error {
+func report(ctx context.Context, c client.Client, recorder events.EventRecorder, machine *clusterv1.Machine, step storage.Step) error {
 	condition := metav1.Condition{
 		Type: controlplanev1.MachineStorageEvacuatedCondition, Status: metav1.ConditionFalse,
 		Reason: step.Reason, Message: prose.Message(step.Message), ObservedGeneration: machine.Generation,
@@ -74,7 +75,7 @@ func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, ste
 
 	// Reading Longhorn takes long enough for the Machine to have changed.
 	current := &clusterv1.Machine{}
-	if err := r.Client.Get(ctx, client.ObjectKeyFromObject(machine), current); err != nil {
+	if err := c.Get(ctx, client.ObjectKeyFromObject(machine), current); err != nil {
 		return client.IgnoreNotFound(err)
 	}
 
@@ -83,13 +84,13 @@ func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, ste
 		return nil
 	}
 
-	if err := r.Client.Status().Patch(ctx, updated, objects.IfUnchanged(current)); client.IgnoreNotFound(err) != nil {
+	if err := c.Status().Patch(ctx, updated, objects.IfUnchanged(current)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("update status of Machine %s: %w", machine.Name, err)
 	}
 
 	if conditions.GetReason(current, condition.Type) != step.Reason {
 		ctrl.LoggerFrom(ctx).Info(step.Message, "Machine", klog.KObj(machine), "reason", step.Reason)
-		r.Recorder.Eventf(updated, nil, reasons.Of(step.Reason).EventType(), step.Reason, "Evacuate", "%s", prose.ShortenTo(step.Message, maxEventNote))
+		recorder.Eventf(updated, nil, reasons.Of(step.Reason).EventType(), step.Reason, "Evacuate", "%s", prose.ShortenTo(step.Message, maxEventNote))
 	}
 
 	return nil

@@ -105,8 +105,8 @@ func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosCon
 		return client.IgnoreNotFound(err)
 	}
 
-	w := &watch{Reconciler: r, cluster: cluster, tcp: tcp}
-	if err := w.connect(ctx, members); err != nil {
+	w, err := r.newWatch(ctx, cluster, tcp, members)
+	if err != nil {
 		return err
 	}
 
@@ -117,7 +117,7 @@ func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosCon
 	)
 
 	for i, result := range w.visitAll(ctx, members) {
-		if result.step == former.Forget {
+		if result.action == former.Forget {
 			forgotten = append(forgotten, members[i].Machine)
 		} else {
 			serving = cmp.Or(serving, result.serving)

@@ -16,6 +16,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/tools/events"
+	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -31,7 +33,9 @@ import (
 
 // watch is one pass over the former members of a control plane.
 type watch struct {
-	*Reconciler
+	client, live client.Reader
+	recorder     events.EventRecorder
+	clock        clock.PassiveClock
 
 	cluster  *clusterv1.Cluster
 	tcp      *controlplanev1.TalosControlPlane
@@ -44,23 +48,24 @@ type watch struct {
 
 // visit is the result for one member. serving is the report of a second cluster, or empty.
 type visit struct {
-	step    former.Step
+	action  former.Action
 	serving string
 	err     error
 }
 
-func (w *watch) connect(ctx context.Context, members former.Members) error {
-	secret, err := w.Secrets.Find(ctx, w.cluster)
+func (r *Reconciler) newWatch(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, members former.Members) (*watch, error) {
+	secret, err := r.Secrets.Find(ctx, cluster)
 	if secret == nil {
-		return cmp.Or(err, errors.New("the secrets bundle does not exist"))
+		return nil, cmp.Or(err, errors.New("the secrets bundle does not exist"))
 	}
 
-	bundle, bundleErr := w.Secrets.Read(secret)
+	w := &watch{client: r.Client, live: r.APIReader, recorder: r.Recorder, clock: r.Clock, cluster: cluster, tcp: tcp}
+	bundle, bundleErr := r.Secrets.Read(secret)
 	rotation, rotationErr := secrets.CARotationOf(secret)
-	w.machines, err = machines(ctx, w.Client, w.cluster)
+	w.machines, err = machines(ctx, r.Client, cluster)
 
 	if err := cmp.Or(bundleErr, rotationErr, err); err != nil {
-		return err
+		return nil, err
 	}
 
 	// An address that a current Machine has too is not dialed.
@@ -76,9 +81,9 @@ func (w *watch) connect(ctx context.Context, members former.Members) error {
 	}
 
 	w.kubernetesCAs = slices.Concat(append(rotation.FormerKubernetesCAs, rotation.TrustedKubernetesCAs(bundle.Certs.K8s.Crt))...)
-	w.nodes, err = w.Talos.Connect(ctx, talos.Readers{Objects: w.Client, Metadata: w.Metadata, Live: w.APIReader}, w.cluster, bundle, rotation, known)
+	w.nodes, err = r.Talos.Connect(ctx, talos.Readers{Objects: r.Client, Metadata: r.Metadata, Live: r.APIReader}, cluster, bundle, rotation, known)
 
-	return err
+	return w, err
 }
 
 func (w *watch) hasMachine(m former.Member) bool {
@@ -114,7 +119,7 @@ func (w *watch) visitAll(ctx context.Context, members former.Members) []visit {
 }
 
 func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
-	seen := former.Sighting{Now: w.Clock.Now(), Machines: w.machines, Restoring: w.restoring()}
+	seen := former.Sighting{Now: w.clock.Now(), Machines: w.machines, Restoring: w.restoring()}
 
 	if !w.hasMachine(m) {
 		node := w.nodes.Observe(ctx, m.Machine)[m.Machine]
@@ -128,12 +133,12 @@ func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
 
 	// A stale cache must not hide the Machine that a node now belongs to.
 	if m.Next(seen) != former.Watch {
-		if seen.Machines, result.err = machines(ctx, w.APIReader, w.cluster); result.err != nil {
+		if seen.Machines, result.err = machines(ctx, w.live, w.cluster); result.err != nil {
 			return result
 		}
 	}
 
-	if result.step = m.Next(seen); result.step != former.Stop {
+	if result.action = m.Next(seen); result.action != former.Stop {
 		return result
 	}
 
@@ -153,7 +158,7 @@ func (w *watch) hostOf(ctx context.Context, m former.Member) (*infrastructurev1.
 		return host, nil
 	}
 
-	return host, client.IgnoreNotFound(w.APIReader.Get(ctx, client.ObjectKey{Namespace: w.cluster.Namespace, Name: m.Host}, host))
+	return host, client.IgnoreNotFound(w.live.Get(ctx, client.ObjectKey{Namespace: w.cluster.Namespace, Name: m.Host}, host))
 }
 
 // stop shuts the node down unless it may be erased now.
@@ -173,7 +178,7 @@ func (w *watch) stop(ctx context.Context, m former.Member, serves bool) error {
 		disks, kept, age = w.checkErasure(ctx, m)
 	}
 
-	err := w.nodes.StopFormerMember(ctx, m.Machine, kept == "", disks, w.Clock.Now().Add(-age))
+	err := w.nodes.StopFormerMember(ctx, m.Machine, kept == "", disks, w.clock.Now().Add(-age))
 
 	// The recorder merges events that differ only in their text.
 	related := &corev1.ObjectReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "Machine", Namespace: w.cluster.Namespace, Name: m.Machine}
@@ -182,15 +187,15 @@ func (w *watch) stop(ctx context.Context, m former.Member, serves bool) error {
 	case errors.Is(err, talos.ErrTooSoon):
 		return nil
 	case err == nil && kept == "":
-		w.Recorder.Eventf(w.tcp, related, corev1.EventTypeNormal, "FormerMemberErased", "Reset", "Erasing %s, a former etcd member", m)
+		w.recorder.Eventf(w.tcp, related, corev1.EventTypeNormal, "FormerMemberErased", "Reset", "Erasing %s, a former etcd member", m)
 	case err == nil:
-		w.Recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
+		w.recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
 			prose.Shorten(fmt.Sprintf("Shut down %s, a former etcd member; %s", m, kept)))
 	case kept == "" && talos.Rejected(err): // for example, a disk of wipeDisks is missing
-		w.Recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
+		w.recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
 			prose.Shorten(fmt.Sprintf("Shutting down %s, because its reset has failed: %s", m, talos.Message(err))))
 
-		return w.nodes.StopFormerMember(ctx, m.Machine, false, nil, w.Clock.Now())
+		return w.nodes.StopFormerMember(ctx, m.Machine, false, nil, w.clock.Now())
 	}
 
 	return err
@@ -203,7 +208,7 @@ func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []stri
 		return nil, "it is not erased, because its TalosHost cannot be read", 0
 	}
 
-	obstacle, age := resetguard.ObstacleOfNode(ctx, w.Client, w.APIReader, w.cluster, m.NodeName)
+	obstacle, age := resetguard.ObstacleOfNode(ctx, w.client, w.live, w.cluster, m.NodeName)
 	if obstacle != "" {
 		return nil, "it is not erased: " + obstacle, 0
 	}
@@ -214,7 +219,7 @@ func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []stri
 // checkAPIServers needs no Talos API. The restore has deleted the member's Node, so one that is older can only be the old cluster's.
 func (w *watch) checkAPIServers(ctx context.Context, m former.Member) string {
 	if m.NodeName != "" {
-		if created, _ := workload.NodeCreated(ctx, w.Client, client.ObjectKeyFromObject(w.cluster), m.NodeName); !created.IsZero() && created.Before(m.Since) {
+		if created, _ := workload.NodeCreated(ctx, w.client, client.ObjectKeyFromObject(w.cluster), m.NodeName); !created.IsZero() && created.Before(m.Since) {
 			return secondCluster("the endpoint serves the data from before the restore, which has Node %s. Switch off every former control-plane node that Ichor "+
 				"does not shut down, and repeat any write since. If none runs, delete that Node", m.NodeName)
 		}

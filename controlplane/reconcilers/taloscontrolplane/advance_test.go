@@ -67,7 +67,7 @@ func newStartingPlane() *startingPlane {
 		clock: clock, created: clock.Now(), plane: newMemory().of(planeKey, "uid"),
 		nodes: &presetNodes{
 			all: []string{"cp-0", "cp-1", "cp-2"}, polls: map[string]int{},
-			responses: map[string]talos.Node{"cp-0": {Stage: runningStage}, "cp-1": {Stage: runningStage}, "cp-2": {Err: errors.New("connection refused")}},
+			responses: map[string]talos.Node{"cp-0": {Stage: talos.StageRunning}, "cp-1": {Stage: talos.StageRunning}, "cp-2": {Err: errors.New("connection refused")}},
 		},
 	}
 }
@@ -97,8 +97,9 @@ func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 		last.Deletion, last.Hook, last.ShutdownCalled = &controlplane.Deletion{}, w.deleting.Hook, w.deleting.ShutdownCalled
 	}
 
-	if w.r.observer().isProbeDue(seen) || w.r.observer().startingNodeChanged(ctx, seen) {
-		w.r.observer().observeNodes(ctx, seen)
+	if w.r.prober().isProbeDue(seen) || w.r.prober().startingNodeChanged(ctx, seen) {
+		seen.fresh = true
+		seen.plane.views, seen.snapshot.Now = w.r.prober().probeAll(ctx, seen)
 	}
 
 	w.clock.Step(w.r.reporter().requeueDelay(seen, controlplane.Decision{Action: controlplane.Wait{}, RetryAfter: pollPeriod}))
@@ -121,7 +122,7 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 		t.Errorf("in two minutes a healthy node is probed %d times, and a starting one %d times", healthy, starting)
 	}
 
-	w.nodes.responses["cp-2"] = talos.Node{Stage: bootingStage}
+	w.nodes.responses["cp-2"] = talos.Node{Stage: talos.StageBooting}
 	begin := w.clock.Now()
 
 	for !w.reconcile(t.Context(), true) {
@@ -130,7 +131,7 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 		}
 	}
 
-	check.EqualIn(t, "the observed stage", bootingStage, w.plane.views["cp-2"].node.Stage)
+	check.EqualIn(t, "the observed stage", talos.StageBooting, w.plane.views["cp-2"].node.Stage)
 
 	w.clock.Step(2 * time.Hour)
 	w.nodes.polls = map[string]int{}
@@ -175,7 +176,7 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 				t.Errorf("the unreachable node is probed %d times alone, each time until the timeout", alone)
 			}
 
-			w.nodes.responses["cp-2"] = talos.Node{Stage: runningStage}
+			w.nodes.responses["cp-2"] = talos.Node{Stage: talos.StageRunning}
 			w.reconcile(t.Context(), true)
 
 			w.nodes.polls = map[string]int{}

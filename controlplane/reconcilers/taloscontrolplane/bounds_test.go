@@ -65,7 +65,7 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	}
 
 	seen.nodes = bootstrapStub{}
-	(&Reconciler{}).observer().evaluateHealth(seen)
+	seen.evaluateHealth(0)
 
 	for _, m := range seen.machines {
 		remediation(m.object, &controlplane.RemediationNote{Machine: m.object.Name, Reason: "X", Message: long})(m.object)
@@ -88,7 +88,7 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	}
 
 	seen.secretsErr = &clustersecrets.FaultError{Reason: "Invalid", Err: errors.New(long)}
-	(&Reconciler{}).reporter().setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: long}, errors.New("fault "+long))
+	setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: long}, errors.New("fault "+long))
 
 	if message := seen.controlPlane.Status.Plan.Message; message == "" || int64(utf8.RuneCountInString(message)) > *planLimit {
 		t.Errorf("plan: %d characters, want at most %d", utf8.RuneCountInString(message), *planLimit)

@@ -18,7 +18,7 @@ import (
 
 // setConditions derives the control plane's conditions from those of its Machines, so a briefly unreachable node changes
 // none.
-func (r reporter) setConditions(ctx context.Context, seen *observation, decision controlplane.Decision) {
+func setConditions(ctx context.Context, seen *observation, decision controlplane.Decision) {
 	tcp, machines := seen.controlPlane, seen.own()
 	members := controlplane.EtcdOf(seen.snapshot)
 

@@ -79,8 +79,8 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 
 // etcdMemberStatus returns the status of a Machine's EtcdMemberHealthy condition, or "" if it has none.
 func (o *observation) etcdMemberStatus(name string) metav1.ConditionStatus {
-	m, err := o.machine(name)
-	if err != nil {
+	m := o.machine(name)
+	if m == nil {
 		return ""
 	}
 

@@ -105,14 +105,14 @@ func scalingUpCondition(seen *observation, decision controlplane.Decision) metav
 
 	if have >= want {
 		message := ""
-		if seen.missing != "" {
-			message = "Scaling up would be blocked: " + seen.missing
+		if seen.template.problem != "" {
+			message = "Scaling up would be blocked: " + seen.template.problem
 		}
 
 		return falseCondition(controlplanev1.ScalingUpCondition, controlplanev1.NotScalingUpReason, message)
 	}
 
-	return trueCondition(controlplanev1.ScalingUpCondition, controlplanev1.ScalingUpReason, scaling("up", have, want, decision, seen.missing))
+	return trueCondition(controlplanev1.ScalingUpCondition, controlplanev1.ScalingUpReason, scaling("up", have, want, decision, seen.template.problem))
 }
 
 func scalingDownCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
@@ -174,4 +174,17 @@ func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.D
 	default:
 		return falseCondition(controlplanev1.RemediatingCondition, controlplanev1.NotRemediatingReason, "")
 	}
+}
+
+// withPath keeps a Machine that waits for a later hop from being reported as up to date. It has no differences, so it is not replaced.
+func (o *observation) withPath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
+	spec := &o.controlPlane.Spec
+
+	waits := o.path.ControlPlaneSpec(spec, machine.Spec.Version).Version != spec.Version
+	if !waits || upToDate.Status != metav1.ConditionTrue {
+		return upToDate
+	}
+
+	return falseCondition(upToDate.Type, controlplanev1.MachineWaitingForUpgradePathReason,
+		fmt.Sprintf("* Version %s, %s required after the earlier hops of the upgrade path", machine.Spec.Version, spec.Version))
 }

@@ -199,7 +199,7 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			seen := healthyPlane()
 			test.change(seen)
-			(&Reconciler{}).reporter().setConditions(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Message: "it waits"})
+			setConditions(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Message: "it waits"})
 
 			got := conditions.Get(seen.controlPlane, test.condition)
 			if text := inWords(*got); !strings.HasPrefix(text, test.want) || strings.HasSuffix(test.want, ": ") && text != test.want && got.Status == metav1.ConditionTrue {
@@ -268,7 +268,7 @@ func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 			uninitialized(seen)
 			test.change(seen)
 
-			(&Reconciler{}).reporter().setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Rest{}}, nil)
+			setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Rest{}}, nil)
 
 			if got := seen.controlPlane.Status.Initialization.ControlPlaneInitialized; (got != nil) != test.want || got != nil && !*got {
 				t.Errorf("initialized: %v", got)
@@ -282,7 +282,7 @@ func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
 	seen := healthyPlane()
 	seen.machines, seen.snapshot.Machines = nil, nil
 
-	(&Reconciler{}).reporter().setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: "it waits"}, nil)
+	setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: "it waits"}, nil)
 
 	status := seen.controlPlane.Status
 	for name, count := range map[string]*int32{
@@ -321,7 +321,7 @@ func TestEveryMachineErrorIsReported(t *testing.T) {
 	}
 
 	seen := healthyPlane()
-	(&Reconciler{}).reporter().setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Rest{}, Message: "All Machines are healthy"}, errors.Join(fails["a"], fails["c"]))
+	setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Rest{}, Message: "All Machines are healthy"}, errors.Join(fails["a"], fails["c"]))
 
 	for _, each := range []string{"a is refused", "c is refused"} {
 		check.Contains(t, seen.controlPlane.Status.Plan.Message, each)
@@ -368,7 +368,7 @@ func TestRolledOutCoversTheControlPlaneAndAllNodes(t *testing.T) {
 		"a missing permission":             {upToDate, controlplanev1.DowntimeNotAllowedReason, stopped},
 		"a failure that harms a Machine":   {controlplanev1.PlanMachineUnhealthyReason, controlplanev1.OperationFailedReason, stopped},
 		"another Talos CA":                 {controlplanev1.PlanMachineUnhealthyReason, controlplanev1.TalosCAMismatchReason, stopped},
-		"no remediation is possible":       {controlplanev1.PlanCannotBeRemediatedReason, controlplanev1.NodesUnknownReason, stopped},
+		"no remediation is possible":       {controlplanev1.MachineCannotBeRemediatedReason, controlplanev1.NodesUnknownReason, stopped},
 		"a blocked CA rotation":            {upToDate, controlplanev1.CARotationBlockedReason, stopped},
 		"a worker is being deleted":        {upToDate, controlplanev1.PlanMachineDeletingReason, inProgress},
 		"a volume holds a deletion":        {controlplanev1.PlanMachineDeletingReason, controlplanev1.StorageEvacuationBlockedReason, stopped},

@@ -94,23 +94,6 @@ type Reconciler struct {
 	DefaultSnapshots controlplanev1.EtcdSnapshotSpec
 }
 
-// The Reconciler has one type for each of its jobs.
-type (
-	observer   struct{ *Reconciler } // reads the objects and the nodes
-	actor      struct{ *Reconciler } // performs the action of a decision
-	creator    struct{ *Reconciler } // creates a Machine with its objects
-	maintainer struct{ *Reconciler } // does the upkeep that is safe at any time
-	reporter   struct{ *Reconciler } // writes conditions and status
-	mapper     struct{ *Reconciler } // maps watched objects to control planes
-)
-
-func (r *Reconciler) observer() observer     { return observer{r} }
-func (r *Reconciler) actor() actor           { return actor{r} }
-func (r *Reconciler) creator() creator       { return creator{r} }
-func (r *Reconciler) maintainer() maintainer { return maintainer{r} }
-func (r *Reconciler) reporter() reporter     { return reporter{r} }
-func (r *Reconciler) mapper() mapper         { return mapper{r} }
-
 // conflictDelay is the requeue delay after a write conflict.
 const conflictDelay = time.Second
 
@@ -147,7 +130,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		ctx = ctrl.LoggerInto(ctx, ctrl.LoggerFrom(ctx).WithValues("Cluster", klog.KObj(cluster)))
 	}
 
-	result, err := r.step(ctx, cluster, tcp)
+	result, err := r.reconcile(ctx, cluster, tcp)
 	result = r.nextReconcile(req.NamespacedName, result, err)
 
 	if _, waiting := errors.AsType[*notYetError](err); waiting {
@@ -188,17 +171,28 @@ func (r *Reconciler) nextReconcile(key client.ObjectKey, result ctrl.Result, fau
 	return ctrl.Result{RequeueAfter: pause}
 }
 
-// step observes, decides, executes and reports.
-func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (ctrl.Result, error) {
-	seen, err := r.observer().observe(ctx, cluster, tcp)
+// reconcile observes, decides, executes and reports.
+func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (ctrl.Result, error) {
+	seen, err := r.observe(ctx, cluster, tcp)
 	if err != nil {
 		countAction(actionObserve, err)
 
-		return ctrl.Result{}, errors.Join(fmt.Errorf("observe: %w", err), r.reporter().reportObservationFailed(ctx, tcp))
+		err = fmt.Errorf("observe: %w", err)
+		if r.retries.NumRequeues(client.ObjectKeyFromObject(tcp)) >= maxObservationFailures {
+			err = errors.Join(err, r.reporter().reportObservationFailed(ctx, tcp))
+		}
+
+		return ctrl.Result{}, err
 	}
 
 	decision := r.decide(ctx, seen)
-	fault := r.actor().execute(ctx, seen, decision)
+	fault := r.execute(ctx, seen, decision)
+
+	if seen.released {
+		r.forget(client.ObjectKeyFromObject(tcp))
+
+		return ctrl.Result{}, fault
+	}
 
 	result, err := r.reporter().report(ctx, seen, decision, fault)
 	if err != nil {
@@ -210,11 +204,11 @@ func (r *Reconciler) step(ctx context.Context, cluster *clusterv1.Cluster, tcp *
 		return ctrl.Result{RequeueAfter: conflictDelay}, err
 	}
 
-	return result, stepError(fault, err)
+	return result, reconcileError(fault, err)
 }
 
-// stepError combines the errors of an action and of the status write. A waiting action must not hide a failed write.
-func stepError(action, report error) error {
+// reconcileError combines the errors of an action and of the status write. A waiting action must not hide a failed write.
+func reconcileError(action, report error) error {
 	if _, waiting := errors.AsType[*notYetError](action); waiting && report != nil {
 		return report
 	}
@@ -233,19 +227,11 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) controlplane
 
 	decision := controlplane.Plan(seen.snapshot)
 
-	if acts(decision.Action) && !seen.fresh {
-		r.observer().inspect(ctx, seen, true)
+	if controlplane.Acts(decision.Action) && !seen.fresh {
+		r.prober().inspect(ctx, seen, true)
 
 		decision = controlplane.Plan(seen.snapshot)
 	}
 
 	return r.awaitSnapshot(seen, r.checkStorage(ctx, seen, decision))
-}
-
-// acts reports whether an action changes something.
-func acts(action controlplane.Action) bool {
-	_, rests := action.(controlplane.Rest)
-	_, waits := action.(controlplane.Wait)
-
-	return !rests && !waits
 }

@@ -84,23 +84,24 @@ func quotaOf(ctx context.Context, nodes nodes, node, last talos.Node) int64 {
 // defragment holds the control plane's entry of the lease during the call. If that is taken, the plan defragments only a full etcd, for
 // which the entry's operation waits.
 func (r actor) defragment(ctx context.Context, seen *observation, name string) error {
-	m, err := seen.machine(name)
-	if err != nil || seen.lease == nil {
-		return err
+	if seen.lease == nil {
+		return nil
 	}
+
+	m := seen.machine(name)
 
 	taken := slices.ContainsFunc(seen.machines, func(other *machine) bool { return seen.lease.Entries[other.object.Name].ControlPlane })
 	if !taken {
 		entry := disruption.Entry{Operation: disruption.Defragmentation, Node: m.object.Status.NodeRef.Name, ControlPlane: true}
-		if err := seen.lease.Acquire(ctx, r.Client, map[string]disruption.Entry{name: entry}); err != nil {
+		if err := seen.lease.Acquire(ctx, r.client, map[string]disruption.Entry{name: entry}); err != nil {
 			return err
 		}
 	}
 
-	err = seen.nodes.Defragment(ctx, name, seen.checked)
+	err := seen.nodes.Defragment(ctx, name, seen.checked)
 	if err != nil && !errors.Is(err, talos.ErrExpired) {
-		seen.plane.defragmentFailed[m.object.UID] = r.Clock.Now()
+		seen.plane.historyOf(m).defragmentFailed = r.clock.Now()
 	}
 
-	return errors.Join(err, r.maintainer().releaseUnusedEntry(ctx, seen))
+	return errors.Join(err, releaseUnusedEntry(ctx, r.client, r.live, seen))
 }

@@ -17,27 +17,20 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
-// observeLease marks the Machines whose lease entry another controller is using.
-func (r observer) observeLease(ctx context.Context, seen *observation) (err error) {
-	if seen.cluster == nil || !seen.cluster.DeletionTimestamp.IsZero() {
-		return nil
+// operation names what another controller uses the Machine's lease entry for, or is empty.
+func (m *machine) operation(lease *disruption.Lease) string {
+	if lease == nil {
+		return ""
 	}
 
-	if seen.lease, err = disruption.Read(ctx, r.Client, seen.cluster); err != nil {
-		return err
+	switch operation := lease.Entries[m.object.Name].Operation; {
+	case operation != disruption.Deletion && operation != disruption.Defragmentation:
+		return operation
+	case operation == disruption.Deletion && m.hasStorageHook() && !m.object.DeletionTimestamp.IsZero():
+		return "storage evacuation"
+	default:
+		return ""
 	}
-
-	for i, m := range seen.machines {
-		switch entry, held := seen.lease.Entries[m.object.Name]; {
-		case !held, entry.Operation == disruption.Defragmentation:
-		case entry.Operation != disruption.Deletion:
-			seen.snapshot.Machines[i].Operation = entry.Operation
-		case m.hasStorageHook() && !m.object.DeletionTimestamp.IsZero():
-			seen.snapshot.Machines[i].Operation = "storage evacuation"
-		}
-	}
-
-	return nil
 }
 
 func (m *machine) hasStorageHook() bool {
@@ -52,9 +45,9 @@ func (r actor) acquireLease(ctx context.Context, seen *observation, action contr
 	}
 
 	// The evacuation controller takes the entry of a Machine with storage hooks, once the storage budget allows it.
-	m, err := seen.machine(name)
-	if err != nil || m.hasStorageHook() {
-		return err
+	m := seen.machine(name)
+	if m.hasStorageHook() {
+		return nil
 	}
 
 	// During an operation the plan deletes only a Machine whose etcd member is dead, which needs no entry.
@@ -73,29 +66,29 @@ func (r actor) acquireLease(ctx context.Context, seen *observation, action contr
 		}
 	}
 
-	return seen.lease.Replace(ctx, r.Client, previous, map[string]disruption.Entry{
+	return seen.lease.Replace(ctx, r.client, previous, map[string]disruption.Entry{
 		name: {Operation: disruption.Deletion, Node: m.object.Status.NodeRef.Name, ControlPlane: true},
 	})
 }
 
 // releaseUnusedEntry releases the entry of a defragmentation, and a Deletion entry whose Machine was not deleted after all.
-func (r maintainer) releaseUnusedEntry(ctx context.Context, seen *observation) error {
+func releaseUnusedEntry(ctx context.Context, c client.Client, live client.Reader, seen *observation) error {
 	for _, m := range seen.machines {
 		if seen.lease != nil && seen.lease.Entries[m.object.Name].Operation == disruption.Defragmentation {
-			return seen.lease.Release(ctx, r.Client, m.object.Name)
+			return seen.lease.Release(ctx, c, m.object.Name)
 		}
 
 		if seen.lease == nil || seen.lease.Entries[m.object.Name].Operation != disruption.Deletion || !m.object.DeletionTimestamp.IsZero() {
 			continue
 		}
 
-		live := &clusterv1.Machine{}
-		if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(m.object), live); client.IgnoreNotFound(err) != nil {
+		current := &clusterv1.Machine{}
+		if err := live.Get(ctx, client.ObjectKeyFromObject(m.object), current); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("read Machine %s: %w", m.object.Name, err)
 		}
 
-		if live.DeletionTimestamp.IsZero() {
-			return seen.lease.Release(ctx, r.Client, m.object.Name)
+		if current.DeletionTimestamp.IsZero() {
+			return seen.lease.Release(ctx, c, m.object.Name)
 		}
 	}
 
@@ -121,7 +114,7 @@ func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decisi
 
 	// A large Longhorn takes long to read, and the verdict on etcd must not expire because of that.
 	if expiry.Age(began, r.Clock.Now()) > expiry.Recent {
-		r.observer().inspect(ctx, seen, true)
+		r.prober().inspect(ctx, seen, true)
 	}
 
 	return controlplane.Plan(seen.snapshot)

@@ -24,9 +24,9 @@ import (
 func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 	ready := func(*talos.Node) {}
 	notReady := func(n *talos.Node) {
-		n.Ready, n.Unmet = false, []talos.Unmet{{Name: nodeReadyCheck, Reason: "node is not ready"}}
+		n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: "node is not ready"}}
 	}
-	booting := func(n *talos.Node) { n.Ready, n.Stage = false, bootingStage }
+	booting := func(n *talos.Node) { n.Ready, n.Stage = false, talos.StageBooting }
 	rebooting := func(n *talos.Node) { n.Ready, n.Stage = false, "rebooting" }
 	unreachable := func(n *talos.Node) { *n = talos.Node{Err: errors.New("no answer")} }
 
@@ -61,7 +61,7 @@ func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 				seen.plane.views[object.UID] = view{node: node}
 			}
 
-			r.observer().evaluateHealth(seen)
+			seen.evaluateHealth(r.GracePeriod)
 
 			var got []string
 

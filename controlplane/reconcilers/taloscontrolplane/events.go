@@ -26,7 +26,7 @@ const (
 const actionKubeconfig = "KeepKubeconfig"
 
 // recordAction emits one event per action, except for bookkeeping.
-func (r actor) recordAction(seen *observation, decision controlplane.Decision, fault error) {
+func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decision, fault error) {
 	if _, waits := errors.AsType[*notYetError](fault); waits || apierrors.IsConflict(fault) {
 		return
 	}
@@ -37,7 +37,7 @@ func (r actor) recordAction(seen *observation, decision controlplane.Decision, f
 	machine, news := eventSubject(decision.Action)
 
 	var related runtime.Object
-	if m, err := seen.machine(machine); err == nil {
+	if m := seen.machine(machine); m != nil {
 		related = m.stored
 	}
 
@@ -88,10 +88,6 @@ func eventSubject(action controlplane.Action) (machine string, news bool) {
 	}
 
 	return "", true
-}
-
-func (r maintainer) recordKubeconfig(seen *observation, secret *corev1.Secret, reason, note string, args ...any) {
-	r.Recorder.Eventf(seen.controlPlane, secret, corev1.EventTypeNormal, reason, actionKubeconfig, note, args...)
 }
 
 // Values of the label result.

@@ -19,14 +19,14 @@ import (
 
 // execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig, which
 // is needed to detect the first API server.
-func (r actor) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
+func (r *Reconciler) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	if seen.snapshot.ControlPlane.HeldForRestore {
-		if err := r.recordFormerMembers(ctx, seen, func(*controlplane.Machine) bool { return true }); err != nil {
+		if err := r.actor().recordFormerMembers(ctx, seen, func(*controlplane.Machine) bool { return true }); err != nil {
 			return err
 		}
 	}
 
-	if !acts(decision.Action) {
+	if !controlplane.Acts(decision.Action) {
 		return r.maintainer().settle(ctx, seen)
 	}
 
@@ -36,9 +36,9 @@ func (r actor) execute(ctx context.Context, seen *observation, decision controlp
 
 	ctrl.LoggerFrom(ctx).Info(decision.Message, "action", controlplane.Name(decision.Action), "reason", decision.Reason)
 
-	err := r.acquireLease(ctx, seen, decision.Action)
+	err := r.actor().acquireLease(ctx, seen, decision.Action)
 	if err == nil {
-		err = r.act(ctx, seen, decision)
+		err = r.actor().act(ctx, seen, decision)
 	}
 
 	if errors.Is(err, expiry.ErrExpired) {
@@ -59,7 +59,7 @@ func (r actor) execute(ctx context.Context, seen *observation, decision controlp
 
 // hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. The deletion of a Cluster
 // waits only for its pause.
-func (r actor) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
+func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
 	switch any(action).(type) {
 	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode,
 		controlplane.Defragment:
@@ -77,7 +77,7 @@ func (r maintainer) settle(ctx context.Context, seen *observation) error {
 
 	seen.kubeconfigErr, seen.kubeconfigChecked = r.ensureKubeconfig(ctx, seen), true
 
-	err := errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), r.releaseUnusedEntry(ctx, seen),
+	err := errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), releaseUnusedEntry(ctx, r.client, r.live, seen),
 		r.keepSecrets(ctx, seen))
 	if err != nil && !apierrors.IsConflict(err) {
 		countAction(actionSettle, err)
@@ -108,9 +108,9 @@ func (r actor) act(ctx context.Context, seen *observation, decision controlplane
 	case controlplane.Bootstrap:
 		return r.bootstrap(ctx, seen, action.Machine)
 	case controlplane.CreateMachine:
-		return r.creator().createMachine(ctx, seen, action)
+		return r.createMachine(ctx, seen, action)
 	case controlplane.DeleteMachine:
-		return objects.UnlessExpired(ctx, r.Clock, seen.checked, func(ctx context.Context) error { return r.deleteMachine(ctx, seen, action.Machine) })
+		return objects.UnlessExpired(ctx, r.clock, seen.checked, func(ctx context.Context) error { return r.deleteMachine(ctx, seen, action.Machine) })
 	case controlplane.RecordRemediation:
 		return r.annotate(ctx, seen, controlplanev1.RemediationInProgressAnnotation, action.Record.Marshal())
 	case controlplane.ClearRemediation:
@@ -128,7 +128,7 @@ func (r actor) act(ctx context.Context, seen *observation, decision controlplane
 	case controlplane.ShutDownNode:
 		return r.shutDownNode(ctx, seen, action.Machine)
 	case controlplane.ReleaseHook:
-		return objects.UnlessExpired(ctx, r.Clock, seen.checked, func(ctx context.Context) error { return r.setHook(ctx, seen, action.Machine, false) })
+		return objects.UnlessExpired(ctx, r.clock, seen.checked, func(ctx context.Context) error { return r.setHook(ctx, seen, action.Machine, false) })
 	case controlplane.ReleaseHooks:
 		return forEachMachine(action.Machines, func(name string) error { return r.setHook(ctx, seen, name, false) })
 	case controlplane.DeleteMachines:

@@ -3,6 +3,7 @@
 package taloscontrolplane
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -48,29 +49,29 @@ var components = map[string]string{
 }
 
 // evaluateHealth derives the Machines' conditions, for status and for the planner, from the probes.
-func (r observer) evaluateHealth(seen *observation) {
-	if !seen.etcdMatters() {
+func (o *observation) evaluateHealth(gracePeriod time.Duration) {
+	if !o.etcdMatters() {
 		return
 	}
 
-	members := controlplane.EtcdOf(seen.snapshot)
-	disconnectedSince := seen.disconnectedFor()
-	ready := seen.readyNodes()
+	members := controlplane.EtcdOf(o.snapshot)
+	disconnectedSince := o.disconnectedFor()
+	ready := o.readyNodes()
 
-	for i, m := range seen.machines {
-		out := &seen.snapshot.Machines[i]
+	for i, m := range o.machines {
+		out := &o.snapshot.Machines[i]
 		if !out.Ours {
 			continue
 		}
 
-		setCondition(m.object, seen.withPath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
+		setCondition(m.object, o.withPath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
 
-		last, asked := seen.plane.views[m.object.UID]
-		asked = asked && seen.nodes != nil
-		node := seen.lastObservation(last, asked)
-		now := health(out.Name, node, members, ready > 0 && (ready > 1 || !nodeReady(node)))
-		out.Steady = node.Err == nil && (node.Stage == runningStage || node.Stage == bootingStage)
-		out.ComponentsStarting = componentsStarting(node)
+		last, asked := o.plane.views[m.object.UID]
+		asked = asked && o.nodes != nil
+		node := o.lastObservation(last, asked)
+		now := health(out.Name, node, members, ready > 0 && (ready > 1 || !node.KubernetesReady()))
+		out.Steady = node.Steady()
+		out.ComponentsStarting = node.ComponentsStarting()
 		out.ServiceError = node.ServiceError()
 
 		if m.config != nil {
@@ -79,11 +80,11 @@ func (r observer) evaluateHealth(seen *observation) {
 
 		silent := disconnectedSince
 		if asked {
-			silent = last.silent(seen.snapshot.Now)
+			silent = last.silent(o.snapshot.Now)
 		}
 
 		for _, each := range now {
-			setCondition(m.object, r.withGracePeriod(each, conditions.Get(m.stored, each.Type), silent), maxMachineMessage)
+			setCondition(m.object, withGracePeriod(gracePeriod, each, conditions.Get(m.stored, each.Type), silent), maxMachineMessage)
 		}
 
 		// A briefly unreachable node is not unhealthy, but it blocks disrupting others.
@@ -132,13 +133,13 @@ func (o *observation) lastObservation(last view, asked bool) talos.Node {
 }
 
 // withGracePeriod keeps a condition unchanged while the node is unreachable within the grace period.
-func (r observer) withGracePeriod(now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
+func withGracePeriod(gracePeriod time.Duration, now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
 	never := before == nil || before.Reason == controlplanev1.MachineNotInspectedReason
 
 	switch {
 	case now.Reason != controlplanev1.MachineNotInspectedReason, never:
 		return now
-	case silent <= r.GracePeriod:
+	case silent <= gracePeriod:
 		return *before
 	default:
 		now.Reason = controlplanev1.MachineConnectionDownReason
@@ -167,16 +168,6 @@ func health(name string, node talos.Node, members etcd.Cluster, othersReady bool
 		memberHealth(name, node, members),
 		talosHealth(node, othersReady),
 	}
-}
-
-// componentsStarting reports whether a node only waits for its control-plane components. The controller manager and the scheduler exit
-// a few times until the API server is up.
-func componentsStarting(node talos.Node) bool {
-	broken := slices.ContainsFunc(node.StaticPods, func(pod talos.StaticPod) bool { return pod.Crashing || pod.ImageMissing })
-	unready := slices.ContainsFunc(node.StaticPods, func(pod talos.StaticPod) bool { return !pod.Ready })
-	incomplete := len(node.StaticPods) > 0 && len(node.StaticPods) < len(node.WantedPods)
-
-	return (unready || incomplete) && !broken && len(unhealthyServices(node)) == 0
 }
 
 func podHealth(condition string, node talos.Node) metav1.Condition {
@@ -285,124 +276,30 @@ func capitalize(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// talosHealth follows Talos' readiness, but tolerates a NotReady Node while no other Node is ready. That indicates a
-// missing or broken CNI, which the control plane does not need.
+// talosHealth builds the TalosHealthy condition.
 func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
-	// Everything else follows from a failing service.
-	if cause := node.ServiceError(); cause != "" {
-		return falseCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, capitalize(cause))
-	}
-
-	var problems, notes []string
-
-	idle := waitingServices(node)
-
-	switch {
-	case node.Stage == bootingStage && len(idle) > 0:
-		problems = append(problems, fmt.Sprintf("the node is still booting and waiting for services: %s. Provide what they need or remove them; "+
-			"Talos reboots the node after waiting 70 minutes", prose.Named(idle)))
-	case node.Stage != "" && node.Stage != runningStage:
-		problems = append(problems, "the node is "+node.Stage)
-	default:
-		notes = idle
-	}
-
-	services := unhealthyServices(node)
-
-	if !node.Ready {
-		some, note := unmetChecks(node, othersReady, len(services) > 0)
-		problems = append(problems, some...)
-
-		if note != "" {
-			notes = append(notes, note)
-		} else if len(problems) == 0 && len(services) == 0 {
-			problems = append(problems, "the node is not ready")
-		}
-	}
-
-	problems = append(problems, services...)
-
-	if node.TimeSynced != nil && !*node.TimeSynced {
-		problems = append(problems, "the time is not synchronized: check that the node can reach the time servers that "+prose.Talosctl(node.Host, "get", "timeservers")+" lists")
-	}
-
-	if len(problems) == 0 {
+	problems, notes := node.Problems(othersReady)
+	if len(problems) == 0 && node.ServiceError() == "" {
 		return trueCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineHealthyReason, capitalize(prose.Named(notes)))
 	}
 
-	return falseCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, capitalize(prose.Named(problems)))
+	// Everything else follows from a failing service.
+	cause := cmp.Or(node.ServiceError(), prose.Named(problems))
+
+	return falseCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, capitalize(cause))
 }
-
-// unhealthyServices lists the problems of running and required services.
-func unhealthyServices(node talos.Node) []string {
-	var out []string
-
-	for _, service := range node.Services {
-		if problem := service.Problem(); problem != "" && (service.Required() || service.Running()) {
-			out = append(out, problem)
-		}
-	}
-
-	return out
-}
-
-// waitingServices lists optional services that are not running.
-func waitingServices(node talos.Node) []string {
-	var out []string
-
-	for _, service := range node.Services {
-		if problem := service.Problem(); problem != "" && !service.Required() && !service.Running() {
-			out = append(out, problem)
-		}
-	}
-
-	return out
-}
-
-// unmetChecks returns Talos' unmet readiness checks other than services, and a note if no Node is ready.
-func unmetChecks(node talos.Node, othersReady, servicesReported bool) (problems []string, note string) {
-	for _, each := range node.Unmet {
-		if each.Name == servicesCheck && servicesReported {
-			continue
-		}
-
-		if each.Name == nodeReadyCheck && !othersReady {
-			note = prose.WithCause("no Node of the control plane is ready. Install a network plugin if the cluster has none (network.cni of its TalosClusterConfig)", each.Reason)
-
-			continue
-		}
-
-		problems = append(problems, prose.WithCause(each.Name, each.Reason))
-	}
-
-	return problems, note
-}
-
-// Names of Talos stages and readiness checks.
-const (
-	runningStage   = "running"
-	bootingStage   = "booting"
-	servicesCheck  = "services"
-	nodeReadyCheck = "nodeReady"
-)
 
 // readyNodes counts the control plane's ready Nodes.
 func (o *observation) readyNodes() int {
 	ready := 0
 
 	for i, m := range o.machines {
-		if last, asked := o.plane.views[m.object.UID]; asked && o.nodes != nil && o.snapshot.Machines[i].Ours && nodeReady(last.node) {
+		if last, asked := o.plane.views[m.object.UID]; asked && o.nodes != nil && o.snapshot.Machines[i].Ours && last.node.KubernetesReady() {
 			ready++
 		}
 	}
 
 	return ready
-}
-
-// nodeReady is true when a node has booted and Talos finds its Kubernetes Node ready.
-func nodeReady(node talos.Node) bool {
-	return node.Err == nil && node.Stage == runningStage &&
-		!slices.ContainsFunc(node.Unmet, func(unmet talos.Unmet) bool { return unmet.Name == nodeReadyCheck })
 }
 
 // hostnameMismatch describes a hostname that differs from hostname.source, or returns "". It is informational: a patch may set the

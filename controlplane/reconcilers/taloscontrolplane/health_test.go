@@ -284,7 +284,7 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := r.observer().withGracePeriod(test.now, test.before, test.unreachable)
+			got := withGracePeriod(r.GracePeriod, test.now, test.before, test.unreachable)
 			check.Equal(t, test.want, string(got.Status)+" "+got.Reason)
 		})
 	}
@@ -303,10 +303,10 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 
 	evaluated := func(after time.Duration, connection nodes, disconnected string) string {
 		m := &machine{object: stored.DeepCopy(), stored: stored.DeepCopy()}
-		r.observer().evaluateHealth(&observation{
+		(&observation{
 			controlPlane: planeWith(nil), machines: []*machine{m}, plane: p, nodes: connection, disconnected: disconnected,
 			snapshot: controlplane.Snapshot{Now: begin.Add(after), Machines: []controlplane.Machine{{Name: "cp-1", Ours: true}}},
-		})
+		}).evaluateHealth(r.GracePeriod)
 
 		return inWords(*conditions.Get(m.object, controlplanev1.MachineTalosHealthyCondition))
 	}

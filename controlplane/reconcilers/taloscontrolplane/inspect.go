@@ -4,12 +4,12 @@ package taloscontrolplane
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -18,7 +18,6 @@ import (
 
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
-	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
@@ -41,9 +40,14 @@ type nodes interface {
 
 // inspect adds node state to the snapshot. It probes when forced, due, or when a starting node changed, and otherwise
 // reuses the last result. Nodes are probed together for a consistent view.
-func (r observer) inspect(ctx context.Context, seen *observation, now bool) {
+func (r prober) inspect(ctx context.Context, seen *observation, now bool) {
 	if now || r.isProbeDue(seen) || r.startingNodeChanged(ctx, seen) {
-		r.observeNodes(ctx, seen)
+		seen.fresh = true
+		seen.checked = r.clock.Now()
+
+		if seen.nodes != nil && len(seen.machines) > 0 {
+			seen.plane.views, seen.snapshot.Now = r.probeAll(ctx, seen)
+		}
 	}
 
 	// Discard earlier observations when the nodes can no longer be contacted.
@@ -60,24 +64,21 @@ func (r observer) inspect(ctx context.Context, seen *observation, now bool) {
 	seen.snapshot.Orphans = seen.plane.orphans
 
 	if seen.cluster != nil && controlplane.NeedsNodes(seen.snapshot) {
-		seen.snapshot.Nodes = r.workloadNodes(ctx, seen)
+		seen.snapshot.Nodes = r.workloadNodes(ctx, seen.plane.cluster)
 	}
 
-	r.detectInitialization(ctx, seen)
+	seen.snapshot.ControlPlane.Initialized = seen.snapshot.ControlPlane.Initialized || r.apiServerResponds(ctx, seen)
 	seen.snapshot.ControlPlane.Serving = seen.fresh && controlplane.Begins(seen.snapshot) && r.endpointIsServed(ctx, seen)
-	r.evaluateHealth(seen)
+	seen.evaluateHealth(r.gracePeriod)
 }
 
 // isProbeDue reports whether an observation is missing, expired or for other addresses.
-func (r observer) isProbeDue(seen *observation) bool {
+func (r prober) isProbeDue(seen *observation) bool {
 	if seen.nodes == nil {
 		return false
 	}
 
-	interval := r.PollInterval
-	if seen.plane.settled {
-		interval = r.HealthInterval
-	}
+	interval := r.intervals.of(seen.plane.settled)
 
 	for i, m := range seen.machines {
 		last, asked := seen.plane.views[m.object.UID]
@@ -89,46 +90,52 @@ func (r observer) isProbeDue(seen *observation) bool {
 	return false
 }
 
+func (r intervals) of(settled bool) time.Duration {
+	if settled {
+		return r.health
+	}
+
+	return r.poll
+}
+
 // probeKey identifies the parameters of a probe.
 func probeKey(m *controlplane.Machine) string {
 	return fmt.Sprint(m.Addresses, m.NodeName, m.RecordedMembers)
 }
 
-func (r observer) observeNodes(ctx context.Context, seen *observation) {
-	seen.fresh, seen.checked = true, r.Clock.Now()
-
-	if seen.nodes == nil || len(seen.machines) == 0 {
-		return
-	}
-
+// probeAll returns a new view of each Machine's node, and when the last probe ended.
+func (r prober) probeAll(ctx context.Context, seen *observation) (map[types.UID]view, time.Time) {
 	observed := seen.nodes.Observe(ctx)
-	seen.snapshot.Now = r.Clock.Now()
+	now := r.clock.Now()
+	views := make(map[types.UID]view, len(seen.machines))
 
 	for i, m := range seen.machines {
-		node, there := observed[m.object.Name]
-		if !there {
+		node, probed := observed[m.object.Name]
+		if !probed {
 			node.Err = fmt.Errorf("machine %s: not probed", m.object.Name)
 		}
 
-		node.Etcd.Database.Quota = quotaOf(ctx, seen.nodes, node, seen.plane.views[m.object.UID].node)
+		last, known := seen.plane.views[m.object.UID]
+		node.Etcd.Database.Quota = quotaOf(ctx, seen.nodes, node, last.node)
 
-		next := view{node: node, of: probeKey(&seen.snapshot.Machines[i]), at: seen.snapshot.Now, lastResponse: seen.snapshot.Now}
-
-		if last, asked := seen.plane.views[m.object.UID]; asked && next.node.Err != nil {
+		next := view{node: node, of: probeKey(&seen.snapshot.Machines[i]), at: now, lastResponse: now}
+		if known && node.Err != nil {
 			next.lastResponse = last.lastResponse
 		}
 
-		if next.node.Err != nil {
-			ctrl.LoggerFrom(ctx).V(3).Info("Failed to read Talos node status", "Machine", klog.KObj(m.object), "err", next.node.Err.Error())
+		if node.Err != nil {
+			ctrl.LoggerFrom(ctx).V(3).Info("Failed to read Talos node status", "Machine", klog.KObj(m.object), "err", node.Err.Error())
 		}
 
-		seen.plane.views[m.object.UID] = next
+		views[m.object.UID] = next
 	}
+
+	return views, now
 }
 
 // workloadNodes are the Nodes of the cluster, read only when a decision may depend on them.
-func (r observer) workloadNodes(ctx context.Context, seen *observation) controlplane.Nodes {
-	nodes, err := workload.Nodes(ctx, r.ClusterCache, seen.plane.cluster)
+func (r prober) workloadNodes(ctx context.Context, cluster types.NamespacedName) controlplane.Nodes {
+	nodes, err := workload.Nodes(ctx, r.clusters, cluster)
 	if err != nil {
 		ctrl.LoggerFrom(ctx).V(3).Info("Failed to list workload cluster Nodes", "err", err.Error())
 
@@ -138,40 +145,40 @@ func (r observer) workloadNodes(ctx context.Context, seen *observation) controlp
 	return controlplane.Nodes{Known: true, Items: nodes}
 }
 
-// detectInitialization checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
+// apiServerResponds checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
 // result.
-func (r observer) detectInitialization(ctx context.Context, seen *observation) {
+func (r prober) apiServerResponds(ctx context.Context, seen *observation) bool {
 	s := &seen.snapshot
-	if s.ControlPlane.Initialized || s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set || !seen.fresh {
-		return
+	if s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set || !seen.fresh {
+		return false
 	}
 
 	// A sole Machine deleted before the API server responded does not initialize the control plane.
 	if len(s.Machines) == 1 && s.Machines[0].Deletion != nil {
-		return
+		return false
 	}
 
 	if !slices.ContainsFunc(s.Machines, func(m controlplane.Machine) bool { return m.Etcd.Self != 0 }) {
-		return
+		return false
 	}
 
-	if err := workload.Answers(ctx, r.Client, seen.plane.cluster); err != nil {
+	if err := workload.Answers(ctx, r.client, seen.plane.cluster); err != nil {
 		ctrl.LoggerFrom(ctx).V(3).Info("The Kubernetes API server is not responding yet", "err", err.Error())
 
-		return
+		return false
 	}
 
-	s.ControlPlane.Initialized = true
+	return true
 }
 
 // endpointIsServed probes the endpoint before a new cluster is started, because a running cluster's secrets may be restored before
 // its Machines. Only a server signed by the cluster CA counts.
-func (r observer) endpointIsServed(ctx context.Context, seen *observation) bool {
+func (r prober) endpointIsServed(ctx context.Context, seen *observation) bool {
 	if seen.cluster == nil || seen.bundle == nil || !seen.cluster.Spec.ControlPlaneEndpoint.IsValid() {
 		return false
 	}
 
-	bundle, err := seen.plane.bundle(seen.bundle, r.Secrets.Read)
+	bundle, err := seen.plane.bundle(seen.bundle, r.secrets.Read)
 	if err != nil {
 		return false // an invalid bundle blocks bootstrap anyway
 	}
@@ -204,55 +211,20 @@ func (o *observation) initialized() bool {
 	return slices.ContainsFunc(o.snapshot.Machines, func(m controlplane.Machine) bool { return m.ShowsAPIServer() })
 }
 
-func (r observer) observeSecrets(ctx context.Context, seen *observation) error {
-	if seen.cluster == nil {
-		return nil
-	}
-
-	// Cached Secrets are not decoded and verified again.
-	state, err := r.Secrets.State(ctx, seen.cluster)
-	if err != nil {
-		return fmt.Errorf("secrets bundle: %w", err)
-	}
-
-	if state.Bundle != nil {
-		seen.bundle, seen.secretsErr = state.Bundle, state.Fault
-
-		return nil
-	}
-
-	if seen.bundle, err = r.Secrets.Find(ctx, seen.cluster); err != nil {
-		return fmt.Errorf("secrets bundle: %w", err)
-	}
-
-	if seen.bundle == nil {
-		// The bundle is created with the first machine config, unless it was lost.
-		err = r.Secrets.ExplainLost(ctx, seen.cluster)
-	} else if err = r.Secrets.RefuseLeftover(ctx, seen.cluster, seen.bundle); err == nil {
-		_, err = r.Secrets.Look(ctx, seen.cluster, "")
-	}
-
-	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
-		seen.secretsErr, err = fault, nil
-	}
-
-	return err
-}
-
-// connect prepares the Talos connections if the secrets exist and the nodes are needed.
-func (r observer) connect(ctx context.Context, seen *observation) error {
+// connect returns no nodes unless the secrets exist and the nodes are needed.
+func (r observer) connect(ctx context.Context, seen *observation) (nodes, error) {
 	if seen.cluster == nil || seen.bundle == nil || !seen.etcdMatters() {
-		return nil
+		return nil, nil
 	}
 
-	bundle, err := seen.plane.bundle(seen.bundle, r.Secrets.Read)
+	bundle, err := seen.plane.bundle(seen.bundle, r.secrets.Read)
 	if err != nil {
-		return nil //nolint:nilerr // observeSecrets already put this error in the snapshot.
+		return nil, nil //nolint:nilerr // The snapshot has this error already.
 	}
 
 	rotation, err := secrets.CARotationOf(seen.bundle)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
 	machines := make([]talos.Machine, len(seen.all))
@@ -266,16 +238,14 @@ func (r observer) connect(ctx context.Context, seen *observation) error {
 		}
 	}
 
-	readers := talos.Readers{Objects: r.Client, Metadata: r.Metadata, Live: r.APIReader, SecretValues: inputs.NewReader(r.Client, r.APIReader, r.Metadata).SecretValues}
+	readers := talos.Readers{Objects: r.client, Metadata: r.metadata, Live: r.live, SecretValues: inputs.NewReader(r.client, r.live, r.metadata).SecretValues}
 
-	nodes, err := r.Talos.Connect(ctx, readers, seen.cluster, bundle, rotation, machines)
+	nodes, err := r.talos.Connect(ctx, readers, seen.cluster, bundle, rotation, machines)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	seen.nodes = nodes
-
-	return nil
+	return nodes, nil
 }
 
 // etcdMatters is false once the control plane is being deleted and no workers depend on it.
@@ -292,9 +262,9 @@ const (
 	ageToIntervalRatio = 150
 )
 
-// fastProbeInterval returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API server has
+// fastProbe returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API server has
 // responded, and to deleted Machines that are shutting down or released, which could still join etcd.
-func (r *Reconciler) fastProbeInterval(seen *observation, i int) time.Duration {
+func (r intervals) fastProbe(seen *observation, i int) time.Duration {
 	m, known := seen.machines[i].object, &seen.snapshot.Machines[i]
 
 	kept := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
@@ -305,7 +275,7 @@ func (r *Reconciler) fastProbeInterval(seen *observation, i int) time.Duration {
 		return 0
 	}
 
-	return min(r.PollInterval, max(minProbeInterval, seen.snapshot.Now.Sub(known.Created)/ageToIntervalRatio))
+	return min(r.poll, max(minProbeInterval, seen.snapshot.Now.Sub(known.Created)/ageToIntervalRatio))
 }
 
 // passesReadinessGates reports whether all of Ichor's readiness gates are true.
@@ -314,7 +284,7 @@ func passesReadinessGates(machine *clusterv1.Machine) bool {
 }
 
 // startingNodeChanged probes only the starting nodes that are due, and reports whether any changed.
-func (r observer) startingNodeChanged(ctx context.Context, seen *observation) bool {
+func (r prober) startingNodeChanged(ctx context.Context, seen *observation) bool {
 	var (
 		coming []*machine
 		off    bool
@@ -322,7 +292,7 @@ func (r observer) startingNodeChanged(ctx context.Context, seen *observation) bo
 
 	for i, m := range seen.machines {
 		last := seen.plane.views[m.object.UID]
-		if pace := r.fastProbeInterval(seen, i); pace > 0 && !seen.snapshot.Now.Before(last.at.Add(pace)) {
+		if pace := r.intervals.fastProbe(seen, i); pace > 0 && !seen.snapshot.Now.Before(last.at.Add(pace)) {
 			coming = append(coming, m)
 			off = off || (seen.snapshot.Machines[i].Deletion != nil && last.node.Err != nil)
 		}
@@ -340,7 +310,7 @@ func (r observer) startingNodeChanged(ctx context.Context, seen *observation) bo
 	}
 
 	observed := seen.nodes.Observe(ctx, names...)
-	now := r.Clock.Now()
+	now := r.clock.Now()
 
 	for _, m := range coming {
 		last, node := seen.plane.views[m.object.UID], observed[m.object.Name]

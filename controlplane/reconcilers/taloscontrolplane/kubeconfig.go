@@ -51,7 +51,7 @@ func (r maintainer) ensureKubeconfig(ctx context.Context, seen *observation) err
 	key := client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secret.Name(seen.cluster.Name, secret.Kubeconfig)}
 	existing := &corev1.Secret{}
 
-	err = r.Client.Get(ctx, key, existing)
+	err = r.client.Get(ctx, key, existing)
 
 	switch {
 	case apierrors.IsNotFound(err):
@@ -74,7 +74,7 @@ func (r maintainer) authority(ctx context.Context, seen *observation) (*corev1.S
 	}
 
 	// A missing one will be derived from the bundle, and a watch reports that.
-	found, err := objects.FindSecret(ctx, r.Client, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secret.Name(seen.cluster.Name, secret.ClusterCA)})
+	found, err := objects.FindSecret(ctx, r.client, client.ObjectKey{Namespace: seen.cluster.Namespace, Name: secret.Name(seen.cluster.Name, secret.ClusterCA)})
 	if found == nil || err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 	unlabelled := &metav1.PartialObjectMetadata{}
 	unlabelled.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
 
-	if err := r.Metadata.Get(ctx, key, unlabelled); !apierrors.IsNotFound(err) {
+	if err := r.metadata.Get(ctx, key, unlabelled); !apierrors.IsNotFound(err) {
 		if err == nil {
 			seen.noteUserManaged(unlabelled)
 		}
@@ -126,7 +126,7 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 	owner := *metav1.NewControllerRef(seen.controlPlane, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))
 	made := kubeconfig.GenerateSecretWithOwner(client.ObjectKeyFromObject(seen.cluster), content, owner)
 
-	if err := r.Client.Create(ctx, made); err != nil {
+	if err := r.client.Create(ctx, made); err != nil {
 		if apierrors.IsAlreadyExists(err) {
 			return nil // the cache update triggers another reconcile
 		}
@@ -135,7 +135,8 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, made.ResourceVersion)
-	r.recordKubeconfig(seen, made, eventKubeconfigCreated, "Created admin kubeconfig Secret %s", made.Name)
+	r.recorder.Eventf(seen.controlPlane, made, corev1.EventTypeNormal, eventKubeconfigCreated, actionKubeconfig,
+		"Created admin kubeconfig Secret %s", made.Name)
 
 	return nil
 }
@@ -147,7 +148,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 	// A restored Secret has an old owner UID. Cluster API also creates this Secret for clusters without a control-plane
 	// provider.
 	if !util.HasExactOwnerRef(wanted.OwnerReferences, owner) {
-		if stays, err := r.controlPlaneIsLive(ctx, seen); err != nil || !stays {
+		if stays, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane); err != nil || !stays {
 			return err
 		}
 
@@ -158,7 +159,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 		wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, owner)
 	}
 
-	why := clustersecrets.KubeconfigRenewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, seen.caRotation(), r.Clock.Now())
+	why := clustersecrets.KubeconfigRenewalReason(existing.Data[secret.KubeconfigDataName], seen.cluster, authority, seen.caRotation(), r.clock.Now())
 	if why == "" && rotation.Asked(existing) {
 		why = rotation.Reason()
 	}
@@ -179,7 +180,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 		return nil
 	}
 
-	err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(existing))
+	err := r.client.Patch(ctx, wanted, objects.IfUnchanged(existing))
 
 	switch {
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
@@ -191,7 +192,8 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, wanted.ResourceVersion)
 
 	if why != "" {
-		r.recordKubeconfig(seen, wanted, eventKubeconfigRenewed, "Renewed the kubeconfig in Secret %s: %s", wanted.Name, why)
+		r.recorder.Eventf(seen.controlPlane, wanted, corev1.EventTypeNormal, eventKubeconfigRenewed, actionKubeconfig,
+			"Renewed the kubeconfig in Secret %s: %s", wanted.Name, why)
 	}
 
 	return nil

@@ -30,17 +30,17 @@ var (
 )
 
 // createMachine creates the infrastructure machine, TalosConfig and Machine under one name, and cleans up on failure.
-func (r creator) createMachine(ctx context.Context, seen *observation, action controlplane.CreateMachine) error {
+func (r actor) createMachine(ctx context.Context, seen *observation, action controlplane.CreateMachine) error {
 	if err := r.activate(ctx, seen); err != nil {
 		return err
 	}
 
-	name, err := r.freeName(ctx, seen)
+	name, err := r.creator().freeName(ctx, seen)
 	if err != nil {
 		return err
 	}
 
-	if err := r.createNamed(ctx, seen, action, name); err != nil {
+	if err := r.creator().createNamed(ctx, seen, action, name); err != nil {
 		// Each attempt uses a new name, which must not change the message.
 		return fmt.Errorf("create Machine: %s", strings.ReplaceAll(err.Error(), name, "NEW"))
 	}
@@ -64,7 +64,7 @@ func (r creator) createNamed(ctx context.Context, seen *observation, action cont
 		return r.cleanUp(ctx, err, infrastructure)
 	}
 
-	config, err := toUnstructured(r.Client.Scheme(), newConfig(tcp, seen.clusterName, name))
+	config, err := toUnstructured(r.client.Scheme(), newConfig(tcp, seen.clusterName, name))
 	if err != nil {
 		return r.cleanUp(ctx, err, infrastructure)
 	}
@@ -81,9 +81,9 @@ func (r creator) createNamed(ctx context.Context, seen *observation, action cont
 		APIGroup: bootstrapv1.GroupVersion.Group, Kind: talosConfigKind, Name: name,
 	}
 
-	made, err := toUnstructured(r.Client.Scheme(), machine)
+	made, err := toUnstructured(r.client.Scheme(), machine)
 	if err == nil {
-		err = r.apply(ctx, fieldManager, made)
+		err = apply(ctx, r.client, fieldManager, made)
 	}
 
 	if err != nil {
@@ -106,7 +106,7 @@ func (r creator) handleCreateFailure(ctx context.Context, seen *observation, fir
 
 	machine := &clusterv1.Machine{}
 
-	switch err := r.APIReader.Get(ctx, client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: name}, machine); {
+	switch err := r.live.Get(ctx, client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: name}, machine); {
 	case err == nil && metav1.IsControlledBy(machine, seen.controlPlane):
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, machine.ResourceVersion)
 
@@ -157,14 +157,14 @@ func (r creator) isNameInUse(ctx context.Context, seen *observation, name string
 	key := client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: name}
 
 	for _, object := range []client.Object{&clusterv1.Machine{}, &bootstrapv1.TalosConfig{}} {
-		if err := r.Client.Get(ctx, key, object); client.IgnoreNotFound(err) != nil {
+		if err := r.client.Get(ctx, key, object); client.IgnoreNotFound(err) != nil {
 			return false, err
 		} else if err == nil {
 			return true, nil
 		}
 	}
 
-	if seen.template == nil {
+	if seen.template.metadata == nil {
 		return false, nil
 	}
 
@@ -172,7 +172,7 @@ func (r creator) isNameInUse(ctx context.Context, seen *observation, name string
 	infrastructure := &metav1.PartialObjectMetadata{}
 	infrastructure.SetGroupVersionKind(kind)
 
-	err := seen.readKind(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.Client.Get(ctx, key, infrastructure) })
+	err := seen.kinds.try(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.client.Get(ctx, key, infrastructure) })
 
 	// Creation works without read permission, and collisions are rare.
 	return err == nil, ctx.Err()
@@ -188,7 +188,7 @@ func (r creator) cleanUp(ctx context.Context, first error, created ...client.Obj
 		}
 
 		uid := object.GetUID()
-		if err := r.Client.Delete(context.WithoutCancel(ctx), object, client.Preconditions{UID: &uid}); client.IgnoreNotFound(err) != nil {
+		if err := r.client.Delete(context.WithoutCancel(ctx), object, client.Preconditions{UID: &uid}); client.IgnoreNotFound(err) != nil {
 			errs = append(errs, fmt.Errorf("clean up %s: %w", object.GetName(), err))
 		}
 	}
@@ -198,11 +198,7 @@ func (r creator) cleanUp(ctx context.Context, first error, created ...client.Obj
 
 // deleteMachine deletes a Machine if it is unchanged since the decision.
 func (r actor) deleteMachine(ctx context.Context, seen *observation, name string) error {
-	m, err := seen.machine(name)
-	if err != nil {
-		return err
-	}
-
+	m := seen.machine(name)
 	uid, version := m.stored.UID, m.stored.ResourceVersion
 
 	deleted, err := r.deletions.Delete(ctx, m.stored, client.Preconditions{UID: &uid, ResourceVersion: &version})
@@ -223,7 +219,7 @@ func (r actor) deleteMachine(ctx context.Context, seen *observation, name string
 
 // adopt makes the control plane the controller of a Machine.
 func (r actor) adopt(ctx context.Context, seen *observation, name string) error {
-	stays, err := r.controlPlaneIsLive(ctx, seen)
+	stays, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane)
 	if err != nil {
 		return fmt.Errorf("adopt Machine %s: %w", name, err)
 	}
@@ -232,13 +228,9 @@ func (r actor) adopt(ctx context.Context, seen *observation, name string) error 
 		return &notYetError{fmt.Errorf("adopt Machine %s: the control plane is being deleted", name)}
 	}
 
-	m, err := seen.machine(name)
-	if err != nil {
-		return err
-	}
-
+	m := seen.machine(name)
 	wanted := m.stored.DeepCopy()
-	if err := controllerutil.SetControllerReference(seen.controlPlane, wanted, r.Client.Scheme()); err != nil {
+	if err := controllerutil.SetControllerReference(seen.controlPlane, wanted, r.client.Scheme()); err != nil {
 		return fmt.Errorf("adopt Machine %s: %w", name, err)
 	}
 
@@ -248,13 +240,13 @@ func (r actor) adopt(ctx context.Context, seen *observation, name string) error 
 
 // controlPlaneIsLive verifies live that the control plane is not being deleted before it adopts an object. A stale cache may show an
 // orphaned object before the deletion that orphaned it.
-func (r *Reconciler) controlPlaneIsLive(ctx context.Context, seen *observation) (bool, error) {
+func controlPlaneIsLive(ctx context.Context, live client.Reader, cached *controlplanev1.TalosControlPlane) (bool, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
-	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); client.IgnoreNotFound(err) != nil {
+	if err := live.Get(ctx, client.ObjectKeyFromObject(cached), tcp); client.IgnoreNotFound(err) != nil {
 		return false, err
 	}
 
-	return tcp.UID == seen.controlPlane.UID && tcp.DeletionTimestamp.IsZero(), nil
+	return tcp.UID == cached.UID && tcp.DeletionTimestamp.IsZero(), nil
 }
 
 // setHook adds or removes a Machine's etcd pre-terminate hook.
@@ -267,11 +259,7 @@ func (r actor) setHook(ctx context.Context, seen *observation, name string, on b
 }
 
 func (r actor) recordMember(ctx context.Context, seen *observation, action controlplane.RecordMember) error {
-	m, err := seen.machine(action.Machine)
-	if err != nil {
-		return err
-	}
-
+	m := seen.machine(action.Machine)
 	recorded, err := controlplane.ParseMembers(m.stored.Annotations[controlplanev1.EtcdMembersAnnotation])
 	if err != nil {
 		return fmt.Errorf("machine %s: %w", action.Machine, err)
@@ -291,20 +279,16 @@ func (r actor) recordMember(ctx context.Context, seen *observation, action contr
 
 // changeAsSeen patches a Machine's metadata with an optimistic lock.
 func (r actor) changeAsSeen(ctx context.Context, seen *observation, m *machine, wanted *clusterv1.Machine) error {
-	return r.applyPatchResult(seen, m, wanted, r.Client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
+	return r.applyPatchResult(seen, m, wanted, r.client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
 }
 
 // annotateMachine sets an annotation, or removes it with nil. It takes no lock, because only Ichor writes it and Cluster
 // API updates starting Machines often.
 func (r actor) annotateMachine(ctx context.Context, seen *observation, name, annotation string, value *string) error {
-	m, err := seen.machine(name)
-	if err != nil {
-		return err
-	}
-
+	m := seen.machine(name)
 	after := m.stored.DeepCopy()
 
-	return r.applyPatchResult(seen, m, after, objects.Annotate(ctx, r.Client, after, map[string]*string{annotation: value}))
+	return r.applyPatchResult(seen, m, after, objects.Annotate(ctx, r.client, after, map[string]*string{annotation: value}))
 }
 
 // applyPatchResult updates the observation with the result of a metadata patch.

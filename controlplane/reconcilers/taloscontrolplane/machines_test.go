@@ -100,7 +100,7 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 			deferrals := &deferralCounter{}
 			r := &Reconciler{Client: all, APIReader: live, deferrer: deferrals}
 
-			err := r.creator().handleCreateFailure(ctx, &observation{controlPlane: planeWith(nil)}, test.createErr, "cp-1", config)
+			err := r.actor().creator().handleCreateFailure(ctx, &observation{controlPlane: planeWith(nil)}, test.createErr, "cp-1", config)
 			if created := err == nil; created != test.created || !created && !errors.Is(err, test.createErr) {
 				t.Errorf("created: %t, %v", created, err)
 			}

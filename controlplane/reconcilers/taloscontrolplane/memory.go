@@ -5,6 +5,7 @@ package taloscontrolplane
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -42,32 +43,33 @@ type plane struct {
 	// orphans records when each unmatched member was first seen.
 	orphans map[etcd.MemberID]time.Time
 
-	// leaveFailed marks Machines whose member failed to leave etcd. forwards counts leadership transfer attempts.
-	leaveFailed map[types.UID]bool
-	forwards    map[types.UID]int
-
-	// bootstraps holds the time of each Machine's last Bootstrap call that may have succeeded.
-	bootstraps map[types.UID]time.Time
-
-	// shutdowns holds the time of each Machine's first Shutdown call.
-	shutdowns map[types.UID]time.Time
-
-	// defragmentFailed holds the time of each Machine's last Defragment call that has failed.
-	defragmentFailed map[types.UID]time.Time
-
-	// applied holds a digest of the last apply and its result, by Machine UID and kind, to skip no-op applies.
-	applied map[types.UID]map[schema.GroupKind]string
+	// histories are keyed by Machine UID.
+	histories map[types.UID]*history
 
 	// opened is the cluster's bundle, and the Secret that it was decoded from. The connections to the nodes hold it, too.
 	opened       *secrets.Bundle
 	openedSecret types.UID
 	openedAt     string
 
-	// templateDigest identifies the content of the infrastructure template, which was last read at templateVersion.
-	templateDigest, templateVersion string
+	// template is the last reading of the infrastructure template.
+	template template
 
 	// settled is true when there was nothing to do the last time.
 	settled bool
+}
+
+// history is what the reconciler has done to one Machine.
+type history struct {
+	// leaveFailed is true if its member failed to leave etcd. forwards counts leadership transfer attempts.
+	leaveFailed bool
+	forwards    int
+
+	// The times of the last Bootstrap call that may have succeeded, of the first Shutdown call, and of the last failed
+	// Defragment call.
+	bootstrap, shutdown, defragmentFailed time.Time
+
+	// applied holds a digest of the last apply and its result for each kind, to skip no-op applies.
+	applied map[schema.GroupKind]string
 }
 
 // view is one observation of a node.
@@ -90,11 +92,7 @@ func (m *memory) of(key types.NamespacedName, uid types.UID) *plane {
 		return p
 	}
 
-	p := &plane{
-		uid: uid, views: map[types.UID]view{}, orphans: map[etcd.MemberID]time.Time{},
-		leaveFailed: map[types.UID]bool{}, forwards: map[types.UID]int{}, bootstraps: map[types.UID]time.Time{},
-		shutdowns: map[types.UID]time.Time{}, applied: map[types.UID]map[schema.GroupKind]string{}, defragmentFailed: map[types.UID]time.Time{},
-	}
+	p := &plane{uid: uid, views: map[types.UID]view{}, histories: map[types.UID]*history{}}
 	m.planes[key] = p
 
 	return p
@@ -116,27 +114,26 @@ func (m *memory) forget(key types.NamespacedName) types.NamespacedName {
 }
 
 // retainMachines forgets the Machines that are gone.
-func (p *plane) retainMachines(there map[types.UID]bool) {
-	forgetOthers(p.views, there)
-	forgetOthers(p.leaveFailed, there)
-	forgetOthers(p.forwards, there)
-	forgetOthers(p.bootstraps, there)
-	forgetOthers(p.shutdowns, there)
-	forgetOthers(p.defragmentFailed, there)
-	forgetOthers(p.applied, there)
+func (p *plane) retainMachines(machines []*machine) {
+	gone := func(uid types.UID) bool {
+		return !slices.ContainsFunc(machines, func(m *machine) bool { return m.object.UID == uid })
+	}
+
+	maps.DeleteFunc(p.views, func(uid types.UID, _ view) bool { return gone(uid) })
+	maps.DeleteFunc(p.histories, func(uid types.UID, _ *history) bool { return gone(uid) })
 }
 
-func forgetOthers[V any](known map[types.UID]V, there map[types.UID]bool) {
-	maps.DeleteFunc(known, func(uid types.UID, _ V) bool { return !there[uid] })
+func (p *plane) historyOf(m *machine) *history {
+	if p.histories[m.object.UID] == nil {
+		p.histories[m.object.UID] = &history{applied: map[schema.GroupKind]string{}}
+	}
+
+	return p.histories[m.object.UID]
 }
 
 // remember records an apply to one of a Machine's objects and the resulting state.
-func (p *plane) remember(machine types.UID, wanted *unstructured.Unstructured, state string) {
-	if p.applied[machine] == nil {
-		p.applied[machine] = map[schema.GroupKind]string{}
-	}
-
-	p.applied[machine][wanted.GroupVersionKind().GroupKind()] = digest(wanted.Object) + state
+func (p *plane) remember(m *machine, wanted *unstructured.Unstructured, state string) {
+	p.historyOf(m).applied[wanted.GroupVersionKind().GroupKind()] = digest(wanted.Object) + state
 }
 
 // bundle decodes the cluster's bundle, once for each version of its Secret.

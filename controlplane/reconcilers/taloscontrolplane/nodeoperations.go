@@ -24,18 +24,18 @@ import (
 
 // activate enables node operations before a new cluster gets its first Machine. Existing clusters wait for the user, so that
 // upgrading Ichor reboots nothing.
-func (r creator) activate(ctx context.Context, seen *observation) error {
+func (r actor) activate(ctx context.Context, seen *observation) error {
 	meta := seen.controlPlane.ObjectMeta
 	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || metav1.HasAnnotation(meta, controlplanev1.EtcdLostAnnotation) {
 		return nil
 	}
 
-	return r.actor().annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+	return r.annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 }
 
 // observeNodeOperations reads the scheduler's summary. A difference whose config change turned out to be impossible is left to the
 // fallback of the InPlace strategy.
-func (r observer) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
+func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
 	if seen.cluster == nil {
 		return nil
 	}
@@ -54,7 +54,7 @@ func (r observer) observeNodeOperations(ctx context.Context, seen *observation) 
 
 	// The bootstrap provider reports invalid settings.
 	config, configErr := talos.ClusterConfig(ctx, r.Client, seen.cluster)
-	seen.snapshot.ControlPlane.JoinProblem = cmp.Or(joinProblem(seen, config), r.removedAPIsProblem(ctx, seen))
+	seen.snapshot.ControlPlane.JoinProblem = cmp.Or(joinProblem(seen, config), r.prober().removedAPIsProblem(ctx, seen))
 
 	if lost := machineconfig.LostClusterConfig(seen.cluster, config); lost != nil && configErr == nil {
 		seen.snapshot.ControlPlane.ClusterConfigProblem = lost.Error()

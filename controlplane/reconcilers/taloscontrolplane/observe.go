@@ -12,7 +12,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
@@ -78,17 +77,8 @@ type observation struct {
 	// released is true once the finalizer is removed.
 	released bool
 
-	// template is the infrastructure template's metadata, or nil if it does not exist.
-	template *metav1.PartialObjectMetadata
-
-	// templateDigest identifies the template's content, or is empty if that is unknown.
-	templateDigest string
-
-	// missing describes a missing or unreadable infrastructure template.
-	missing string
-
-	// unread are the kinds that could not be read in this reconcile, with the reason: each is tried once.
-	unread map[schema.GroupKind]error
+	template template
+	kinds    kindReads
 
 	// lease is the Cluster's disruption lease. It is nil if the Cluster is missing or being deleted.
 	lease *disruption.Lease
@@ -141,57 +131,70 @@ func clusterName(tcp *controlplanev1.TalosControlPlane, cluster *clusterv1.Clust
 }
 
 // observe reads all state once. An unreachable node is not an error.
-func (r observer) observe(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (*observation, error) {
+func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (_ *observation, err error) {
+	read := r.observer()
 	seen := &observation{
 		controlPlane: tcp, cluster: cluster, clusterName: clusterName(tcp, cluster),
 		plane: r.memory.of(client.ObjectKeyFromObject(tcp), tcp.UID),
 	}
 	seen.plane.cluster = types.NamespacedName{Namespace: tcp.Namespace, Name: seen.clusterName}
 
-	for _, read := range []func(context.Context, *observation) error{r.observeMachines, r.observeSecrets, r.observeTemplate} {
-		if err := read(ctx, seen); err != nil {
-			return nil, err
-		}
+	if seen.machines, seen.all, err = read.machines(ctx, tcp, seen.clusterName, &seen.kinds); err != nil {
+		return nil, err
 	}
 
-	workers, err := r.workers(ctx, seen)
+	seen.plane.retainMachines(seen.machines)
+
+	if seen.bundle, seen.secretsErr, err = read.bundle(ctx, cluster); err != nil {
+		return nil, err
+	}
+
+	if seen.template, err = read.template(ctx, cluster, tcp, &seen.kinds, seen.plane.template); err != nil {
+		return nil, err
+	}
+
+	seen.plane.template = seen.template
+
+	workers, err := read.workers(ctx, tcp, seen.clusterName, seen.all)
 	if err != nil {
 		return nil, err
 	}
 
 	seen.snapshot = controlplane.Snapshot{Now: r.Clock.Now(), Cluster: clusterOf(cluster), ControlPlane: seen.controlPlaneOf(), Workers: workers}
-	r.observePath(ctx, seen)
+	seen.path = read.upgradePath(ctx, cluster, tcp, seen.all)
+
+	if cluster != nil && cluster.DeletionTimestamp.IsZero() {
+		if seen.lease, err = disruption.Read(ctx, r.Client, cluster); err != nil {
+			return nil, err
+		}
+	}
+
 	seen.readMachines()
 	seen.snapshot.LoseEtcd(tcp.Annotations[controlplanev1.EtcdLostAnnotation])
 
-	if err := r.observeLease(ctx, seen); err != nil {
-		return nil, err
-	}
-
-	if err := r.connect(ctx, seen); err != nil {
+	if seen.nodes, err = read.connect(ctx, seen); err != nil {
 		// Treat all nodes as unreachable.
 		ctrl.LoggerFrom(ctx).Error(err, "Cannot connect to the nodes")
-
 		seen.disconnected = err.Error()
 	}
 
-	r.inspect(ctx, seen, false)
+	r.prober().inspect(ctx, seen, false)
 
 	return seen, r.observeNodeOperations(ctx, seen)
 }
 
-func (r observer) observeMachines(ctx context.Context, seen *observation) error {
-	if seen.clusterName == "" {
-		return nil
+// machines returns the control-plane Machines of a Cluster, sorted by name, and all its Machines.
+func (r observer) machines(ctx context.Context, tcp *controlplanev1.TalosControlPlane, cluster string, kinds *kindReads) (
+	own []*machine, all []clusterv1.Machine, err error,
+) {
+	if cluster == "" {
+		return nil, nil, nil
 	}
 
-	all, err := objects.Machines(ctx, r.Client, client.ObjectKey{Namespace: seen.controlPlane.Namespace, Name: seen.clusterName})
+	all, err = objects.Machines(ctx, r.client, client.ObjectKey{Namespace: tcp.Namespace, Name: cluster})
 	if err != nil {
-		return fmt.Errorf("list Machines: %w", err)
+		return nil, nil, fmt.Errorf("list Machines: %w", err)
 	}
-
-	seen.all = all
-	there := map[types.UID]bool{}
 
 	for i := range all {
 		if !util.IsControlPlaneMachine(&all[i]) {
@@ -199,42 +202,40 @@ func (r observer) observeMachines(ctx context.Context, seen *observation) error 
 		}
 
 		m := &machine{object: all[i].DeepCopy(), stored: all[i].DeepCopy()}
-		there[m.object.UID] = true
 
-		seen.machines = append(seen.machines, m)
+		own = append(own, m)
 
 		// Deletion needs no comparison and must work even if the infrastructure CRDs are gone.
-		if !seen.controlPlane.DeletionTimestamp.IsZero() {
+		if !tcp.DeletionTimestamp.IsZero() {
 			continue
 		}
 
 		if m.config, err = r.config(ctx, m.object); err != nil {
-			return err
+			return nil, nil, err
 		}
 
 		// A failed read must not block a member from leaving.
-		if m.infrastructure, err = r.infrastructure(ctx, seen, m.object); err != nil {
+		if m.infrastructure, err = r.infrastructure(ctx, kinds, m.object); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to determine the Machine's infrastructure template", "Machine", klog.KObj(m.object))
 		}
 
 		if m.infrastructure != nil && len(m.object.Status.Addresses) == 0 {
-			if m.object.Status.Addresses, err = inframachine.Addresses(ctx, r.Client, r.APIReader, m.object); err != nil {
-				return err
+			if m.object.Status.Addresses, err = inframachine.Addresses(ctx, r.client, r.live, m.object); err != nil {
+				return nil, nil, err
 			}
 
 			// The list's items are shallow copies, so this does not modify the cache.
-			seen.all[i].Status.Addresses = m.object.Status.Addresses
+			all[i].Status.Addresses = m.object.Status.Addresses
 		}
 
 		if err := ctx.Err(); err != nil {
-			return err
+			return nil, nil, err
 		}
 	}
 
-	slices.SortFunc(seen.machines, func(a, b *machine) int { return strings.Compare(a.object.Name, b.object.Name) })
-	seen.plane.retainMachines(there)
+	slices.SortFunc(own, func(a, b *machine) int { return strings.Compare(a.object.Name, b.object.Name) })
 
-	return nil
+	return own, all, nil
 }
 
 // config is a Machine's TalosConfig, or nil.
@@ -243,27 +244,27 @@ func (r observer) config(ctx context.Context, machine *clusterv1.Machine) (*boot
 		return nil, nil
 	}
 
-	return objects.Find[bootstrapv1.TalosConfig](ctx, r.Client, machine.Namespace, machine.Spec.Bootstrap.ConfigRef.Name)
+	return objects.Find[bootstrapv1.TalosConfig](ctx, r.client, machine.Namespace, machine.Spec.Bootstrap.ConfigRef.Name)
 }
 
 // workers names the other Machines and MachinePools, which matter only for deletion.
-func (r observer) workers(ctx context.Context, seen *observation) ([]string, error) {
-	if seen.controlPlane.DeletionTimestamp.IsZero() || seen.clusterName == "" {
+func (r observer) workers(ctx context.Context, tcp *controlplanev1.TalosControlPlane, cluster string, all []clusterv1.Machine) ([]string, error) {
+	if tcp.DeletionTimestamp.IsZero() || cluster == "" {
 		return nil, nil
 	}
 
 	var names []string
 
-	for i := range seen.all {
-		if !util.IsControlPlaneMachine(&seen.all[i]) {
-			names = append(names, seen.all[i].Name)
+	for i := range all {
+		if !util.IsControlPlaneMachine(&all[i]) {
+			names = append(names, all[i].Name)
 		}
 	}
 
 	pools := &clusterv1.MachinePoolList{}
 
-	err := r.Client.List(ctx, pools, client.InNamespace(seen.controlPlane.Namespace),
-		client.MatchingLabels{clusterv1.ClusterNameLabel: seen.clusterName}, client.UnsafeDisableDeepCopy)
+	err := r.client.List(ctx, pools, client.InNamespace(tcp.Namespace),
+		client.MatchingLabels{clusterv1.ClusterNameLabel: cluster}, client.UnsafeDisableDeepCopy)
 	if err != nil {
 		return nil, fmt.Errorf("list MachinePools: %w", err)
 	}
@@ -314,7 +315,7 @@ func (o *observation) controlPlaneOf() controlplane.ControlPlane {
 		Initialized: ptr.Deref(tcp.Status.Initialization.ControlPlaneInitialized, false),
 		Bootstrap:   controlplane.BootstrapMarkOf(tcp.Annotations),
 
-		TemplateProblem: o.missing,
+		TemplateProblem: o.template.problem,
 		Adopted:         metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.AdoptedAnnotation),
 		Restoring:       metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation),
 		HeldForRestore:  controlplane.IsRestoreHold(tcp.Annotations[controlplanev1.EtcdRestoreAnnotation]),
@@ -367,17 +368,20 @@ func (o *observation) readMachines() {
 
 		// Ichor does not manage nodes of other bootstrap providers.
 		out.Orphan = out.Orphan && nodeops.Covers(m.object)
-		out.LeaveFailed = o.plane.leaveFailed[m.object.UID]
-		out.BootstrapCalled = o.plane.bootstraps[m.object.UID]
-		out.ShutdownCalled = o.plane.shutdowns[m.object.UID]
-		out.DefragmentFailed = o.plane.defragmentFailed[m.object.UID]
-		out.ForwardFailed = o.plane.forwards[m.object.UID] >= maxForwards
+		out.Operation = m.operation(o.lease)
+
+		history := o.plane.historyOf(m)
+		out.LeaveFailed = history.leaveFailed
+		out.BootstrapCalled = history.bootstrap
+		out.ShutdownCalled = history.shutdown
+		out.DefragmentFailed = history.defragmentFailed
+		out.ForwardFailed = history.forwards >= maxForwards
 		o.snapshot.Machines = append(o.snapshot.Machines, out)
 	}
 }
 
 func (o *observation) storedOf(m *machine) controlplane.Stored {
-	stored := controlplane.Stored{Machine: m.object, Config: m.config, TemplateDigest: o.templateDigest}
+	stored := controlplane.Stored{Machine: m.object, Config: m.config, TemplateDigest: o.template.digest}
 	if m.infrastructure != nil {
 		stored.InfrastructureAnnotations = m.infrastructure.Annotations
 	}
@@ -385,38 +389,60 @@ func (o *observation) storedOf(m *machine) controlplane.Stored {
 	return stored
 }
 
-// machine finds a control-plane Machine by its name.
-func (o *observation) machine(name string) (*machine, error) {
+// machine returns the control-plane Machine with a name, or nil. An action names only such Machines.
+func (o *observation) machine(name string) *machine {
 	for _, m := range o.machines {
 		if m.object.Name == name {
-			return m, nil
+			return m
 		}
 	}
 
-	return nil, fmt.Errorf("machine %s: it does not exist", name)
+	return nil
 }
 
-// observePath derives the upgrade path, which limits the Kubernetes version that Machines are compared with and created with.
-func (r observer) observePath(ctx context.Context, seen *observation) {
-	if seen.cluster == nil || !seen.controlPlane.Spec.NodeOperations.UpgradePath.Enabled() {
-		return
+// upgradePath limits the Kubernetes version that Machines are compared with and created with.
+func (r observer) upgradePath(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, all []clusterv1.Machine) upgradepath.Path {
+	if cluster == nil || !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
+		return upgradepath.Path{}
 	}
 
 	// The same error keeps the controller from connecting to the nodes, which is reported and stops the rollout.
-	config, _ := talos.ClusterConfig(ctx, r.Client, seen.cluster)
+	config, _ := talos.ClusterConfig(ctx, r.client, cluster)
 
-	seen.path = upgradepath.Of(seen.controlPlane, config, seen.all)
+	return upgradepath.Of(tcp, config, all)
 }
 
-// withPath keeps a Machine that waits for a later hop from being reported as up to date. It has no differences, so it is not replaced.
-func (o *observation) withPath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
-	spec := &o.controlPlane.Spec
-
-	waits := o.path.ControlPlaneSpec(spec, machine.Spec.Version).Version != spec.Version
-	if !waits || upToDate.Status != metav1.ConditionTrue {
-		return upToDate
+// bundle returns the secrets bundle Secret, or nil, and any problem with the cluster's secrets.
+func (r observer) bundle(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.Secret, *clustersecrets.FaultError, error) {
+	if cluster == nil {
+		return nil, nil, nil
 	}
 
-	return falseCondition(upToDate.Type, controlplanev1.MachineWaitingForUpgradePathReason,
-		fmt.Sprintf("* Version %s, %s required after the earlier hops of the upgrade path", machine.Spec.Version, spec.Version))
+	// Cached Secrets are not decoded and verified again.
+	state, err := r.secrets.State(ctx, cluster)
+	if err != nil {
+		return nil, nil, fmt.Errorf("secrets bundle: %w", err)
+	}
+
+	if state.Bundle != nil {
+		return state.Bundle, state.Fault, nil
+	}
+
+	bundle, err := r.secrets.Find(ctx, cluster)
+	if err != nil {
+		return nil, nil, fmt.Errorf("secrets bundle: %w", err)
+	}
+
+	if bundle == nil {
+		// The bundle is created with the first machine config, unless it was lost.
+		err = r.secrets.ExplainLost(ctx, cluster)
+	} else if err = r.secrets.RefuseLeftover(ctx, cluster, bundle); err == nil {
+		_, err = r.secrets.Look(ctx, cluster, "")
+	}
+
+	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
+		return bundle, fault, nil
+	}
+
+	return bundle, nil, err
 }

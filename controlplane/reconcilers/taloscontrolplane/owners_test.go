@@ -104,8 +104,8 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 			check.NoError(l.t, l.store.Create(l.t.Context(), template))
 			l.orphan(template, l.seen.cluster.DeepCopy())
 
-			l.seen.template = &metav1.PartialObjectMetadata{ObjectMeta: *template.ObjectMeta.DeepCopy()}
-			l.seen.template.SetGroupVersionKind(infrav1.GroupVersion.WithKind("SimMachineTemplate"))
+			l.seen.template.metadata = &metav1.PartialObjectMetadata{ObjectMeta: *template.ObjectMeta.DeepCopy()}
+			l.seen.template.metadata.SetGroupVersionKind(infrav1.GroupVersion.WithKind("SimMachineTemplate"))
 			check.NoError(l.t, l.r.maintainer().ownTemplate(l.t.Context(), l.seen))
 
 			return template
@@ -128,7 +128,7 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 				},
 			})
 
-			if err := l.r.creator().applyNew(l.t.Context(), l.seen, created); err == nil {
+			if err := l.r.actor().creator().applyNew(l.t.Context(), l.seen, created); err == nil {
 				l.t.Error("a Machine was created from objects that the control plane no longer owns")
 			}
 
@@ -175,7 +175,7 @@ func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) 
 		},
 	})
 
-	check.NoError(l.t, l.r.creator().applyNew(t.Context(), l.seen, created))
+	check.NoError(l.t, l.r.actor().creator().applyNew(t.Context(), l.seen, created))
 
 	if !ownedBy(config, l.seen.controlPlane) || len(config.Finalizers) != 3 {
 		t.Errorf("want the control plane as owner and 3 finalizers, got %+v", config.ObjectMeta)

@@ -55,7 +55,7 @@ func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machi
 		desired.Annotations[controlplanev1.InfrastructureTemplateAnnotation] = record.String()
 	}
 
-	wanted, err := toUnstructured(r.Client.Scheme(), desired)
+	wanted, err := toUnstructured(r.client.Scheme(), desired)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machi
 			return err
 		}
 
-		seen.plane.remember(m.stored.UID, wanted, stateOf(machine, machine.Spec))
+		seen.plane.remember(m, wanted, stateOf(machine, machine.Spec))
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, after.GetResourceVersion())
 		m.object.ObjectMeta, m.stored.ObjectMeta = *machine.ObjectMeta.DeepCopy(), *machine.ObjectMeta.DeepCopy()
 		m.object.Spec, m.stored.Spec = *machine.Spec.DeepCopy(), *machine.Spec.DeepCopy()
@@ -110,7 +110,7 @@ func (r maintainer) propagateToLeaving(ctx context.Context, seen *observation, m
 		return nil
 	}
 
-	if err := r.Client.Patch(ctx, wanted, client.MergeFrom(m.stored)); client.IgnoreNotFound(err) != nil {
+	if err := r.client.Patch(ctx, wanted, client.MergeFrom(m.stored)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("machine %s: %w", wanted.Name, err)
 	}
 
@@ -127,7 +127,7 @@ func (r maintainer) propagateMetadata(ctx context.Context, seen *observation, m 
 	}
 
 	if after != nil {
-		seen.plane.remember(m.stored.UID, wanted, stateOf(after, nil))
+		seen.plane.remember(m, wanted, stateOf(after, nil))
 	}
 
 	return nil
@@ -152,14 +152,14 @@ func (o *observation) templateMetadata(object metav1.Object, apiVersion, kind st
 func (r maintainer) applyOnce(
 	ctx context.Context, seen *observation, m *machine, manager string, wanted *unstructured.Unstructured, version, state string,
 ) (*unstructured.Unstructured, error) {
-	if seen.plane.applied[m.stored.UID][wanted.GroupVersionKind().GroupKind()] == digest(wanted.Object)+state {
+	if seen.plane.historyOf(m).applied[wanted.GroupVersionKind().GroupKind()] == digest(wanted.Object)+state {
 		return nil, nil
 	}
 
 	after := wanted.DeepCopy()
 	after.SetResourceVersion(version)
 
-	if err := r.apply(ctx, manager, after); err != nil {
+	if err := apply(ctx, r.client, manager, after); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
 
@@ -167,8 +167,8 @@ func (r maintainer) applyOnce(
 }
 
 // apply performs a server-side apply and updates the object.
-func (r *Reconciler) apply(ctx context.Context, manager string, object *unstructured.Unstructured) error {
-	return r.Client.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(manager))
+func apply(ctx context.Context, c client.Writer, manager string, object *unstructured.Unstructured) error {
+	return c.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(manager))
 }
 
 // applyNew creates an object and transfers the control plane's labels and annotations to the metadata field manager. Those
@@ -176,7 +176,7 @@ func (r *Reconciler) apply(ctx context.Context, manager string, object *unstruct
 func (r creator) applyNew(ctx context.Context, seen *observation, object *unstructured.Unstructured) error {
 	rest := object.DeepCopy()
 
-	if err := r.apply(ctx, fieldManager, object); err != nil {
+	if err := apply(ctx, r.client, fieldManager, object); err != nil {
 		return fmt.Errorf("%s: %w", object.GetKind(), err)
 	}
 
@@ -200,7 +200,7 @@ var takeoverBackoff = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, F
 func (r creator) takeOver(ctx context.Context, seen *observation, object, rest *unstructured.Unstructured) error {
 	metadata := seen.templateMetadata(object, object.GetAPIVersion(), object.GetKind())
 
-	if err := r.apply(ctx, metadataFieldManager, metadata); err != nil {
+	if err := apply(ctx, r.client, metadataFieldManager, metadata); err != nil {
 		return err
 	}
 
@@ -211,7 +211,7 @@ func (r creator) takeOver(ctx context.Context, seen *observation, object, rest *
 	applied := rest.DeepCopy()
 	applied.SetResourceVersion(metadata.GetResourceVersion())
 
-	return r.apply(ctx, fieldManager, applied)
+	return apply(ctx, r.client, fieldManager, applied)
 }
 
 // ownedBy reports whether the control plane is among the owners of an object, whether or not it controls it.

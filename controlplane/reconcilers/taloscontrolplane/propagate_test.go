@@ -73,8 +73,8 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	check.EqualIn(t, "after a change", machines*3, pass())
 
 	last := fleet[0].plane
-	if last.retainMachines(map[types.UID]bool{fleet[0].machines[1].object.UID: true}); len(last.applied) != 1 {
-		t.Errorf("%d Machines are recorded, want 1", len(last.applied))
+	if last.retainMachines(fleet[0].machines[1:2]); len(last.histories) != 1 {
+		t.Errorf("%d Machines are recorded, want 1", len(last.histories))
 	}
 }
 

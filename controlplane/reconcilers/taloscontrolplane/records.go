@@ -35,7 +35,7 @@ func (r actor) recordBootstrap(ctx context.Context, seen *observation, record co
 		wanted := seen.bundle.DeepCopy()
 		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, controlplanev1.BootstrapAnnotation, record.Marshal())
 
-		err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(seen.bundle))
+		err := r.client.Patch(ctx, wanted, objects.IfUnchanged(seen.bundle))
 		if apierrors.IsConflict(err) {
 			return err
 		}
@@ -67,7 +67,7 @@ func (r actor) changeControlPlane(ctx context.Context, seen *observation, change
 	wanted := before.DeepCopy()
 	change(wanted)
 
-	if err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(before)); err != nil {
+	if err := r.client.Patch(ctx, wanted, objects.IfUnchanged(before)); err != nil {
 		return err
 	}
 
@@ -86,7 +86,7 @@ var bootstrapNotStartedErrors = []error{
 // bootstrap verifies the record with a live read, then calls Bootstrap.
 func (r actor) bootstrap(ctx context.Context, seen *observation, machine string) error {
 	tcp := &controlplanev1.TalosControlPlane{}
-	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); err != nil {
+	if err := r.live.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); err != nil {
 		return fmt.Errorf("bootstrap etcd: %w", err)
 	}
 
@@ -101,15 +101,12 @@ func (r actor) bootstrap(ctx context.Context, seen *observation, machine string)
 
 // callBootstrap records the time of any call that may have succeeded, because an early retry would stop the starting etcd.
 func (r actor) callBootstrap(ctx context.Context, seen *observation, machine string) error {
-	m, err := seen.machine(machine)
-	if err != nil {
-		return err
-	}
+	m := seen.machine(machine)
 
-	err = seen.nodes.Bootstrap(ctx, machine)
+	err := seen.nodes.Bootstrap(ctx, machine)
 
 	if !slices.ContainsFunc(bootstrapNotStartedErrors, func(certain error) bool { return errors.Is(err, certain) }) {
-		seen.plane.bootstraps[m.object.UID] = r.Clock.Now()
+		seen.plane.historyOf(m).bootstrap = r.clock.Now()
 	}
 
 	switch {
@@ -130,19 +127,16 @@ type notYetError struct{ error }
 func (e *notYetError) Unwrap() error { return e.error }
 
 func (r actor) leaveEtcd(ctx context.Context, seen *observation, action controlplane.LeaveEtcd) error {
-	m, err := seen.machine(action.Machine)
-	if err != nil {
-		return err
-	}
+	m := seen.machine(action.Machine)
 
-	err = seen.nodes.LeaveEtcd(ctx, action.Machine, action.Member, seen.checked)
+	err := seen.nodes.LeaveEtcd(ctx, action.Machine, action.Member, seen.checked)
 	if errors.Is(err, talos.ErrTooSoon) || errors.Is(err, talos.ErrExpired) {
 		return &notYetError{err}
 	}
 
 	// A call that never reached the node can be retried.
 	if err != nil && !errors.Is(err, talos.ErrUnreachable) && !errors.Is(err, talos.ErrNoAddress) {
-		seen.plane.leaveFailed[m.object.UID] = true
+		seen.plane.historyOf(m).leaveFailed = true
 	}
 
 	return err
@@ -152,16 +146,13 @@ func (r actor) leaveEtcd(ctx context.Context, seen *observation, action controlp
 const maxForwards = 3
 
 func (r actor) forwardLeadership(ctx context.Context, seen *observation, action controlplane.ForwardLeadership) error {
-	m, err := seen.machine(action.Machine)
-	if err != nil {
-		return err
-	}
+	m := seen.machine(action.Machine)
 
-	_, err = seen.nodes.ForwardLeadership(ctx, action.Machine, action.From)
+	_, err := seen.nodes.ForwardLeadership(ctx, action.Machine, action.From)
 
 	// A call that never reached the node does not count.
 	if !errors.Is(err, talos.ErrUnreachable) && !errors.Is(err, talos.ErrNoAddress) {
-		seen.plane.forwards[m.object.UID]++
+		seen.plane.historyOf(m).forwards++
 	}
 
 	return err
@@ -169,16 +160,13 @@ func (r actor) forwardLeadership(ctx context.Context, seen *observation, action 
 
 // shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures. An expired verdict is no attempt.
 func (r actor) shutDownNode(ctx context.Context, seen *observation, machine string) error {
-	m, err := seen.machine(machine)
-	if err != nil {
-		return err
-	}
+	m := seen.machine(machine)
+	began := r.clock.Now()
 
-	began := r.Clock.Now()
-	err = r.stopNode(ctx, seen, m)
+	err := r.stopNode(ctx, seen, m)
 
-	if _, tried := seen.plane.shutdowns[m.object.UID]; !tried && !errors.Is(err, talos.ErrExpired) {
-		seen.plane.shutdowns[m.object.UID] = began
+	if history := seen.plane.historyOf(m); history.shutdown.IsZero() && !errors.Is(err, talos.ErrExpired) {
+		history.shutdown = began
 	}
 
 	return err
@@ -188,7 +176,7 @@ func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) erro
 	// Nothing can power a TalosHost on again, so it gets the reset that its release would bring.
 	if name := m.object.Labels[infrastructurev1.HostLabel]; name != "" {
 		host := &infrastructurev1.TalosHost{}
-		if err := r.APIReader.Get(ctx, client.ObjectKey{Namespace: m.object.Namespace, Name: name}, host); err != nil {
+		if err := r.live.Get(ctx, client.ObjectKey{Namespace: m.object.Namespace, Name: name}, host); err != nil {
 			return fmt.Errorf("read TalosHost %s: %w", name, err)
 		}
 
@@ -197,13 +185,13 @@ func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) erro
 		retained := release.Policy == infrastructurev1.ReleaseRetain || record.Adopted && release.Policy != infrastructurev1.ReleaseReset
 
 		if !retained {
-			obstacle, age := resetguard.Obstacle(ctx, r.Client, r.APIReader, seen.cluster, m.object, "")
+			obstacle, age := resetguard.Obstacle(ctx, r.client, r.live, seen.cluster, m.object, "")
 			if obstacle != "" {
 				return fmt.Errorf("reset TalosHost %s: %s", name, obstacle)
 			}
 
 			// The call itself verifies that the node has no etcd data.
-			return seen.nodes.ResetUnjoined(ctx, m.object.Name, release.WipeDisks, r.Clock.Now().Add(-age))
+			return seen.nodes.ResetUnjoined(ctx, m.object.Name, release.WipeDisks, r.clock.Now().Add(-age))
 		}
 	}
 
@@ -220,7 +208,6 @@ func (r actor) release(ctx context.Context, seen *observation) error {
 	}
 
 	r.deferrer.ClearConsistencyStore(client.ObjectKeyFromObject(seen.controlPlane), seen.controlPlane.UID)
-	r.forget(client.ObjectKeyFromObject(seen.controlPlane))
 	seen.released = true
 
 	return nil

@@ -79,9 +79,9 @@ func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 				want = now
 			}
 
-			check.EqualIn(t, "the recorded call time", want, plane.bootstraps["u1"])
+			check.EqualIn(t, "the recorded call time", want, plane.historyOf(seen.machines[0]).bootstrap)
 
-			if plane.retainMachines(map[types.UID]bool{}); len(plane.bootstraps) != 0 {
+			if plane.retainMachines(nil); len(plane.histories) != 0 {
 				t.Error("the record of a deleted Machine is kept")
 			}
 		})

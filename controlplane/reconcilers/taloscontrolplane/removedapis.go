@@ -14,7 +14,7 @@ import (
 
 // removedAPIsProblem keeps a rollout from creating the first Machine of a Kubernetes version that removes APIs that clients use. The
 // executor checks the same for an upgrade in place.
-func (r observer) removedAPIsProblem(ctx context.Context, seen *observation) string {
+func (r prober) removedAPIsProblem(ctx context.Context, seen *observation) string {
 	spec := seen.path.ControlPlaneSpec(&seen.controlPlane.Spec, "")
 	if controlplane.StrategyOf(spec) == controlplanev1.InPlaceRollout || len(seen.machines) == 0 {
 		return ""
@@ -29,7 +29,7 @@ func (r observer) removedAPIsProblem(ctx context.Context, seen *observation) str
 	}
 
 	// Without a connection, the health gates hold the rollout, and a repair must not wait for the API server.
-	config, err := r.ClusterCache.GetRESTConfig(ctx, client.ObjectKeyFromObject(seen.cluster))
+	config, err := r.clusters.GetRESTConfig(ctx, client.ObjectKeyFromObject(seen.cluster))
 	if err != nil {
 		return ""
 	}

@@ -88,7 +88,7 @@ func TestNoEventIsEmittedForAnExpectedWaitOrAConflict(t *testing.T) {
 			recorder := events.NewFakeRecorder(2)
 			r := &Reconciler{Recorder: recorder}
 
-			r.actor().recordAction(&observation{controlPlane: planeWith(nil)}, controlplane.Decision{Action: controlplane.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
+			r.recordAction(&observation{controlPlane: planeWith(nil)}, controlplane.Decision{Action: controlplane.Bootstrap{Machine: "cp-1"}, Reason: "X"}, test.failure)
 
 			check.Equal(t, test.want, len(recorder.Events))
 		})
@@ -127,11 +127,11 @@ func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 func TestStatusWriteErrorTakesPrecedenceOverAWaitError(t *testing.T) {
 	wait, failure := &notYetError{talos.ErrNotReady}, errors.New("write status")
 
-	if err := stepError(wait, failure); !errors.Is(err, failure) || errors.Is(err, wait) {
+	if err := reconcileError(wait, failure); !errors.Is(err, failure) || errors.Is(err, wait) {
 		t.Errorf("got %v, want only the failure", err)
 	}
 
-	if err := stepError(wait, nil); !errors.Is(err, wait) {
+	if err := reconcileError(wait, nil); !errors.Is(err, wait) {
 		t.Errorf("got %v, want the wait", err)
 	}
 }

@@ -20,7 +20,7 @@ import (
 func (r *Reconciler) awaitSnapshot(seen *observation, decision controlplane.Decision) controlplane.Decision {
 	tcp := seen.controlPlane
 	wanted := cmp.Or(tcp.Spec.NodeOperations.EtcdSnapshot, r.DefaultSnapshots).Mode == controlplanev1.SnapshotBeforeUpgrade
-	replaces := decision.Reason == controlplanev1.PlanRollingOutReason && acts(decision.Action)
+	replaces := decision.Reason == controlplanev1.PlanRollingOutReason && controlplane.Acts(decision.Action)
 	record := schedule.SnapshotRecordOf(tcp)
 
 	if !wanted || !replaces || !seen.initialized() || record.Covers(schedule.RolloutOf(tcp), seen.snapshot.Now) {
@@ -61,5 +61,5 @@ func (r maintainer) keepSecrets(ctx context.Context, seen *observation) error {
 		return nil
 	}
 
-	return clustersecrets.KeepAfterDeletion(ctx, r.Client, seen.cluster)
+	return clustersecrets.KeepAfterDeletion(ctx, r.client, seen.cluster)
 }

@@ -38,15 +38,11 @@ const afterAction = time.Second
 
 // report patches the changed status of the Machines and the control plane, and returns the requeue delay.
 func (r reporter) report(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) (ctrl.Result, error) {
-	if seen.released {
-		return ctrl.Result{}, nil
-	}
-
 	errs := []error{r.reportMachines(ctx, seen, decision)}
 
 	tcp := seen.controlPlane
 	before := tcp.DeepCopy()
-	r.setStatus(ctx, seen, decision, fault)
+	setStatus(ctx, seen, decision, fault)
 
 	err := r.patchStatus(ctx, before, tcp)
 	if apierrors.IsConflict(err) {
@@ -63,8 +59,7 @@ const maxObservationFailures = 2
 
 // reportObservationFailed replaces a stale plan with a fixed message, so that it is written only once. The error is logged.
 func (r reporter) reportObservationFailed(ctx context.Context, tcp *controlplanev1.TalosControlPlane) error {
-	key := client.ObjectKeyFromObject(tcp)
-	if tcp.Status.Plan.Reason == controlplanev1.PlanObservationFailedReason || r.retries.NumRequeues(key) < maxObservationFailures {
+	if tcp.Status.Plan.Reason == controlplanev1.PlanObservationFailedReason {
 		return nil
 	}
 
@@ -77,7 +72,7 @@ func (r reporter) reportObservationFailed(ctx context.Context, tcp *controlplane
 	setPlan(tcp, controlplane.Decision{
 		Action: controlplane.Wait{}, Reason: controlplanev1.PlanObservationFailedReason,
 		Message: "Failed to read the control plane's objects from the API server; retrying. See the control-plane controller logs for the error",
-	}, "", r.Clock.Now())
+	}, "", r.clock.Now())
 
 	err := r.patchStatus(ctx, before, tcp)
 	if err == nil || apierrors.IsConflict(err) {
@@ -95,7 +90,7 @@ func (r reporter) patchStatus(ctx context.Context, before, tcp *controlplanev1.T
 		return nil
 	}
 
-	if err := r.Client.Status().Patch(ctx, tcp, objects.IfUnchanged(before)); err != nil {
+	if err := r.client.Status().Patch(ctx, tcp, objects.IfUnchanged(before)); err != nil {
 		return client.IgnoreNotFound(fmt.Errorf("report: %w", err))
 	}
 
@@ -109,7 +104,7 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 	_, rests := decision.Action.(controlplane.Rest)
 	seen.plane.settled = rests
 
-	if acts(decision.Action) {
+	if controlplane.Acts(decision.Action) {
 		for uid, last := range seen.plane.views {
 			last.at = time.Time{}
 			seen.plane.views[uid] = last
@@ -118,13 +113,10 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 		return afterAction
 	}
 
-	interval := r.PollInterval
-	if rests {
-		interval = r.HealthInterval
-	}
+	interval := r.intervals.of(rests)
 
 	for i := range seen.machines {
-		if pace := r.fastProbeInterval(seen, i); pace > 0 {
+		if pace := r.intervals.fastProbe(seen, i); pace > 0 {
 			interval = min(interval, pace)
 		}
 	}
@@ -137,7 +129,7 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 }
 
 // setStatus fills in the status of the control plane.
-func (r reporter) setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) {
+func setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) {
 	tcp := seen.controlPlane
 	status := &tcp.Status
 	machines := seen.own()
@@ -165,14 +157,14 @@ func (r reporter) setStatus(ctx context.Context, seen *observation, decision con
 
 	setLastRemediation(seen)
 
-	problem := cmp.Or(seen.missing, seen.disconnected, seen.unreadable())
+	problem := cmp.Or(seen.template.problem, seen.disconnected, seen.kinds.unreadable())
 	if fault != nil && !apierrors.IsConflict(fault) {
 		problem = fault.Error()
 	}
 
 	setPlan(tcp, reportNodeOperations(seen, decision), problem, seen.snapshot.Now)
 	setCondition(tcp, rolledOutCondition(tcp), maxMessage)
-	r.setConditions(ctx, seen, decision)
+	setConditions(ctx, seen, decision)
 	reportSnapshots(seen)
 }
 
@@ -279,10 +271,10 @@ func versionsOf(machines []*clusterv1.Machine) []clusterv1.StatusVersion {
 // ensurePaused maintains the Paused condition and reports whether to stop, because of a pause or to wait for the cache. It
 // also updates the plan and observedGeneration, so that tools do not wait for the pause to end.
 func (r reporter) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (bool, error) {
-	stop, _, err := pause.Ensure(ctx, r.Client, cluster, tcp, func() {
+	stop, _, err := pause.Ensure(ctx, r.client, cluster, tcp, func() {
 		snapshot := controlplane.Snapshot{Cluster: clusterOf(cluster), ControlPlane: controlplane.ControlPlane{Name: tcp.Name, Paused: annotations.HasPaused(tcp)}}
 		tcp.Status.ObservedGeneration = tcp.Generation
-		setPlan(tcp, controlplane.Plan(snapshot), "", r.Clock.Now())
+		setPlan(tcp, controlplane.Plan(snapshot), "", r.clock.Now())
 	})
 
 	return stop, err
@@ -324,7 +316,7 @@ func (r reporter) reportHealth(ctx context.Context, seen *observation, m *machin
 	object.SetName(m.object.Name)
 
 	// Status updates ignore the UID, so a recreated Machine may carry its predecessor's conditions until the next reconcile.
-	err = r.Client.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(fieldManager))
+	err = r.client.Status().Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(fieldManager))
 	if err != nil {
 		return client.IgnoreNotFound(err)
 	}
@@ -354,7 +346,7 @@ func (r reporter) reportRemediation(ctx context.Context, m *machine, note *contr
 		return nil
 	}
 
-	helper, err := patch.NewHelper(m.stored, r.Client)
+	helper, err := patch.NewHelper(m.stored, r.client)
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func (r maintainer) sweep(ctx context.Context, seen *observation) error {
 
 // infrastructureMachines lists the control plane's objects of the current template's kind only.
 func (r maintainer) infrastructureMachines(ctx context.Context, seen *observation) ([]metav1.PartialObjectMetadata, error) {
-	if seen.template == nil {
+	if seen.template.metadata == nil {
 		return nil, nil
 	}
 
@@ -54,7 +54,7 @@ func (r maintainer) infrastructureMachines(ctx context.Context, seen *observatio
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
 
-	err := seen.readKind(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.listOwn(ctx, seen, list) })
+	err := seen.kinds.try(ctx, kind.GroupKind(), func(ctx context.Context) error { return r.listOwn(ctx, seen, list) })
 	if err != nil {
 		return nil, fmt.Errorf("list %sList: %w", kind.Kind, err)
 	}
@@ -67,26 +67,26 @@ func (r maintainer) infrastructureMachines(ctx context.Context, seen *observatio
 }
 
 func (r maintainer) listOwn(ctx context.Context, seen *observation, list client.ObjectList) error {
-	return r.Client.List(ctx, list, client.InNamespace(seen.controlPlane.Namespace),
+	return r.client.List(ctx, list, client.InNamespace(seen.controlPlane.Namespace),
 		client.MatchingLabels{clusterv1.ClusterNameLabel: seen.clusterName, clusterv1.MachineControlPlaneLabel: ""})
 }
 
 func (r maintainer) sweepOne(ctx context.Context, seen *observation, object client.Object) error {
 	// Restored objects may arrive before their Machines. Their owner has this name but another UID.
-	if _, err := seen.machine(object.GetName()); err == nil || !ownedBy(object, seen.controlPlane) || metav1.GetControllerOf(object) != nil ||
+	if seen.machine(object.GetName()) != nil || !ownedBy(object, seen.controlPlane) || metav1.GetControllerOf(object) != nil ||
 		!object.GetDeletionTimestamp().IsZero() || seen.snapshot.Now.Sub(object.GetCreationTimestamp().Time) < sweepAge {
 		return nil
 	}
 
 	// The Machine cache may be stale.
-	err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(object), &clusterv1.Machine{})
+	err := r.live.Get(ctx, client.ObjectKeyFromObject(object), &clusterv1.Machine{})
 	if !apierrors.IsNotFound(err) {
 		return err
 	}
 
 	uid, version := object.GetUID(), object.GetResourceVersion()
 
-	err = r.Client.Delete(ctx, object, client.Preconditions{UID: &uid, ResourceVersion: &version})
+	err = r.client.Delete(ctx, object, client.Preconditions{UID: &uid, ResourceVersion: &version})
 	if err = client.IgnoreNotFound(err); err != nil {
 		return fmt.Errorf("clean up after the failed creation of Machine %s: %w", object.GetName(), err)
 	}

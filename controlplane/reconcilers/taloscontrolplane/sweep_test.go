@@ -98,9 +98,15 @@ func (w *sweepEnv) manager(through client.Client, now time.Time) (*Reconciler, *
 		controlPlane: w.plane, cluster: w.cluster, clusterName: w.cluster.Name, plane: newMemory().of(client.ObjectKeyFromObject(w.plane), w.plane.UID),
 		snapshot: controlplane.Snapshot{Now: now},
 	}
-	w.Expect(r.observer().observeMachines(w.ctx, seen)).To(Succeed())
-	w.Expect(r.observer().observeTemplate(w.ctx, seen)).To(Succeed())
-	w.Expect(seen.missing).To(BeEmpty())
+
+	var err error
+
+	seen.machines, seen.all, err = r.observer().machines(w.ctx, w.plane, w.cluster.Name, &seen.kinds)
+	w.Expect(err).NotTo(HaveOccurred())
+
+	seen.template, err = r.observer().template(w.ctx, w.cluster, w.plane, &seen.kinds, template{})
+	w.Expect(err).NotTo(HaveOccurred())
+	w.Expect(seen.template.problem).To(BeEmpty())
 
 	return r, seen
 }
@@ -223,7 +229,7 @@ func (w *sweepEnv) checkInterruptedCreation() {
 		for _, after := range []bool{false, true} {
 			d := &killedManager{at: step, after: after}
 			r, seen := w.manager(d.through(w.client), time.Now())
-			err := r.creator().createMachine(w.ctx, seen, controlplane.CreateMachine{})
+			err := r.actor().createMachine(w.ctx, seen, controlplane.CreateMachine{})
 
 			if !d.dead {
 				// The manager was not killed, so step is 8: creating a Machine takes only seven writes, three each for the infrastructure
@@ -384,7 +390,7 @@ func (w *sweepEnv) checkNameCollision() {
 		before := w.resourceVersions()
 		r, seen := w.manager(w.client, time.Now())
 
-		err := r.creator().createMachine(w.ctx, seen, controlplane.CreateMachine{})
+		err := r.actor().createMachine(w.ctx, seen, controlplane.CreateMachine{})
 		w.Expect(err).To(MatchError(ContainSubstring("spec.machineNaming.template generates names that are already in use")), "%T", object)
 		w.Expect(w.resourceVersions()).To(Equal(before), "%T", object)
 		w.clear()

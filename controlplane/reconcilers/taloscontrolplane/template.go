@@ -5,6 +5,7 @@ package taloscontrolplane
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -47,9 +49,12 @@ func (r metadataReader) Get(ctx context.Context, key client.ObjectKey, object cl
 // kindReadTimeout limits a read of one kind. The first read waits for an informer, which never syncs without RBAC permissions.
 const kindReadTimeout = 5 * time.Second
 
-// readKind skips kinds that already failed in this reconcile. NotFound is not a failure.
-func (o *observation) readKind(ctx context.Context, kind schema.GroupKind, read func(context.Context) error) error {
-	if err := o.unread[kind]; err != nil {
+// kindReads holds the kinds that could not be read in this reconcile, with the reason.
+type kindReads struct{ failed map[schema.GroupKind]error }
+
+// try skips kinds that have already failed. NotFound is not a failure.
+func (k *kindReads) try(ctx context.Context, kind schema.GroupKind, read func(context.Context) error) error {
+	if err := k.failed[kind]; err != nil {
 		return err
 	}
 
@@ -72,34 +77,34 @@ func (o *observation) readKind(ctx context.Context, kind schema.GroupKind, read 
 		err = fmt.Errorf("%w: %s", err, rights)
 	}
 
-	if o.unread == nil {
-		o.unread = map[schema.GroupKind]error{}
+	if k.failed == nil {
+		k.failed = map[schema.GroupKind]error{}
 	}
 
-	o.unread[kind] = err
+	k.failed[kind] = err
 
 	return err
 }
 
 // unreadable describes the kinds that could not be read.
-func (o *observation) unreadable() string {
+func (k *kindReads) unreadable() string {
 	var all []string
 
-	for _, err := range o.unread {
+	for _, err := range k.failed {
 		all = append(all, err.Error())
 	}
 
 	return prose.Named(all)
 }
 
-// metadata returns the referenced object's metadata, or nil if it does not exist. Cluster API resolves the API version.
-func (r observer) metadata(
-	ctx context.Context, seen *observation, ref clusterv1.ContractVersionedObjectReference, namespace string,
+// referenced returns the referenced object's metadata, or nil if it does not exist. Cluster API resolves the API version.
+func (r observer) referenced(
+	ctx context.Context, kinds *kindReads, ref clusterv1.ContractVersionedObjectReference, namespace string,
 ) (*metav1.PartialObjectMetadata, error) {
 	metadata := &metav1.PartialObjectMetadata{}
 
-	err := seen.readKind(ctx, schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}, func(ctx context.Context) error {
-		_, err := external.GetObjectFromContractVersionedRef(ctx, metadataReader{r.Client, metadata}, ref, namespace)
+	err := kinds.try(ctx, schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}, func(ctx context.Context) error {
+		_, err := external.GetObjectFromContractVersionedRef(ctx, metadataReader{r.client, metadata}, ref, namespace)
 
 		return err
 	})
@@ -111,8 +116,8 @@ func (r observer) metadata(
 }
 
 // infrastructure is the metadata of a Machine's infrastructure machine, or nil.
-func (r observer) infrastructure(ctx context.Context, seen *observation, machine *clusterv1.Machine) (*metav1.PartialObjectMetadata, error) {
-	metadata, err := r.metadata(ctx, seen, machine.Spec.InfrastructureRef, machine.Namespace)
+func (r observer) infrastructure(ctx context.Context, kinds *kindReads, machine *clusterv1.Machine) (*metav1.PartialObjectMetadata, error) {
+	metadata, err := r.referenced(ctx, kinds, machine.Spec.InfrastructureRef, machine.Namespace)
 	if err != nil {
 		return nil, fmt.Errorf("infrastructure of Machine %s: %w", machine.Name, err)
 	}
@@ -120,55 +125,58 @@ func (r observer) infrastructure(ctx context.Context, seen *observation, machine
 	return metadata, nil
 }
 
-// observeTemplate records whether the infrastructure template exists, and what it contains.
-func (r observer) observeTemplate(ctx context.Context, seen *observation) error {
-	tcp := seen.controlPlane
-	if seen.cluster == nil || !tcp.DeletionTimestamp.IsZero() || !seen.cluster.DeletionTimestamp.IsZero() {
-		return nil
+// template describes the infrastructure template.
+type template struct {
+	// metadata is nil if the template does not exist or cannot be read. problem then explains that.
+	metadata *metav1.PartialObjectMetadata
+	problem  string
+
+	// digest identifies its content.
+	digest string
+}
+
+// template reads the infrastructure template. Only its metadata is cached, so the content is read whenever that differs
+// from the last result.
+func (r observer) template(
+	ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, kinds *kindReads, last template,
+) (found template, err error) {
+	if cluster == nil || !tcp.DeletionTimestamp.IsZero() || !cluster.DeletionTimestamp.IsZero() {
+		return template{}, nil
 	}
 
 	ref := tcp.Spec.MachineTemplate.Spec.InfrastructureRef
 
-	template, err := r.metadata(ctx, seen, ref, tcp.Namespace)
-	if template != nil {
-		seen.templateDigest, err = r.readDigest(ctx, seen.plane, template)
+	if found.metadata, err = r.referenced(ctx, kinds, ref, tcp.Namespace); found.metadata != nil {
+		if reflect.DeepEqual(found.metadata, last.metadata) {
+			return last, nil
+		}
+
+		found.digest, err = r.readDigest(ctx, found.metadata)
 	}
 
-	if err != nil {
-		seen.missing = fmt.Sprintf("%s %s cannot be read (spec.machineTemplate.spec.infrastructureRef): %s", ref.Kind, ref.Name, err)
-
-		return ctx.Err()
+	switch {
+	case err != nil:
+		return template{problem: fmt.Sprintf("%s %s cannot be read (spec.machineTemplate.spec.infrastructureRef): %s", ref.Kind, ref.Name, err)}, ctx.Err()
+	case found.metadata == nil:
+		found.problem = fmt.Sprintf("%s %s does not exist (spec.machineTemplate.spec.infrastructureRef)", ref.Kind, ref.Name)
 	}
 
-	if template == nil {
-		seen.missing = fmt.Sprintf("%s %s does not exist (spec.machineTemplate.spec.infrastructureRef)", ref.Kind, ref.Name)
-	}
-
-	seen.template = template
-
-	return nil
+	return found, nil
 }
 
-// readDigest returns the digest of a template's content. Only its metadata is cached, so it is read again whenever that has changed.
-func (r observer) readDigest(ctx context.Context, memory *plane, metadata *metav1.PartialObjectMetadata) (string, error) {
-	current := metadata.Name + "/" + string(metadata.UID) + "/" + metadata.ResourceVersion
-	if memory.templateVersion == current {
-		return memory.templateDigest, nil
-	}
-
+// readDigest returns the digest of a template's content.
+func (r observer) readDigest(ctx context.Context, metadata *metav1.PartialObjectMetadata) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, kindReadTimeout)
 	defer cancel()
 
 	template := &unstructured.Unstructured{}
 	template.SetGroupVersionKind(metadata.GroupVersionKind())
 
-	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(metadata), template); err != nil {
+	if err := r.live.Get(ctx, client.ObjectKeyFromObject(metadata), template); err != nil {
 		return "", err
 	}
 
-	memory.templateDigest, memory.templateVersion = contentDigest(template), current
-
-	return memory.templateDigest, nil
+	return contentDigest(template), nil
 }
 
 func contentDigest(template *unstructured.Unstructured) string {
@@ -177,12 +185,12 @@ func contentDigest(template *unstructured.Unstructured) string {
 
 // infrastructureKind returns the kind of the objects that are made from the template, which must exist.
 func (o *observation) infrastructureKind() schema.GroupVersionKind {
-	return schema.FromAPIVersionAndKind(o.template.APIVersion, strings.TrimSuffix(o.template.Kind, clusterv1.TemplateSuffix))
+	return schema.FromAPIVersionAndKind(o.template.metadata.APIVersion, strings.TrimSuffix(o.template.metadata.Kind, clusterv1.TemplateSuffix))
 }
 
 // ownTemplate makes the Cluster an owner of the template, so that clusterctl move includes it.
 func (r maintainer) ownTemplate(ctx context.Context, seen *observation) error {
-	template := seen.template
+	template := seen.template.metadata
 	if template == nil {
 		return nil
 	}
@@ -196,7 +204,7 @@ func (r maintainer) ownTemplate(ctx context.Context, seen *observation) error {
 
 	// Do not restore the owner of a deliberately orphaned template.
 	cluster := &clusterv1.Cluster{}
-	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.cluster), cluster); client.IgnoreNotFound(err) != nil {
+	if err := r.live.Get(ctx, client.ObjectKeyFromObject(seen.cluster), cluster); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%s %s: make the Cluster an owner: %w", template.Kind, template.Name, err)
 	}
 
@@ -207,7 +215,7 @@ func (r maintainer) ownTemplate(ctx context.Context, seen *observation) error {
 	wanted := template.DeepCopy()
 	wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, owner)
 
-	err := r.Client.Patch(ctx, wanted, objects.IfUnchanged(template))
+	err := r.client.Patch(ctx, wanted, objects.IfUnchanged(template))
 	if client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%s %s: make the Cluster an owner: %w", template.Kind, template.Name, err)
 	}
@@ -220,7 +228,7 @@ func (r creator) newInfrastructure(ctx context.Context, seen *observation, name 
 	tcp := seen.controlPlane
 	ref := tcp.Spec.MachineTemplate.Spec.InfrastructureRef
 
-	template, err := external.GetObjectFromContractVersionedRef(ctx, r.Client, ref, tcp.Namespace)
+	template, err := external.GetObjectFromContractVersionedRef(ctx, r.client, ref, tcp.Namespace)
 	if err != nil {
 		return nil, controlplane.TemplateRecord{}, fmt.Errorf("%s %s: %w", ref.Kind, ref.Name, err)
 	}

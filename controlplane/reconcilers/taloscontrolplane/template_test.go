@@ -70,16 +70,17 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 		begun := time.Now()
 
 		for range 5 {
-			if _, err := r.observer().infrastructure(t.Context(), seen, machine); err == nil {
+			if _, err := r.observer().infrastructure(t.Context(), &seen.kinds, machine); err == nil {
 				t.Error("an infrastructure machine was read")
 			}
 		}
 
-		check.NoError(t, r.observer().observeTemplate(t.Context(), seen))
+		found, err := r.observer().template(t.Context(), seen.cluster, tcp, &seen.kinds, template{})
+		check.NoError(t, err)
 
 		// Now the infrastructure template is readable, but the infrastructure machines cannot be listed.
-		listing := &observation{controlPlane: tcp, unread: seen.unread, template: &metav1.PartialObjectMetadata{}}
-		listing.template.SetGroupVersionKind(schema.GroupVersionKind{Group: "infrastructure.example.com", Version: "v1", Kind: "FooMachineTemplate"})
+		listing := &observation{controlPlane: tcp, kinds: seen.kinds, template: template{metadata: &metav1.PartialObjectMetadata{}}}
+		listing.template.metadata.SetGroupVersionKind(schema.GroupVersionKind{Group: "infrastructure.example.com", Version: "v1", Kind: "FooMachineTemplate"})
 
 		if _, err := r.maintainer().infrastructureMachines(t.Context(), listing); err == nil {
 			t.Error("infrastructure machines were listed")
@@ -87,7 +88,7 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 
 		check.EqualIn(t, "time to read two kinds", 2*kindReadTimeout, time.Since(begun))
 
-		for what, text := range map[string]string{"missing": seen.missing, "unreadable": seen.unreadable()} {
+		for what, text := range map[string]string{"missing": found.problem, "unreadable": seen.kinds.unreadable()} {
 			if !strings.Contains(text, "FooMachineTemplate.infrastructure.example.com cannot be read within 5s") || !strings.Contains(text, `"Infrastructure permissions"`) {
 				t.Errorf("%s: %s", what, text)
 			}
@@ -124,7 +125,7 @@ func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 			seen, reads := &observation{}, 0
 
 			for range 2 {
-				err := seen.readKind(ctx, kind, func(context.Context) error {
+				err := seen.kinds.try(ctx, kind, func(context.Context) error {
 					reads++
 
 					return test.err
@@ -134,7 +135,7 @@ func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 				}
 			}
 
-			if message := seen.unreadable(); reads != test.reads || !strings.Contains(message, test.want) || (message == "") != (test.want == "") {
+			if message := seen.kinds.unreadable(); reads != test.reads || !strings.Contains(message, test.want) || (message == "") != (test.want == "") {
 				t.Errorf("read %d times, reported: %q", reads, message)
 			}
 		})

@@ -56,15 +56,17 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", controllerName)
 
+	toPlanes := mapper{r.Client}
+
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&controlplanev1.TalosControlPlane{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
 		Named(controllerName).
-		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forMachine)).
+		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(toPlanes.forMachine)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(forCluster)).
-		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forConfig), predicate.GenerationChangedPredicate{}).
-		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forClusterConfig), predicate.GenerationChangedPredicate{}).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forSecret)).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.mapper().forLabeled), predicate.Funcs{UpdateFunc: concernsControlPlane}).
+		Watches(&bootstrapv1.TalosConfig{}, handler.EnqueueRequestsFromMapFunc(toPlanes.forConfig), predicate.GenerationChangedPredicate{}).
+		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(toPlanes.forClusterConfig), predicate.GenerationChangedPredicate{}).
+		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(toPlanes.forSecret)).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(toPlanes.forLabeled), predicate.Funcs{UpdateFunc: concernsControlPlane}).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(controllerName, forCluster, clustercache.WatchForProbeFailure(r.GracePeriod))).
 		WithOptions(retry.Within(r.PollInterval, mgr, options)).
 		Build(ctx, r)
@@ -76,6 +78,9 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	return nil
 }
+
+// mapper maps watched objects to control planes.
+type mapper struct{ client client.Reader }
 
 // concernsControlPlane ignores the operations of workers, which change the lease several times a second in a large rollout.
 func concernsControlPlane(e event.UpdateEvent) bool {
@@ -107,12 +112,12 @@ func (r mapper) forLabeled(ctx context.Context, object client.Object) []reconcil
 
 	cluster := &clusterv1.Cluster{}
 
-	err := r.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, cluster)
+	err := r.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, cluster)
 	if err == nil {
 		return forCluster(ctx, cluster)
 	}
 
-	return objects.Requests(ctx, r.Client, &controlplanev1.TalosControlPlaneList{}, namespace, func(tcp *controlplanev1.TalosControlPlane) bool {
+	return objects.Requests(ctx, r.client, &controlplanev1.TalosControlPlaneList{}, namespace, func(tcp *controlplanev1.TalosControlPlane) bool {
 		return clusterName(tcp, nil) == name
 	})
 }
@@ -150,7 +155,7 @@ func (r mapper) forClusterConfig(ctx context.Context, object client.Object) []re
 	}
 
 	clusters := &clusterv1.ClusterList{}
-	if err := r.Client.List(ctx, clusters, client.InNamespace(config.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+	if err := r.client.List(ctx, clusters, client.InNamespace(config.Namespace), client.UnsafeDisableDeepCopy); err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to TalosControlPlanes", "TalosClusterConfig", config.Name)
 
 		return nil

@@ -75,17 +75,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, nil
 	}
 
-	result, err := r.reconcile(ctx, &scope{Reconciler: r, host: host})
+	result, err := r.reconcile(ctx, &scope{host: host})
 
 	return retry.OnConflict(result, client.IgnoreNotFound(err))
 }
 
 func (r *Reconciler) reconcile(ctx context.Context, s *scope) (_ ctrl.Result, err error) {
 	if s.Record, err = hosts.RecordOf(s.host); err != nil {
-		return ctrl.Result{}, s.report(ctx, hosts.Status{Reason: infrastructurev1.InvalidRecordReason, Message: err.Error()})
+		return ctrl.Result{}, report(ctx, r.Client, s, hosts.Status{Reason: infrastructurev1.InvalidRecordReason, Message: err.Error()})
 	}
 
-	decision, err := s.decide(ctx)
+	decision, err := r.decide(ctx, s)
 
 	switch {
 	case err != nil:
@@ -93,16 +93,16 @@ func (r *Reconciler) reconcile(ctx context.Context, s *scope) (_ ctrl.Result, er
 	case s.paused:
 		r.renewed.Delete(client.ObjectKeyFromObject(s.host))
 
-		return ctrl.Result{}, s.report(ctx, hosts.Status{})
+		return ctrl.Result{}, report(ctx, r.Client, s, hosts.Status{})
 	}
 
 	before := s.Record
 
-	if err := s.execute(ctx, decision); err != nil {
+	if err := (executor{client: r.Client, live: r.APIReader, recorder: r.Recorder}).execute(ctx, s, decision); err != nil {
 		return ctrl.Result{}, err
 	}
 
-	s.trackData(before, decision)
+	r.trackData(s, before, decision)
 
 	result := ctrl.Result{RequeueAfter: r.PollInterval}
 	if decision.Ready() {
@@ -111,16 +111,16 @@ func (r *Reconciler) reconcile(ctx context.Context, s *scope) (_ ctrl.Result, er
 		result.RequeueAfter = renderDelay
 	}
 
-	return result, s.report(ctx, decision.Status)
+	return result, report(ctx, r.Client, s, decision.Status)
 }
 
 // decide repeats any decision that changes a claimed host with live reads. A stale cache must neither reset nor free a host.
-func (s *scope) decide(ctx context.Context) (hosts.Decision, error) {
-	if err := s.observeClaimant(ctx, s.Client); err != nil || s.paused {
+func (r *Reconciler) decide(ctx context.Context, s *scope) (_ hosts.Decision, err error) {
+	if s.claimObjects, s.Claimant, err = readClaim(ctx, r.Client, r.APIReader, s); err != nil || s.paused {
 		return hosts.Decision{}, err
 	}
 
-	if err := s.observeHost(ctx); err != nil {
+	if err := r.observeHost(ctx, s); err != nil {
 		return hosts.Decision{}, err
 	}
 
@@ -129,18 +129,39 @@ func (s *scope) decide(ctx context.Context) (hosts.Decision, error) {
 		return decision, nil
 	}
 
-	if err := s.observeClaimant(ctx, s.APIReader); err != nil {
+	if s.claimObjects, s.Claimant, err = readClaim(ctx, r.APIReader, r.APIReader, s); err != nil {
 		return hosts.Decision{}, err
 	}
 
-	err := s.observeInstall(ctx)
+	err = r.observeInstall(ctx, s)
 
 	if hosts.Next(s.Snapshot).Call == hosts.Reset {
 		var age time.Duration
 
-		s.DataAtRisk, age = resetguard.Obstacle(ctx, s.APIReader, s.APIReader, s.cluster, s.machine, s.Node.NodeName)
-		s.checked = s.Clock.Now().Add(-age)
+		s.DataAtRisk, age = resetguard.Obstacle(ctx, r.APIReader, r.APIReader, s.cluster, s.machine, s.Node.NodeName)
+		s.checked = r.Clock.Now().Add(-age)
 	}
 
 	return hosts.Next(s.Snapshot), err
+}
+
+// observeHost probes the host. An unreachable host is data, not an error.
+func (r *Reconciler) observeHost(ctx context.Context, s *scope) (err error) {
+	if s.Duplicate, err = duplicate(ctx, r.Client, s.host); err != nil {
+		return err
+	}
+
+	s.Now = r.Clock.Now().UTC().Round(0)
+	s.Name = s.host.Name
+	s.Spec = s.host.Spec
+	s.Timing = r.Timing
+	s.Node, s.nodes = prober{client: r.Client, live: r.APIReader, talos: r.Talos, clock: r.Clock, bundles: r.bundles}.probe(ctx, s)
+
+	if s.UnreachableSinceRelease() {
+		if s.HasSpare, err = hasSpare(ctx, r.Client, s); err != nil {
+			return err
+		}
+	}
+
+	return r.observeInstall(ctx, s)
 }

@@ -21,16 +21,16 @@ import (
 
 // keepCredentials lets a cluster's bundle and talosconfig last until its last host is wiped. Each retained host owns them beside the
 // Cluster. So does one host in service, because a deletion in the foreground would delete them before any host is retained.
-func (s *scope) keepCredentials(ctx context.Context, next hosts.Record) error {
+func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Record) error {
 	cluster := s.Record.Claim.ClusterName
 	if cluster == "" || next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned {
 		return nil
 	}
 
 	for _, name := range secrets.LastingNames(cluster) {
-		secret, err := objects.FindSecret(ctx, s.Client, s.key(name))
+		secret, err := objects.FindSecret(ctx, e.client, s.key(name))
 		if secret != nil && !secrets.IsKept(secret) {
-			err = s.updateOwners(ctx, secret, next)
+			err = e.updateOwners(ctx, s, secret, next)
 		}
 
 		if client.IgnoreNotFound(err) != nil {
@@ -41,19 +41,19 @@ func (s *scope) keepCredentials(ctx context.Context, next hosts.Record) error {
 	return nil
 }
 
-func (s *scope) updateOwners(ctx context.Context, secret *corev1.Secret, next hosts.Record) error {
+func (e executor) updateOwners(ctx context.Context, s *scope, secret *corev1.Secret, next hosts.Record) error {
 	self, changed := secrets.HostReference(s.host), secret.DeepCopy()
 	owns, inUse := slices.Contains(secret.OwnerReferences, self), s.cluster != nil && secrets.OwnedBy(secret, s.cluster)
 
 	switch {
 	case owns && next.Claim.ClusterName == "":
-		owners, err := s.ownersAfterWipe(ctx, secret)
+		owners, err := e.ownersAfterWipe(ctx, s, secret)
 		if err != nil {
 			return err
 		}
 
 		if changed.OwnerReferences = owners; len(owners) == 0 {
-			return s.Client.Delete(ctx, secret, client.Preconditions{ResourceVersion: &secret.ResourceVersion})
+			return e.client.Delete(ctx, secret, client.Preconditions{ResourceVersion: &secret.ResourceVersion})
 		}
 	case !owns && next.Phase == infrastructurev1.HostRetained && (inUse || secrets.Outlives(secret)),
 		next.Phase == infrastructurev1.HostProvisioned && inUse && !secrets.Outlives(secret):
@@ -62,18 +62,18 @@ func (s *scope) updateOwners(ctx context.Context, secret *corev1.Secret, next ho
 		return nil
 	}
 
-	return s.Client.Patch(ctx, changed, objects.IfUnchanged(secret))
+	return e.client.Patch(ctx, changed, objects.IfUnchanged(secret))
 }
 
 // ownersAfterWipe removes this host from a Secret's owners. If it was the only one, another host of the cluster takes its place.
-func (s *scope) ownersAfterWipe(ctx context.Context, secret *corev1.Secret) ([]metav1.OwnerReference, error) {
+func (e executor) ownersAfterWipe(ctx context.Context, s *scope, secret *corev1.Secret) ([]metav1.OwnerReference, error) {
 	owners := slices.DeleteFunc(slices.Clone(secret.OwnerReferences), func(ref metav1.OwnerReference) bool { return ref.UID == s.host.UID })
 	if slices.ContainsFunc(owners, secrets.IsHost) {
 		return owners, nil
 	}
 
 	list := &infrastructurev1.TalosHostList{}
-	if err := s.APIReader.List(ctx, list, client.InNamespace(s.host.Namespace)); err != nil {
+	if err := e.live.List(ctx, list, client.InNamespace(s.host.Namespace)); err != nil {
 		return nil, err
 	}
 

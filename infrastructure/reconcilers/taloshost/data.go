@@ -26,43 +26,45 @@ const renderDelay = time.Second
 func (s *scope) config() []byte { return s.data.Data["value"] }
 
 // readData reads the Machine's bootstrap data live, because the cache holds no configs.
-func (s *scope) readData(ctx context.Context) (hosts.Data, error) {
+func readData(ctx context.Context, live client.Reader, s *scope, renewed bool) (*corev1.Secret, hosts.Data, error) {
 	name, secret := ptr.Deref(s.machine.Spec.Bootstrap.DataSecretName, ""), &corev1.Secret{}
 
-	switch err := s.APIReader.Get(ctx, s.key(name), secret); {
+	switch err := live.Get(ctx, s.key(name), secret); {
 	case apierrors.IsNotFound(err):
-		return hosts.DataMissing, nil
+		return nil, hosts.DataMissing, nil
 	case err != nil:
-		return hosts.DataMissing, fmt.Errorf("read bootstrap data Secret %s: %w", name, err)
+		return nil, hosts.DataMissing, fmt.Errorf("read bootstrap data Secret %s: %w", name, err)
 	case len(secret.Data["value"]) == 0:
-		return hosts.DataMissing, fmt.Errorf(`read bootstrap data Secret %s: it has no key "value"`, name)
+		return nil, hosts.DataMissing, fmt.Errorf(`read bootstrap data Secret %s: it has no key "value"`, name)
 	}
-
-	s.data = secret
 
 	// The admission policy in config/infrastructure/policy allows deleting only such a Secret.
 	owner := metav1.GetControllerOf(secret)
 	rendered := owner != nil && owner.Kind == "TalosConfig" && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
 
-	_, renewed := s.renewed.Load(client.ObjectKeyFromObject(s.host))
-
 	if rendered && (!renewed || hosts.HasOldValuesOf(s.machine, s.host)) {
-		return hosts.DataOld, nil
+		return secret, hosts.DataOld, nil
 	}
 
-	return hosts.DataCurrent, nil
+	return secret, hosts.DataCurrent, nil
 }
 
 // trackData remembers that a host was seen without bootstrap data. That data is current until the host has to wait with it for any
 // reason, or the manager restarts.
-func (s *scope) trackData(before hosts.Record, decision hosts.Decision) {
+func (r *Reconciler) trackData(s *scope, before hosts.Record, decision hosts.Decision) {
 	key := client.ObjectKeyFromObject(s.host)
 	absent := decision.Record.Phase == infrastructurev1.HostAvailable || s.Install.Data == hosts.DataMissing || decision.Call == hosts.DiscardData
 	onlyRecordsHostname := decision.Record.Hostname != before.Hostname
 
 	if absent {
-		s.renewed.Store(key, true)
+		r.renewed.Store(key, true)
 	} else if s.Claimant.HasBootstrapData && !onlyRecordsHostname {
-		s.renewed.Delete(key)
+		r.renewed.Delete(key)
 	}
+}
+
+func (r *Reconciler) isRenewed(host *infrastructurev1.TalosHost) bool {
+	_, renewed := r.renewed.Load(client.ObjectKeyFromObject(host))
+
+	return renewed
 }

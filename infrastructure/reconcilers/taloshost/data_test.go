@@ -26,24 +26,30 @@ func TestBootstrapDataIsCurrentOnlyRightAfterItsRender(t *testing.T) {
 	}
 	ownedByTalosConfig := metav1.OwnerReference{APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfig", Controller: new(true)}
 
-	s := &scope{Reconciler: &Reconciler{Client: c, APIReader: c}, host: &infrastructurev1.TalosHost{}, machine: &clusterv1.Machine{}}
+	r := &Reconciler{}
+	s := &scope{host: &infrastructurev1.TalosHost{}, claimObjects: claimObjects{machine: &clusterv1.Machine{}}}
+	read := func() (data hosts.Data, err error) {
+		s.data, data, err = readData(ctx, c, s, r.isRenewed(s.host))
+
+		return data, err
+	}
 	s.machine.Spec.Bootstrap.DataSecretName, s.Claimant.HasBootstrapData = new("data"), true
 	discard, wait := hosts.Decision{Call: hosts.DiscardData}, hosts.Decision{}
 
 	createDataSecret(ownedByTalosConfig)
-	g.Expect(s.readData(ctx)).To(Equal(hosts.DataOld), "a newly started manager has not seen the render")
+	g.Expect(read()).To(Equal(hosts.DataOld), "a newly started manager has not seen the render")
 
-	g.Expect(s.execute(ctx, discard)).To(Succeed())
-	s.trackData(s.Record, discard)
-	g.Expect(s.readData(ctx)).To(Equal(hosts.DataMissing), "after it is discarded")
+	g.Expect(executor{client: c, live: c}.execute(ctx, s, discard)).To(Succeed())
+	r.trackData(s, s.Record, discard)
+	g.Expect(read()).To(Equal(hosts.DataMissing), "after it is discarded")
 
 	createDataSecret(ownedByTalosConfig)
-	g.Expect(s.readData(ctx)).To(Equal(hosts.DataCurrent), "right after the render")
+	g.Expect(read()).To(Equal(hosts.DataCurrent), "right after the render")
 
-	s.trackData(s.Record, wait)
-	g.Expect(s.readData(ctx)).To(Equal(hosts.DataOld), "after the host has waited")
+	r.trackData(s, s.Record, wait)
+	g.Expect(read()).To(Equal(hosts.DataOld), "after the host has waited")
 
-	g.Expect(s.execute(ctx, discard)).To(Succeed())
+	g.Expect(executor{client: c, live: c}.execute(ctx, s, discard)).To(Succeed())
 	createDataSecret() // without an owner
-	g.Expect(s.readData(ctx)).To(Equal(hosts.DataCurrent), "the user's own data is never rendered again")
+	g.Expect(read()).To(Equal(hosts.DataCurrent), "the user's own data is never rendered again")
 }

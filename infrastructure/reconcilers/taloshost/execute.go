@@ -8,6 +8,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/client-go/tools/events"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -19,26 +20,33 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
+// executor writes a host's record and its cluster's credentials, and calls the host.
+type executor struct {
+	client   client.Client
+	live     client.Reader
+	recorder events.EventRecorder
+}
+
 // execute stores the decision's record, and then makes its call.
-func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error) {
-	if err := s.keepCredentials(ctx, decision.Record); err != nil {
+func (e executor) execute(ctx context.Context, s *scope, decision hosts.Decision) (err error) {
+	if err := e.keepCredentials(ctx, s, decision.Record); err != nil {
 		return err
 	}
 
-	if err := s.save(ctx, decision.Record); err != nil {
+	if err := e.save(ctx, s, decision.Record); err != nil {
 		return err
 	}
 
 	switch decision.Call {
 	case hosts.DiscardData:
-		return client.IgnoreNotFound(s.Client.Delete(ctx, s.data, client.Preconditions{UID: &s.data.UID}))
+		return client.IgnoreNotFound(e.client.Delete(ctx, s.data, client.Preconditions{UID: &s.data.UID}))
 	case hosts.ApplyConfig:
 		err = talos.ApplyInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, s.config())
 	case hosts.Reset:
 		err = s.nodes.Reset(ctx, s.machine.Name, s.Node.Boot, s.Spec.Release.WipeDisks, s.checked)
 	case hosts.Wipe:
 		// The condition has this message only until the next probe.
-		s.Recorder.Eventf(s.host, nil, corev1.EventTypeWarning, "ResetIncomplete", "Reconcile", "%s", prose.Shorten(decision.Message+". Ichor now erases what it can identify"))
+		e.recorder.Eventf(s.host, nil, corev1.EventTypeWarning, "ResetIncomplete", "Reconcile", "%s", prose.Shorten(decision.Message+". Ichor now erases what it can identify"))
 
 		err = talos.WipeInMaintenance(ctx, s.Spec.AddressInMaintenance(), s.Node.Boot, decision.Devices)
 	case hosts.Reboot:
@@ -59,11 +67,11 @@ func (s *scope) execute(ctx context.Context, decision hosts.Decision) (err error
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to call the host", "call", decision.Call)
 	}
 
-	return s.save(ctx, decision.After(rejection))
+	return e.save(ctx, s, decision.After(rejection))
 }
 
 // save stores the record, unless the host has changed since it was read.
-func (s *scope) save(ctx context.Context, record hosts.Record) error {
+func (e executor) save(ctx context.Context, s *scope, record hosts.Record) error {
 	changed := s.host.DeepCopy()
 
 	if record != s.Record {
@@ -80,7 +88,7 @@ func (s *scope) save(ctx context.Context, record hosts.Record) error {
 		return nil
 	}
 
-	if err := s.Client.Patch(ctx, changed, objects.IfUnchanged(s.host)); err != nil {
+	if err := e.client.Patch(ctx, changed, objects.IfUnchanged(s.host)); err != nil {
 		return err
 	}
 
@@ -88,7 +96,7 @@ func (s *scope) save(ctx context.Context, record hosts.Record) error {
 		machine := s.Record.Claim.MachineName
 
 		ctrl.LoggerFrom(ctx).Info("Host entered a new phase", "phase", record.Phase, "Machine", machine)
-		s.Recorder.Eventf(changed, nil, corev1.EventTypeNormal, string(record.Phase), "Reconcile", "Phase changed from %s to %s (Machine %s)",
+		e.recorder.Eventf(changed, nil, corev1.EventTypeNormal, string(record.Phase), "Reconcile", "Phase changed from %s to %s (Machine %s)",
 			s.Record.Phase, record.Phase, machine)
 	}
 

@@ -10,6 +10,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
@@ -20,22 +21,18 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/internal/index"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
+	"github.com/maesh-dev/ichor/internal/controller/lru"
 	"github.com/maesh-dev/ichor/internal/core/former"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// scope is one host during one reconcile.
+// scope holds the facts about one host during one reconcile.
 type scope struct {
-	*Reconciler
 	hosts.Snapshot
+	claimObjects
 
-	host   *infrastructurev1.TalosHost
-	paused bool
-
-	// cluster and machine are those of the claim. They are empty if they do not exist.
-	cluster *clusterv1.Cluster
-	machine *clusterv1.Machine
+	host *infrastructurev1.TalosHost
 
 	// data is the Machine's bootstrap data Secret, if that has been read.
 	data *corev1.Secret
@@ -47,60 +44,64 @@ type scope struct {
 	checked time.Time
 }
 
-// observeClaimant reads the objects that the claim names.
-func (s *scope) observeClaimant(ctx context.Context, reader client.Reader) error {
-	s.paused = hosts.Paused(s.host)
+// claimObjects are those that a host's claim names. They are empty if they do not exist.
+type claimObjects struct {
+	cluster *clusterv1.Cluster
+	machine *clusterv1.Machine
+
+	// paused is true if the host or one of them is paused.
+	paused bool
+}
+
+// readClaim reads the objects that the claim names.
+func readClaim(ctx context.Context, reader, live client.Reader, s *scope) (claimObjects, hosts.Claimant, error) {
+	found := claimObjects{paused: hosts.Paused(s.host)}
 
 	claim := s.Record.Claim
 	if claim == (infrastructurev1.HostClaim{}) {
-		return nil
+		return found, hosts.Claimant{}, nil
 	}
 
 	hostMachine := &infrastructurev1.TalosHostMachine{}
-	s.cluster, s.machine = &clusterv1.Cluster{}, &clusterv1.Machine{}
+	found.cluster = &clusterv1.Cluster{}
+	found.machine = &clusterv1.Machine{}
 
 	// The Cluster is read last: a deletion or a pause that explains the state of the others is then visible.
 	for _, each := range []struct {
 		name   string
 		object client.Object
-	}{{claim.HostMachineName, hostMachine}, {claim.MachineName, s.machine}, {claim.ClusterName, s.cluster}} {
+	}{{claim.HostMachineName, hostMachine}, {claim.MachineName, found.machine}, {claim.ClusterName, found.cluster}} {
 		if err := reader.Get(ctx, s.key(each.name), each.object); client.IgnoreNotFound(err) != nil {
-			return err
+			return found, hosts.Claimant{}, err
 		}
 	}
 
-	s.paused = s.paused || ptr.Deref(s.cluster.Spec.Paused, false) || hosts.Paused(hostMachine)
-	s.Claimant = hosts.Claimant{
-		HostMachine: presenceOf(hostMachine), Machine: presenceOf(s.machine), Host: s.machine.Labels[infrastructurev1.HostLabel],
-		HasBootstrapData: s.machine.Spec.Bootstrap.DataSecretName != nil, Drained: drained(s.machine),
-		DrainSkipped: drainSkipped(s.machine, hostMachine), Teardown: presenceOf(s.cluster) != hosts.Present,
+	found.paused = found.paused || ptr.Deref(found.cluster.Spec.Paused, false) || hosts.Paused(hostMachine)
+	machine := found.machine
+	claimant := hosts.Claimant{
+		HostMachine: presenceOf(hostMachine), Machine: presenceOf(machine), Host: machine.Labels[infrastructurev1.HostLabel],
+		HasBootstrapData: machine.Spec.Bootstrap.DataSecretName != nil, Drained: drained(machine),
+		DrainSkipped: drainSkipped(machine, hostMachine), Teardown: presenceOf(found.cluster) != hosts.Present,
 	}
 
-	return s.observeControlPlane(ctx)
-}
+	// The deletion of a whole control plane removes no etcd member. The control plane may also watch a retained host.
+	ref := found.cluster.Spec.ControlPlaneRef
+	leaves := claimant.Machine == hosts.Deleting && util.IsControlPlaneMachine(machine)
+	needsControlPlane := leaves || s.Record.Phase == infrastructurev1.HostRetained
 
-// observeControlPlane notices the deletion of a whole control plane, which removes no etcd member, and whether it watches a retained host.
-func (s *scope) observeControlPlane(ctx context.Context) error {
-	ref := s.cluster.Spec.ControlPlaneRef
-	leaves := s.Claimant.Machine == hosts.Deleting && util.IsControlPlaneMachine(s.machine)
-	retained := s.Record.Phase == infrastructurev1.HostRetained
-
-	if !leaves && !retained || ref.APIGroup != controlplanev1.GroupVersion.Group {
-		return nil
+	if !needsControlPlane || ref.APIGroup != controlplanev1.GroupVersion.Group {
+		return found, claimant, nil
 	}
 
 	controlPlane := &metav1.PartialObjectMetadata{}
 	controlPlane.SetGroupVersionKind(controlplanev1.GroupVersion.WithKind(ref.Kind))
 
-	if err := s.APIReader.Get(ctx, s.key(ref.Name), controlPlane); client.IgnoreNotFound(err) != nil {
-		return err
-	}
-
+	err := live.Get(ctx, s.key(ref.Name), controlPlane)
 	members, _ := former.Read(controlPlane.Annotations) // its reconciler reports an invalid list
-	_, s.Claimant.FormerMember = members.Named(s.Record.Claim.MachineName)
-	s.Claimant.Teardown = s.Claimant.Teardown || leaves && presenceOf(controlPlane) != hosts.Present
+	_, claimant.FormerMember = members.Named(claim.MachineName)
+	claimant.Teardown = claimant.Teardown || (leaves && presenceOf(controlPlane) != hosts.Present)
 
-	return nil
+	return found, claimant, client.IgnoreNotFound(err)
 }
 
 func (s *scope) key(name string) client.ObjectKey {
@@ -135,29 +136,10 @@ func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.Talo
 	return machine.Status.NodeRef.IsDefined() && (foreground || !excluded && !inOrder)
 }
 
-// observeHost probes the host. An unreachable host is data, not an error.
-func (s *scope) observeHost(ctx context.Context) (err error) {
-	if s.Duplicate, err = s.duplicate(ctx); err != nil {
-		return err
-	}
-
-	s.Now = s.Clock.Now().UTC().Round(0)
-	s.Name, s.Spec, s.Snapshot.Timing = s.host.Name, s.host.Spec, s.Reconciler.Timing
-	s.Node = s.probe(ctx)
-
-	if s.UnreachableSinceRelease() {
-		if s.HasSpare, err = s.hasSpare(ctx); err != nil {
-			return err
-		}
-	}
-
-	return s.observeInstall(ctx)
-}
-
 // hasSpare reports whether a Machine like the claim's could claim another host now.
-func (s *scope) hasSpare(ctx context.Context) (bool, error) {
+func hasSpare(ctx context.Context, cache client.Reader, s *scope) (bool, error) {
 	hostMachine, all := &infrastructurev1.TalosHostMachine{}, &infrastructurev1.TalosHostList{}
-	if err := cmp.Or(s.Client.Get(ctx, s.key(s.Record.Claim.HostMachineName), hostMachine), s.Client.List(ctx, all, client.InNamespace(s.host.Namespace))); err != nil {
+	if err := cmp.Or(cache.Get(ctx, s.key(s.Record.Claim.HostMachineName), hostMachine), cache.List(ctx, all, client.InNamespace(s.host.Namespace))); err != nil {
 		return false, client.IgnoreNotFound(err)
 	}
 
@@ -171,21 +153,21 @@ func (s *scope) hasSpare(ctx context.Context) (bool, error) {
 	return spare != nil, nil
 }
 
-// duplicate returns the first other host, in any namespace, that has one of this host's addresses.
-func (s *scope) duplicate(ctx context.Context) (first string, _ error) {
-	for _, address := range index.Addresses(s.host) {
-		sharing, err := index.Hosts(ctx, s.Client, metav1.NamespaceAll, index.Address, address)
+// duplicate describes the first other host, in any namespace, that has one of this host's addresses.
+func duplicate(ctx context.Context, cache client.Reader, host *infrastructurev1.TalosHost) (first string, _ error) {
+	for _, address := range index.Addresses(host) {
+		sharing, err := index.Hosts(ctx, cache, metav1.NamespaceAll, index.Address, address)
 		if err != nil {
 			return "", err
 		}
 
 		for _, other := range sharing {
-			name := client.ObjectKeyFromObject(other).String()
-			if other.Namespace != s.host.Namespace {
-				name = "in another namespace"
+			name := "TalosHost " + client.ObjectKeyFromObject(other).String()
+			if other.Namespace != host.Namespace {
+				name = "a TalosHost in another namespace"
 			}
 
-			if other.UID != s.host.UID {
+			if other.UID != host.UID {
 				first = min(cmp.Or(first, name), name)
 			}
 		}
@@ -194,73 +176,81 @@ func (s *scope) duplicate(ctx context.Context) (first string, _ error) {
 	return first, nil
 }
 
-func (s *scope) probe(ctx context.Context) hosts.Node {
+// prober queries a host, with its cluster's credentials if it may have them.
+type prober struct {
+	client, live client.Reader
+	talos        *talos.Pool
+	clock        clock.PassiveClock
+	bundles      *lru.Cache[string, *secrets.Bundle]
+}
+
+func (p prober) probe(ctx context.Context, s *scope) (hosts.Node, *talos.Nodes) {
 	if !s.Record.MayBeNode() {
-		return talos.InspectMaintenance(ctx, s.Spec.AddressInMaintenance())
+		return talos.InspectMaintenance(ctx, s.Spec.AddressInMaintenance()), nil
 	}
 
-	member := s.probeMember(ctx)
+	member, nodes := p.probeMember(ctx, s)
 	if member.Mode == hosts.Member {
-		return member
+		return member, nodes
 	}
 
 	if unconfigured := talos.InspectMaintenance(ctx, s.Spec.AddressInMaintenance()); unconfigured.Mode == hosts.Maintenance {
-		return unconfigured
+		return unconfigured, nodes
 	}
 
-	return member
+	return member, nodes
 }
 
-func (s *scope) probeMember(ctx context.Context) hosts.Node {
+func (p prober) probeMember(ctx context.Context, s *scope) (hosts.Node, *talos.Nodes) {
 	if presenceOf(s.cluster) == hosts.Missing || s.Claimant.Machine == hosts.Missing {
-		return hosts.Node{Problem: "its Cluster or Machine does not exist"}
+		return hosts.Node{Problem: "its Cluster or Machine does not exist"}, nil
 	}
 
 	machine := talos.MachineOf(s.machine)
 	machine.Addresses = []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: s.Spec.Address}}
 
-	if err := s.connect(ctx, machine); err != nil {
-		return hosts.Node{Problem: "failed to read its cluster's credentials: " + err.Error()}
+	nodes, err := p.connect(ctx, s, machine)
+	if err != nil {
+		return hosts.Node{Problem: "failed to read its cluster's credentials: " + err.Error()}, nil
 	}
 
-	node := s.nodes.InspectHost(ctx, machine.Name)
+	node := nodes.InspectHost(ctx, machine.Name)
 
 	// A release records what its reset is to wipe.
 	if node.Mode == hosts.Member && s.Claimant.HostMachine != hosts.Present && !node.InContainer() {
-		if err := s.nodes.ReadDisks(ctx, machine.Name, &node); err != nil {
-			return hosts.Node{Problem: talos.Message(err)}
+		if err := nodes.ReadDisks(ctx, machine.Name, &node); err != nil {
+			return hosts.Node{Problem: talos.Message(err)}, nodes
 		}
 	}
 
-	return node
+	return node, nodes
 }
 
-func (s *scope) connect(ctx context.Context, machine talos.Machine) error {
+func (p prober) connect(ctx context.Context, s *scope, machine talos.Machine) (*talos.Nodes, error) {
 	secret := &corev1.Secret{}
-	if err := s.Client.Get(ctx, s.key(secrets.BundleName(s.cluster.Name)), secret); err != nil {
-		return err
+	if err := p.client.Get(ctx, s.key(secrets.BundleName(s.cluster.Name)), secret); err != nil {
+		return nil, err
 	}
 
-	bundle, bundleErr := s.bundle(secret)
+	bundle, bundleErr := p.bundle(secret)
 	rotation, err := secrets.CARotationOf(secret)
-	others, listErr := s.otherControlPlanes(ctx)
+	others, listErr := p.otherControlPlanes(ctx, s)
 
 	if err := cmp.Or(bundleErr, err, listErr); err != nil {
-		return err
+		return nil, err
 	}
 
-	readers := talos.Readers{Objects: s.Client, Metadata: s.APIReader, Live: s.APIReader}
-	s.nodes, err = s.Talos.Connect(ctx, readers, s.cluster, bundle, rotation, append(others, machine))
+	readers := talos.Readers{Objects: p.client, Metadata: p.live, Live: p.live}
 
-	return err
+	return p.talos.Connect(ctx, readers, s.cluster, bundle, rotation, append(others, machine))
 }
 
 // otherControlPlanes returns the Machines on other hosts whose certificate an endpoint of the Talos API may present.
-func (s *scope) otherControlPlanes(ctx context.Context) ([]talos.Machine, error) {
+func (p prober) otherControlPlanes(ctx context.Context, s *scope) ([]talos.Machine, error) {
 	list := &clusterv1.MachineList{}
 	inCluster := client.MatchingLabels{clusterv1.ClusterNameLabel: s.cluster.Name}
 
-	if err := s.Client.List(ctx, list, client.InNamespace(s.cluster.Namespace), inCluster, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
+	if err := p.client.List(ctx, list, client.InNamespace(s.cluster.Namespace), inCluster, client.HasLabels{clusterv1.MachineControlPlaneLabel}); err != nil {
 		return nil, err
 	}
 
@@ -276,9 +266,9 @@ func (s *scope) otherControlPlanes(ctx context.Context) ([]talos.Machine, error)
 	return others, nil
 }
 
-func (s *scope) bundle(secret *corev1.Secret) (*secrets.Bundle, error) {
-	return s.bundles.GetOrCompute(string(secret.UID)+"/"+secret.ResourceVersion, func() (*secrets.Bundle, error) {
-		bundle, _, err := secrets.FromSecret(secret, s.Clock)
+func (p prober) bundle(secret *corev1.Secret) (*secrets.Bundle, error) {
+	return p.bundles.GetOrCompute(string(secret.UID)+"/"+secret.ResourceVersion, func() (*secrets.Bundle, error) {
+		bundle, _, err := secrets.FromSecret(secret, p.clock)
 
 		return bundle, err
 	})

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"context"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/infrastructure/internal/index"
@@ -18,17 +20,17 @@ import (
 )
 
 // observeInstall reads what the first config of a claimed host depends on.
-func (s *scope) observeInstall(ctx context.Context) (err error) {
+func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
 	unconfigured := s.Record.Phase == infrastructurev1.HostClaimed || s.Record.Phase == infrastructurev1.HostProvisioning && s.Node.Mode == hosts.Maintenance
 	if !unconfigured || !s.Claimant.HasBootstrapData || s.Claimant.Machine != hosts.Present || s.Record.Adopted || s.data != nil {
 		return nil
 	}
 
-	if s.Install.Data, err = s.readData(ctx); err != nil || s.Install.Data == hosts.DataMissing {
+	if s.data, s.Install.Data, err = readData(ctx, r.APIReader, s, r.isRenewed(s.host)); err != nil || s.Install.Data == hosts.DataMissing {
 		return err
 	}
 
-	clusterConfig, err := talos.ClusterConfig(ctx, s.Client, s.cluster)
+	clusterConfig, err := talos.ClusterConfig(ctx, r.Client, s.cluster)
 	if err != nil {
 		return err
 	}
@@ -39,7 +41,7 @@ func (s *scope) observeInstall(ctx context.Context) (err error) {
 	var consent volumes.Consent
 
 	s.Install.Disks, consent = talos.SelectedDisks(s.config(), s.Node)
-	if !s.ConfirmedAtAdmission {
+	if !r.ConfirmedAtAdmission {
 		s.Install.Unconfirmed.Reason, s.Install.Unconfirmed.Message = consent.Missing(s.machine.Annotations[controlplanev1.OverwriteDisksAnnotation])
 	}
 
@@ -56,19 +58,19 @@ func (s *scope) observeInstall(ctx context.Context) (err error) {
 		}
 	}
 
-	if s.Install.SameAddress, err = s.sameAddress(ctx); err != nil {
+	if s.Install.SameAddress, err = sameAddress(ctx, r.Client, s); err != nil {
 		return err
 	}
 
-	s.Install.SameHostname, err = s.sameHostname(ctx)
+	s.Install.SameHostname, err = sameHostname(ctx, r.Client, s)
 
 	return err
 }
 
 // sameAddress returns the first other host of the namespace whose address is a static one of the config.
-func (s *scope) sameAddress(ctx context.Context) (first string, _ error) {
+func sameAddress(ctx context.Context, cache client.Reader, s *scope) (first string, _ error) {
 	for _, address := range s.Install.Config.Addresses {
-		sharing, err := index.Hosts(ctx, s.Client, s.host.Namespace, index.Address, address)
+		sharing, err := index.Hosts(ctx, cache, s.host.Namespace, index.Address, address)
 		if err != nil {
 			return "", err
 		}
@@ -84,12 +86,12 @@ func (s *scope) sameAddress(ctx context.Context) (first string, _ error) {
 }
 
 // sameHostname returns the first other host that a Machine of the Cluster holds with the config's hostname.
-func (s *scope) sameHostname(ctx context.Context) (first string, _ error) {
+func sameHostname(ctx context.Context, cache client.Reader, s *scope) (first string, _ error) {
 	if s.Install.Config.Hostname == "" {
 		return "", nil
 	}
 
-	named, err := index.Hosts(ctx, s.Client, s.host.Namespace, index.Hostname, s.Install.Config.Hostname)
+	named, err := index.Hosts(ctx, cache, s.host.Namespace, index.Hostname, s.Install.Config.Hostname)
 
 	for _, other := range named {
 		record, _ := hosts.RecordOf(other) // the index has only valid ones

@@ -7,6 +7,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	"sigs.k8s.io/cluster-api/util/conditions"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/pause"
@@ -15,7 +16,7 @@ import (
 )
 
 // report writes the status if it has changed. A paused host keeps its last observations.
-func (s *scope) report(ctx context.Context, ready hosts.Status) error {
+func report(ctx context.Context, c client.StatusClient, s *scope, ready hosts.Status) error {
 	updated := s.host.DeepCopy()
 	status := &updated.Status
 
@@ -41,5 +42,5 @@ func (s *scope) report(ctx context.Context, ready hosts.Status) error {
 		return nil
 	}
 
-	return s.Client.Status().Patch(ctx, updated, objects.IfUnchanged(s.host))
+	return c.Status().Patch(ctx, updated, objects.IfUnchanged(s.host))
 }

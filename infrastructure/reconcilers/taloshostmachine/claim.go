@@ -18,11 +18,11 @@ import (
 )
 
 // freeHosts returns the hosts that pass the watch filter and that no TalosHostMachine holds.
-func (s *scope) freeHosts(ctx context.Context) ([]*infrastructurev1.TalosHost, error) {
-	free, err := index.Hosts(ctx, s.Client, s.object.Namespace, index.Holder, index.Nobody)
+func (s *scope) freeHosts(ctx context.Context, watchFilter string) ([]*infrastructurev1.TalosHost, error) {
+	free, err := index.Hosts(ctx, s.client, s.object.Namespace, index.Holder, index.Nobody)
 
 	return slices.DeleteFunc(free, func(host *infrastructurev1.TalosHost) bool {
-		return !watchfilter.Selects(s.WatchFilter, host)
+		return !watchfilter.Selects(watchFilter, host)
 	}), err
 }
 
@@ -48,7 +48,7 @@ func (s *scope) storeClaim(ctx context.Context, d hosts.BindingDecision) error {
 		return err
 	}
 
-	if err := s.Client.Patch(ctx, claimed, objects.IfUnchanged(host)); err != nil {
+	if err := s.client.Patch(ctx, claimed, objects.IfUnchanged(host)); err != nil {
 		return err
 	}
 
@@ -70,7 +70,7 @@ func (s *scope) labelMachine(ctx context.Context, d hosts.BindingDecision) error
 		metav1.SetMetaDataAnnotation(&labeled.ObjectMeta, infrastructurev1.HostValuesAnnotation, d.HostValues)
 	}
 
-	return s.Client.Patch(ctx, labeled, objects.IfUnchanged(s.machine))
+	return s.client.Patch(ctx, labeled, objects.IfUnchanged(s.machine))
 }
 
 func (s *scope) hold(host *infrastructurev1.TalosHost) {

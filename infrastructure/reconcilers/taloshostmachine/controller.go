@@ -45,7 +45,8 @@ type Reconciler struct {
 
 // scope is one TalosHostMachine during one reconcile.
 type scope struct {
-	*Reconciler
+	client client.Client
+	live   client.Reader
 
 	object *infrastructurev1.TalosHostMachine
 
@@ -63,7 +64,7 @@ type scope struct {
 
 // Reconcile takes the next step of one TalosHostMachine.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	s := &scope{Reconciler: r, object: &infrastructurev1.TalosHostMachine{}}
+	s := &scope{client: r.Client, live: r.APIReader, object: &infrastructurev1.TalosHostMachine{}}
 	if err := r.Client.Get(ctx, request.NamespacedName, s.object); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
@@ -74,7 +75,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	err := s.observe(ctx)
 	if err == nil && !s.paused {
-		err = s.act(ctx)
+		err = s.act(ctx, r.WatchFilter)
 	}
 
 	if err == nil {
@@ -90,18 +91,18 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 }
 
 func (s *scope) observe(ctx context.Context) (err error) {
-	if s.machine, err = util.GetOwnerMachine(ctx, s.Client, s.object.ObjectMeta); client.IgnoreNotFound(err) != nil {
+	if s.machine, err = util.GetOwnerMachine(ctx, s.client, s.object.ObjectMeta); client.IgnoreNotFound(err) != nil {
 		return err
 	}
 
 	cluster := &clusterv1.Cluster{}
-	if err := s.Client.Get(ctx, s.key(s.object.Labels[clusterv1.ClusterNameLabel]), cluster); client.IgnoreNotFound(err) != nil {
+	if err := s.client.Get(ctx, s.key(s.object.Labels[clusterv1.ClusterNameLabel]), cluster); client.IgnoreNotFound(err) != nil {
 		return err
 	}
 
 	s.paused = hosts.Paused(s.object) || ptr.Deref(cluster.Spec.Paused, false)
 
-	held, err := index.Hosts(ctx, s.Client, s.object.Namespace, index.Holder, s.object.Name)
+	held, err := index.Hosts(ctx, s.client, s.object.Namespace, index.Holder, s.object.Name)
 
 	// After a race for two hosts, the Machine's label decides, and the other host frees itself.
 	for _, host := range held {
@@ -114,11 +115,11 @@ func (s *scope) observe(ctx context.Context) (err error) {
 }
 
 // act reads the free hosts if the TalosHostMachine needs one, and executes the decision.
-func (s *scope) act(ctx context.Context) error {
+func (s *scope) act(ctx context.Context, watchFilter string) error {
 	binding := hosts.Binding{HostMachine: s.object, Machine: s.machine, Host: s.host, Phase: s.record.Phase}
 
 	if binding.NeedsHost() {
-		free, err := s.freeHosts(ctx)
+		free, err := s.freeHosts(ctx, watchFilter)
 		if err != nil {
 			return err
 		}
@@ -186,7 +187,7 @@ func (s *scope) patch(ctx context.Context, change func(*infrastructurev1.TalosHo
 		return nil
 	}
 
-	err := s.Client.Patch(ctx, changed, objects.IfUnchanged(s.object))
+	err := s.client.Patch(ctx, changed, objects.IfUnchanged(s.object))
 	if err == nil {
 		s.object = changed
 	}

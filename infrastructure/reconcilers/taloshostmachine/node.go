@@ -71,7 +71,7 @@ func (s *scope) linkNode(ctx context.Context) string {
 // deleteNode deletes the Node of the Machine's former host, if that has been wiped. A retained host may still run.
 func (s *scope) deleteNode(ctx context.Context) error {
 	host := &infrastructurev1.TalosHost{}
-	if err := s.Client.Get(ctx, s.key(s.labeledHost()), host); err != nil {
+	if err := s.client.Get(ctx, s.key(s.labeledHost()), host); err != nil {
 		return err
 	}
 
@@ -85,12 +85,12 @@ func (s *scope) deleteNode(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, workloadTimeout)
 	defer cancel()
 
-	identity, err := nodelookup.Read(ctx, s.Client, s.APIReader, s.machine)
+	identity, err := nodelookup.Read(ctx, s.client, s.live, s.machine)
 	if err != nil {
 		return err
 	}
 
-	nodes, err := nodelookup.Connect(ctx, s.APIReader, s.machine)
+	nodes, err := nodelookup.Connect(ctx, s.live, s.machine)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (s *scope) readNode(ctx context.Context) (corev1client.NodeInterface, *core
 		return nil, nil, errors.New("the host has not reported its Node name")
 	}
 
-	nodes, err := nodelookup.Connect(ctx, s.APIReader, s.machine)
+	nodes, err := nodelookup.Connect(ctx, s.live, s.machine)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -43,7 +43,7 @@ func (s *scope) report(ctx context.Context) error {
 		return nil
 	}
 
-	return s.Client.Status().Patch(ctx, updated, objects.IfUnchanged(s.object))
+	return s.client.Status().Patch(ctx, updated, objects.IfUnchanged(s.object))
 }
 
 func (s *scope) describeHost(status *infrastructurev1.TalosHostMachineStatus) {

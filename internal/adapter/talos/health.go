@@ -4,15 +4,26 @@ package talos
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/siderolabs/talos/pkg/machinery/resources/k8s"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // crashingExits is the number of failed runs in a row after which a service is not expected to recover.
 const crashingExits = 3
+
+// Names of Talos stages and readiness checks.
+const (
+	StageRunning   = "running"
+	StageBooting   = "booting"
+	servicesCheck  = "services"
+	nodeReadyCheck = "nodeReady"
+)
 
 // Inspect observes one node. Unlike Observe it keeps no connection, which a large fleet of workers could not afford.
 func (n *Nodes) Inspect(ctx context.Context, machine string) Node {
@@ -54,6 +65,99 @@ func (n Node) NotReady() string {
 	return facts{stage: n.Stage, ready: n.Ready, unmet: n.Unmet}.notReady()
 }
 
+// Steady reports whether the node responds, and is not shutting down, resetting or upgrading.
+func (n Node) Steady() bool {
+	return n.Err == nil && (n.Stage == StageRunning || n.Stage == StageBooting)
+}
+
+// KubernetesReady reports whether the node has booted and Talos finds its Kubernetes Node ready.
+func (n Node) KubernetesReady() bool {
+	return n.Err == nil && n.Stage == StageRunning &&
+		!slices.ContainsFunc(n.Unmet, func(unmet Unmet) bool { return unmet.Name == nodeReadyCheck })
+}
+
+// ComponentsStarting reports whether the node only waits for its control-plane components. The controller manager and
+// the scheduler exit a few times until the API server is up.
+func (n Node) ComponentsStarting() bool {
+	broken := slices.ContainsFunc(n.StaticPods, func(pod StaticPod) bool { return pod.Crashing || pod.ImageMissing })
+	unready := slices.ContainsFunc(n.StaticPods, func(pod StaticPod) bool { return !pod.Ready })
+	incomplete := len(n.StaticPods) > 0 && len(n.StaticPods) < len(n.WantedPods)
+	unhealthy, _ := n.serviceProblems()
+
+	return (unready || incomplete) && !broken && len(unhealthy) == 0
+}
+
+// serviceProblems returns the problems of running and required services, and those of optional ones that do not run.
+func (n Node) serviceProblems() (unhealthy, waiting []string) {
+	for _, service := range n.Services {
+		switch problem := service.Problem(); {
+		case problem == "":
+		case service.Required() || service.Running():
+			unhealthy = append(unhealthy, problem)
+		default:
+			waiting = append(waiting, problem)
+		}
+	}
+
+	return unhealthy, waiting
+}
+
+// Problems follows Talos' readiness, but tolerates a NotReady Node while no other Node is ready. That indicates a
+// missing or broken CNI, which the control plane does not need. Notes do not make the node unhealthy.
+func (n Node) Problems(othersReady bool) (problems, notes []string) {
+	unhealthy, waiting := n.serviceProblems()
+
+	switch {
+	case n.Stage == StageBooting && len(waiting) > 0:
+		problems = append(problems, fmt.Sprintf("the node is still booting and waiting for services: %s. Provide what they need or remove them; "+
+			"Talos reboots the node after waiting 70 minutes", prose.Named(waiting)))
+	case n.Stage != "" && n.Stage != StageRunning:
+		problems = append(problems, "the node is "+n.Stage)
+	default:
+		notes = waiting
+	}
+
+	if !n.Ready {
+		unmet, note := n.unmetChecks(othersReady, len(unhealthy) > 0)
+		problems = append(problems, unmet...)
+
+		if note != "" {
+			notes = append(notes, note)
+		} else if len(problems) == 0 && len(unhealthy) == 0 {
+			problems = append(problems, "the node is not ready")
+		}
+	}
+
+	problems = append(problems, unhealthy...)
+
+	if n.clockUnsynchronized() {
+		problems = append(problems, "the time is not synchronized: check that the node can reach the time servers that "+prose.Talosctl(n.Host, "get", "timeservers")+" lists")
+	}
+
+	return problems, notes
+}
+
+func (n Node) clockUnsynchronized() bool { return n.TimeSynced != nil && !*n.TimeSynced }
+
+// unmetChecks returns Talos' unmet readiness checks other than services, and a note if no Node is ready.
+func (n Node) unmetChecks(othersReady, servicesReported bool) (problems []string, note string) {
+	for _, each := range n.Unmet {
+		if each.Name == servicesCheck && servicesReported {
+			continue
+		}
+
+		if each.Name == nodeReadyCheck && !othersReady {
+			note = prose.WithCause("no Node of the control plane is ready. Install a network plugin if the cluster has none (network.cni of its TalosClusterConfig)", each.Reason)
+
+			continue
+		}
+
+		problems = append(problems, prose.WithCause(each.Name, each.Reason))
+	}
+
+	return problems, note
+}
+
 // Checks returns the health of the required services and the control-plane components.
 func (n Node) Checks() health.Checks {
 	if n.Err != nil || len(n.Gaps) > 0 {
@@ -62,7 +166,7 @@ func (n Node) Checks() health.Checks {
 
 	var checks health.Checks
 
-	if n.TimeSynced != nil && !*n.TimeSynced {
+	if n.clockUnsynchronized() {
 		checks = append(checks, health.Check{Name: health.CheckTime, Problem: "its clock is not synchronized; check its time servers, and TCP port 4460 for NTS"})
 	}
 

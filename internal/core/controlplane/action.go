@@ -175,16 +175,10 @@ func Name(a Action) string {
 	return reflect.TypeOf(a).Name()
 }
 
-// acts is true for actions that change something.
-func acts(a Action) bool {
-	switch a.(type) {
-	case Rest, Wait:
-		return false
-	case AdoptMachine, AddHook, RecordAddress, RecordMember, RecordBootstrap, RecordAdoption, RecordServing, Bootstrap, CreateMachine, DeleteMachine,
-		RecordRemediation, ClearRemediation, ForwardLeadership, LeaveEtcd, RemoveEtcdMember, ShutDownNode, ReleaseHook, ReleaseHooks, DeleteMachines,
-		ReleaseControlPlane, Defragment, DisarmAlarms:
-		return true
-	}
+// Acts reports whether an action changes something.
+func Acts(a Action) bool {
+	_, rests := a.(Rest)
+	_, waits := a.(Wait)
 
-	return true
+	return !rests && !waits
 }

@@ -48,7 +48,7 @@ func planBootstrap(p *planner) *Decision {
 		d = bootstrapOnce(p)
 	}
 
-	if d != nil && !acts(d.Action) {
+	if d != nil && !Acts(d.Action) {
 		p.hold(d)
 
 		return nil
@@ -322,7 +322,7 @@ func Begins(s Snapshot) bool {
 		return false
 	}
 
-	action := runSteps(p).Action
+	action := runPhases(p).Action
 	if record, is := action.(RecordBootstrap); is {
 		return !record.Record.Done && p.machineWithEtcdData() == nil
 	}

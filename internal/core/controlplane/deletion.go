@@ -28,7 +28,7 @@ func planDeletion(p *planner) *Decision {
 	// A control plane without Machines has no reason to wait for workers.
 	if p.Cluster != nil && len(p.Workers) > 0 && len(p.ours) > 0 {
 		// A Machine deleted earlier still leaves etcd normally, because the workers need etcd.
-		if d := planLeave(p); d != nil && acts(d.Action) {
+		if d := planLeave(p); d != nil && Acts(d.Action) {
 			return d
 		}
 

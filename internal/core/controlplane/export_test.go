@@ -13,7 +13,7 @@ func PlanRecordingOrphans(s Snapshot, record func([]etcd.MemberID)) Decision {
 	p := newPlanner(&s)
 	record(orphansOf(p.etcd))
 
-	return runSteps(p)
+	return runPhases(p)
 }
 
 // ConfigFields returns the fields of a TalosConfigSpec that are compared.
@@ -26,9 +26,9 @@ func ConfigFields() []string {
 	return out
 }
 
-// GateOf evaluates one gate in Gates for a machine, or for a creation if machine is empty. It returns the blocking reason, or an empty
+// PreconditionOf evaluates one precondition in Preconditions for a machine, or for a creation if machine is empty. It returns the blocking reason, or an empty
 // string.
-func GateOf(list string, i int, s Snapshot, machine string) string {
+func PreconditionOf(list string, i int, s Snapshot, machine string) string {
 	p := newPlanner(&s)
 	m := p.machine(machine)
 
@@ -36,7 +36,7 @@ func GateOf(list string, i int, s Snapshot, machine string) string {
 
 	switch list {
 	case "first machine":
-		d = first[i].check(p, m)
+		d = firstMachine[i].check(p, m)
 	case "creation":
 		d = creation[i].check(p, m)
 	case "removal":

@@ -324,17 +324,17 @@ func (s *transcript) oldestOutdated() string {
 	return s.nodes[slices.IndexFunc(s.nodes, func(n *node) bool { return n.version != s.spec.Version })].Name
 }
 
-// The golden file lists every safety gate in readable form.
-func TestPublishedListOfSafetyGatesIsCurrent(t *testing.T) {
+// The golden file lists every precondition in readable form.
+func TestPublishedListOfPreconditionsIsCurrent(t *testing.T) {
 	t.Parallel()
 
 	var b strings.Builder
 
-	gates := controlplane.Gates()
-	for _, name := range slices.Sorted(maps.Keys(gates)) {
+	preconditions := controlplane.Preconditions()
+	for _, name := range slices.Sorted(maps.Keys(preconditions)) {
 		fmt.Fprintf(&b, "%s\n", name)
 
-		for i, why := range gates[name] {
+		for i, why := range preconditions[name] {
 			fmt.Fprintf(&b, "%4d. %s\n", i+1, why)
 		}
 	}

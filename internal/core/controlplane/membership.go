@@ -32,7 +32,7 @@ func planLeave(p *planner) *Decision {
 			return d
 		}
 
-		if acts(d.Action) {
+		if Acts(d.Action) {
 			begun = cmp.Or(begun, d)
 		} else {
 			blocked = cmp.Or(blocked, d)
@@ -68,7 +68,7 @@ func awaitUnhookedDeletions(p *planner) *Decision {
 			continue
 		}
 
-		if d := lateMember(p, m); d != nil && acts(d.Action) && (p.removesDeadMember(d.Action) || otherOperation(p, m) == nil) {
+		if d := lateMember(p, m); d != nil && Acts(d.Action) && (p.removesDeadMember(d.Action) || otherOperation(p, m) == nil) {
 			return d
 		}
 
@@ -101,7 +101,7 @@ func lateMember(p *planner, m *Machine) *Decision {
 func leaveInTurn(p *planner, m *Machine) *Decision {
 	d := leaveOne(p, m)
 
-	if _, done := d.Action.(ReleaseHook); acts(d.Action) && !done && !p.removesDeadMember(d.Action) {
+	if _, done := d.Action.(ReleaseHook); Acts(d.Action) && !done && !p.removesDeadMember(d.Action) {
 		if busy := otherOperation(p, m); busy != nil {
 			return busy
 		}
@@ -157,7 +157,7 @@ func (p *planner) mayServe(m *Machine) bool {
 // holdPossibleAPIServer blocks deleting such a Machine once an API server has responded. The override is the Machine's hook, because the
 // next probe would restore the control plane's annotation.
 func holdPossibleAPIServer(m *Machine, served *Decision) *Decision {
-	if acts(served.Action) {
+	if Acts(served.Action) {
 		return served
 	}
 

@@ -44,21 +44,21 @@ type planner struct {
 	// moved to an already serving cluster.
 	initialized bool
 
-	// held collects the waits that do not block later steps.
+	// held collects the waits that do not block later phases.
 	held []Decision
 
 	remediation *RemediationNote
 }
 
-// step is one stage of planning. The first step that returns a decision wins.
-type step struct {
-	// why documents the step's purpose and position.
+// phase is one stage of planning. The first phase that returns a decision wins.
+type phase struct {
+	// why documents the phase's purpose and position.
 	why  string
 	plan func(*planner) *Decision
 }
 
-// steps are ordered: protect before changing, and finish before starting.
-var steps = []step{
+// phases are ordered: protect before changing, and finish before starting.
+var phases = []phase{
 	{"A paused control plane takes no action, including deletion.", waitWhilePaused},
 	{"A deleted control plane waits for the workers, then removes its hooks and Machines regardless of health.", planDeletion},
 	{"Without a Cluster nothing can be decided.", clusterMissing},
@@ -82,10 +82,10 @@ var steps = []step{
 }
 
 // Plan decides what happens next.
-func Plan(s Snapshot) Decision { return runSteps(newPlanner(&s)) }
+func Plan(s Snapshot) Decision { return runPhases(newPlanner(&s)) }
 
-func runSteps(p *planner) Decision {
-	for _, each := range steps {
+func runPhases(p *planner) Decision {
+	for _, each := range phases {
 		if d := each.plan(p); d != nil {
 			return finishPlan(p, *d)
 		}
@@ -153,7 +153,7 @@ func (p *planner) machine(name string) *Machine {
 
 // finishPlan adds the held waits and the requeue delay.
 func finishPlan(p *planner, d Decision) Decision {
-	if !acts(d.Action) && len(p.held) > 0 {
+	if !Acts(d.Action) && len(p.held) > 0 {
 		d = heldWaits(p, d)
 	}
 
@@ -163,7 +163,7 @@ func finishPlan(p *planner, d Decision) Decision {
 	switch _, rests := d.Action.(Rest); {
 	case rests:
 		d.RetryAfter = p.untilRollout()
-	case acts(d.Action):
+	case Acts(d.Action):
 		d.RetryAfter = actInterval
 	default:
 		d.RetryAfter = cmp.Or(d.RetryAfter, pollInterval)
@@ -172,7 +172,7 @@ func finishPlan(p *planner, d Decision) Decision {
 	return d
 }
 
-// note returns an unhealthy Machine's remediation status, even if another step takes precedence.
+// note returns an unhealthy Machine's remediation status, even if another phase takes precedence.
 func (p *planner) note(d Decision) *RemediationNote {
 	if p.remediation != nil || p.ControlPlane.Deleting || d.Reason == controlplanev1.PlanPausedReason || d.Reason == controlplanev1.PlanHeldElsewhereReason {
 		return p.remediation
@@ -209,7 +209,7 @@ func heldWaits(p *planner, last Decision) Decision {
 	return d
 }
 
-// hold records a wait without blocking later steps.
+// hold records a wait without blocking later phases.
 func (p *planner) hold(d *Decision) { p.held = append(p.held, *d) }
 
 func wait(reason, format string, args ...any) *Decision { return do(Wait{}, reason, format, args...) }

@@ -229,7 +229,7 @@ func (w *world) noEtcdDataLeft() bool {
 func needsUser(d controlplane.Decision) bool {
 	return slices.Contains([]string{
 		controlplanev1.PlanBootstrapMachineGoneReason, controlplanev1.PlanBootstrapRecordInvalidReason, controlplanev1.PlanOnDeleteReason,
-		controlplanev1.PlanControlPlaneLostReason, controlplanev1.PlanInPlaceReason, controlplanev1.PlanInPlaceImpossibleReason, controlplanev1.PlanCannotBeRemediatedReason,
+		controlplanev1.PlanControlPlaneLostReason, controlplanev1.PlanInPlaceReason, controlplanev1.PlanInPlaceImpossibleReason, controlplanev1.MachineCannotBeRemediatedReason,
 	}, d.Reason)
 }
 

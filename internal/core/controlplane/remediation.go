@@ -19,7 +19,7 @@ import (
 // minHealthyPeriod is the default of spec.remediation.minHealthyPeriodSeconds.
 const minHealthyPeriod = time.Hour
 
-// rejection is a gate's rejection of a remediation.
+// rejection is a precondition's rejection of a remediation.
 type rejection struct {
 	// deferred is true if the remediation must wait, and false if the Machine cannot be replaced.
 	deferred bool
@@ -56,7 +56,7 @@ var remediation = []struct {
 	{"The remaining members must form a quorum.", quorumIsKept},
 }
 
-// planRemediation replaces the first unhealthy Machine that passes the gates, since a blocked one may be waiting for it. It
+// planRemediation replaces the first unhealthy Machine that passes the preconditions, since a blocked one may be waiting for it. It
 // writes the record before deleting, so the replacement is recognized after a restart.
 func planRemediation(p *planner) *Decision {
 	all := p.unhealthy()
@@ -77,7 +77,7 @@ func planRemediation(p *planner) *Decision {
 	return nil
 }
 
-// mayReplace returns the first gate's rejection, or nil.
+// mayReplace returns the first precondition's rejection, or nil.
 func mayReplace(p *planner, m *Machine) *rejection {
 	for _, each := range remediation {
 		if n := each.check(p, m); n != nil {
@@ -238,7 +238,7 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	return next, nil
 }
 
-// deferral converts another gate's decision into a deferred remediation.
+// deferral converts another precondition's decision into a deferred remediation.
 func deferral(d *Decision) *rejection {
 	if d == nil {
 		return nil

@@ -28,7 +28,7 @@ func restoreHold(p *planner) *Decision {
 		return nil
 	}
 
-	if d := passGates(p, first, nil); d != nil {
+	if d := firstUnmet(p, firstMachine, nil); d != nil {
 		return d
 	}
 

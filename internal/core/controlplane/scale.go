@@ -25,20 +25,20 @@ func planRollout(p *planner) *Decision {
 	message := "Machine " + m.Name + " is being replaced: " + m.describeDifferences()
 
 	if len(p.live) >= p.replicas()+p.surge() {
-		if d := passGates(p, removal, m); d != nil {
+		if d := firstUnmet(p, removal, m); d != nil {
 			return d
 		}
 
 		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message)
 	}
 
-	d := passGates(p, creation, nil)
+	d := firstUnmet(p, creation, nil)
 	if d == nil {
 		return do(p.create(), controlplanev1.PlanRollingOutReason, "%s", message+"; creating its replacement first")
 	}
 
 	// Delete an unhealthy outdated Machine first, so that it cannot block its replacement.
-	if !m.isHealthy() && len(p.live) > 1 && passGates(p, removal, m) == nil {
+	if !m.isHealthy() && len(p.live) > 1 && firstUnmet(p, removal, m) == nil {
 		return do(DeleteMachine{m.Name}, controlplanev1.PlanRollingOutReason, "%s", message+"; deleting it first because it is unhealthy")
 	}
 
@@ -105,7 +105,7 @@ func planScaling(p *planner) *Decision {
 		return wait(controlplanev1.PlanAdoptionIncompleteReason, "Not creating a Machine beside control-plane Machines that the TalosControlPlane does "+
 			"not own. Migrate or delete them: %s", prose.Names(foreign))
 	case have == 0 && !p.initialized && len(p.leaving) == 0:
-		if d := cmp.Or(passGates(p, first, nil), servedElsewhere(p)); d != nil {
+		if d := cmp.Or(firstUnmet(p, firstMachine, nil), servedElsewhere(p)); d != nil {
 			return d
 		}
 
@@ -113,7 +113,7 @@ func planScaling(p *planner) *Decision {
 	case !p.initialized:
 		return nil
 	case have < want:
-		if d := passGates(p, creation, nil); d != nil {
+		if d := firstUnmet(p, creation, nil); d != nil {
 			return d
 		}
 
@@ -124,7 +124,7 @@ func planScaling(p *planner) *Decision {
 		return do(p.create(), controlplanev1.PlanScalingUpReason, "Scaling up: %d of %d Machines exist", have, want)
 	case have > want:
 		m := p.nextToDelete(p.live)
-		if d := passGates(p, removal, m); d != nil {
+		if d := firstUnmet(p, removal, m); d != nil {
 			return d
 		}
 

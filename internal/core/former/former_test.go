@@ -28,7 +28,7 @@ func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 
 	for name, test := range map[string]struct {
 		seen former.Sighting
-		want former.Step
+		want former.Action
 	}{
 		"it is off":                          {former.Sighting{}, former.Watch},
 		"its member runs":                    {former.Sighting{Etcd: running, Machines: unplaced}, former.Stop},

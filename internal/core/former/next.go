@@ -32,12 +32,12 @@ type Sighting struct {
 	Retained bool
 }
 
-// Step is what happens to a former member.
-type Step int
+// Action is what happens to a former member.
+type Action int
 
 const (
 	// Watch leaves the node alone for now.
-	Watch Step = iota
+	Watch Action = iota
 
 	// Stop shuts the node down, or erases it if the user has agreed.
 	Stop
@@ -47,7 +47,7 @@ const (
 )
 
 // Next stops only a node that is certain to be the former member: a new Machine can have its address and its name.
-func (m Member) Next(s Sighting) Step {
+func (m Member) Next(s Sighting) Action {
 	if i := slices.IndexFunc(s.Machines, func(machine clusterv1.Machine) bool { return machine.Name == m.Machine }); i >= 0 {
 		if restoreCanceled := m.Restore && !s.Restoring && s.Machines[i].DeletionTimestamp.IsZero(); restoreCanceled {
 			return Forget

@@ -203,7 +203,7 @@ func (s Snapshot) duplicate() Status {
 		return Status{}
 	}
 
-	return s.status(infrastructurev1.DuplicateAddressReason, "shares an address with TalosHost %s; correct or delete one of them", s.Duplicate)
+	return s.status(infrastructurev1.DuplicateAddressReason, "shares an address with %s; correct or delete one of them", s.Duplicate)
 }
 
 func (s Snapshot) notIn(mode Mode) Status {

@@ -59,7 +59,7 @@ func nodeOfAnotherCA(s *hosts.Snapshot) {
 	s.Node = hosts.Node{Mode: hosts.Foreign, Problem: "another CA"}
 }
 func otherHardware(s *hosts.Snapshot)     { s.Node.SystemUUID = otherUUID }
-func addressUsedByTwin(s *hosts.Snapshot) { s.Duplicate = "ns/twin" }
+func addressUsedByTwin(s *hosts.Snapshot) { s.Duplicate = "TalosHost ns/twin" }
 func calledASecondAgo(s *hosts.Snapshot)  { s.Record.LastCall = s.Now.Add(-time.Second) }
 func nodeBusy(s *hosts.Snapshot)          { s.Node.Busy = true }
 func notInstalled(s *hosts.Snapshot)      { s.Node.Installed, s.Node.Problem = false, "no disk" }

@@ -132,7 +132,7 @@ func (m *model) disturb() {
 	case 7:
 		m.swapped = true
 	case 8:
-		m.Duplicate = "ns/twin"
+		m.Duplicate = "TalosHost ns/twin"
 	case 9:
 		m.Spec.Release.Policy = []infrastructurev1.ReleasePolicy{"", infrastructurev1.ReleaseReset, infrastructurev1.ReleaseRetain}[m.random.IntN(3)]
 	case 10:

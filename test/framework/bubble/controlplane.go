@@ -157,7 +157,7 @@ var (
 	}
 	falseWhenSettled = []string{
 		controlplanev1.RollingOutCondition, controlplanev1.ScalingUpCondition, controlplanev1.ScalingDownCondition,
-		controlplanev1.RemediatingCondition, controlplanev1.DeletingCondition, controlplanev1.PausedCondition,
+		controlplanev1.RemediatingCondition, controlplanev1.DeletingCondition, clusterv1.PausedCondition,
 	}
 )
 

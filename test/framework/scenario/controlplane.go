@@ -69,7 +69,7 @@ func (s *Scenario) Settled(replicas int) []clusterv1.Machine {
 
 		for _, condition := range []string{
 			controlplanev1.RollingOutCondition, controlplanev1.ScalingUpCondition, controlplanev1.ScalingDownCondition,
-			controlplanev1.RemediatingCondition, controlplanev1.DeletingCondition, controlplanev1.PausedCondition,
+			controlplanev1.RemediatingCondition, controlplanev1.DeletingCondition, clusterv1.PausedCondition,
 		} {
 			g.Expect(conditions.IsFalse(tcp, condition)).To(BeTrue(), "%s: %s", condition, plan)
 		}

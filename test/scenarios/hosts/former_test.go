@@ -80,7 +80,7 @@ func TestFormerMembersFormNoSecondClusterAfterARestore(t *testing.T) {
 
 	l.Step("they return while nothing watches them, and form the old cluster", func() {
 		pause(true)
-		l.AwaitCondition(&controlplanev1.TalosControlPlane{}, l.ControlPlane().Name, controlplanev1.PausedCondition, metav1.ConditionTrue)
+		l.AwaitCondition(&controlplanev1.TalosControlPlane{}, l.ControlPlane().Name, clusterv1.PausedCondition, metav1.ConditionTrue)
 		powerOn()
 		l.Eventually(func() uint64 { return l.nodes[dead[0]].EtcdStatus(l.Ctx).GetLeader() }).ShouldNot(BeZero())
 

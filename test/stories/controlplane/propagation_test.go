@@ -44,7 +44,7 @@ func TestLabelsPropagateOnlyAfterTheClusterIsUnpaused(t *testing.T) {
 
 		pause(true)
 		p.Plans(controlplanev1.PlanPausedReason)
-		p.Shows(bubble.ClusterName, controlplanev1.PausedCondition, metav1.ConditionTrue)
+		p.Shows(bubble.ClusterName, clusterv1.PausedCondition, metav1.ConditionTrue)
 
 		p.Change(withLabel)
 		p.Holds("cp1")

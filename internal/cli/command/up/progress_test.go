@@ -78,7 +78,7 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 		"a Machine is being deleted":         {func(s *snapshot) { s.machines[worker].DeletionTimestamp = new(metav1.Now()) }, continues},
 		"a lease precedes the plan":          {func(s *snapshot) { s.lease["on-cp"] = disruption.Entry{} }, continues},
 		"a CA rotation is blocked":           {func(s *snapshot) { s.plan.Reason = controlplanev1.CARotationBlockedReason }, isBlocked},
-		"a Machine cannot be remediated":     {func(s *snapshot) { s.controlPlane.Status.Plan.Reason = controlplanev1.PlanCannotBeRemediatedReason }, isBlocked},
+		"a Machine cannot be remediated":     {func(s *snapshot) { s.controlPlane.Status.Plan.Reason = controlplanev1.MachineCannotBeRemediatedReason }, isBlocked},
 		"a Machine is locked":                {lock, isBlocked},
 		"another node still moves":           {func(s *snapshot) { lock(s); s.lease["on-cp"] = disruption.Entry{} }, continues},
 		"another node waits for Longhorn":    {func(s *snapshot) { lock(s); s.plan.Nodes[cp].Reason = controlplanev1.StorageUnsafeReason }, continues},
@@ -124,7 +124,7 @@ func TestBlockerMessageSuggestsACommandForTheFolder(t *testing.T) {
 func TestNoLineAdvisesReplacingWhatMayBeTheLastEtcdMember(t *testing.T) {
 	for _, joined := range []bool{false, true} {
 		tcp, m := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
-		tcp.Status.Plan.Reason, tcp.Status.Initialization.ControlPlaneInitialized = controlplanev1.PlanCannotBeRemediatedReason, &joined
+		tcp.Status.Plan.Reason, tcp.Status.Initialization.ControlPlaneInitialized = controlplanev1.MachineCannotBeRemediatedReason, &joined
 		m.Labels, m.OwnerReferences = map[string]string{clusterv1.MachineControlPlaneLabel: ""}, []metav1.OwnerReference{{Controller: new(true)}}
 
 		if joined {

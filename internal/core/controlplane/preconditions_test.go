@@ -17,17 +17,17 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// gateCase is a change to a snapshot that passes a safety gate, and the gate's expected result.
-type gateCase struct {
+// preconditionCase is a change to a snapshot that passes a precondition, and the precondition's expected result.
+type preconditionCase struct {
 	when       string
 	change     edit
-	blocksWith string // empty if the gate passes
+	blocksWith string // empty if the precondition passes
 }
 
 const deferred, cannotBeRemediated = controlplanev1.MachineRemediationDeferredReason, controlplanev1.MachineCannotBeRemediatedReason
 
-// passingSnapshot returns a snapshot that passes every safety gate in the named list of controlplane.Gates, and the Machine to evaluate the
-// gates for, if any.
+// passingSnapshot returns a snapshot that passes every precondition in the named list of controlplane.Preconditions, and the Machine to evaluate the
+// preconditions for, if any.
 func passingSnapshot(list string) (controlplane.Snapshot, string) {
 	s := healthyReplicas(5)
 
@@ -46,13 +46,13 @@ func passingSnapshot(list string) (controlplane.Snapshot, string) {
 	return s, "cp05"
 }
 
-// Each check of controlplane.Gates blocks with its own reason when its precondition is broken, and passes otherwise.
+// Each check of controlplane.Preconditions blocks with its own reason when its precondition is broken, and passes otherwise.
 //
 // contract: one operation runs at a time, and none starts until every machine has a Node and is healthy and the topology has settled.
-func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
+func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 	t.Parallel()
 
-	preconditionCases := map[string][]gateCase{
+	firstMachineCases := map[string][]preconditionCase{
 		"A cluster that is being deleted gets no new machine.":     {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
 		"A machine needs the cluster's network and load balancer.": {{change: noInfrastructure, blocksWith: controlplanev1.PlanWaitingForInfrastructureReason}},
 		"The machine config contains the endpoint.":                {{change: func(s *controlplane.Snapshot) { s.Cluster.Endpoint = false }, blocksWith: controlplanev1.PlanWaitingForEndpointReason}},
@@ -64,11 +64,11 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 		}},
 	}
 
-	// gateCases holds the cases of each safety gate, keyed by the gate's list in controlplane.Gates and then by its description.
-	// Cases start from five healthy Machines, or none for "first machine". The removal and remediation gates evaluate cp05, which for
-	// remediation is unreachable and marked. A case without blocksWith passes the gate.
-	gateCases := map[string]map[string][]gateCase{
-		"first machine": preconditionCases,
+	// preconditionCases holds the cases of each precondition, keyed by the precondition's list in controlplane.Preconditions and then by its description.
+	// Cases start from five healthy Machines, or none for "first machine". The removal and remediation preconditions evaluate cp05, which for
+	// remediation is unreachable and marked. A case without blocksWith passes the precondition.
+	preconditionCases := map[string]map[string][]preconditionCase{
+		"first machine": firstMachineCases,
 		"creation": {
 			"A pending topology version change would make the new Machine outdated immediately.": {
 				{change: topologyWantsNewerVersion, blocksWith: controlplanev1.PlanWaitingForTopologyReason},
@@ -149,26 +149,26 @@ func TestEachSafetyGateBlocksWithItsOwnReason(t *testing.T) {
 			},
 		},
 	}
-	maps.Copy(gateCases["creation"], preconditionCases)
+	maps.Copy(preconditionCases["creation"], firstMachineCases)
 
-	gates := controlplane.Gates()
-	delete(gates, "steps") // the order of the planner's steps, which are no gates
+	preconditions := controlplane.Preconditions()
+	delete(preconditions, "steps") // the order of the planner's steps, which are no preconditions
 
-	for list, descriptions := range gates {
-		check.EqualIn(t, list+": gates with cases", slices.Sorted(slices.Values(descriptions)), slices.Sorted(maps.Keys(gateCases[list])))
+	for list, descriptions := range preconditions {
+		check.EqualIn(t, list+": preconditions with cases", slices.Sorted(slices.Values(descriptions)), slices.Sorted(maps.Keys(preconditionCases[list])))
 
 		for i, why := range descriptions {
 			t.Run(fmt.Sprintf("%s/%d", list, i+1), func(t *testing.T) {
 				t.Parallel()
 
 				s, machine := passingSnapshot(list)
-				check.EqualIn(t, why+", with nothing wrong", "", controlplane.GateOf(list, i, s, machine))
+				check.EqualIn(t, why+", with nothing wrong", "", controlplane.PreconditionOf(list, i, s, machine))
 
 				blocks := false
 
-				for _, tc := range gateCases[list][why] {
+				for _, tc := range preconditionCases[list][why] {
 					s, machine = passingSnapshot(list)
-					check.EqualIn(t, why+" "+tc.when, tc.blocksWith, controlplane.GateOf(list, i, edited(s, tc.change), machine))
+					check.EqualIn(t, why+" "+tc.when, tc.blocksWith, controlplane.PreconditionOf(list, i, edited(s, tc.change), machine))
 					blocks = blocks || tc.blocksWith != ""
 				}
 

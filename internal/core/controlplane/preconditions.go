@@ -16,15 +16,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// gate is a precondition of an action. m is the Machine to delete, or nil for a creation.
-type gate struct {
-	// why documents the gate's purpose.
+// precondition must hold before an action. m is the Machine to delete, or nil for a creation.
+type precondition struct {
+	// why documents the precondition's purpose.
 	why   string
 	check func(p *planner, m *Machine) *Decision
 }
 
-// creation gates the creation of a Machine.
-var creation = []gate{
+// creation guards the creation of a Machine.
+var creation = []precondition{
 	{"A cluster that is being deleted gets no new machine.", clusterNotDeleting},
 	{"A machine needs the cluster's network and load balancer.", infrastructureProvisioned},
 	{"The machine config contains the endpoint.", endpointSet},
@@ -38,11 +38,11 @@ var creation = []gate{
 	{"A member that never starts must not break quorum, and etcd only adds members when all voters are healthy.", memberMayJoin},
 }
 
-// first gates the first Machine, when there is no health to check.
-var first = creation[:6]
+// firstMachine guards the first Machine, when there is no health to check.
+var firstMachine = creation[:6]
 
-// removal gates deletions for scale-down and rollouts.
-var removal = []gate{
+// removal guards deletions for scale-down and rollouts.
+var removal = []precondition{
 	{"Cluster deletion takes precedence.", clusterNotDeleting},
 	{"A pending topology version change would cause a needless replacement.", topologySettled},
 	{"One machine at a time.", noMachineDeleting},
@@ -53,11 +53,11 @@ var removal = []gate{
 	{"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.", storageAllows},
 }
 
-// Gates returns the rationale of each step and gate, grouped by purpose and in evaluation order, for documentation.
-func Gates() map[string][]string {
-	reasons := func(gates []gate) []string {
-		out := make([]string, 0, len(gates))
-		for _, each := range gates {
+// Preconditions returns the rationale of each phase and precondition, grouped by purpose and in evaluation order, for documentation.
+func Preconditions() map[string][]string {
+	reasons := func(preconditions []precondition) []string {
+		out := make([]string, 0, len(preconditions))
+		for _, each := range preconditions {
 			out = append(out, each.why)
 		}
 
@@ -66,7 +66,7 @@ func Gates() map[string][]string {
 
 	var order, repair []string
 
-	for _, each := range steps {
+	for _, each := range phases {
 		order = append(order, each.why)
 	}
 
@@ -75,13 +75,13 @@ func Gates() map[string][]string {
 	}
 
 	return map[string][]string{
-		"steps": order, "first machine": reasons(first), "creation": reasons(creation), "removal": reasons(removal), "remediation": repair,
+		"steps": order, "first machine": reasons(firstMachine), "creation": reasons(creation), "removal": reasons(removal), "remediation": repair,
 	}
 }
 
-// passGates returns the decision of the first gate that blocks, or nil.
-func passGates(p *planner, gates []gate, m *Machine) *Decision {
-	for _, each := range gates {
+// firstUnmet returns the decision of the first precondition that blocks, or nil.
+func firstUnmet(p *planner, preconditions []precondition, m *Machine) *Decision {
+	for _, each := range preconditions {
 		if d := each.check(p, m); d != nil {
 			return d
 		}
@@ -144,7 +144,7 @@ func replaceable(p *planner, _ *Machine) *Decision {
 		return nil
 	}
 
-	return passGates(p, first, nil)
+	return firstUnmet(p, firstMachine, nil)
 }
 
 func topologySettled(p *planner, _ *Machine) *Decision {
@@ -191,7 +191,7 @@ func otherOperation(p *planner, beside *Machine) *Decision {
 }
 
 // othersHealthy requires all remaining Machines to be healthy. During remediation one complete Kubernetes control plane is
-// enough, or two simultaneous failures could never be repaired. A separate gate checks etcd.
+// enough, or two simultaneous failures could never be repaired. A separate precondition checks etcd.
 func othersHealthy(p *planner, m *Machine) *Decision {
 	// The message names one cause. An unhealthy Machine takes precedence over one that is starting.
 	var unhealthy, starting string

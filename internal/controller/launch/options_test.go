@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package launch
+
+import (
+	"testing"
+
+	. "github.com/onsi/gomega"
+	"k8s.io/component-base/featuregate"
+	"sigs.k8s.io/cluster-api/feature"
+)
+
+func TestFeatureGatesThatPreventStaleReadsCannotBeTurnedOff(t *testing.T) {
+	for _, gate := range []featuregate.Feature{feature.ReconcilerRateLimiting, feature.PriorityQueue} {
+		t.Run(string(gate), func(t *testing.T) {
+			g := NewWithT(t)
+			g.Expect(NewOptions("Machines").Validate()).To(Succeed())
+
+			g.Expect(feature.MutableGates.Set(string(gate) + "=false")).To(Succeed())
+			t.Cleanup(func() { g.Expect(feature.MutableGates.Set(string(gate) + "=true")).To(Succeed()) })
+
+			g.Expect(NewOptions("Machines").Validate()).To(MatchError(ContainSubstring("leave both on")))
+		})
+	}
+}
