@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/tools/events"
 	"k8s.io/utils/clock"
@@ -17,14 +16,13 @@ import (
 	"sigs.k8s.io/cluster-api/util/annotations"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/maesh-dev/ichor/internal/controller/retry"
 )
 
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosstorages,verbs=list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinedrainrules,verbs=get;create
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;update
-
-// conflictDelay gives the cache time to catch up after a conflict.
-const conflictDelay = 200 * time.Millisecond
 
 // Reconciler protects the Machines of a Cluster and evacuates those that are deleted.
 type Reconciler struct {
@@ -107,10 +105,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	}
 
 	switch {
-	case apierrors.IsConflict(err):
-		return ctrl.Result{RequeueAfter: conflictDelay}, nil
 	case err != nil:
-		return ctrl.Result{}, err
+		return retry.OnConflict(ctrl.Result{}, err)
 	case seen.awaitsRebuilds, seen.memo.recovering:
 		return ctrl.Result{RequeueAfter: r.PollInterval}, nil
 	case seen.awaitsData:

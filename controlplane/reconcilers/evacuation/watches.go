@@ -4,7 +4,6 @@ package evacuation
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -40,7 +39,7 @@ const (
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
 	byLabel := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
 
-	err := ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(retry.Within(r.PollInterval, mgr, options)).
+	return ctrl.NewControllerManagedBy(mgr).Named(controllerName).WithOptions(retry.Within(r.PollInterval, mgr, options)).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(objects.Edited)).
 		Watches(&clusterv1.Machine{}, machineEvents, builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
 		Watches(&controlplanev1.TalosControlPlane{}, byLabel, builder.WithPredicates(predicate.Or(objects.Edited, storageWaitBegins))).
@@ -48,11 +47,6 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		Watches(&bootstrapv1.TalosStorage{}, handler.EnqueueRequestsFromMapFunc(r.clustersInNamespace), builder.WithPredicates(objects.Edited)).
 		WatchesRawSource(source.Func(r.watchLonghorn)).
 		Complete(r)
-	if err != nil {
-		return fmt.Errorf("build the %s controller: %w", controllerName, err)
-	}
-
-	return nil
 }
 
 var storageWaitBegins predicate.Predicate = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {

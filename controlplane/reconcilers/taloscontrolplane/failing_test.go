@@ -107,7 +107,7 @@ func TestFailureToReadClusterStateIsReported(t *testing.T) {
 
 	result, err := f.reconcile(1)
 	f.Expect(err).To(MatchError(failure))
-	f.Expect(result.RequeueAfter).To(Equal(retryDelay))
+	f.Expect(result).To(BeZero(), "the work queue retries a failure")
 	f.Expect(f.controlPlane().Status.Plan.Reason).To(Equal(reason), "one failure is not reported")
 
 	f.fails(2)

@@ -22,6 +22,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/nodelookup"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
+	"github.com/maesh-dev/ichor/internal/controller/storageguard"
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -79,7 +80,7 @@ type reset struct {
 	identity nodelookup.Identity
 
 	// controlPlane is empty unless the Cluster has a TalosControlPlane, and governing is nil unless a TalosStorage governs the Machine.
-	controlPlane controlplanev1.TalosControlPlane
+	controlPlane *controlplanev1.TalosControlPlane
 	governing    *bootstrapv1.TalosStorage
 
 	// released identifies the other Machines that no hook holds any more.
@@ -87,25 +88,21 @@ type reset struct {
 }
 
 func (r *reset) read(ctx context.Context, cached, live client.Reader) (err error) {
-	namespace := client.InNamespace(r.cluster.Namespace)
-
-	if ref := r.cluster.Spec.ControlPlaneRef; ref.APIGroup == controlplanev1.GroupVersion.Group {
-		if err := live.Get(ctx, client.ObjectKey{Namespace: r.cluster.Namespace, Name: ref.Name}, &r.controlPlane); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("read TalosControlPlane %s: %w", ref.Name, err)
-		}
+	if r.controlPlane, err = storageguard.ControlPlaneOf(ctx, live, r.cluster); err != nil {
+		return err
 	}
 
-	storages := &bootstrapv1.TalosStorageList{}
-	if err := cached.List(ctx, storages, namespace); err != nil {
-		return fmt.Errorf("list TalosStorages: %w", err)
+	storages, err := storageguard.Storages(ctx, cached, r.cluster)
+	if err != nil {
+		return err
 	}
 
-	if r.governing, err = storage.Select(r.cluster, storages.Items, r.machine.Labels); err != nil {
+	if r.governing, err = storage.Select(r.cluster, storages, r.machine.Labels); err != nil {
 		return err
 	}
 
 	machines := &clusterv1.MachineList{}
-	if err := cached.List(ctx, machines, namespace, client.MatchingLabels{clusterv1.ClusterNameLabel: r.cluster.Name}); err != nil {
+	if err := cached.List(ctx, machines, client.InNamespace(r.cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: r.cluster.Name}); err != nil {
 		return fmt.Errorf("list Machines: %w", err)
 	}
 
@@ -135,7 +132,7 @@ func (r *reset) waived() bool {
 	unprotected := r.governing == nil && r.controlPlane.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff
 	skipsLonghorn := storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone
 
-	return discarded || unprotected || skipsLonghorn && len(checks.Enforced(&r.controlPlane).OfDeletions()) == 0
+	return discarded || unprotected || skipsLonghorn && len(checks.Enforced(r.controlPlane).OfDeletions()) == 0
 }
 
 func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
@@ -144,7 +141,7 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 		state = longhorn.NotInstalled()
 	}
 
-	cluster := state.Cluster().With(checks.Enforced(&r.controlPlane).Open(source, time.Now()), source)
+	cluster := state.Cluster().With(checks.Enforced(r.controlPlane).Open(source, time.Now()), source)
 	guards := cluster.Guards(policy)
 
 	switch {
