@@ -163,7 +163,7 @@ func (n *detectionDelay) lookAtAPI(ctx context.Context, initialized bool) {
 		return
 	}
 
-	if n.serves.IsZero() && workload.Answers(ctx, n.world.Client, n.key) == nil {
+	if n.serves.IsZero() && workload.CheckReady(ctx, n.world.Client, n.key) == nil {
 		n.serves = time.Now()
 	}
 }

@@ -149,7 +149,7 @@ func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, objec
 		`{"metadata":{"uid":%q,"resourceVersion":%q,"labels":{%q:""}}}`, object.UID, object.ResourceVersion, label))
 
 	err := l.writer.Patch(ctx, object.DeepCopy(), patch)
-	cause := l.failing.Say(object.UID, err)
+	cause := l.failing.Message(object.UID, err)
 
 	switch {
 	case err == nil:
@@ -160,7 +160,7 @@ func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, objec
 		// The API server's message may quote the object's data.
 		next.refused = secrets.AnswerOf(err)
 	default:
-		err = fmt.Errorf("%s %s: set the label %s: %w", key.Kind, key.Name, label, secrets.WithoutWords(err))
+		err = fmt.Errorf("%s %s: set the label %s: %w", key.Kind, key.Name, label, secrets.RedactAPIError(err))
 		if cause == "" {
 			return missingLabel{}, err
 		}
@@ -168,7 +168,7 @@ func (l *Labeller) write(ctx context.Context, key machineconfig.ObjectKey, objec
 		return missingLabel{bootstrapv1.MoveLabelNotSetReason, fmt.Sprintf("has no label %s, and setting it failed: %s; retrying", label, cause)}, err
 	}
 
-	l.failing.Passed(object.UID)
+	l.failing.Clear(object.UID)
 	l.attempts.Add(object.UID, next)
 
 	if next.refused != "" {

@@ -181,12 +181,12 @@ func TestPersistentLabelFailureIsReported(t *testing.T) {
 	w.Expect(err).To(HaveOccurred())
 
 	for range 2 {
-		w.clock.SetTime(w.clock.Now().Add(reporting.Patience))
+		w.clock.SetTime(w.clock.Now().Add(reporting.ReportDelay))
 
 		got, err = try()
 		w.Expect(err).To(MatchError(ContainSubstring("Secret s: set the label")))
 		w.Expect(got).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Reason", bootstrapv1.MoveLabelNotSetReason)))
-		w.Expect(got.Message).To(Equal("Secret s: has no label " + label + ", and setting it failed: " + reporting.Unanswered + "; retrying"))
+		w.Expect(got.Message).To(Equal("Secret s: has no label " + label + ", and setting it failed: " + reporting.PersistentFailure + "; retrying"))
 	}
 
 	w.Expect(w.writes).To(Equal(3))

@@ -22,23 +22,23 @@ import (
 )
 
 const (
-	// Patience is how long a failure must last before conditions report it, and how long that message is kept. It spares an
+	// ReportDelay is how long a failure must last before conditions report it, and how long that message is kept. It spares an
 	// overloaded API server a write per retry.
-	Patience = 30 * time.Second
+	ReportDelay = 30 * time.Second
 
 	// maxFailing limits the tracked objects. It must exceed the number of machines, or entries would be evicted before they
 	// are reported.
 	maxFailing = 1 << 15
 )
 
-// Unanswered is the fixed message for transient errors, whose text may vary.
-const Unanswered = "API server requests keep failing (see the controller logs)"
+// PersistentFailure is the fixed message for transient errors, whose text may vary.
+const PersistentFailure = "API server requests keep failing (see the controller logs)"
 
 // statusWriteReserve is the part of the reconcile deadline reserved for writing status.
 const statusWriteReserve = 10 * time.Second
 
-// WithTimeToTell returns a context that expires before the reconcile deadline, leaving time to report a timeout in status.
-func WithTimeToTell(ctx context.Context) (context.Context, context.CancelFunc) {
+// WithStatusReserve returns a context that expires before the reconcile deadline, leaving time to report a timeout in status.
+func WithStatusReserve(ctx context.Context) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return context.WithCancel(ctx)
@@ -55,7 +55,7 @@ type Failing struct {
 	objects *lru.Cache[types.UID, failure]
 }
 
-// failure is one object's state. said is empty until it is reported.
+// failure is one object's state. reported is empty at first.
 type failure struct {
 	since, reportedAt time.Time
 	reported          string
@@ -66,9 +66,9 @@ func NewFailing(clock clock.PassiveClock) *Failing {
 	return &Failing{clock: clock, objects: lru.New[types.UID, failure](maxFailing)}
 }
 
-// Say returns the condition message for an error, or "" if it should not be reported yet. RBAC errors are reported
-// immediately, others after Patience.
-func (f *Failing) Say(object types.UID, err error) string {
+// Message returns the condition message for an error, or "" if it should not be reported yet. RBAC errors are reported
+// immediately, others after ReportDelay.
+func (f *Failing) Message(object types.UID, err error) string {
 	// Conflicts and shutdown are not reported.
 	if err == nil || apierrors.IsConflict(err) || errors.Is(err, context.Canceled) {
 		return ""
@@ -82,12 +82,12 @@ func (f *Failing) Say(object types.UID, err error) string {
 	known := f.objects.GetOrAdd(object, failure{since: now})
 
 	reported := secrets.Denied(err)
-	if reported == "" && now.Sub(known.since) >= Patience {
-		reported = Unanswered
+	if reported == "" && now.Sub(known.since) >= ReportDelay {
+		reported = PersistentFailure
 	}
 
 	// Keep the message stable when errors vary.
-	if reported != known.reported && (known.reported == "" || reported != "" && now.Sub(known.reportedAt) >= Patience) {
+	if reported != known.reported && (known.reported == "" || reported != "" && now.Sub(known.reportedAt) >= ReportDelay) {
 		known.reported, known.reportedAt = reported, now
 	}
 
@@ -96,9 +96,9 @@ func (f *Failing) Say(object types.UID, err error) string {
 	return known.reported
 }
 
-// NotRead reports a read failure in the object's conditions when due, and returns the error so that it is retried.
-func (f *Failing) NotRead(ctx context.Context, writer Writer, before, now pause.Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
-	reported := f.Say(now.GetUID(), fault)
+// ReportReadFailure reports a read failure in the object's conditions when due, and returns the error so that it is retried.
+func (f *Failing) ReportReadFailure(ctx context.Context, writer Writer, before, now pause.Object, fault error, conditionTypes ...string) (ctrl.Result, error) {
+	reported := f.Message(now.GetUID(), fault)
 	if reported == "" {
 		return ctrl.Result{}, fault
 	}
@@ -112,8 +112,8 @@ func (f *Failing) NotRead(ctx context.Context, writer Writer, before, now pause.
 	return ctrl.Result{}, errors.Join(fault, err)
 }
 
-// Passed clears an object's failure.
-func (f *Failing) Passed(object types.UID) {
+// Clear clears an object's failure.
+func (f *Failing) Clear(object types.UID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 

@@ -36,13 +36,13 @@ func TestFailuresAreReportedWithoutFlapping(t *testing.T) {
 
 	tests := map[string][]try{
 		"missing permission":             {{0, denied, right}, {time.Second, denied, right}},
-		"brief failure":                  {{0, down, ""}, {time.Second, slow, ""}, {Patience - 2*time.Second, down, ""}},
-		"persistent failure":             {{0, down, ""}, {Patience, slow, Unanswered}, {time.Second, down, Unanswered}},
-		"recovery in between":            {{0, down, ""}, {time.Second, nil, ""}, {Patience, down, ""}},
-		"different failures in sequence": {{0, denied, right}, {Patience, down, Unanswered}, {time.Second, denied, Unanswered}, {Patience, denied, right}},
+		"brief failure":                  {{0, down, ""}, {time.Second, slow, ""}, {ReportDelay - 2*time.Second, down, ""}},
+		"persistent failure":             {{0, down, ""}, {ReportDelay, slow, PersistentFailure}, {time.Second, down, PersistentFailure}},
+		"recovery in between":            {{0, down, ""}, {time.Second, nil, ""}, {ReportDelay, down, ""}},
+		"different failures in sequence": {{0, denied, right}, {ReportDelay, down, PersistentFailure}, {time.Second, denied, PersistentFailure}, {ReportDelay, denied, right}},
 		"quickly alternating failures":   {{0, down, ""}, {time.Second, denied, right}, {time.Second, down, right}, {time.Second, denied, right}},
-		"conflict":                       {{0, apierrors.NewConflict(resource, "x", nil), ""}, {2 * Patience, apierrors.NewConflict(resource, "x", nil), ""}},
-		"manager shutdown":               {{0, down, ""}, {Patience, fmt.Errorf("read: %w", context.Canceled), ""}},
+		"conflict":                       {{0, apierrors.NewConflict(resource, "x", nil), ""}, {2 * ReportDelay, apierrors.NewConflict(resource, "x", nil), ""}},
+		"manager shutdown":               {{0, down, ""}, {ReportDelay, fmt.Errorf("read: %w", context.Canceled), ""}},
 		"unnamed request":                {{0, apierrors.NewForbidden(resource, "x", errors.New("hunter2")), strings.Replace(right, "read Secret registry", "send a required request", 1)}},
 	}
 
@@ -55,13 +55,13 @@ func TestFailuresAreReportedWithoutFlapping(t *testing.T) {
 				clock.SetTime(clock.Now().Add(each.after))
 
 				if each.err == nil {
-					failing.Passed("a")
+					failing.Clear("a")
 				}
 
-				check.EqualIn(t, fmt.Sprint("try ", i), each.want, failing.Say("a", each.err))
+				check.EqualIn(t, fmt.Sprint("try ", i), each.want, failing.Message("a", each.err))
 			}
 
-			check.EqualIn(t, "another object", "", failing.Say("b", down))
+			check.EqualIn(t, "another object", "", failing.Message("b", down))
 		})
 	}
 }

@@ -25,7 +25,7 @@ func TestEachBurstOfEventsListsItsGroupOnce(t *testing.T) {
 		queue := workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[reconcile.Request]())
 		defer queue.ShutDown()
 
-		handler := reporting.WakeGrouped(client.Object.GetName, func(context.Context, client.Object) ([]client.ObjectKey, error) {
+		handler := reporting.EnqueueGrouped(client.Object.GetName, func(context.Context, client.Object) ([]client.ObjectKey, error) {
 			lists++
 
 			return []client.ObjectKey{{Name: "waiting"}}, nil

@@ -40,13 +40,13 @@ func (forObject MapFunc) requests(ctx context.Context, object client.Object) []r
 	return requests
 }
 
-// Wake enqueues immediately.
-func Wake(forObject MapFunc) handler.EventHandler {
+// Enqueue enqueues immediately.
+func Enqueue(forObject MapFunc) handler.EventHandler {
 	return handler.EnqueueRequestsFromMapFunc(forObject.requests)
 }
 
-// WakeLater batches changes, enqueuing each object once after a delay.
-func WakeLater(forObject MapFunc, after time.Duration) handler.EventHandler {
+// EnqueueAfter batches changes, enqueuing each object once after a delay.
+func EnqueueAfter(forObject MapFunc, after time.Duration) handler.EventHandler {
 	return onEvent(func(ctx context.Context, object client.Object, q queue) {
 		for _, request := range forObject.requests(ctx, object) {
 			q.AddAfter(request, after)
@@ -64,9 +64,9 @@ func onEvent(wake func(context.Context, client.Object, queue)) handler.EventHand
 	}
 }
 
-// WakeGrouped calls forObject once for all events of a group within a delay. It suits a function that lists the whole group, and whose
+// EnqueueGrouped calls forObject once for all events of a group within a delay. It suits a function that lists the whole group, and whose
 // result is the same for each member.
-func WakeGrouped(groupOf func(client.Object) string, forObject MapFunc, delay time.Duration) handler.EventHandler {
+func EnqueueGrouped(groupOf func(client.Object) string, forObject MapFunc, delay time.Duration) handler.EventHandler {
 	var pending sync.Map
 
 	return onEvent(func(ctx context.Context, object client.Object, q queue) {
@@ -106,8 +106,8 @@ func Updated[T client.Object](changed func(before, now T) bool) predicate.Funcs 
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool { return changed(e.ObjectOld.(T), e.ObjectNew.(T)) }}
 }
 
-// Own accepts resyncs and changes to spec, labels or annotations, and ignores status updates.
-func Own() predicate.Predicate {
+// EditedOrResynced accepts resyncs and changes to spec, labels or annotations, and ignores status updates.
+func EditedOrResynced() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, now := e.ObjectOld, e.ObjectNew
 

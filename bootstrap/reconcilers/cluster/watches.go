@@ -50,20 +50,20 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	r.lastReported = lru.New[types.UID, string](maxReported)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "clustersecrets")
 
-	carrier := reporting.WakeLater(forBundleUser, bundleUserBatchDelay)
+	bundleUser := reporting.EnqueueAfter(forBundleUser, bundleUserBatchDelay)
 
 	return capicontroller.NewControllerManagedBy(mgr, log).
 		For(&clusterv1.Cluster{}, builder.WithPredicates(clusterChanged())).
 		Named("clustersecrets").
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(forSecret)).
-		Watches(&bootstrapv1.TalosConfig{}, reporting.Wake(forBundleUser), clusterNamed()).
-		Watches(&clusterv1.Machine{}, carrier, predicate.Or(clustersecrets.CarrierChanged(), addressesChanged())).
-		Watches(&clusterv1.MachinePool{}, carrier, clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosConfig{}, carrier, clustersecrets.CarrierChanged()).
-		Watches(&corev1.Secret{}, carrier, clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(reporting.Typed(r.forClusterConfig)), predicate.GenerationChangedPredicate{}).
+		Watches(&bootstrapv1.TalosConfig{}, reporting.Enqueue(forBundleUser), clusterNamed()).
+		Watches(&clusterv1.Machine{}, bundleUser, predicate.Or(clustersecrets.BundleUserChanged(), addressesChanged())).
+		Watches(&clusterv1.MachinePool{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&bootstrapv1.TalosConfig{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&corev1.Secret{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Enqueue(reporting.Typed(r.forClusterConfig)), predicate.GenerationChangedPredicate{}).
 		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, handler.EnqueueRequestsFromMapFunc(forUnlabelled), mgr)).
-		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forUserBundle), mgr)).
+		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Enqueue(r.forUserBundle), mgr)).
 		WithOptions(retry.Within(reporting.MaxBackoff, mgr, options)).
 		Complete(ctx, r)
 }
@@ -115,7 +115,7 @@ func (r *Reconciler) forUserBundle(ctx context.Context, object client.Object) ([
 
 // forBundleUser handles objects that may use the cluster's bundle.
 func forBundleUser(_ context.Context, object client.Object) ([]client.ObjectKey, error) {
-	cluster := clustersecrets.CarrierOf(object)
+	cluster := clustersecrets.ClusterOfBundleUser(object)
 	if cluster == "" {
 		return nil, nil
 	}

@@ -102,11 +102,11 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	found, err := r.evaluate(ctx, seen)
 	if err != nil {
-		return r.failing.NotRead(ctx, r.writer, before, config, err,
+		return r.failing.ReportReadFailure(ctx, r.writer, before, config, err,
 			bootstrapv1.RegistriesResolvedCondition, bootstrapv1.SecretsBundleAvailableCondition, bootstrapv1.TalosClusterConfigReadyCondition)
 	}
 
-	r.failing.Passed(config.UID)
+	r.failing.Clear(config.UID)
 	report(config, seen, found)
 
 	registered := registerSchematics(ctx, config)

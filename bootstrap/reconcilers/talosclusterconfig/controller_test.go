@@ -115,7 +115,7 @@ func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 		d.Expect(now.Status.Conditions).To(BeEmpty(), "a brief failure is not reported")
 	}
 
-	d.clock.SetTime(d.clock.Now().Add(reporting.Patience))
+	d.clock.SetTime(d.clock.Now().Add(reporting.ReportDelay))
 
 	for range 10 {
 		now, err := d.reconcile()
@@ -123,7 +123,7 @@ func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 
 		for _, each := range []string{"Ready", "RegistriesResolved", "SecretsBundleAvailable"} {
 			d.Expect(conditions.Get(now, each)).To(And(
-				HaveField("Status", metav1.ConditionUnknown), HaveField("Reason", "NotRead"), HaveField("Message", reporting.Unanswered)), each)
+				HaveField("Status", metav1.ConditionUnknown), HaveField("Reason", "ReportReadFailure"), HaveField("Message", reporting.PersistentFailure)), each)
 		}
 	}
 

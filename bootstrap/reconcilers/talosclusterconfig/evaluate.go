@@ -60,7 +60,7 @@ type cachedClusterResult struct {
 
 // evaluate validates the Secrets, reusing results whose inputs are unchanged. It leaves time to report a timeout.
 func (r *Reconciler) evaluate(ctx context.Context, seen observation) (evaluation, error) {
-	ctx, cancel := reporting.WithTimeToTell(ctx)
+	ctx, cancel := reporting.WithStatusReserve(ctx)
 	defer cancel()
 
 	var (

@@ -142,7 +142,7 @@ func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) erro
 			contract: config.Spec.Talos.ConfigContract, version: config.Spec.Talos.Version,
 		}
 
-		if state.secrets, err = r.versions(ctx, cluster.Namespace, clustersecrets.Checked(cluster.Name)); err != nil {
+		if state.secrets, err = r.versions(ctx, cluster.Namespace, clustersecrets.CheckedNames(cluster.Name)); err != nil {
 			return err
 		}
 
@@ -188,7 +188,7 @@ func (s clusterState) exists(name string) bool { return s.versionOf(name) != inp
 
 // lost explains why a missing bundle must not be regenerated, or returns "" if it was never created.
 func (r *Reconciler) lost(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
-	err := r.Secrets.RefuseLost(ctx, cluster)
+	err := r.Secrets.RejectLost(ctx, cluster)
 
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {
 		return fault.Error(), nil

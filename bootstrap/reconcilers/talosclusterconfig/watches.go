@@ -44,17 +44,17 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	r.objects, r.secrets = lru.New[types.UID, cachedObjectResult](maxObjects), lru.New[clusterKey, cachedClusterResult](maxClusters)
 	r.failing = reporting.NewFailing(clock.RealClock{})
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosclusterconfig")
-	carrier := reporting.WakeLater(r.forBundleUser, r.Settle)
+	bundleUser := reporting.EnqueueAfter(r.forBundleUser, r.Settle)
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
-		For(&bootstrapv1.TalosClusterConfig{}, builder.WithPredicates(predicate.Or(reporting.Own(), changedToNoCluster()))).
-		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(r.forConfig), predicate.GenerationChangedPredicate{}).
-		Watches(&clusterv1.Cluster{}, reporting.Wake(reporting.Typed(r.forCluster)), clusterChanged()).
-		Watches(&clusterv1.Machine{}, carrier, clustersecrets.CarrierChanged()).
-		Watches(&clusterv1.MachinePool{}, carrier, clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosConfig{}, carrier, clustersecrets.CarrierChanged()).
-		Watches(&corev1.Secret{}, carrier, clustersecrets.CarrierChanged()).
-		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forSecret), mgr)).
+		For(&bootstrapv1.TalosClusterConfig{}, builder.WithPredicates(predicate.Or(reporting.EditedOrResynced(), changedToNoCluster()))).
+		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Enqueue(r.forConfig), predicate.GenerationChangedPredicate{}).
+		Watches(&clusterv1.Cluster{}, reporting.Enqueue(reporting.Typed(r.forCluster)), clusterChanged()).
+		Watches(&clusterv1.Machine{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&clusterv1.MachinePool{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&bootstrapv1.TalosConfig{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&corev1.Secret{}, bundleUser, clustersecrets.BundleUserChanged()).
+		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Enqueue(r.forSecret), mgr)).
 		WithOptions(retry.Within(reporting.MaxBackoff, mgr, options)).
 		Build(ctx, r)
 	if err != nil {
@@ -126,7 +126,7 @@ func (r *Reconciler) forSecret(ctx context.Context, secret client.Object) ([]cli
 
 // forBundleUser handles objects that may use the cluster's bundle.
 func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	cluster, err := objects.Find[clusterv1.Cluster](ctx, r.Client, object.GetNamespace(), clustersecrets.CarrierOf(object))
+	cluster, err := objects.Find[clusterv1.Cluster](ctx, r.Client, object.GetNamespace(), clustersecrets.ClusterOfBundleUser(object))
 	if cluster == nil || err != nil {
 		return nil, err
 	}

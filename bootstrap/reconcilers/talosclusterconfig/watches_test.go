@@ -41,7 +41,7 @@ func TestStatusUpdateRequeuesOnlyWhenItFirstReportsNoMatchingCluster(t *testing.
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			wakes := predicate.Or(reporting.Own(), changedToNoCluster())
+			wakes := predicate.Or(reporting.EditedOrResynced(), changedToNoCluster())
 			check.Equal(t, test.want, wakes.Update(event.UpdateEvent{ObjectOld: test.before, ObjectNew: test.now}))
 		})
 	}

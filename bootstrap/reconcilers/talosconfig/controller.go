@@ -156,7 +156,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 
 // act decides and executes, leaving time to report a failure. The action is nil if observation failed.
 func (r *Reconciler) act(ctx context.Context, seen observation) (action, outcome, error) {
-	ctx, cancel := reporting.WithTimeToTell(ctx)
+	ctx, cancel := reporting.WithStatusReserve(ctx)
 	defer cancel()
 
 	var err error

@@ -70,7 +70,7 @@ func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.
 		return done, nil
 	}
 
-	known, err := r.Secrets.Look(ctx, seen.cluster, seen.owner.String())
+	known, err := r.Secrets.CheckCached(ctx, seen.cluster, seen.owner.String())
 
 	switch fault, isFault := errors.AsType[*clustersecrets.FaultError](err); {
 	case isFault:
@@ -107,7 +107,7 @@ func (r *Reconciler) claim(ctx context.Context, seen observation, secret *corev1
 
 	// The optimistic lock preserves an owner that was set concurrently.
 	if err := r.Client.Patch(ctx, claimed, objects.IfUnchanged(secret)); err != nil {
-		return r.claimFailed(ctx, seen, secret, secrets.WithoutWords(err))
+		return r.claimFailed(ctx, seen, secret, secrets.RedactAPIError(err))
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.config, secretKind, claimed.ResourceVersion)
@@ -158,13 +158,13 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 
 func (r *Reconciler) createSecret(ctx context.Context, seen observation, again bool) (outcome, error) {
 	// The machine boots from this render, so it must include every input created before it.
-	behind, err := r.Inputs.Behind(ctx, seen.config.Namespace)
+	stale, err := r.Inputs.StaleInput(ctx, seen.config.Namespace)
 	if err != nil {
 		return outcome{}, err
 	}
 
-	if behind != "" {
-		return outcome{}, &staleCacheError{behind}
+	if stale != "" {
+		return outcome{}, &staleCacheError{stale}
 	}
 
 	observed, err := r.Inputs.Observe(ctx, seen.subject())
@@ -196,7 +196,7 @@ func (r *Reconciler) createSecret(ctx context.Context, seen observation, again b
 		return outcome{}, err
 	}
 
-	if err = r.Secrets.Stands(ctx, in.bundle); err != nil {
+	if err = r.Secrets.VerifyUnchanged(ctx, in.bundle); err != nil {
 		return outcome{}, err
 	}
 

@@ -25,12 +25,12 @@ func (r *Reconciler) explain(seen observation, next action, done outcome, fault 
 	_, rendering := next.(render)
 
 	if unexplained := done == (outcome{}) || rendering && done.dataSecret == (conditionState{}); fault == nil || !unexplained {
-		r.failing.Passed(seen.config.UID)
+		r.failing.Clear(seen.config.UID)
 
 		return done
 	}
 
-	cause := r.failing.Say(seen.config.UID, fault)
+	cause := r.failing.Message(seen.config.UID, fault)
 
 	switch {
 	case rendering:
@@ -40,7 +40,7 @@ func (r *Reconciler) explain(seen observation, next action, done outcome, fault 
 	}
 
 	if follows, ok := next.(refresh); ok {
-		return behind(follows.secret, cause)
+		return outOfDate(follows.secret, cause)
 	}
 
 	// The failure does not block a machine that already has its Secret.
@@ -54,9 +54,9 @@ func (r *Reconciler) explain(seen observation, next action, done outcome, fault 
 
 // isBrieflyStale reports whether the error is a cache that only recently became stale.
 func (r *Reconciler) isBrieflyStale(config *bootstrapv1.TalosConfig, fault error) bool {
-	_, behind := errors.AsType[*staleCacheError](fault)
+	_, stale := errors.AsType[*staleCacheError](fault)
 
-	return behind && r.failing.Say(config.UID, fault) == ""
+	return stale && r.failing.Message(config.UID, fault) == ""
 }
 
 // creationFailed reports a failed creation from the first attempt, replacing any outdated "waiting" message.
@@ -65,7 +65,7 @@ func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, 
 		return done
 	}
 
-	if cause == reporting.Unanswered {
+	if cause == reporting.PersistentFailure {
 		cause = ""
 	}
 
@@ -75,8 +75,8 @@ func creationFailed(config *bootstrapv1.TalosConfig, done outcome, fault error, 
 	return done
 }
 
-// behind reports that a MachinePool's Secret is usable but may be out of date.
-func behind(secret *corev1.Secret, cause string) outcome {
+// outOfDate reports that a MachinePool's Secret is usable but may be out of date.
+func outOfDate(secret *corev1.Secret, cause string) outcome {
 	done := kept(secret)
 	done.bundle = conditionState{}
 	done.rendered = falseState(bootstrapv1.TalosConfigRenderFailedReason, fmt.Sprintf(
@@ -88,7 +88,7 @@ func behind(secret *corev1.Secret, cause string) outcome {
 // createRejected reports a failed Secret creation. A rejection by a quota, policy or webhook is shown to the user and retried.
 // For transient errors see creationFailed.
 func (r *Reconciler) createRejected(ctx context.Context, secret *corev1.Secret, err error) (outcome, error) {
-	err = clustersecrets.CreateFault(ctx, r.Client, secret, err)
+	err = clustersecrets.RedactCreateError(ctx, r.Client, secret, err)
 	fault := fmt.Errorf("secret %s: create: %w", secret.Name, err)
 
 	done := outcome{

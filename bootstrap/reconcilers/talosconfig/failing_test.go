@@ -40,9 +40,9 @@ func TestAlternatingErrorsDoNotRewriteTheStatus(t *testing.T) {
 		{time.Second, denied, "is not allowed to"},
 		{time.Second, down, "is not allowed to"},
 		{time.Second, denied, "is not allowed to"},
-		{reporting.Patience, down, "see the controller logs for the error"},
+		{reporting.ReportDelay, down, "see the controller logs for the error"},
 		{time.Second, denied, "see the controller logs for the error"},
-		{reporting.Patience, denied, "is not allowed to"},
+		{reporting.ReportDelay, denied, "is not allowed to"},
 	} {
 		clock.SetTime(clock.Now().Add(try.after))
 
@@ -65,7 +65,7 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 	for i, want := range []bool{true, true, false} {
 		check.EqualIn(t, fmt.Sprint("try ", i), want, r.isBrieflyStale(config, behind))
 
-		clock.SetTime(clock.Now().Add(reporting.Patience/2 + 1))
+		clock.SetTime(clock.Now().Add(reporting.ReportDelay/2 + 1))
 	}
 
 	if r.isBrieflyStale(&bootstrapv1.TalosConfig{}, errors.New("another")) || r.isBrieflyStale(&bootstrapv1.TalosConfig{}, nil) {
@@ -115,10 +115,10 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 		"render is forbidden":                    {render{}, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"render times out":                       {render{}, down, false, "see the controller logs for the error", "see the controller logs for the error", bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"pool is forbidden":                      {refresh{secret}, denied, true, right, right, bootstrapv1.TalosConfigConfigRenderedCondition},
-		"pool times out":                         {refresh{secret}, down, true, "", reporting.Unanswered, bootstrapv1.TalosConfigConfigRenderedCondition},
+		"pool times out":                         {refresh{secret}, down, true, "", reporting.PersistentFailure, bootstrapv1.TalosConfigConfigRenderedCondition},
 		"nothing observed, forbidden":            {nil, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"nothing observed, timeout":              {nil, down, false, "", reporting.Unanswered, bootstrapv1.TalosConfigDataSecretAvailableCondition},
-		"restored machine, timeout":              {claim{secret}, down, false, "", reporting.Unanswered, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"nothing observed, timeout":              {nil, down, false, "", reporting.PersistentFailure, bootstrapv1.TalosConfigDataSecretAvailableCondition},
+		"restored machine, timeout":              {claim{secret}, down, false, "", reporting.PersistentFailure, bootstrapv1.TalosConfigDataSecretAvailableCondition},
 		"a machine that has its Secret":          {keep{secret}, down, true, "", "", ""},
 		"machine that has its Secret, forbidden": {keep{secret}, denied, true, "", "", ""},
 		"render loses a race":                    {render{}, apierrors.NewConflict(schema.GroupResource{}, "w-1", nil), false, "", "", ""},
@@ -151,7 +151,7 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 					}
 				}
 
-				clock.SetTime(clock.Now().Add(reporting.Patience))
+				clock.SetTime(clock.Now().Add(reporting.ReportDelay))
 			}
 		})
 	}

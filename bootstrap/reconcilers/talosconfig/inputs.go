@@ -84,7 +84,7 @@ func (r *Reconciler) clusterSecrets(ctx context.Context, seen inputs.Observed) (
 	}
 
 	if found == nil {
-		if found, err = r.Secrets.Make(ctx, seen.Cluster, seen.ClusterConfig, contract); err != nil {
+		if found, err = r.Secrets.Create(ctx, seen.Cluster, seen.ClusterConfig, contract); err != nil {
 			return version.Contract{}, nil, nil, err
 		}
 

@@ -53,7 +53,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	}
 
 	// The fingerprint covers only the bundle, so verify the derived Secrets too.
-	if _, err := r.Secrets.Look(ctx, seen.cluster, seen.owner.String()); err != nil {
+	if _, err := r.Secrets.CheckCached(ctx, seen.cluster, seen.owner.String()); err != nil {
 		return r.keepSecretAfterFailure(seen, secret, current, renderInputs{}, err)
 	}
 
@@ -131,7 +131,7 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 		return nil, outcome{}, err
 	}
 
-	if err = r.Secrets.Stands(ctx, in.bundle); err != nil {
+	if err = r.Secrets.VerifyUnchanged(ctx, in.bundle); err != nil {
 		return nil, outcome{}, err
 	}
 
@@ -185,7 +185,7 @@ func (r *Reconciler) keepSecretAfterFailure(seen observation, secret *corev1.Sec
 
 // updateFailed reports a failed update, which is retried.
 func updateFailed(secret *corev1.Secret, err error) (outcome, error) {
-	err = secrets.WithoutWords(err)
+	err = secrets.RedactAPIError(err)
 	fault := fmt.Errorf("secret %s: update: %w", secret.Name, err)
 
 	// Another manager won or the Secret was deleted; retry.

@@ -52,25 +52,25 @@ import (
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	r.refreshed, r.lastReported = lru.New[types.UID, refreshed](maxRefreshed), lru.New[string, string](maxReported)
 	r.failing = reporting.NewFailing(r.Clock)
-	bundleUser := reporting.WakeGrouped(clustersecrets.CarrierOf, r.forBundleUser, 250*time.Millisecond)
+	bundleUser := reporting.EnqueueGrouped(clustersecrets.ClusterOfBundleUser, r.forBundleUser, 250*time.Millisecond)
 
 	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfig")
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosConfig{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
-		Watches(&corev1.Secret{}, reporting.Wake(r.forSecretName)).
-		Watches(&clusterv1.Machine{}, reporting.Wake(reporting.Typed(r.forMachine)), machineChanged()).
-		Watches(&clusterv1.MachinePool{}, reporting.Wake(reporting.Typed(r.forMachinePool)), machineChanged()).
-		Watches(&clusterv1.Cluster{}, reporting.Wake(r.forCluster), clusterChanged()).
-		Watches(&clusterv1.Machine{}, bundleUser, clustersecrets.CarrierChanged()).
-		Watches(&clusterv1.MachinePool{}, bundleUser, clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosConfig{}, bundleUser, clustersecrets.CarrierChanged()).
-		Watches(&corev1.Secret{}, bundleUser, clustersecrets.CarrierChanged()).
-		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Wake(reporting.Typed(r.forClusterConfig)), contentChanged()).
-		Watches(&bootstrapv1.TalosConfigPatch{}, reporting.Wake(reporting.Typed(r.forPatch)), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
-		Watches(&bootstrapv1.TalosStorage{}, reporting.Wake(reporting.Typed(r.forStorage)), contentChanged()).
-		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Wake(r.forSecretMetadata), mgr)).
-		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindConfigMap, reporting.Wake(r.forConfigMapMetadata), mgr)).
+		Watches(&corev1.Secret{}, reporting.Enqueue(r.forSecretName)).
+		Watches(&clusterv1.Machine{}, reporting.Enqueue(reporting.Typed(r.forMachine)), machineChanged()).
+		Watches(&clusterv1.MachinePool{}, reporting.Enqueue(reporting.Typed(r.forMachinePool)), machineChanged()).
+		Watches(&clusterv1.Cluster{}, reporting.Enqueue(r.forCluster), clusterChanged()).
+		Watches(&clusterv1.Machine{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&clusterv1.MachinePool{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&bootstrapv1.TalosConfig{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&corev1.Secret{}, bundleUser, clustersecrets.BundleUserChanged()).
+		Watches(&bootstrapv1.TalosClusterConfig{}, reporting.Enqueue(reporting.Typed(r.forClusterConfig)), contentChanged()).
+		Watches(&bootstrapv1.TalosConfigPatch{}, reporting.Enqueue(reporting.Typed(r.forPatch)), predicate.Or(contentChanged(), predicate.AnnotationChangedPredicate{})).
+		Watches(&bootstrapv1.TalosStorage{}, reporting.Enqueue(reporting.Typed(r.forStorage)), contentChanged()).
+		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindSecret, reporting.Enqueue(r.forSecretMetadata), mgr)).
+		WatchesRawSource(reporting.Metadata(r.Metadata, machineconfig.KindConfigMap, reporting.Enqueue(r.forConfigMapMetadata), mgr)).
 		WithOptions(retry.Within(reporting.MaxBackoff, mgr, options)).
 		Build(ctx, r)
 	if err != nil {
@@ -151,7 +151,7 @@ func (r *Reconciler) forSecretName(ctx context.Context, object client.Object) ([
 
 // forBundleUser handles objects that may use a lost bundle. Once none remain, a new bundle is generated.
 func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
-	cluster := clustersecrets.CarrierOf(object)
+	cluster := clustersecrets.ClusterOfBundleUser(object)
 	if cluster == "" {
 		return nil, nil
 	}

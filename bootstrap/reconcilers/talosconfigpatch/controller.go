@@ -99,7 +99,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	surveyed, wait, err := r.survey(ctx, patch)
 	if err != nil {
-		return r.failing.NotRead(ctx, r.writer, before, patch, err, evaluatedConditions...)
+		return r.failing.ReportReadFailure(ctx, r.writer, before, patch, err, evaluatedConditions...)
 	}
 
 	if wait > 0 {
@@ -110,8 +110,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	// Report partial results once the read failure is due to be reported.
 	if found.unread == nil {
-		r.failing.Passed(patch.UID)
-	} else if unread = r.failing.Say(patch.UID, found.unread); unread == "" {
+		r.failing.Clear(patch.UID)
+	} else if unread = r.failing.Message(patch.UID, found.unread); unread == "" {
 		return ctrl.Result{}, found.unread
 	}
 

@@ -42,14 +42,14 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfigpatch")
 	// Wait slightly longer than the minimum survey interval.
 	later := r.Settle + r.Settle/editedPatchDivisor
-	all := reporting.WakeLater(r.all, later)
-	grouped := reporting.WakeGrouped(r.noteChange, r.patches, later) // There may be a patch for each Machine.
+	all := reporting.EnqueueAfter(r.all, later)
+	grouped := reporting.EnqueueGrouped(r.noteChange, r.patches, later) // There may be a patch for each Machine.
 	metadata := func(kind string) source.Source {
-		return reporting.Metadata(r.Metadata, kind, reporting.WakeLater(r.forReferenced(kind), later), mgr)
+		return reporting.Metadata(r.Metadata, kind, reporting.EnqueueAfter(r.forReferenced(kind), later), mgr)
 	}
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
-		For(&bootstrapv1.TalosConfigPatch{}, builder.WithPredicates(reporting.Own())).
+		For(&bootstrapv1.TalosConfigPatch{}, builder.WithPredicates(reporting.EditedOrResynced())).
 		Watches(&bootstrapv1.TalosConfigPatch{}, all, predicate.Or[client.Object](predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{})).
 		Watches(&bootstrapv1.TalosConfig{}, grouped, configChanged()).
 		Watches(&bootstrapv1.TalosClusterConfig{}, all, predicate.GenerationChangedPredicate{}).

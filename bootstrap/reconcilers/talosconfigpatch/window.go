@@ -60,7 +60,7 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 	}
 
 	// Leave time to report a timeout.
-	ctx, cancel := reporting.WithTimeToTell(ctx)
+	ctx, cancel := reporting.WithStatusReserve(ctx)
 	defer cancel()
 
 	made, err := r.newSurvey(ctx, patch.Namespace)

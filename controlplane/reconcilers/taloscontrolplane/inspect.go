@@ -68,7 +68,7 @@ func (r prober) inspect(ctx context.Context, seen *observation, now bool) {
 	}
 
 	seen.snapshot.ControlPlane.Initialized = seen.snapshot.ControlPlane.Initialized || r.apiServerResponds(ctx, seen)
-	seen.snapshot.ControlPlane.Serving = seen.fresh && controlplane.Begins(seen.snapshot) && r.endpointIsServed(ctx, seen)
+	seen.snapshot.ControlPlane.Serving = seen.fresh && controlplane.NeedsEndpointProbe(seen.snapshot) && r.endpointIsServed(ctx, seen)
 	seen.evaluateHealth(r.gracePeriod)
 }
 
@@ -162,7 +162,7 @@ func (r prober) apiServerResponds(ctx context.Context, seen *observation) bool {
 		return false
 	}
 
-	if err := workload.Answers(ctx, r.client, seen.plane.cluster); err != nil {
+	if err := workload.CheckReady(ctx, r.client, seen.plane.cluster); err != nil {
 		ctrl.LoggerFrom(ctx).V(3).Info("The Kubernetes API server is not responding yet", "err", err.Error())
 
 		return false

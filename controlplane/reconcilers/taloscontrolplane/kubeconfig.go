@@ -131,7 +131,7 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 			return nil // the cache update triggers another reconcile
 		}
 
-		return fmt.Errorf("secret %s: create: %w", key.Name, secrets.WithoutWords(err))
+		return fmt.Errorf("secret %s: create: %w", key.Name, secrets.RedactAPIError(err))
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, made.ResourceVersion)
@@ -186,7 +186,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 	case apierrors.IsConflict(err), apierrors.IsNotFound(err):
 		return nil // the cache update triggers another reconcile
 	case err != nil:
-		return fmt.Errorf("secret %s: renew: %w", existing.Name, secrets.WithoutWords(err))
+		return fmt.Errorf("secret %s: renew: %w", existing.Name, secrets.RedactAPIError(err))
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, wanted.ResourceVersion)

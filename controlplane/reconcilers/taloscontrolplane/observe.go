@@ -436,8 +436,8 @@ func (r observer) bundle(ctx context.Context, cluster *clusterv1.Cluster) (*core
 	if bundle == nil {
 		// The bundle is created with the first machine config, unless it was lost.
 		err = r.secrets.ExplainLost(ctx, cluster)
-	} else if err = r.secrets.RefuseLeftover(ctx, cluster, bundle); err == nil {
-		_, err = r.secrets.Look(ctx, cluster, "")
+	} else if err = r.secrets.RejectLeftover(ctx, cluster, bundle); err == nil {
+		_, err = r.secrets.CheckCached(ctx, cluster, "")
 	}
 
 	if fault, ok := errors.AsType[*clustersecrets.FaultError](err); ok {

@@ -42,7 +42,7 @@ func (r actor) recordBootstrap(ctx context.Context, seen *observation, record co
 
 		// API errors may quote the Secret.
 		if err != nil {
-			return fmt.Errorf("record the bootstrap in Secret %s: %w", wanted.Name, secrets.WithoutWords(err))
+			return fmt.Errorf("record the bootstrap in Secret %s: %w", wanted.Name, secrets.RedactAPIError(err))
 		}
 
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, secretGVK, wanted.ResourceVersion)

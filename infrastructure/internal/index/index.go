@@ -22,8 +22,8 @@ const (
 	// Address matches both addresses of a host.
 	Address Field = "address"
 
-	// Holder is the TalosHostMachine that holds the host, or Nobody.
-	Holder Field = "holder"
+	// ClaimedBy is the TalosHostMachine that holds the host, or Nobody.
+	ClaimedBy Field = "holder"
 
 	// Machine and Cluster are those of the host's claim.
 	Machine Field = "machine"
@@ -33,16 +33,16 @@ const (
 	Hostname Field = "hostname"
 )
 
-// Nobody is the Holder of a host that no TalosHostMachine holds.
+// Nobody is the ClaimedBy of a host that no TalosHostMachine holds.
 const Nobody = ""
 
 // Add adds the indexes to a cache. A host with an invalid record is indexed as unclaimed; it cannot be claimed.
 func Add(ctx context.Context, indexer client.FieldIndexer) error {
 	for field, values := range map[Field]func(*infrastructurev1.TalosHost) []string{
-		Address: Addresses,
-		Holder:  func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Holder()} },
-		Machine: func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Claim.MachineName} },
-		Cluster: func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Claim.ClusterName} },
+		Address:   Addresses,
+		ClaimedBy: func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).ClaimedBy()} },
+		Machine:   func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Claim.MachineName} },
+		Cluster:   func(host *infrastructurev1.TalosHost) []string { return []string{recordOf(host).Claim.ClusterName} },
 		Hostname: func(host *infrastructurev1.TalosHost) []string {
 			record := recordOf(host)
 

@@ -80,7 +80,7 @@ func (e executor) save(ctx context.Context, s *scope, record hosts.Record) error
 		}
 	}
 
-	if record.Holder() == "" || s.Claimant.HostMachine == hosts.Missing && !changed.DeletionTimestamp.IsZero() {
+	if record.ClaimedBy() == "" || s.Claimant.HostMachine == hosts.Missing && !changed.DeletionTimestamp.IsZero() {
 		controllerutil.RemoveFinalizer(changed, infrastructurev1.Finalizer)
 	}
 

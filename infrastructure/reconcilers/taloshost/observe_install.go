@@ -95,7 +95,7 @@ func sameHostname(ctx context.Context, cache client.Reader, s *scope) (first str
 
 	for _, other := range named {
 		record, _ := hosts.RecordOf(other) // the index has only valid ones
-		inCluster := record.Holder() != "" && record.Claim.ClusterName == s.Record.Claim.ClusterName
+		inCluster := record.ClaimedBy() != "" && record.Claim.ClusterName == s.Record.Claim.ClusterName
 
 		if inCluster && other.UID != s.host.UID {
 			first = min(cmp.Or(first, other.Name), other.Name)

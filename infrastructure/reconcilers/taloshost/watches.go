@@ -39,7 +39,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	return ctrl.NewControllerManagedBy(mgr).Named("taloshost").WithOptions(options).
 		For(&infrastructurev1.TalosHost{}, objectChanged).
 		Watches(&infrastructurev1.TalosHost{}, handler.EnqueueRequestsFromMapFunc(r.sharingAddress), specChanged).
-		Watches(&infrastructurev1.TalosHostMachine{}, r.hostsBy(index.Holder), objectChanged).
+		Watches(&infrastructurev1.TalosHostMachine{}, r.hostsBy(index.ClaimedBy), objectChanged).
 		Watches(&clusterv1.Machine{}, r.hostsBy(index.Machine), builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
 		Watches(&clusterv1.Cluster{}, r.hostsBy(index.Cluster), specChanged).
 		Watches(&clusterv1.Cluster{}, handler.Funcs{DeleteFunc: r.forgetCredentials}).

@@ -19,7 +19,7 @@ import (
 
 // freeHosts returns the hosts that pass the watch filter and that no TalosHostMachine holds.
 func (s *scope) freeHosts(ctx context.Context, watchFilter string) ([]*infrastructurev1.TalosHost, error) {
-	free, err := index.Hosts(ctx, s.client, s.object.Namespace, index.Holder, index.Nobody)
+	free, err := index.Hosts(ctx, s.client, s.object.Namespace, index.ClaimedBy, index.Nobody)
 
 	return slices.DeleteFunc(free, func(host *infrastructurev1.TalosHost) bool {
 		return !watchfilter.Selects(watchFilter, host)

@@ -102,7 +102,7 @@ func (s *scope) observe(ctx context.Context) (err error) {
 
 	s.paused = hosts.Paused(s.object) || ptr.Deref(cluster.Spec.Paused, false)
 
-	held, err := index.Hosts(ctx, s.client, s.object.Namespace, index.Holder, s.object.Name)
+	held, err := index.Hosts(ctx, s.client, s.object.Namespace, index.ClaimedBy, s.object.Name)
 
 	// After a race for two hosts, the Machine's label decides, and the other host frees itself.
 	for _, host := range held {

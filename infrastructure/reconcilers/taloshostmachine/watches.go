@@ -95,11 +95,11 @@ func enqueueHolder(object client.Object, q queue) bool {
 	host, _ := object.(*infrastructurev1.TalosHost)
 
 	record, err := hosts.RecordOf(host)
-	if err != nil || record.Holder() == "" {
+	if err != nil || record.ClaimedBy() == "" {
 		return false
 	}
 
-	q.Add(reconcile.Request{NamespacedName: client.ObjectKey{Namespace: host.Namespace, Name: record.Holder()}})
+	q.Add(reconcile.Request{NamespacedName: client.ObjectKey{Namespace: host.Namespace, Name: record.ClaimedBy()}})
 
 	return true
 }

@@ -45,7 +45,7 @@ func ReadHolding(ctx context.Context, c client.Reader) (*Holding, error) {
 	h := &Holding{}
 
 	if err := c.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: HolderSecret}, &h.stored); client.IgnoreNotFound(err) != nil {
-		return nil, fmt.Errorf("read Secret %s: %w", HolderSecret, secrets.WithoutWords(err))
+		return nil, fmt.Errorf("read Secret %s: %w", HolderSecret, secrets.RedactAPIError(err))
 	}
 
 	if record, found := h.stored.Annotations[holderAnnotation]; found {
@@ -81,7 +81,7 @@ func (h *Holding) Write(ctx context.Context, c client.Writer) error {
 	}
 
 	if err != nil {
-		return fmt.Errorf("write Secret %s: %w", HolderSecret, secrets.WithoutWords(err))
+		return fmt.Errorf("write Secret %s: %w", HolderSecret, secrets.RedactAPIError(err))
 	}
 
 	return nil

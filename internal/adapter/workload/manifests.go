@@ -277,7 +277,7 @@ func withoutContent(err error) error {
 
 	status, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || !apierrors.IsInvalid(err) || status.ErrStatus.Details == nil {
-		return secrets.WithoutWords(err)
+		return secrets.RedactAPIError(err)
 	}
 
 	var fields []string

@@ -122,9 +122,9 @@ func unpooledTransport(config *rest.Config, proxy func(*http.Request) (*url.URL,
 	return rest.HTTPWrappersForConfig(config, &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true, Proxy: proxy, DialContext: config.Dial})
 }
 
-// Answers returns nil if the cluster's API server reports ready. It uses the kubeconfig directly, because the ClusterCache
+// CheckReady returns nil if the cluster's API server reports ready. It uses the kubeconfig directly, because the ClusterCache
 // may take another 30 seconds to connect.
-func Answers(ctx context.Context, reader client.Reader, cluster client.ObjectKey) error {
+func CheckReady(ctx context.Context, reader client.Reader, cluster client.ObjectKey) error {
 	config, err := restConfig(ctx, reader, cluster)
 	if err != nil {
 		return err

@@ -181,7 +181,7 @@ func answers(t *testing.T, mc *harness.ManagementCluster) {
 			}
 
 			begun := time.Now()
-			err := workload.Answers(t.Context(), c, key)
+			err := workload.CheckReady(t.Context(), c, key)
 
 			if tier.Long {
 				g.Expect(time.Since(begun)).To(BeNumerically("<", 15*time.Second), "a question lasts five seconds at most")

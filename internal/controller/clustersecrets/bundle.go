@@ -28,7 +28,7 @@ func (k *Keeper) Find(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.
 	return k.find(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 }
 
-// Open decodes a Secret returned by Find or Make, ensures the derived Secrets, and makes the Cluster the owner of all of
+// Open decodes a Secret returned by Find or Create, ensures the derived Secrets, and makes the Cluster the owner of all of
 // them. config may be nil. A *FaultError requires user action.
 func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret, contract version.Contract,
@@ -45,10 +45,10 @@ func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *b
 	return bundle, k.ensure(ctx, cluster, secret, bundle, clusterPin(config).String())
 }
 
-// Stands returns an error if the Secret passed to Open no longer holds the cluster's bundle. Call it right before writing a
+// VerifyUnchanged returns an error if the Secret passed to Open no longer holds the cluster's bundle. Call it right before writing a
 // config, so that no machine boots with secrets deleted or replaced during the render. It reads live only if the caches
 // disagree.
-func (k *Keeper) Stands(ctx context.Context, opened *corev1.Secret) error {
+func (k *Keeper) VerifyUnchanged(ctx context.Context, opened *corev1.Secret) error {
 	key := client.ObjectKeyFromObject(opened)
 
 	if current, err := k.version(ctx, key); current == inputs.ContentVersion(opened) || err != nil {
@@ -92,10 +92,10 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 	return found.bundle, nil
 }
 
-// Make creates the cluster's bundle Secret, or returns one that was created concurrently. Workers in this process share one
-// attempt; between processes, the first write wins. If machines already use secrets, Make only copies a user-provided bundle
+// Create creates the cluster's bundle Secret, or returns one that was created concurrently. Workers in this process share one
+// attempt; between processes, the first write wins. If machines already use secrets, Create only copies a user-provided bundle
 // and otherwise returns a *FaultError.
-func (k *Keeper) Make(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
+func (k *Keeper) Create(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
 	made, err, _ := k.making.Do(string(cluster.UID), func() (any, error) { return k.createBundle(ctx, cluster, config, contract) })
 	if err != nil {

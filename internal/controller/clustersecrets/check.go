@@ -17,13 +17,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Checked returns the names of the Secrets that Check reads: the bundle, the CAs and the service account key. The
+// CheckedNames returns the names of the Secrets that Check reads: the bundle, the CAs and the service account key. The
 // talosconfig is excluded because it never blocks a machine.
-func Checked(cluster string) []string {
+func CheckedNames(cluster string) []string {
 	return append([]string{secrets.BundleName(cluster)}, secrets.AuthorityNames(cluster)...)
 }
 
-// Check is a read-only version of Make, Open and Keep: it returns the problems with a cluster's secrets that block
+// Check is a read-only version of Create, Open and Keep: it returns the problems with a cluster's secrets that block
 // rendering. made reports whether the bundle exists; if it does not and there are no faults, the first machine creates it.
 // read returns a Secret in the cluster's namespace, or nil if it does not exist.
 func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,

@@ -270,7 +270,7 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 			// Actually creating the bundle, as for the first machine, must agree with the check above: it fails with the same error, or
 			// succeeds if there was none.
 			d.writes = 0
-			_, err := d.keeper.Make(t.Context(), clusterC(), test.config, version.Newest())
+			_, err := d.keeper.Create(t.Context(), clusterC(), test.config, version.Newest())
 
 			if test.reason == "" {
 				d.Expect(faults).To(BeEmpty())
@@ -291,7 +291,7 @@ func TestCopiedBundleIsComparedWithItsSourceWhileThatExists(t *testing.T) {
 	d, config := newKeeperFixture(t, nil), copying("mine")
 	source := bundleOf(d, "mine")
 	d.Expect(d.client.Create(t.Context(), source)).To(Succeed())
-	d.Expect(d.keeper.Make(t.Context(), clusterC(), config, version.Newest())).Error().NotTo(HaveOccurred())
+	d.Expect(d.keeper.Create(t.Context(), clusterC(), config, version.Newest())).Error().NotTo(HaveOccurred())
 
 	// A restarted manager does not remember that it made the copy.
 	d.keeper = New(d.client, d.client, d.client, d.events, d.clock)
@@ -321,7 +321,7 @@ func TestOnlyOneOfTwoClustersGetsASharedBundle(t *testing.T) {
 
 	for _, cluster := range clusters {
 		go func() {
-			_, err := d.keeper.Make(t.Context(), cluster, config, version.Newest())
+			_, err := d.keeper.Create(t.Context(), cluster, config, version.Newest())
 			failed <- err
 		}()
 	}
@@ -382,7 +382,7 @@ func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 		APIVersion: bootstrapv1.GroupVersion.String(), Kind: "TalosConfig", Name: "w-1", Controller: new(true),
 	}}
 
-	changed := CarrierChanged()
+	changed := BundleUserChanged()
 
 	for name, test := range map[string]struct{ got, want bool }{
 		"machine created":                {changed.Create(event.CreateEvent{Object: fresh}), false},
@@ -399,6 +399,6 @@ func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 	}
 
 	for _, object := range []client.Object{fresh, carrying, config, data} {
-		NewWithT(t).Expect(CarrierOf(object)).To(Equal("c"))
+		NewWithT(t).Expect(ClusterOfBundleUser(object)).To(Equal("c"))
 	}
 }

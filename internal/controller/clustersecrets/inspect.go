@@ -16,12 +16,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Look checks a cluster's cached secrets and returns a *FaultError for any problem. It does no live reads and no writes.
+// CheckCached checks a cluster's cached secrets and returns a *FaultError for any problem. It does no live reads and no writes.
 // carrier names a machine that already uses the secrets, such as "Machine w-1", so a missing bundle is an error.
 //
 // known is false if the bundle lacks the label that the cache selects by; the next Cluster reconcile adds it. Only Open
 // detects a mismatch with spec.secretsRef.
-func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier string) (known bool, err error) {
+func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, carrier string) (known bool, err error) {
 	key := keyOf(cluster, secrets.BundleName(cluster.Name))
 
 	secret, err := k.shared(ctx, key)
@@ -48,7 +48,7 @@ func (k *Keeper) Look(ctx context.Context, cluster *clusterv1.Cluster, carrier s
 	return true, err
 }
 
-// Read decodes a Secret returned by Find. Unlike Look, it does not verify the derived Secrets. A Talos client also needs
+// Read decodes a Secret returned by Find. Unlike CheckCached, it does not verify the derived Secrets. A Talos client also needs
 // secrets.CARotationOf, whose error Read reports as a *FaultError.
 func (k *Keeper) Read(secret *corev1.Secret) (*secrets.Bundle, error) {
 	// Bundle requirements are the same for every contract.
@@ -65,7 +65,7 @@ func (k *Keeper) Notice(ctx context.Context, cluster *clusterv1.Cluster) (string
 
 	found, err := k.decodeCached(secret)
 	if now := k.clock.Now(); err != nil || !now.Before(found.valid) {
-		return "", nil //nolint:nilerr // Look reports an unreadable bundle
+		return "", nil //nolint:nilerr // CheckCached reports an unreadable bundle
 	}
 
 	names, valid := secrets.Pending(found.bundle, k.clock.Now())

@@ -135,7 +135,7 @@ func (k *Keeper) create(ctx context.Context, secret *corev1.Secret) (existing *c
 	}
 
 	if err != nil {
-		err = CreateFault(ctx, k.client, secret, err)
+		err = RedactCreateError(ctx, k.client, secret, err)
 	}
 
 	return nil, writeError(secret, "create", err)

@@ -167,7 +167,7 @@ func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
 
 		d := newKeeperFixture(t, nil, leftover)
 
-		_, err := d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
+		_, err := d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
 		d.fault(err, bootstrapv1.SecretsBundleMismatchReason, "secret c-ca", "earlier Cluster c")
 		d.Expect(d.writes).To(BeZero())
 	})
@@ -205,7 +205,7 @@ func TestLostBundleInUseIsNotRegenerated(t *testing.T) {
 				test.cluster(cluster)
 			}
 
-			secret, err := d.keeper.Make(t.Context(), cluster, nil, version.Newest())
+			secret, err := d.keeper.Create(t.Context(), cluster, nil, version.Newest())
 			if test.want == "" {
 				d.Expect(err).NotTo(HaveOccurred())
 				d.Expect(secret.Name).To(Equal("c-talos"))
@@ -240,7 +240,7 @@ func TestConcurrentlyCreatedBundleIsUsed(t *testing.T) {
 		return apierrors.NewAlreadyExists(schema.GroupResource{Resource: "secrets"}, theirs.Name)
 	})
 
-	secret, err := d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
+	secret, err := d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(secret.UID).To(Equal(d.secret("c-talos").UID))
 	d.Expect(secret.Data).To(Equal(d.secret("c-talos").Data))
@@ -293,7 +293,7 @@ func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 		return apierrors.NewForbidden(resource, object.GetName(), errors.New("exceeded quota: few"))
 	})
 
-	_, err := d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
+	_, err := d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
 	d.fault(err, bootstrapv1.SecretsBundleNotAvailableReason, "secret c-talos", "exceeded quota: few")
 
 	fault, _ := errors.AsType[*FaultError](err)
@@ -317,14 +317,14 @@ func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 		return apierrors.NewForbidden(resource, object.GetName(), errors.New("policy: "+token+" is weak"))
 	})
 
-	_, err = d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
+	_, err = d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
 	d.fault(err, bootstrapv1.SecretsBundleNotAvailableReason, "secret c-talos", "omitted")
 	d.Expect(token).NotTo(BeEmpty())
 	d.Expect(err.Error()).NotTo(ContainSubstring(token))
 
 	d = newKeeperFixture(t, func(client.Object) error { return apierrors.NewServiceUnavailable("later") })
 
-	_, err = d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
+	_, err = d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
 	d.Expect(err).To(MatchError(ContainSubstring("later")))
 	d.Expect(ReasonOf(err)).To(BeEmpty())
 }

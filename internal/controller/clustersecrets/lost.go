@@ -18,10 +18,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// RefuseLost returns an error if machines use secrets whose bundle is missing. With a new bundle, later machines would form
+// RejectLost returns an error if machines use secrets whose bundle is missing. With a new bundle, later machines would form
 // a separate cluster. Cluster status alone is not enough: it is set only once the control plane responds, and a move drops
 // it.
-func (k *Keeper) RefuseLost(ctx context.Context, cluster *clusterv1.Cluster) error {
+func (k *Keeper) RejectLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	_, err := k.confirmLost(ctx, cluster, k.checkNotLost(ctx, cluster))
 
 	return err
@@ -43,7 +43,7 @@ func (k *Keeper) confirmLost(ctx context.Context, cluster *clusterv1.Cluster, fa
 	return nil, fault
 }
 
-// checkNotLost is RefuseLost for a bundle that is known not to exist.
+// checkNotLost is RejectLost for a bundle that is known not to exist.
 func (k *Keeper) checkNotLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	if Initialized(cluster) {
 		return lost(cluster, fmt.Sprintf("Cluster %s is initialized", cluster.Name))
@@ -113,7 +113,7 @@ func (k *Keeper) unlessCopyable(ctx context.Context, read, others reader, cluste
 // copyForRunning copies the user-provided bundle for a running cluster that lacks one, where no render may come to trigger
 // the copy. It returns nil for a new cluster, whose first machine creates the bundle.
 func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.Secret, error) {
-	fault := k.RefuseLost(ctx, cluster)
+	fault := k.RejectLost(ctx, cluster)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason {
 		return nil, fault
 	}
@@ -128,12 +128,12 @@ func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster)
 	}
 
 	// Bundle requirements are the same for every contract.
-	return k.Make(ctx, cluster, config, version.Newest())
+	return k.Create(ctx, cluster, config, version.Newest())
 }
 
-// ExplainLost is RefuseLost, and also names the Secret that a running cluster's TalosClusterConfig refers to.
+// ExplainLost is RejectLost, and also names the Secret that a running cluster's TalosClusterConfig refers to.
 func (k *Keeper) ExplainLost(ctx context.Context, cluster *clusterv1.Cluster) error {
-	fault := k.RefuseLost(ctx, cluster)
+	fault := k.RejectLost(ctx, cluster)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason {
 		return fault
 	}

@@ -135,8 +135,8 @@ func (k *Keeper) rejectLeftovers(ctx context.Context, cluster *clusterv1.Cluster
 	return leftover(all[at], cluster)
 }
 
-// RefuseLeftover applies rejectLeftovers to a Secret returned by Find, which may be uncached.
-func (k *Keeper) RefuseLeftover(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) error {
+// RejectLeftover applies rejectLeftovers to a Secret returned by Find, which may be uncached.
+func (k *Keeper) RejectLeftover(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) error {
 	return k.rejectLeftovers(ctx, cluster, []*corev1.Secret{secret})
 }
 

@@ -18,13 +18,13 @@ import (
 // placeholder replaces Secret values in a request whose response may be shown to users.
 var placeholder = []byte("-")
 
-// CreateFault makes a Secret creation error safe to show and log. Quota and policy messages are useful but may quote the
+// RedactCreateError makes a Secret creation error safe to show and log. Quota and policy messages are useful but may quote the
 // Secret, so it repeats the request as a dry run with placeholder values and returns that error. If the dry run succeeds or
 // fails differently, it returns the original error without its message.
-func CreateFault(ctx context.Context, writer client.Writer, secret *corev1.Secret, err error) error {
+func RedactCreateError(ctx context.Context, writer client.Writer, secret *corev1.Secret, err error) error {
 	var answer apierrors.APIStatus
 	if !errors.As(err, &answer) {
-		return secrets.WithoutWords(err)
+		return secrets.RedactAPIError(err)
 	}
 
 	empty := secret.DeepCopy()
@@ -36,7 +36,7 @@ func CreateFault(ctx context.Context, writer client.Writer, secret *corev1.Secre
 
 	dryRunErr := writer.Create(ctx, empty, client.DryRunAll)
 	if dryRunErr == nil || secrets.AnswerOf(dryRunErr) != secrets.AnswerOf(err) {
-		return secrets.WithoutWords(err)
+		return secrets.RedactAPIError(err)
 	}
 
 	return dryRunErr
@@ -44,7 +44,7 @@ func CreateFault(ctx context.Context, writer client.Writer, secret *corev1.Secre
 
 // redactedWriteError wraps a Secret update error. It drops the API server's message, which may quote the Secret.
 func redactedWriteError(secret *corev1.Secret, verb string, err error) error {
-	return writeError(secret, verb, secrets.WithoutWords(err))
+	return writeError(secret, verb, secrets.RedactAPIError(err))
 }
 
 // writeError wraps an already sanitized error, as a *FaultError if the user may be able to fix it.

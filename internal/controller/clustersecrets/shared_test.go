@@ -54,12 +54,12 @@ func TestSharedBundleIsDetectedAmongManyClusters(t *testing.T) {
 	last := secrets.BundleName(fmt.Sprintf("b-%03d", clusters-1))
 	d.change(last, func(secret *corev1.Secret) { secret.Data = mine.Data })
 
-	_, err := d.keeper.Make(t.Context(), clusterC(), config, version.Newest())
+	_, err := d.keeper.Create(t.Context(), clusterC(), config, version.Newest())
 	d.fault(err, bootstrapv1.SecretsBundleMismatchReason, fmt.Sprintf("holds the bundle of Cluster b-%03d", clusters-1))
 
 	d.change(last, func(secret *corev1.Secret) { secret.Data = others.Data })
 
-	_, err = d.keeper.Make(t.Context(), clusterC(), config, version.Newest())
+	_, err = d.keeper.Create(t.Context(), clusterC(), config, version.Newest())
 	d.Expect(err).NotTo(HaveOccurred())
 
 	for i := range clusters {

@@ -50,7 +50,7 @@ func TestMachinesUsingALostBundleAreFoundWithLiveReads(t *testing.T) {
 			d, behind := newKeeperFixture(t, nil, test.live...), newKeeperFixture(t, nil, config.DeepCopy())
 			d.keeper.client = cachedClient{d.client, behind.client}
 
-			_, err := d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
+			_, err := d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
 			if test.want == "" {
 				d.Expect(err).NotTo(HaveOccurred())
 				d.Expect(d.secret("c-talos")).NotTo(BeNil())
@@ -87,7 +87,7 @@ func TestConcurrentlyCreatedBundleIsNotReportedAsLost(t *testing.T) {
 		},
 	})
 
-	secret, err := d.keeper.Make(t.Context(), clusterC(), nil, version.Newest())
+	secret, err := d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
 	d.Expect(err).NotTo(HaveOccurred())
 	d.Expect(theirs).NotTo(BeNil())
 	d.Expect(secret.Data).To(Equal(theirs.Data))
@@ -165,7 +165,7 @@ func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 				},
 			})
 
-			check.ErrorContains(t, d.keeper.Stands(t.Context(), opened), test.want)
+			check.ErrorContains(t, d.keeper.VerifyUnchanged(t.Context(), opened), test.want)
 			d.Expect(reads).To(Equal(test.reads))
 		})
 	}

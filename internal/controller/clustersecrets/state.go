@@ -33,7 +33,7 @@ type knownState struct {
 	err      error
 }
 
-// State applies the checks of Look and RefuseLost to the cached Secrets. It does no live reads and no writes.
+// State applies the checks of CheckCached and RejectLost to the cached Secrets. It does no live reads and no writes.
 func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, error) {
 	var (
 		state    State

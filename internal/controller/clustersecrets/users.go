@@ -174,8 +174,8 @@ func poolUsesSecrets(pool *clusterv1.MachinePool) bool {
 	return pool.Spec.Template.Spec.Bootstrap.DataSecretName != nil || len(pool.Status.NodeRefs) > 0
 }
 
-// CarrierOf returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, and "" for any other object.
-func CarrierOf(object client.Object) string {
+// ClusterOfBundleUser returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, and "" for any other object.
+func ClusterOfBundleUser(object client.Object) string {
 	switch object := object.(type) {
 	case *clusterv1.Machine:
 		return object.Spec.ClusterName
@@ -192,10 +192,10 @@ func CarrierOf(object client.Object) string {
 	return ""
 }
 
-// CarrierChanged accepts events in which an object starts or stops using its cluster's secrets. That decides whether a lost
+// BundleUserChanged accepts events in which an object starts or stops using its cluster's secrets. That decides whether a lost
 // bundle may be regenerated and an earlier Cluster's Secrets adopted. For TalosConfigs and data Secrets, these are creation
 // and deletion.
-func CarrierChanged() predicate.Predicate {
+func BundleUserChanged() predicate.Predicate {
 	return predicate.Funcs{
 		CreateFunc: func(e event.CreateEvent) bool { return usesSecrets(e.Object) },
 		UpdateFunc: func(e event.UpdateEvent) bool { return usesSecrets(e.ObjectOld) != usesSecrets(e.ObjectNew) },
@@ -211,5 +211,5 @@ func usesSecrets(object client.Object) bool {
 		return poolUsesSecrets(object)
 	}
 
-	return CarrierOf(object) != ""
+	return ClusterOfBundleUser(object) != ""
 }

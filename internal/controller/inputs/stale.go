@@ -22,10 +22,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// Behind names a TalosClusterConfig, TalosStorage or TalosConfigPatch whose cached copy is stale as of this call, or returns
-// "". Caches are independent, so a Machine can appear before a patch created just ahead of it. Call Behind before rendering
+// StaleInput names a TalosClusterConfig, TalosStorage or TalosConfigPatch whose cached copy is stale as of this call, or returns
+// "". Caches are independent, so a Machine can appear before a patch created just ahead of it. Call StaleInput before rendering
 // a config that is never rendered again. It costs one metadata list per kind, shared by concurrent callers.
-func (r *Reader) Behind(ctx context.Context, namespace string) (string, error) {
+func (r *Reader) StaleInput(ctx context.Context, namespace string) (string, error) {
 	return r.stalenessChecks.after(namespace, func() (string, error) { return r.firstStale(ctx, namespace) })
 }
 

@@ -76,7 +76,7 @@ func TestStaleCacheIsDetected(t *testing.T) {
 			g := NewWithT(t)
 			reader := NewReader(readerOf(t, interceptor.Funcs{}, test.cached...), readerOf(t, at(test.version), test.live...), nil)
 
-			g.Expect(reader.Behind(t.Context(), "ns")).To(Equal(test.want))
+			g.Expect(reader.StaleInput(t.Context(), "ns")).To(Equal(test.want))
 		})
 	}
 }
@@ -86,7 +86,7 @@ func TestErrorForAForbiddenListCallNamesTheKind(t *testing.T) {
 		return apierrors.NewForbidden(bootstrapv1.GroupVersion.WithResource("talosclusterconfigs").GroupResource(), "", errors.New("no"))
 	}}
 
-	_, err := NewReader(readerOf(t, interceptor.Funcs{}), readerOf(t, denied), nil).Behind(t.Context(), "ns")
+	_, err := NewReader(readerOf(t, interceptor.Funcs{}), readerOf(t, denied), nil).StaleInput(t.Context(), "ns")
 	NewWithT(t).Expect(err).To(MatchError(ContainSubstring("TalosClusterConfigs: read")))
 }
 

@@ -51,7 +51,7 @@ func TestStorageCheckBeforeAResetIsWaivedByPolicyOrForADiscardedControlPlaneMach
 		"a worker during a restore":    {controlPlane: restoring},
 		"the control plane is deleted": {machine: member, controlPlane: `metadata: {deletionTimestamp: "2026-01-01T00:00:00Z"}`, waived: true},
 	} {
-		r := reset{machine: parse[clusterv1.Machine](t, test.machine), controlPlane: *parse[controlplanev1.TalosControlPlane](t, test.controlPlane)}
+		r := reset{machine: parse[clusterv1.Machine](t, test.machine), controlPlane: parse[controlplanev1.TalosControlPlane](t, test.controlPlane)}
 		if test.storage != "" {
 			r.governing = parse[bootstrapv1.TalosStorage](t, test.storage)
 		}
@@ -106,7 +106,7 @@ func TestLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
 
 		r := reset{
 			machine: machine, identity: nodelookup.Of(machine, nil, nil), governing: parse[bootstrapv1.TalosStorage](t, "spec: {delete: {strategy: None}}"), // waives only Longhorn
-			controlPlane: *parse[controlplanev1.TalosControlPlane](t, "spec: {nodeOperations: {"+test.settings+"}}"),
+			controlPlane: parse[controlplanev1.TalosControlPlane](t, "spec: {nodeOperations: {"+test.settings+"}}"),
 		}
 
 		holds := !r.waived() && strings.Contains(r.obstacle(longhorn.NotInstalled(), source), "claim default/db")

@@ -314,9 +314,9 @@ func servedElsewhere(p *planner) *Decision {
 	}
 }
 
-// Begins reports whether the decision creates the first Machine, bootstraps etcd, or releases a Machine that may run a
+// NeedsEndpointProbe reports whether the decision creates the first Machine, bootstraps etcd, or releases a Machine that may run a
 // preexisting etcd. The observer must then probe the endpoint for an API server. No response proves nothing.
-func Begins(s Snapshot) bool {
+func NeedsEndpointProbe(s Snapshot) bool {
 	p := newPlanner(&s)
 	if p.initialized {
 		return false

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-var needsAPIServerProbe = controlplane.Begins
+var needsAPIServerProbe = controlplane.NeedsEndpointProbe
 
 // If the cluster's API server responds, or once did, before this management cluster has started anything, no first machine is created and
 // etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and that it therefore requests a probe of the API server.

@@ -17,7 +17,7 @@ import (
 func (w *world) decide() controlplane.Decision {
 	s := w.snapshot()
 	s.ControlPlane.ServedElsewhere = w.servingRecorded
-	s.ControlPlane.Serving = controlplane.Begins(s) && w.serves()
+	s.ControlPlane.Serving = controlplane.NeedsEndpointProbe(s) && w.serves()
 
 	return controlplane.PlanRecordingOrphans(s, w.recordOrphans)
 }

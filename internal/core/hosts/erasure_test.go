@@ -132,7 +132,7 @@ func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 				}
 			}
 
-			if s.Record.Holder() == "" {
+			if s.Record.ClaimedBy() == "" {
 				machineGone(&s)
 			}
 

@@ -83,8 +83,8 @@ func (r Record) Store(host *infrastructurev1.TalosHost) error {
 	return nil
 }
 
-// Holder returns the name of the TalosHostMachine that holds the host, or "". Its deletion waits until it no longer does.
-func (r Record) Holder() string {
+// ClaimedBy returns the name of the TalosHostMachine that holds the host, or "". Its deletion waits until it no longer does.
+func (r Record) ClaimedBy() string {
 	if r.Wiped || r.Phase == infrastructurev1.HostRetained {
 		return ""
 	}
@@ -94,7 +94,7 @@ func (r Record) Holder() string {
 
 // MayBeNode reports whether the host may run with the config of its claim, and is therefore queried with its cluster's credentials.
 func (r Record) MayBeNode() bool {
-	return r.Holder() != "" && (r.Adopted || r.Phase != infrastructurev1.HostClaimed)
+	return r.ClaimedBy() != "" && (r.Adopted || r.Phase != infrastructurev1.HostClaimed)
 }
 
 // freed returns the record without its claim.

@@ -106,7 +106,7 @@ func (m *model) advance() {
 		*c = hosts.Claimant{}
 	}
 
-	if m.Claimant.HostMachine == hosts.Deleting && m.Record.Holder() == "" {
+	if m.Claimant.HostMachine == hosts.Deleting && m.Record.ClaimedBy() == "" {
 		m.Claimant.HostMachine = hosts.Missing
 	}
 }

@@ -59,17 +59,17 @@ func AnswerOf(err error) string {
 // withheld replaces a redacted message.
 const withheld = "the response text is omitted because it may quote the Secret"
 
-// WithoutWords redacts the error of a request that contained a Secret. Admission policies and webhooks may quote any part of
+// RedactAPIError redacts the error of a request that contained a Secret. Admission policies and webhooks may quote any part of
 // it in any encoding, so the whole message is dropped. The reason and code are kept for the apierrors helpers. Connection
 // errors contain no Secret data and are returned unchanged.
-func WithoutWords(err error) error {
+func RedactAPIError(err error) error {
 	if err == nil {
 		return nil
 	}
 
 	var status apierrors.APIStatus
 	if errors.As(err, &status) {
-		return &apierrors.StatusError{ErrStatus: withoutWords(status.Status())}
+		return &apierrors.StatusError{ErrStatus: redactStatus(status.Status())}
 	}
 
 	// Connection errors implement Timeout.
@@ -81,7 +81,7 @@ func WithoutWords(err error) error {
 	return errors.New("unexpected response; " + withheld)
 }
 
-func withoutWords(status metav1.Status) metav1.Status {
+func redactStatus(status metav1.Status) metav1.Status {
 	said := metav1.Status{Status: status.Status, Reason: status.Reason, Code: status.Code}
 
 	if details := status.Details; details != nil && details.RetryAfterSeconds > 0 {

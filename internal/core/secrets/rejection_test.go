@@ -60,7 +60,7 @@ func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			got := secrets.WithoutWords(test.err)
+			got := secrets.RedactAPIError(test.err)
 			check.Equal(t, test.want, got.Error())
 
 			if !test.is(got) {
@@ -73,7 +73,7 @@ func TestAPIErrorsAreStrippedOfTheirText(t *testing.T) {
 		})
 	}
 
-	check.NoError(t, secrets.WithoutWords(nil))
+	check.NoError(t, secrets.RedactAPIError(nil))
 }
 
 // A webhook's denial counts as a rejection whatever its code. Transient errors and conflicts do not.
@@ -111,7 +111,7 @@ func TestRejectionsAreDistinguishedFromTransientErrors(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			for what, err := range map[string]error{"whole": test.err, "text removed": secrets.WithoutWords(test.err)} {
+			for what, err := range map[string]error{"whole": test.err, "text removed": secrets.RedactAPIError(test.err)} {
 				check.EqualIn(t, what, test.want, secrets.IsRefusal(err))
 				check.EqualIn(t, what, test.answer, secrets.AnswerOf(err))
 			}

@@ -132,7 +132,7 @@ func (k keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map
 	}
 
 	if err != nil {
-		return fmt.Errorf("write Secret %s: %w", secret.Name, secrets.WithoutWords(err))
+		return fmt.Errorf("write Secret %s: %w", secret.Name, secrets.RedactAPIError(err))
 	}
 
 	return nil

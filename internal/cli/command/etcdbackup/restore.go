@@ -329,7 +329,7 @@ func (r *restoration) setProgress(ctx context.Context, value string) error {
 }
 
 func (r *restoration) apiServerResponds(ctx context.Context) bool {
-	return workload.Answers(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster)) == nil
+	return workload.CheckReady(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster)) == nil
 }
 
 // bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.

@@ -93,7 +93,7 @@ func (r *restoration) claimSecrets(ctx context.Context) error {
 		}
 
 		if err := r.Client.Patch(ctx, claimed, client.MergeFrom(secret)); err != nil {
-			return fmt.Errorf("give Secret %s to Cluster %s: %w", name, r.Cluster.Name, secrets.WithoutWords(err))
+			return fmt.Errorf("give Secret %s to Cluster %s: %w", name, r.Cluster.Name, secrets.RedactAPIError(err))
 		}
 	}
 

@@ -65,7 +65,7 @@ func Begin(ctx context.Context, c client.Client, plan *Plan) (*Journal, error) {
 	}
 
 	if err := c.Create(ctx, secret); err != nil {
-		return nil, fmt.Errorf("create Secret %s: %w", secret.Name, secrets.WithoutWords(err))
+		return nil, fmt.Errorf("create Secret %s: %w", secret.Name, secrets.RedactAPIError(err))
 	}
 
 	return &Journal{Plan: *plan, client: c, secret: secret}, nil
@@ -110,7 +110,7 @@ func (j *Journal) record(ctx context.Context, begun int) error {
 	j.secret.Data[begunKey], j.begun = []byte(strconv.Itoa(begun)), begun
 
 	if err := j.client.Patch(ctx, j.secret, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
-		return fmt.Errorf("record the progress in Secret %s, which another run may be using: %w", before.Name, secrets.WithoutWords(err))
+		return fmt.Errorf("record the progress in Secret %s, which another run may be using: %w", before.Name, secrets.RedactAPIError(err))
 	}
 
 	return nil

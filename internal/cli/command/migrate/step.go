@@ -114,7 +114,7 @@ func (s *Step) awaitPausedAgain(ctx context.Context, c client.Client, key client
 // hideSecret drops the API server's message about a Secret, which may quote it.
 func (s *Step) hideSecret(err error) error {
 	if err != nil && s.Object.Kind == "Secret" {
-		return secrets.WithoutWords(err)
+		return secrets.RedactAPIError(err)
 	}
 
 	return err

@@ -203,7 +203,7 @@ func (r *run) supplyCA(ctx context.Context) error {
 
 	err := r.client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, &corev1.Secret{})
 	if err == nil || client.IgnoreNotFound(err) != nil {
-		return secrets.WithoutWords(err)
+		return secrets.RedactAPIError(err)
 	}
 
 	ca := &corev1.Secret{
@@ -213,5 +213,5 @@ func (r *run) supplyCA(ctx context.Context) error {
 		Type: clusterv1.ClusterSecretType, Data: map[string][]byte{corev1.TLSCertKey: key.CA.Crt, corev1.TLSPrivateKeyKey: key.CA.Key},
 	}
 
-	return secrets.WithoutWords(client.IgnoreAlreadyExists(r.client.Create(ctx, ca)))
+	return secrets.RedactAPIError(client.IgnoreAlreadyExists(r.client.Create(ctx, ca)))
 }

@@ -371,7 +371,7 @@ func (w *world) reconcileHost(ctx context.Context, host *infrastructurev1.TalosH
 
 	w.must(w.api.Update(ctx, host))
 
-	if m != nil && !m.DeletionTimestamp.IsZero() && decision.Record.Holder() == "" {
+	if m != nil && !m.DeletionTimestamp.IsZero() && decision.Record.ClaimedBy() == "" {
 		m.Finalizers = nil
 		w.must(w.api.Update(ctx, m))
 	}
