@@ -254,5 +254,5 @@ func digest(v any) string {
 		return "" // API objects always encode as JSON
 	}
 
-	return nodeops.Hash(content)
+	return string(nodeops.Hash(content))
 }

@@ -79,7 +79,7 @@ type Assessment struct {
 	Problem Blocker
 
 	// Goals hold an ID of the desired state for each kind of work. A kind is missing if its desired state could not be determined.
-	Goals map[Kind]string
+	Goals map[Kind]Goal
 
 	// Component is the next Kubernetes component that the node needs.
 	Component configchange.Component
@@ -108,7 +108,7 @@ type Assessment struct {
 func (a Assessment) Outdated() bool { return !a.Current.Meets(a.Target) }
 
 // Supersedes reports whether the desired state for a kind of work no longer has the ID goal. It is false if that state is unknown.
-func (a Assessment) Supersedes(kind Kind, goal string) bool {
+func (a Assessment) Supersedes(kind Kind, goal Goal) bool {
 	current, known := a.Goals[kind]
 
 	return known && current != goal

@@ -51,12 +51,13 @@ func CanarySettingsOf(spec controlplanev1.CanaryPodSpec) CanarySettings {
 
 // Proof is the map key for "some node of this pool is healthy with the change that has this Signature". The control plane is its own pool.
 type Proof struct {
-	ControlPlane    bool
-	Pool, Signature string
+	ControlPlane bool
+	Pool         string
+	Signature    Signature
 }
 
 // ProofOf builds the Proof key for a node's pool and a change. It does not check the node's health.
-func ProofOf(controlPlane bool, settings *Settings, signature string) Proof {
+func ProofOf(controlPlane bool, settings *Settings, signature Signature) Proof {
 	if controlPlane {
 		return Proof{ControlPlane: true, Signature: signature}
 	}

@@ -32,7 +32,7 @@ type Cluster struct {
 	Vitals Vitals
 
 	// Revision identifies the inputs of the whole cluster. Insist is a revision that the user wants kept even if it does harm, or empty.
-	Revision, Insist string
+	Revision, Insist Revision
 }
 
 // Machine is one Machine of a Cluster.
@@ -93,7 +93,7 @@ func (m *Machine) Work() *Work {
 }
 
 // Proof builds the map key for the Machine's pool and the change with this signature. It does not check the Machine's health.
-func (m *Machine) Proof(signature string) Proof {
+func (m *Machine) Proof(signature Signature) Proof {
 	return ProofOf(m.ControlPlane, &m.Settings, signature)
 }
 

@@ -16,8 +16,8 @@ type FailedChange struct {
 
 	// Goals are those of all Machines for the failure's kind of work, when the change was last known to be desired. Revision is the
 	// cluster's at that time. A Machine with another goal has had an edit since.
-	Goals    []string `json:"goals"`
-	Revision string   `json:"revision"`
+	Goals    []Goal   `json:"goals"`
+	Revision Revision `json:"revision"`
 
 	// Departed is true once the Machine is being deleted or gone, and HandedOver once another Machine has the failure.
 	Departed   bool `json:"departed,omitempty"`
@@ -28,7 +28,7 @@ type FailedChange struct {
 type FailedChanges map[string]FailedChange
 
 // Covers reports whether work of some kind, or its failure, is for the change.
-func (f *FailedChange) Covers(kind Kind, goal string) bool {
+func (f *FailedChange) Covers(kind Kind, goal Goal) bool {
 	_, found := slices.BinarySearch(f.Goals, goal)
 
 	return kind == f.Failure.Kind && found

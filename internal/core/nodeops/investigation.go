@@ -28,7 +28,7 @@ type Investigation struct {
 	Problem string             `json:"problem"`
 
 	// Key is the Work.Key of the work during which the Suspects failed. It is empty if the node itself failed, and not a workload.
-	Key string `json:"key,omitempty"`
+	Key WorkKey `json:"key,omitempty"`
 
 	// Suspects are the workloads that failed with the change. From InvestigationUndone on, they have also recovered without it.
 	Suspects []Workload `json:"suspects,omitempty"`

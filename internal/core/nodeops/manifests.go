@@ -100,7 +100,7 @@ type ManifestProgress struct {
 	Tried []ObjectRef `json:"tried,omitempty"`
 
 	// Noted is set to the Work.Key once the work's manifests have been added to the node's ManifestSync.
-	Noted string `json:"noted,omitempty"`
+	Noted WorkKey `json:"noted,omitempty"`
 }
 
 // ManifestTrial is the part of a Trial that changes manifests, and so can harm every node.

@@ -19,7 +19,7 @@ import (
 // The config hash is recorded as soon as the node may run the new config. That config then does not count as drift, even if the change is
 // later reverted.
 func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
-	for step, want := range map[nodeops.Step]string{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
+	for step, want := range map[nodeops.Step]nodeops.ConfigHash{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
 		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
 
 		check.EqualIn(t, string(step), want, state.At(step, nodeopstest.Now).History.Applied)
@@ -29,7 +29,7 @@ func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 func TestRunningOperationSuspendsRemediationAndLeavesTheUsersAnnotationAsItWas(t *testing.T) {
 	state := nodeops.State{Record: nodeops.Record{
 		ID: "id", Work: nodeopstest.Upgrade, Step: nodeops.StepDrain, Since: nodeopstest.Now,
-		Before: nodeops.Before{System: nodeopstest.Before, BootID: "first", Ready: true, EtcdStorage: "3.6.0"},
+		Before: nodeops.Before{System: nodeopstest.Before, BootID: "first", Ready: true},
 	}}
 
 	for _, usersAnnotations := range []map[string]string{{}, {clusterv1.MachineSkipRemediationAnnotation: ""}} {

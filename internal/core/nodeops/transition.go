@@ -116,7 +116,7 @@ func (s State) WithWarning(what, detail string) State {
 // End notes the result of the operation in the History and removes its Record, after which the scheduler releases the lease entry.
 func (s State) End() State {
 	if work := s.Record.Work; s.Record.Verified {
-		verified := map[Kind]string{}
+		verified := map[Kind]Signature{}
 		maps.Copy(verified, s.History.Verified)
 		verified[work.Kind] = work.Signature
 		s.History.Verified = verified

@@ -14,8 +14,8 @@ import (
 // Change identifies a config change across nodes.
 type Change struct {
 	// Revision identifies the inputs of the whole cluster, and Paths the locations that change on the node.
-	Revision string `json:"revision"`
-	Paths    string `json:"paths"`
+	Revision Revision `json:"revision"`
+	Paths    string   `json:"paths"`
 }
 
 // Trial is the record of a node's last config change, with all that is needed to take it back. All stages of the change share one Trial.
@@ -24,11 +24,11 @@ type Trial struct {
 	Rollout string `json:"rollout"`
 	Change  Change `json:"change"`
 
-	Goal    string `json:"goal"`
+	Goal    Goal   `json:"goal"`
 	Summary string `json:"summary"`
 
 	// Previous is the SHA-256 of the last good config, which the node ran before the first stage.
-	Previous string `json:"previous"`
+	Previous ConfigHash `json:"previous"`
 
 	// Inputs is the Machine's running-inputs annotation from before the first stage.
 	Inputs string `json:"inputs,omitempty"`

@@ -4,8 +4,6 @@ package nodeops
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
@@ -111,12 +109,9 @@ func (i Images) Any() bool { return len(i.System)+len(i.Pod) > 0 }
 type Work struct {
 	Kind Kind `json:"kind"`
 
-	// Goal identifies the desired state, and Key the part of it that this operation achieves.
-	Goal string `json:"goal"`
-	Key  string `json:"key"`
-
-	// Signature is equal on all nodes that get the same change.
-	Signature string `json:"signature"`
+	Goal      Goal      `json:"goal"`
+	Key       WorkKey   `json:"key"`
+	Signature Signature `json:"signature"`
 
 	// Summary describes the work: "upgrade Talos from v1.13.9 to v1.14.1".
 	Summary string `json:"summary"`
@@ -140,8 +135,8 @@ type Work struct {
 	Installer string `json:"installer,omitempty"`
 	Target    System `json:"target,omitzero"`
 
-	// ConfigHash is the SHA-256 of the config to apply.
-	ConfigHash string `json:"configHash,omitempty"`
+	// ConfigHash is that of the config to apply.
+	ConfigHash ConfigHash `json:"configHash,omitempty"`
 
 	// Component is the first Kubernetes component to upgrade, and Along are the others. Images are those of all components that remain to
 	// be upgraded, by name.
@@ -241,16 +236,3 @@ func (w *Work) SetUrgent(urgent bool) {
 		w.Purpose = PurposeUpdate
 	}
 }
-
-// Hash returns the SHA-256 of a config in hex.
-func Hash(config []byte) string {
-	sum := sha256.Sum256(config)
-
-	return hex.EncodeToString(sum[:])
-}
-
-// Digest returns a short identifier for a list of strings.
-func Digest(parts ...string) string { return Hash([]byte(strings.Join(parts, "\x00")))[:16] }
-
-// UpgradeGoal returns the Work.Goal of an upgrade to a Talos version and schematic.
-func UpgradeGoal(talos, schematic string) string { return Digest(talos, schematic) }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestWorkIsSupersededOnlyIfTheDesiredStateOfItsKindIsKnownAndDiffers(t *testing.T) {
-	a := nodeops.Assessment{Goals: map[nodeops.Kind]string{nodeops.KindConfig: "new"}}
+	a := nodeops.Assessment{Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindConfig: "new"}}
 
 	check.EqualIn(t, "another goal", true, a.Supersedes(nodeops.KindConfig, "old"))
 	check.EqualIn(t, "the same goal", false, a.Supersedes(nodeops.KindConfig, "new"))

@@ -201,7 +201,7 @@ func (c *noisyCluster) assess(n *noisyNode, takeBack bool) nodeops.Assessment {
 		return nodeops.Assessment{}
 	}
 
-	a := nodeops.Assessment{Current: nodeopstest.Target, Target: nodeopstest.Target, Goals: map[nodeops.Kind]string{nodeops.KindConfig: "new"}}
+	a := nodeops.Assessment{Current: nodeopstest.Target, Target: nodeopstest.Target, Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindConfig: "new"}}
 
 	switch {
 	case n.active == "old":
@@ -217,8 +217,8 @@ func (c *noisyCluster) assess(n *noisyNode, takeBack bool) nodeops.Assessment {
 func (c *noisyCluster) observe(n *noisyNode) steps.Operation {
 	o := steps.Operation{
 		Now: c.now, Timing: nodeops.DefaultTiming(), Settings: n.Settings, State: n.State, Granted: n.granted,
-		Verdict: c.verdict, Orders: c.verdict.Orders[n.Name], Interruptible: n.interruptible,
-		Node:   nodeops.Node{Active: []byte(n.active), Persistent: []byte(n.persistent), NotReady: n.Unhealthy},
+		Verdict: c.verdict, Orders: c.verdict.Orders[n.Name], StartFacts: steps.StartFacts{Interruptible: n.interruptible},
+		Poll:   steps.Poll{Node: nodeops.Node{Active: []byte(n.active), Persistent: []byte(n.persistent), NotReady: n.Unhealthy}},
 		Proven: slices.ContainsFunc(c.nodes, func(other *noisyNode) bool { return other.State.History.Verified[nodeops.KindConfig] == "new" }),
 	}
 	o.Assessment = c.assess(n, o.TakesBack())
@@ -243,7 +243,7 @@ func (c *noisyCluster) operate(n *noisyNode) {
 
 	switch try, tries := d.Action.(steps.Try); {
 	case tries:
-		o.State, n.active, n.undoAt, n.harmAt = d.State, d.State.Record.Work.Key, c.now.Add(try.Timeout), c.after(0, o.Timing.Settle)
+		o.State, n.active, n.undoAt, n.harmAt = d.State, string(d.State.Record.Work.Key), c.now.Add(try.Timeout), c.after(0, o.Timing.Settle)
 
 		if c.harm == nodeNotReady {
 			n.harmAt = c.after(0, 2*time.Minute)

@@ -210,12 +210,12 @@ func (a assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.No
 	annotations := a.machine.Annotations
 	reboot, rebootRequested := annotations[controlplanev1.RebootAnnotation]
 
-	var takeBackTarget string
+	var takeBackTarget nodeops.ConfigHash
 	if a.takesBack {
 		takeBackTarget = history.Trial.Previous
 	}
 
-	return nodeops.Digest(a.scope.Basis(a.machine), string(node.Active), string(node.Persistent), fmt.Sprint(
+	return nodeops.Digest(string(node.Active), string(node.Persistent), fmt.Sprint(a.scope.Basis(a.machine),
 		a.machine.UID, a.machine.Generation, a.machine.Labels, scope.NodeInfo(a.machine).KubeletVersion, reboot, rebootRequested,
 		a.scope.TCP.Generation, config.Generation, config.Status.ConfigContract, node.System, node.BootID,
 		history.Rebooted, history.InstalledUpgrade != nil, history.Booted, a.state.Interrupted(), node.Facts(), takeBackTarget,

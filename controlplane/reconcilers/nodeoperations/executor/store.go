@@ -160,7 +160,7 @@ func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosCont
 		}
 
 		annotations[bootstrapv1.RunningInputsAnnotation] = string(encoded)
-		annotations[bootstrapv1.RunningHashAnnotation] = nodeops.Hash(polled.Node.Active)
+		annotations[bootstrapv1.RunningHashAnnotation] = string(nodeops.Hash(polled.Node.Active))
 		annotations[bootstrapv1.RunningFingerprintAnnotation] = polled.result.Fingerprint
 	}
 

@@ -55,12 +55,9 @@ func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	return s.AnnotateTCP(ctx, controlplanev1.GatesOpenAnnotation, v.Now.UTC().Format(time.RFC3339Nano))
 }
 
-// deletions makes deleted Machines wait for the user's gates.
-type deletions struct{ *scope.Scope }
-
 // holdDeletions keeps a pre-drain deletion hook on all Machines while any gate holds deletions. It releases deleted Machines one at a time, so
 // that the gates reflect one removal before the next.
-func (s deletions) holdDeletions(ctx context.Context, v *clusterView) error {
+func holdDeletions(ctx context.Context, s *scope.Scope, v *clusterView) error {
 	gates := slices.DeleteFunc(slices.Clone(v.Spec.Gates), func(g controlplanev1.Gate) bool { return g.Deletions != controlplanev1.HoldDeletions })
 	wanted := len(gates) > 0 && !s.Deleting()
 
@@ -73,12 +70,12 @@ func (s deletions) holdDeletions(ctx context.Context, v *clusterView) error {
 
 		if wanted && deleted && provisioned {
 			waiting = append(waiting, deletionOf(m, v.lease))
-		} else if err := s.setDeletionHook(ctx, m, controlplanev1.GatesHookAnnotation, wanted && !deleted); err != nil {
+		} else if err := setDeletionHook(ctx, s.Client, m, controlplanev1.GatesHookAnnotation, wanted && !deleted); err != nil {
 			return err
 		}
 	}
 
-	return s.releaseDeletion(ctx, v, gates, waiting)
+	return releaseDeletion(ctx, s, v, gates, waiting)
 }
 
 // DeletionBlocker returns what a deleted Machine waits for. It prefers the storage's reason, because Cluster API only names the hook.
@@ -104,7 +101,7 @@ func deletionOf(m *clusterv1.Machine, lease *disruption.Lease) schedule.Deletion
 }
 
 // releaseDeletion removes the gates' hook from the next deleted Machine if nothing blocks that, and otherwise reports what does.
-func (s deletions) releaseDeletion(ctx context.Context, v *clusterView, gates []controlplanev1.Gate, waiting []schedule.Deletion) error {
+func releaseDeletion(ctx context.Context, s *scope.Scope, v *clusterView, gates []controlplanev1.Gate, waiting []schedule.Deletion) error {
 	var rebooting string
 
 	for i := range v.Machines {
@@ -122,12 +119,12 @@ func (s deletions) releaseDeletion(ctx context.Context, v *clusterView, gates []
 
 	blocker := nodeops.Blocked(controlplanev1.OperationQueuedReason, "Machine %s must finish first", awaited)
 	if awaited == "" {
-		blocker = checkGates(ctx, s.Scope, gates)
+		blocker = checkGates(ctx, s, gates)
 	}
 
 	if !blocker.Blocks() {
 		return objects.UnlessExpired(ctx, s.Clock, checked, func(ctx context.Context) error {
-			return s.setDeletionHook(ctx, v.objects[next], controlplanev1.GatesHookAnnotation, false)
+			return setDeletionHook(ctx, s.Client, v.objects[next], controlplanev1.GatesHookAnnotation, false)
 		})
 	}
 
@@ -143,7 +140,7 @@ func (s deletions) releaseDeletion(ctx context.Context, v *clusterView, gates []
 	return nil
 }
 
-func (s deletions) setDeletionHook(ctx context.Context, machine *clusterv1.Machine, hook string, wanted bool) error {
+func setDeletionHook(ctx context.Context, c client.Client, machine *clusterv1.Machine, hook string, wanted bool) error {
 	if metav1.HasAnnotation(machine.ObjectMeta, hook) == wanted {
 		return nil
 	}
@@ -155,13 +152,13 @@ func (s deletions) setDeletionHook(ctx context.Context, machine *clusterv1.Machi
 		metav1.SetMetaDataAnnotation(&changed.ObjectMeta, hook, "")
 	}
 
-	return client.IgnoreNotFound(s.Client.Patch(ctx, changed, objects.IfUnchanged(machine)))
+	return client.IgnoreNotFound(c.Patch(ctx, changed, objects.IfUnchanged(machine)))
 }
 
 // dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs. In a Cluster that is being deleted, nothing runs those.
-func (s deletions) dropAfterRebootHooks(ctx context.Context, machines []clusterv1.Machine) error {
+func dropAfterRebootHooks(ctx context.Context, c client.Client, machines []clusterv1.Machine) error {
 	for i := range machines {
-		if err := s.setDeletionHook(ctx, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {
+		if err := setDeletionHook(ctx, c, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {
 			return err
 		}
 	}

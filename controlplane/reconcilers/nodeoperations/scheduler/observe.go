@@ -312,7 +312,7 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 }
 
 // withValues mixes the Machines' value annotations into a revision, so that editing a value counts as a new change, and is checked as one.
-func withValues(revision string, machines []clusterv1.Machine) string {
+func withValues(revision nodeops.Revision, machines []clusterv1.Machine) nodeops.Revision {
 	var edited []string
 
 	for i := range machines {
@@ -329,7 +329,7 @@ func withValues(revision string, machines []clusterv1.Machine) string {
 
 	slices.Sort(edited)
 
-	return nodeops.Digest(append(edited, revision)...)
+	return nodeops.Revision(nodeops.Digest(append(edited, string(revision))...))
 }
 
 // connect builds the connection for the current Machines and inputs.
@@ -345,7 +345,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		return nil, errors.New("the secrets bundle does not exist yet")
 	}
 
-	c := &scope.Connection{Verified: map[string]bool{}, Proofs: map[nodeops.Proof]bool{}, BundleSecret: state.Bundle}
+	c := &scope.Connection{Verified: map[nodeops.Signature]bool{}, Proofs: map[nodeops.Proof]bool{}, BundleSecret: state.Bundle}
 
 	c.CARotation, err = secrets.CARotationOf(state.Bundle)
 	if err != nil {
@@ -357,7 +357,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		return nil, err
 	}
 
-	c.Revision = nodeops.Digest(c.SettingsRevision, fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(state.Bundle)))
+	c.Revision = nodeops.Revision(c.SettingsRevision).With(fmt.Sprint(s.Cluster.Generation, s.Cluster.Labels, s.TCP.Generation, inputs.ContentVersion(state.Bundle)))
 
 	config, err := talos.ClusterConfig(ctx, s.Client, s.Cluster)
 	if err != nil {
@@ -366,7 +366,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 
 	// Accepting Talos' defaults changes no generation.
 	if lost := machineconfig.LostClusterConfig(s.Cluster, config); lost != nil {
-		c.Revision = nodeops.Digest(c.Revision, lost.Error())
+		c.Revision = c.Revision.With(lost.Error())
 	}
 
 	if s.TCP.Spec.NodeOperations.UpgradePath.Enabled() {

@@ -80,12 +80,11 @@ type pass struct {
 
 	watcher   watcher
 	reporter  reporter
-	deletions deletions
 	snapshots *snapshots.Taker
 }
 
 func newPass(s *scope.Scope, deps Dependencies, own *memory) *pass {
-	return &pass{s, deps, own, watcher{s, own}, reporter{s, own, deps.LeaderLease}, deletions{s}, snapshots.New(s, deps.Tasks, deps.SnapshotRoot)}
+	return &pass{s, deps, own, watcher{s, own}, reporter{s, own, deps.LeaderLease}, snapshots.New(s, deps.Tasks, deps.SnapshotRoot)}
 }
 
 // Reconcile decides which Machines of a Cluster start their work now, and publishes the plan.
@@ -140,12 +139,12 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 
 	defer func() { s.own.nextPass = time.Now().Add(time.Duration(len(v.all)) * delayPerMachine) }()
 
-	if err := s.deletions.holdDeletions(ctx, v); err != nil {
+	if err := holdDeletions(ctx, s.Scope, v); err != nil {
 		return poll, err
 	}
 
 	if s.Deleting() {
-		return poll, s.deletions.dropAfterRebootHooks(ctx, v.all)
+		return poll, dropAfterRebootHooks(ctx, s.Client, v.all)
 	}
 
 	s.snapshots.TakeIfDue(ctx)

@@ -82,7 +82,7 @@ func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
 		rebooting := nodeops.Machine{Name: "w2", Leased: true, Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}} // unlike w3 and w4
 		v := &clusterView{all: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
 		v.Spec, v.Machines = f.TCP.Spec.NodeOperations, []nodeops.Machine{rebooting, {Name: "w3", Leased: true}, {Name: "w4", Assessment: rebooting.Assessment}}
-		scopetest.Must(passOf(f).deletions.holdDeletions(t.Context(), v))
+		scopetest.Must(holdDeletions(t.Context(), f.Scope, v))
 
 		if hasHook && f.Facts.Deleting {
 			check.Contains(t, v.heldDeletion.Message, "Machine w2 must finish first")

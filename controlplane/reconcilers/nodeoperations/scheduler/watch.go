@@ -45,7 +45,7 @@ func (s watcher) watch(ctx context.Context, v *clusterView) error {
 
 	v.Timing = s.OperationTiming
 	v.Revision = s.Revision
-	v.Insist = s.TCP.Annotations[controlplanev1.InsistAnnotation]
+	v.Insist = nodeops.Revision(s.TCP.Annotations[controlplanev1.InsistAnnotation])
 
 	if err := s.trackFailures(ctx, v); err != nil {
 		return err

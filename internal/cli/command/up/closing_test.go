@@ -52,7 +52,7 @@ func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 		nodeops.KindUpgrade: "TalosClusterConfig lab (lab/lab.yaml:3)",
 	} {
 		state := nodeops.State{Failure: nodeops.Failure{Kind: kind, Goal: "goal"}}
-		state.History.Trial = nodeops.Trial{Goal: "goal", Previous: previous.Hash}
+		state.History.Trial = nodeops.Trial{Goal: "goal", Previous: nodeops.ConfigHash(previous.Hash)}
 		w.must(state.Store(m.Annotations))
 
 		w.Expect(f.explain(t.Context(), nil)).To(HavePrefix("The change comes from " + want + "\n"))

@@ -283,7 +283,7 @@ func (c *computer) step(ctx context.Context, m *clusterv1.Machine) (busy bool) {
 		return busy
 	}
 
-	state.Record = nodeops.Record{ID: "id", Work: nodeops.Work{ConfigHash: desired}, Before: nodeops.Before{ConfigHash: running}}
+	state.Record = nodeops.Record{ID: "id", Work: nodeops.Work{ConfigHash: nodeops.ConfigHash(desired)}, Before: nodeops.Before{ConfigHash: nodeops.ConfigHash(running)}}
 	c.must(state.At(nodeops.StepTry, time.Now()).Store(m.Annotations))
 
 	m.SetGroupVersionKind(clusterv1.GroupVersion.WithKind("Machine"))

@@ -36,7 +36,7 @@ func TestRunAfterAFailedOnePrintsNothingOfItOnceItsCauseIsGone(t *testing.T) {
 		f := &follower{run: &run{began: began, Options: Options{Folder: &Folder{}, Out: &out}}, started: time.Now(), printed: map[string]string{}}
 		f.board.logged = map[string]line{}
 
-		assessed := nodeops.Assessment{Current: nodeops.System{Version: "v1.14.1"}, Goals: map[nodeops.Kind]string{nodeops.KindConfig: desired}}
+		assessed := nodeops.Assessment{Current: nodeops.System{Version: "v1.14.1"}, Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindConfig: nodeops.Goal(desired)}}
 		for _, m.Assessment = range []nodeops.Assessment{{}, assessed} {
 			s.plan = schedule.NewPlan([]schedule.Admission{{Machine: m}})
 			f.latest, f.last = s, assessProgress(s)

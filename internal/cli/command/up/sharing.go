@@ -139,15 +139,16 @@ func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, conside
 	for i := range machines {
 		m := &machines[i]
 		state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
-		hash, inSync := running[m.Name], m.Annotations[bootstrapv1.RunningHashAnnotation]
-		known := []string{inSync, state.History.Applied, state.Record.Before.ConfigHash}
+		hash := running[m.Name]
+		inSync := nodeops.ConfigHash(m.Annotations[bootstrapv1.RunningHashAnnotation])
+		known := []nodeops.ConfigHash{inSync, state.History.Applied, state.Record.Before.ConfigHash}
 
 		// Talos undoes a change that was not confirmed, and Ichor one that did harm.
 		if state.Running() || state.History.Applied != inSync {
 			known = append(known, state.History.Trial.Previous)
 		}
 
-		if hash != "" && inSync != "" && considered(state) && !slices.Contains(known, hash) {
+		if hash != "" && inSync != "" && considered(state) && !slices.Contains(known, nodeops.ConfigHash(hash)) {
 			unknown[consent.HostOf(m)] = hash
 		}
 	}

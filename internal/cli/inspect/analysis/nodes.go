@@ -74,7 +74,7 @@ func RunningConfigs(ctx context.Context, c client.Reader, cluster *clusterv1.Clu
 				mu.Lock()
 				defer mu.Unlock()
 
-				hashes[machine] = nodeops.Hash(node.Active)
+				hashes[machine] = string(nodeops.Hash(node.Active))
 			}
 		})
 	}

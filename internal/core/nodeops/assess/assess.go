@@ -27,7 +27,8 @@ type Subject struct {
 	InputErr error
 
 	// Fingerprint is that of Input. Revision identifies the inputs of the whole cluster.
-	Fingerprint, Revision string
+	Fingerprint string
+	Revision    nodeops.Revision
 
 	// Annotations and ProviderID are those of the Machine.
 	Annotations map[string]string
@@ -79,7 +80,7 @@ type assessor struct {
 
 // newAssessor sets the Problem if the node's version or config cannot be parsed.
 func newAssessor(subject Subject) *assessor {
-	a := &assessor{Subject: subject, Assessment: nodeops.Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[nodeops.Kind]string{}}}
+	a := &assessor{Subject: subject, Assessment: nodeops.Assessment{Current: subject.Node.System, Target: subject.Node.System, Goals: map[nodeops.Kind]nodeops.Goal{}}}
 
 	settings, _ := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels) // the upgrade reports invalid settings
 
@@ -185,14 +186,17 @@ func (a *assessor) reboot() nodeops.Work {
 		return nodeops.Work{}
 	}
 
-	goal := nodeops.Digest(request)
+	goal := nodeops.RebootGoal(request)
 	a.Goals[nodeops.KindReboot] = goal
 
 	if goal == a.History.Rebooted {
 		return nodeops.Work{}
 	}
 
-	return nodeops.Work{Kind: nodeops.KindReboot, Goal: goal, Key: goal, Signature: goal, Summary: "reboot on request", Impact: nodeops.ImpactReboot}
+	return nodeops.Work{
+		Kind: nodeops.KindReboot, Summary: "reboot on request", Impact: nodeops.ImpactReboot,
+		Goal: goal, Key: nodeops.WorkKey(goal), Signature: nodeops.Signature(goal),
+	}
 }
 
 // render returns the desired config, validated for a Talos version.

@@ -67,7 +67,7 @@ func addKernelArgs(s *assess.Subject) {
 
 // recordAsRendered annotates the Machine as running the active config, rendered from the current inputs.
 func recordAsRendered(s *assess.Subject) {
-	s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: nodeops.Hash(s.Node.Active)}
+	s.Annotations = map[string]string{bootstrapv1.RunningFingerprintAnnotation: "inputs", bootstrapv1.RunningHashAnnotation: string(nodeops.Hash(s.Node.Active))}
 }
 
 // patch sets the documents of the cluster's only TalosConfigPatch.
@@ -173,7 +173,7 @@ func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 		"the same on a UKI":        {change: func(s *assess.Subject) { raiseWithKernelArguments(s); s.Node.UKI = true }, impact: nodeops.ImpactReboot},
 		"same schematic":           {change: func(s *assess.Subject) { raiseTalos(s); s.Node.Schematic = strings.Repeat("a", 64) }, impact: nodeops.ImpactReboot, summary: "from v1.13.9 to v1.14.1"},
 		"requested reboot":         {change: requestReboot, impact: nodeops.ImpactReboot, summary: "reboot on request"},
-		"served request: no work":  {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.Digest("once") }},
+		"served request: no work":  {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.RebootGoal("once") }},
 	} {
 		subject := upToDate(bundle)
 		test.change(subject)

@@ -29,11 +29,11 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
 	}
 
-	a.Goals[nodeops.KindConfig] = nodeops.Digest(rendered.Hash)
+	a.Goals[nodeops.KindConfig] = nodeops.Goal(nodeops.Digest(rendered.Hash))
 	a.Inputs = rendered.Inputs
 
 	sameInputs := a.Annotations[bootstrapv1.RunningFingerprintAnnotation] == a.Fingerprint
-	asApplied := a.Annotations[bootstrapv1.RunningHashAnnotation] == nodeops.Hash(a.Node.Active)
+	asApplied := a.Annotations[bootstrapv1.RunningHashAnnotation] == string(nodeops.Hash(a.Node.Active))
 
 	// A new Ichor release may render the same inputs differently. That alone applies nothing.
 	unchanged := sameInputs && asApplied
@@ -200,9 +200,10 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops
 	effect := stage.Effect()
 	hash := nodeops.Hash(config)
 	work := nodeops.Work{
-		Kind: nodeops.KindConfig, Goal: a.Goals[nodeops.KindConfig], Key: nodeops.Digest(hash, effect.String()), ConfigHash: hash,
-		Signature: nodeops.Digest(append(stage.Paths(), a.Revision)...), Summary: a.summary(stage), Impact: impactOf(effect),
-		Formats: slices.ContainsFunc(stage.Effective(), func(c configchange.Change) bool { return WritesDisk(c.Type, c.String()) }),
+		Kind: nodeops.KindConfig, Goal: a.Goals[nodeops.KindConfig], ConfigHash: hash, Summary: a.summary(stage), Impact: impactOf(effect),
+		Key:       nodeops.WorkKey(nodeops.Digest(string(hash), effect.String())),
+		Signature: nodeops.Signature(nodeops.Digest(append(stage.Paths(), string(a.Revision))...)),
+		Formats:   slices.ContainsFunc(stage.Effective(), func(c configchange.Change) bool { return WritesDisk(c.Type, c.String()) }),
 	}
 
 	if a.Input.Machine.ControlPlane {
@@ -278,7 +279,7 @@ const stateVolume = "STATE"
 // than the other volumes.
 func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired configchange.Config) nodeops.Work {
 	hash := nodeops.Hash(a.Node.Active)
-	id := nodeops.Digest("enroll", hash)
+	id := nodeops.WorkKey(nodeops.Digest("enroll", string(hash)))
 
 	if done := a.History.Booted == id; done || stage.Effect() != configchange.Reboot {
 		return nodeops.Work{}
@@ -293,7 +294,7 @@ func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired confi
 	}
 
 	return nodeops.Work{
-		Kind: nodeops.KindConfig, Goal: a.Goals[nodeops.KindConfig], Key: id, Signature: id, ConfigHash: hash, Impact: nodeops.ImpactReboot,
+		Kind: nodeops.KindConfig, Goal: a.Goals[nodeops.KindConfig], Key: id, Signature: nodeops.Signature(id), ConfigHash: hash, Impact: nodeops.ImpactReboot,
 		Summary: "reboot to enroll the keys of " + prose.Names(volumes) + " before one is removed",
 	}
 }

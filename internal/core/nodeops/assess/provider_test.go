@@ -45,7 +45,7 @@ func fingerprint(s *assess.Subject) string {
 func expectNoChange(g Gomega, s *assess.Subject) {
 	got := assess.Assess(*s)
 	g.ExpectWithOffset(1, got.Work.Summary+got.Problem.Message).To(BeEmpty())
-	g.ExpectWithOffset(1, got.Goals).To(HaveKeyWithValue(nodeops.KindConfig, nodeops.Digest(nodeops.Hash(s.Node.Active))))
+	g.ExpectWithOffset(1, got.Goals).To(HaveKeyWithValue(nodeops.KindConfig, nodeops.Goal(nodeops.Digest(string(nodeops.Hash(s.Node.Active))))))
 }
 
 // vSphere updates the host label of a Machine whenever its VM moves.

@@ -64,7 +64,7 @@ func (a *assessor) takeBack() {
 	a.Work = a.configWork(now, config)
 	a.Work.Goal = trial.Goal
 	a.Work.Purpose = nodeops.PurposeTakeBack
-	a.Work.Signature = nodeops.Digest("take back", a.Work.Signature)
+	a.Work.Signature = nodeops.Signature(nodeops.Digest("take back", string(a.Work.Signature)))
 	a.Work.Summary = "take back the config changes at " + prose.Names(now.Paths())
 
 	if a.Work.Reboots() {

@@ -78,7 +78,8 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 	}
 
 	return nodeops.Work{
-		Kind: nodeops.KindUpgrade, Goal: goal, Key: nodeops.Digest(installer), Signature: goal, Impact: a.upgradeImpact(),
+		Kind: nodeops.KindUpgrade, Goal: goal, Impact: a.upgradeImpact(),
+		Key: nodeops.WorkKey(nodeops.Digest(installer)), Signature: nodeops.Signature(goal),
 		Summary:   describeUpgrade(a.Current, a.Target, target.Compare(a.running) < 0),
 		Installer: installer, Target: a.Target,
 	}, nodeops.Blocker{}

@@ -96,8 +96,8 @@ func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
 	}
 }
 
-func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []string {
-	goals := []string{failure.Goal}
+func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []nodeops.Goal {
+	goals := []nodeops.Goal{failure.Goal}
 
 	for i := range c.Machines {
 		if goal, known := c.Machines[i].Assessment.Goals[failure.Kind]; known {

@@ -14,7 +14,7 @@ import (
 // wanting returns a worker that is waiting for the config with a goal.
 func wanting(name, goal string) nodeops.Machine {
 	return nodeops.Machine{Name: name, Assessment: nodeops.Assessment{
-		Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: goal}, Goals: map[nodeops.Kind]string{nodeops.KindConfig: goal},
+		Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: nodeops.Goal(goal)}, Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindConfig: nodeops.Goal(goal)},
 	}}
 }
 

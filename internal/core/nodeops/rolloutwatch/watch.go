@@ -61,7 +61,7 @@ type Verdict struct {
 
 // RolloutOf returns the running rollout that a change belongs to, or the empty string.
 func (v Verdict) RolloutOf(change nodeops.Change) string {
-	return cmp.Or(v.rollouts[change.Revision], v.rollouts[change.Paths])
+	return cmp.Or(v.rollouts[string(change.Revision)], v.rollouts[change.Paths])
 }
 
 // Baseline returns the names of the symptoms that exist before a Machine's change, and that the change is therefore not blamed for.
@@ -172,7 +172,7 @@ func (w *watcher) index(m *nodeops.Machine) {
 	confirmed := age < RolloutGap && m.Assessment.Goals[nodeops.KindConfig] == trial.Goal
 
 	if confirmed && trial.Reversible() && !trial.Carried {
-		w.rollouts[trial.Change.Revision] = trial.Rollout
+		w.rollouts[string(trial.Change.Revision)] = trial.Rollout
 		w.rollouts[trial.Change.Paths] = trial.Rollout
 		w.ManifestsSince[trial.Rollout] = nodeops.Earliest(w.ManifestsSince[trial.Rollout], trial.Manifests.Since)
 	}

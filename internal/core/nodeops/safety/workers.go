@@ -19,11 +19,11 @@ type Workers struct {
 }
 
 type usage struct {
-	// stuck counts the holders whose operation is stuck.
+	// stuck counts the leased workers whose operation is stuck.
 	workers, stuck int
 
-	// holders have a lease entry for work that interrupts them. unavailable are the unavailable workers without one.
-	holders, unavailable []string
+	// leased are the workers with a lease entry for work that interrupts them. unavailable are the unavailable workers without one.
+	leased, unavailable []string
 }
 
 // Add counts a worker. Call Hold instead of passing unavailable for one with a lease entry.
@@ -40,7 +40,7 @@ func (w *Workers) Add(pool, machine string, unavailable bool) {
 // Hold counts the lease entry of a worker.
 func (w *Workers) Hold(pool, machine string, stuck bool) {
 	w.update(pool, func(u *usage) {
-		u.holders = append(u.holders, machine)
+		u.leased = append(u.leased, machine)
 
 		if stuck {
 			u.stuck++
@@ -49,7 +49,7 @@ func (w *Workers) Hold(pool, machine string, stuck bool) {
 }
 
 // HeldIn reports whether a worker of a pool has a lease entry.
-func (w *Workers) HeldIn(pool string) bool { return len(w.pools[pool].holders) > 0 }
+func (w *Workers) HeldIn(pool string) bool { return len(w.pools[pool].leased) > 0 }
 
 func (w *Workers) update(pool string, change func(*usage)) {
 	if w.pools == nil {
@@ -97,8 +97,8 @@ func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUn
 	limit, _ := intstr.GetScaledValueFromIntOrPercent(maxUnavailable, u.workers, false) // unset gives 0
 	limit = max(limit, 1)
 
-	others := len(u.holders)
-	if slices.Contains(u.holders, machine) {
+	others := len(u.leased)
+	if slices.Contains(u.leased, machine) {
 		others--
 	}
 

@@ -149,7 +149,7 @@ type scheduler struct {
 	retryAt time.Time
 
 	// verified holds the signatures of the changes that some node is healthy with. proofs holds the same for each pool.
-	verified map[string]bool
+	verified map[nodeops.Signature]bool
 	proofs   map[nodeops.Proof]bool
 
 	// canaryMachines names, for each change and pool, the Machine that is running the canary pod.
@@ -165,7 +165,7 @@ type scheduler struct {
 	sole *nodeops.Machine
 
 	// Names of Machines that block others.
-	controlPlaneHolder, controlPlaneDown, configHolder string
+	leasedControlPlane, controlPlaneDown, leasedForConfig string
 
 	// cleaningUp names a Machine whose cleanup has not ended.
 	cleaningUp string
@@ -187,7 +187,7 @@ type scheduler struct {
 func newScheduler(input *Input) *scheduler {
 	s := &scheduler{
 		Input: input, queue: make([]queued, len(input.Machines)), first: map[class]queued{}, stopped: map[nodeops.Kind]*nodeops.Machine{},
-		verified: map[string]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{},
+		verified: map[nodeops.Signature]bool{}, proofs: map[nodeops.Proof]bool{}, canaryMachines: map[nodeops.Proof]string{},
 		ahead: map[nodeops.Proof]string{}, light: map[string]bool{}, windows: map[string]nodeops.Blocker{},
 	}
 
@@ -308,7 +308,7 @@ func (s *scheduler) hold(m queued) {
 		s.ahead[m.Proof(work.Signature)] = m.Name
 
 		if work.Kind == nodeops.KindConfig {
-			s.configHolder = m.Name
+			s.leasedForConfig = m.Name
 		}
 	}
 
@@ -332,7 +332,7 @@ func (s *scheduler) hold(m queued) {
 // holdControlPlane counts the lease entry of a control-plane Machine. The node also counts as restarting, which holds up urgent work, unless it merely
 // waits for the rest of the cluster or its work interrupts nothing.
 func (s *scheduler) holdControlPlane(m queued) {
-	s.controlPlaneHolder = m.Name
+	s.leasedControlPlane = m.Name
 
 	record := &m.State.Record
 	recovered := record.Step == nodeops.StepRecover && s.Now.Sub(record.Since) > s.Timing.RecoveryTime(record.Work)

@@ -96,7 +96,7 @@ func (f *fleet) loseAPIAndNode(unavailable string) {
 
 func (f *fleet) finished(name string, work nodeops.Work) {
 	f.needs(name, nodeops.Work{})
-	f.Get(name).State.History.Verified = map[nodeops.Kind]string{work.Kind: work.Signature}
+	f.Get(name).State.History.Verified = map[nodeops.Kind]nodeops.Signature{work.Kind: work.Signature}
 }
 
 func (f *fleet) maxUnavailable(workers string) {

@@ -388,7 +388,7 @@ func (p Plan) WithHealth(c *Input) Plan {
 			p.Message += ". If you have fixed the cause elsewhere, run " + retry
 		}
 
-		p.InsistID = c.Revision
+		p.InsistID = string(c.Revision)
 		p.Message += ". To insist on the change, run " + prose.Command("insist", p.InsistID)
 	}
 

@@ -257,8 +257,8 @@ func (s *scheduler) managerLast(m queued) nodeops.Blocker {
 
 // provenOrAlone lets only one node at a time run a config change, until some node has been healthy with it.
 func (s *scheduler) provenOrAlone(m queued) nodeops.Blocker {
-	if m.Work().Kind == nodeops.KindConfig && !s.verified[m.Work().Signature] && s.configHolder != "" {
-		return goesFirst(s.configHolder)
+	if m.Work().Kind == nodeops.KindConfig && !s.verified[m.Work().Signature] && s.leasedForConfig != "" {
+		return goesFirst(s.leasedForConfig)
 	}
 
 	return nodeops.Blocker{}
@@ -287,8 +287,8 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	rebootsOrUpgrades := m.Work().Reboots() || m.Work().Component != ""
 
 	switch {
-	case m.ControlPlane && s.controlPlaneHolder != "":
-		return holdsLease(s.controlPlaneHolder)
+	case m.ControlPlane && s.leasedControlPlane != "":
+		return holdsLease(s.leasedControlPlane)
 	case m.Unavailable || m.Work().Light():
 		return nodeops.Blocker{}
 	case s.controlPlaneDown != "":
@@ -306,11 +306,11 @@ func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 		return nodeops.Blocker{}
 	}
 
-	rebooting := s.controlPlaneHolder != "" && !s.sole.State.Record.Stuck
+	rebooting := s.leasedControlPlane != "" && !s.sole.State.Record.Stuck
 
 	switch {
-	case m.ControlPlane && s.configHolder != "":
-		return goesFirst(s.configHolder)
+	case m.ControlPlane && s.leasedForConfig != "":
+		return goesFirst(s.leasedForConfig)
 	case rebooting && m.Work().Kind == nodeops.KindConfig:
 		return holdsLease(s.sole.Name)
 	default:

@@ -86,7 +86,7 @@ func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
 		}
 	}
 	a1Passed := func(f *fleet) {
-		f.Get("a1").State.History.Verified = map[nodeops.Kind]string{upgrade.Kind: upgrade.Signature}
+		f.Get("a1").State.History.Verified = map[nodeops.Kind]nodeops.Signature{upgrade.Kind: upgrade.Signature}
 	}
 	noCanary := nodeops.CanaryRecord{}
 

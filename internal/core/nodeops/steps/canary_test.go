@@ -54,7 +54,7 @@ type canaryNode struct {
 func newCanaryNode(work nodeops.Work, runs ...canaryRun) *canaryNode {
 	n := &canaryNode{Operation: *upgradeAt(idle), runs: runs, jobs: map[string]canaryRun{}, eachDecision: func(*canaryNode) {}}
 	n.Settings.Canary, n.Settings.WorkloadsTimeout = defaultCanary, workloadsTimeout
-	n.Assessment.Work, n.Assessment.Goals = work, map[nodeops.Kind]string{work.Kind: work.Goal}
+	n.Assessment.Work, n.Assessment.Goals = work, map[nodeops.Kind]nodeops.Goal{work.Kind: work.Goal}
 	n.Disruption.Facts = nodeopstest.Facts()
 	n.Granted, n.Disruption.Work = nodeops.OperationID(work, nodeops.History{}), &work
 	n.Node.Active, n.Node.Persistent = []byte(oldConfig), []byte(oldConfig)

@@ -112,7 +112,7 @@ func upgradeAt(step nodeops.Step, events ...event) *steps.Operation {
 		Granted: nodeops.OperationID(upgrade, nodeops.History{}),
 		Poll: steps.Poll{
 			Node:       nodeops.Node{System: before, BootID: "first", Address: "192.0.2.1"},
-			Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]string{nodeops.KindUpgrade: upgrade.Goal}},
+			Assessment: nodeops.Assessment{Current: before, Target: target, Work: upgrade, Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindUpgrade: upgrade.Goal}},
 		},
 		Disruption: safety.Disruption{Facts: nodeopstest.Facts(), Work: &upgrade, Request: storage.Request{Policy: storage.PolicyOf(nil)}},
 	}

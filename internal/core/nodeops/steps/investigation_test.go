@@ -243,7 +243,7 @@ func TestInvestigatedChangeIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsI
 // A change under investigation may have caused a symptom. It is undone (phases Undoing and Undone) and applied again (Repeated). Each case starts work.
 func TestInvestigationLastsOnlyForTheSecondAttempt(t *testing.T) {
 	for name, test := range map[string]struct {
-		trialGoal            string
+		trialGoal            nodeops.Goal
 		phase                nodeops.InvestigationPhase
 		takenBack, continues bool
 	}{

@@ -168,7 +168,11 @@ func (o *Operation) Needs(reads Reads) (facts []safety.Fact) {
 	}
 
 	if reads.Has(ReadsStorage) {
-		facts = append(facts, safety.FactLonghorn, safety.FactOtherStorage, safety.FactManager)
+		facts = append(facts, safety.FactLonghorn, safety.FactOtherStorage)
+	}
+
+	if reads.Has(ReadsManager) {
+		facts = append(facts, safety.FactManager)
 	}
 
 	return facts

@@ -122,12 +122,7 @@ func (o *Operation) ReadsDefaultEntry() bool {
 // currentReplaced returns History.Replaced, updated with what the node shows now. That record names the image that the last upgrade was to replace.
 // It is cleared once the default boot entry is known to be right. Its NotDefault is set if the node runs the old image but would boot the new one.
 func currentReplaced(o *Operation) nodeops.Replaced {
-	replaced, record := o.State.History.Replaced, &o.State.Record
-
-	// Earlier releases did not store the replaced image.
-	if replaced == (nodeops.Replaced{}) && record.Step == nodeops.StepReboot && record.Work.Kind == nodeops.KindUpgrade {
-		replaced = nodeops.Replaced{System: record.Before.System, BootID: record.Before.BootID}
-	}
+	replaced := o.State.History.Replaced
 
 	switch {
 	case o.Node.BootID == "": // the node is unreachable

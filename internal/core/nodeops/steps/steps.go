@@ -17,7 +17,8 @@ type Reads uint
 const (
 	ReadsRules        Reads = 1 << iota // the facts that safety.Rules need for the work
 	ReadsControlPlane                   // etcd and the API servers, for a control-plane node
-	ReadsStorage                        // the storage systems, and where the manager can run
+	ReadsStorage                        // Longhorn and the other storage systems
+	ReadsManager                        // whether the cluster has one Node, and where the manager can run
 	ReadsDrain                          // the Node's cordon, pods and volumes
 	ReadsInstaller                      // whether an installer is running
 	ReadsHealth                         // the node's health checks, which also need ReadsControlPlane
@@ -99,14 +100,14 @@ var All = []Rules{{
 }, {
 	Step: nodeops.StepEvict, run: evictStep,
 	Purpose:    "With TalosStorage `reboot.strategy: Evict`, move the node's replicas.",
-	Reads:      ReadsStorage,
+	Reads:      ReadsStorage | ReadsManager,
 	Cancelable: true,
 	Deadline:   noProgress, Overdue: stuck("Longhorn makes no progress; check its rebuilds, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepDrain, nodeops.StepRestore},
 }, {
 	Step: nodeops.StepDrain, run: drainStep,
 	Purpose:    "Cordon the Node, evict its workloads, and wait until their volumes detach. If the Node has been deleted, first restart the kubelet, which registers it again.",
-	Reads:      ReadsStorage | ReadsDrain,
+	Reads:      ReadsStorage | ReadsManager | ReadsDrain,
 	Cancelable: true,
 	Deadline:   drainTimeout, Overdue: drainUndone,
 	Next: []nodeops.Step{nodeops.StepStopStorage, nodeops.StepRestore},
@@ -210,7 +211,7 @@ var All = []Rules{{
 	Step: nodeops.StepHeal, run: healStep,
 	Purpose: "Wait until Longhorn has recovered. From this step on, Cluster API may remediate the Machine again. The rollout stops if a disk has changed. " +
 		"It also stops to make way for what Longhorn may need: the node's next change (after the retry delay), or a Machine's deletion (after `readyTimeoutSeconds`).",
-	Reads:    ReadsStorage,
+	Reads:    ReadsStorage | ReadsManager,
 	Deadline: noProgress, Overdue: stuck("Longhorn makes no progress; repair it, or abort the operation"),
 	Next: []nodeops.Step{nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare, nodeops.StepEnd},
 }, {

@@ -235,12 +235,12 @@ func (p *Path) KubeletFor(runs Versions, desired string) string {
 func (p *Path) OldestAPIServer() string { return p.workers.String() }
 
 // Revise adds the Kubernetes versions that the path allows now to the revision of a cluster's inputs, because configs are rendered from them.
-func (p *Path) Revise(revision string) string {
+func (p *Path) Revise(revision nodeops.Revision) nodeops.Revision {
 	if !p.enabled {
 		return revision
 	}
 
-	return nodeops.Digest(revision, p.controlPlane.String(), p.workers.String())
+	return revision.With(p.controlPlane.String(), p.workers.String())
 }
 
 // TalosHop returns the Talos version of the hop that may proceed now, or the empty string.

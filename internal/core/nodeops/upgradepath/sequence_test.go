@@ -174,7 +174,7 @@ func (t *model) start(n *node) {
 		talos := nodeopstest.Must(version.ParseTalos(target))
 		t.never(version.CheckTalosUpgrade(n.Talos, talos) != nil, "%s goes from Talos %s to %s", n.machine.Name, n.Talos, talos)
 
-		work := nodeops.Work{Kind: nodeops.KindUpgrade, Goal: nodeops.Digest(target, ""), Target: nodeops.System{Version: target}}
+		work := nodeops.Work{Kind: nodeops.KindUpgrade, Goal: nodeops.UpgradeGoal(target, ""), Target: nodeops.System{Version: target}}
 		t.begin(n, upgradepath.Hop{Talos: target}, work, func() { n.Talos = talos })
 
 		return

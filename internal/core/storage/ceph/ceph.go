@@ -86,41 +86,41 @@ func (s *System) Stored(request storage.Request) (daemons []string, _ error) {
 
 // Reboot requires that Ceph has recovered from any earlier disruption, and keeps serving without the node.
 func (s *System) Reboot(request storage.Request) storage.Verdict {
-	return s.evaluate(request, func(q *query) []gate {
+	return s.evaluate(request, func(q *query) []check {
 		// The drain has stopped the daemons, and may have evicted the operator. Waiting would only prolong the outage.
 		if q.downtimeAllowed() || request.Drained && !q.runsDaemons() {
 			return nil
 		}
 
-		return []gate{q.takesTurn, q.readState, q.monitorsUp, q.keepsQuorum, q.osdsUp, q.recovered, q.rebalanced, q.mayStop}
+		return []check{q.takesTurn, q.readState, q.monitorsUp, q.keepsQuorum, q.osdsUp, q.recovered, q.rebalanced, q.mayStop}
 	})
 }
 
 // Repair requires only that Ceph keeps serving without the node.
 func (s *System) Repair(request storage.Request) storage.Verdict {
-	return s.evaluate(request, func(q *query) []gate {
+	return s.evaluate(request, func(q *query) []check {
 		if q.downtimeAllowed() || !q.runsDaemons() {
 			return nil
 		}
 
-		return []gate{q.readState, q.keepsQuorum, q.mayStop}
+		return []check{q.readState, q.keepsQuorum, q.mayStop}
 	})
 }
 
 // Delete requires that the node's OSDs are empty or given up, and that its daemons may stop.
 func (s *System) Delete(request storage.Request) storage.Verdict {
-	return s.evaluate(request, func(q *query) []gate {
-		return []gate{q.takesTurn, q.readState, q.emptied, q.monitorsUp, q.keepsQuorum, q.osdsUp, q.recovered, q.rebalanced, q.mayStop}
+	return s.evaluate(request, func(q *query) []check {
+		return []check{q.takesTurn, q.readState, q.emptied, q.monitorsUp, q.keepsQuorum, q.osdsUp, q.recovered, q.rebalanced, q.mayStop}
 	}).Immovable()
 }
 
 // Erase requires that the node's OSDs are empty or given up, and that the monitors keep their quorum.
 func (s *System) Erase(request storage.Request) storage.Verdict {
-	return s.evaluate(request, func(q *query) []gate { return []gate{q.readState, q.emptied, q.keepsQuorum} })
+	return s.evaluate(request, func(q *query) []check { return []check{q.readState, q.emptied, q.keepsQuorum} })
 }
 
 // evaluate reports the first obstacle in each cluster that has a daemon on the node.
-func (s *System) evaluate(request storage.Request, gates func(*query) []gate) storage.Verdict {
+func (s *System) evaluate(request storage.Request, checks func(*query) []check) storage.Verdict {
 	clusters, err := s.clusters()
 	if err != nil {
 		return storage.NodeVerdict(request.Node, storage.ResultUnknown, storage.ReasonCephUnknown,
@@ -131,7 +131,7 @@ func (s *System) evaluate(request storage.Request, gates func(*query) []gate) st
 
 	for _, c := range clusters {
 		if q := (&query{cluster: c, request: request, own: c.on(request.Node)}); len(q.own) > 0 {
-			verdict = verdict.And(q.verdict(gates(q)))
+			verdict = verdict.And(q.verdict(checks(q)))
 		}
 	}
 

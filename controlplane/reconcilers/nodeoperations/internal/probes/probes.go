@@ -66,7 +66,10 @@ type Baseline struct {
 }
 
 // probeRun is a probe with the hash of the config that was active.
-type probeRun struct{ name, config string }
+type probeRun struct {
+	name   string
+	config nodeops.ConfigHash
+}
 
 // Baselines holds the Baseline of each Machine's last operation.
 type Baselines struct{ byMachine sync.Map }

@@ -96,7 +96,8 @@ type Result struct {
 	nodeops.Assessment
 
 	// Basis and LastOperation are Connection.Basis and History.Last at the time of the assessment. If either changes, the result is stale.
-	Basis, LastOperation string
+	Basis         Basis
+	LastOperation string
 
 	// Key is a digest of everything that the assessment depends on. DisksKey is a digest of the node's disks, if the assessment has read them.
 	Key, DisksKey string

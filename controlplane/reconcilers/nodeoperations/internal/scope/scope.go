@@ -87,7 +87,7 @@ type Connection struct {
 	CARotation   secrets.CARotation
 
 	// Revision identifies the inputs that Machines share. Referenced are the Secrets and ConfigMaps among them.
-	Revision   string
+	Revision   nodeops.Revision
 	Referenced []machineconfig.ObjectKey
 
 	// SettingsRevision is the part of Revision that all Clusters of the namespace share.
@@ -97,7 +97,7 @@ type Connection struct {
 	Path upgradepath.Path
 
 	// Verified holds the Work.Signature of each change that some node is healthy with. Proofs holds the same, but separately for each pool.
-	Verified map[string]bool
+	Verified map[nodeops.Signature]bool
 	Proofs   map[nodeops.Proof]bool
 
 	// Leaving names the Machines that are being deleted or remediated.
@@ -238,9 +238,17 @@ func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
 	return !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
 }
 
-// Basis is a key of the shared inputs, the Talos version allowed now and the Machine's values. An assessment with another Basis is stale.
-func (c *Connection) Basis(machine *clusterv1.Machine) string {
-	return c.Revision + c.Path.TalosHop() + values.OfMachine(machine.Annotations).Encode()
+// Basis is what an assessment of a Machine rests on. One with another Basis is stale.
+type Basis struct {
+	Revision nodeops.Revision
+
+	// talos is the version that the upgrade path allows now, and values are the Machine's own.
+	talos, values string
+}
+
+// Basis returns the current Basis of a Machine.
+func (c *Connection) Basis(machine *clusterv1.Machine) Basis {
+	return Basis{Revision: c.Revision, talos: c.Path.TalosHop(), values: values.OfMachine(machine.Annotations).Encode()}
 }
 
 // ControlPlaneVersion returns the Kubernetes version that the control plane is to have now.

@@ -22,7 +22,7 @@ func TestOnlyANewAssessmentOrHealthWakesTheScheduler(t *testing.T) {
 	scopetest.Variants[bool]{
 		"nothing is new": {Want: false},
 		"key":            {Given: func(f *scopetest.Fixture) { f.Result.Key = "new" }, Want: true},
-		"revision":       {Given: func(f *scopetest.Fixture) { f.Result.Basis = "new" }, Want: true},
+		"revision":       {Given: func(f *scopetest.Fixture) { f.Result.Basis.Revision = "new" }, Want: true},
 		"operation":      {Given: func(f *scopetest.Fixture) { f.Result.LastOperation = "new" }, Want: true},
 		"readiness":      {Given: func(f *scopetest.Fixture) { f.Result.Ready = true }, Want: true},
 		"problem":        {Given: func(f *scopetest.Fixture) { f.Result.Unhealthy = "new" }, Want: true},

@@ -72,7 +72,7 @@ func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 
 	upgrade := s.ControlPlaneVersion()
 	if m.Work().Kind == nodeops.KindUpgrade {
-		upgrade = m.Work().Goal
+		upgrade = string(m.Work().Goal)
 	}
 
 	if s.spec().Mode != controlplanev1.SnapshotBeforeUpgrade || record.Covers(upgrade, s.Clock.Now()) {

@@ -18,7 +18,7 @@ import (
 
 func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
 	g, f := NewWithT(t), scopetest.New()
-	record := schedule.SnapshotRecord{}.With("name", scopetest.Now, nodeopstest.Upgrade.Goal)
+	record := schedule.SnapshotRecord{}.With("name", scopetest.Now, string(nodeopstest.Upgrade.Goal))
 	f.TCP.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
 	f.TCP.Annotations[controlplanev1.EtcdSnapshotAnnotation] = string(nodeopstest.Must(json.Marshal(record)))
 

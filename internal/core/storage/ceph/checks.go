@@ -17,8 +17,8 @@ import (
 // settleTime is how long after a change of an OSD the placement groups may still show their earlier state. OSDs report every 5 seconds.
 const settleTime = 30 * time.Second
 
-// gate returns why a disruption must wait, or nil.
-type gate func() *obstacle
+// check returns why a disruption must wait, or nil.
+type check func() *obstacle
 
 type obstacle struct {
 	reason storage.Reason
@@ -40,16 +40,16 @@ type query struct {
 	request storage.Request
 	own     []daemon
 
-	// readState sets these for the gates after it.
+	// readState sets these for the checks after it.
 	status status
 	osds   map[string]osd
 }
 
-func (q *query) verdict(gates []gate) storage.Verdict {
+func (q *query) verdict(checks []check) storage.Verdict {
 	node := q.request.Node
 
-	for _, gate := range gates {
-		switch o := gate(); {
+	for _, check := range checks {
+		switch o := check(); {
 		case o == nil:
 		case o.reason == storage.ReasonCephUnknown:
 			return storage.NodeVerdict(node, storage.ResultUnknown, o.reason, fmt.Sprintf("The state of Ceph in namespace %s is unknown: %s", q.namespace, o.detail))

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"time"
+)
+
+// History is what later operations need to know about earlier ones.
+type History struct {
+	// Last is the ID of the last operation that ended. Its lease entry can be released, and never starts another operation.
+	Last string `json:"last,omitempty"`
+
+	// Verified holds, for each kind of work, the signature of the last change with which the node was healthy.
+	Verified map[Kind]Signature `json:"verified,omitempty"`
+
+	// Canary is the signature of the last change after which the canary pod passed on the node.
+	Canary Signature `json:"canary,omitempty"`
+
+	// Applied is the SHA-256 of the last config that Ichor sent to the node or returned it to. A node that runs this config has not drifted.
+	Applied ConfigHash `json:"applied,omitempty"`
+
+	// Upgraded is the Work.Goal of the last successful Talos upgrade. If the node no longer runs that image, it was rolled back.
+	Upgraded Goal `json:"upgraded,omitempty"`
+
+	// Rebooted is the Work.Goal of the last requested reboot that was carried out.
+	Rebooted Goal `json:"rebooted,omitempty"`
+
+	// Booted is the key of the last config work that rebooted the node.
+	Booted WorkKey `json:"booted,omitempty"`
+
+	// Sync is pending until the cluster has the manifests of the node's config.
+	Sync ManifestSync `json:"sync,omitzero"`
+
+	// DeferredCleanup is the cleanup that an operation could not do without the Kubernetes API. It runs once the API is back.
+	DeferredCleanup *Record `json:"owed,omitempty"`
+
+	// InstalledUpgrade is the upgrade that the next boot starts. A second install before that would delete the rollback image.
+	InstalledUpgrade *InstalledUpgrade `json:"armed,omitempty"`
+
+	// Replaced is the image that the last install was to replace.
+	Replaced Replaced `json:"replaced,omitzero"`
+
+	// Repull is true once work with new images has failed. The next pull first removes them, because Talos never pulls a tag that it has.
+	Repull bool `json:"repull,omitempty"`
+
+	// Postponed is work that was undone before the reboot.
+	Postponed *Postponed `json:"postponed,omitempty"`
+
+	// Retries counts the attempts at one piece of work that ran into a timeout.
+	Retries Retries `json:"retries,omitzero"`
+
+	// Trial is the last config change that the node got.
+	Trial Trial `json:"trial,omitzero"`
+
+	// Changed is when the last operation ended that may have closed a gate by changing the config.
+	Changed time.Time `json:"changed,omitzero"`
+
+	// Warning is what the last operation could not verify, and Warned when that operation ended.
+	Warning string    `json:"warning,omitempty"`
+	Warned  time.Time `json:"warned,omitzero"`
+
+	// Awaited are the workloads that operations have left unavailable. Each leaves the list once it is available or gone.
+	Awaited []Awaited `json:"awaited,omitempty"`
+}
+
+// Retries is the number of consecutive attempts at the work with a key.
+type Retries struct {
+	Key   WorkKey `json:"key"`
+	Count int     `json:"count"`
+}
+
+// InstalledUpgrade is an upgrade that was installed during one boot.
+type InstalledUpgrade struct {
+	BootID string `json:"bootID"`
+	Work   Work   `json:"work"`
+
+	// Unconfirmed is true if the installer's result is unknown.
+	Unconfirmed bool `json:"unconfirmed,omitempty"`
+
+	// Failed is true if the installer has failed, which it can do after it has changed the default boot entry.
+	Failed bool `json:"failed,omitempty"`
+}
+
+// AwaitsReboot reports whether an upgrade is installed, and the node has not rebooted since. u may be nil.
+func (u *InstalledUpgrade) AwaitsReboot(bootID string) bool { return u != nil && u.BootID == bootID }
+
+// Replaced is an image that an upgrade was to replace. A node that runs it again may have been started from the boot menu.
+type Replaced struct {
+	System System `json:"system"`
+
+	// BootID is the boot of the install, or the last one in which the default boot entry was read.
+	BootID string `json:"bootID"`
+
+	// NotDefault is true while the node runs the image, and the default entry is the other one. The next boot would start that, and the
+	// next install would keep it and delete the running one.
+	NotDefault bool `json:"notDefault,omitempty"`
+}
+
+// DefaultEntry is what a node shows of the entry that its boot loader starts next.
+type DefaultEntry int
+
+// The values of DefaultEntry. Talos has no call that reads the default entry of GRUB, so the entry is often unknown.
+const (
+	DefaultUnread DefaultEntry = iota
+	DefaultUnknown
+	DefaultIsRunning
+	DefaultIsOther
+)
+
+// Postponed delays the next attempt at a piece of work.
+type Postponed struct {
+	Key     WorkKey   `json:"key"`
+	Until   time.Time `json:"until"`
+	Message string    `json:"message"`
+
+	// Urgent is true if the work was urgent. Other postponements do not delay urgent work.
+	Urgent bool `json:"urgent,omitempty"`
+}

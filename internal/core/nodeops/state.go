@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package nodeops
+
+import (
+	"encoding/json"
+	"fmt"
+	"reflect"
+	"strings"
+
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
+)
+
+// State is everything that node operations store on a Machine. It is kept in annotations, because clusterctl move drops status.
+type State struct {
+	Record  Record
+	History History
+	Failure Failure
+
+	// Abort is true from the user's request to abort the operation until Next has acted on it.
+	Abort bool
+
+	// Volumes are those that the node has had ready. AcceptDisks is true from the user's request until Next has acted on it.
+	Volumes     volumes.Known
+	AcceptDisks bool
+}
+
+// Running reports whether an operation is running.
+func (s State) Running() bool { return s.Record.ID != "" }
+
+// Failed reports whether a failure is recorded.
+func (s State) Failed() bool { return s.Failure != Failure{} }
+
+// Interrupted reports whether an operation may have left the node broken: an upgrade has failed, or cleanup is pending.
+func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.CleanupPending() }
+
+// CleanupPending reports whether an ended operation still has to uncordon its Node or run its after-reboot hook, or is doing that now.
+func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.Cleanup }
+
+func (s State) afterRebootHookPending() bool {
+	return s.Record.Hooks.Open() || s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.Open()
+}
+
+func (s *State) fieldsByAnnotation() map[string]any {
+	return map[string]any{
+		controlplanev1.OperationAnnotation:        &s.Record,
+		controlplanev1.OperationHistoryAnnotation: &s.History,
+		controlplanev1.OperationFailedAnnotation:  &s.Failure,
+		controlplanev1.VolumesAnnotation:          &s.Volumes,
+	}
+}
+
+// StateOf reads the state of a Machine.
+func StateOf(machine *clusterv1.Machine) (State, error) {
+	var state State
+
+	_, state.Abort = machine.Annotations[controlplanev1.AbortOperationAnnotation]
+	_, state.AcceptDisks = machine.Annotations[controlplanev1.AcceptDisksAnnotation]
+
+	for name, part := range state.fieldsByAnnotation() {
+		if value, ok := machine.Annotations[name]; ok {
+			if err := json.Unmarshal([]byte(value), part); err != nil {
+				return State{}, fmt.Errorf("annotation %s of Machine %s is invalid; correct or remove it: %w", name, machine.Name, err)
+			}
+		}
+	}
+
+	// Earlier releases did not store the image that an upgrade replaces.
+	record := &state.Record
+	if state.History.Replaced == (Replaced{}) && record.Step == StepReboot && record.Work.Kind == KindUpgrade {
+		state.History.Replaced = Replaced{System: record.Before.System, BootID: record.Before.BootID}
+	}
+
+	return state, nil
+}
+
+// UnmarshalJSON also reads the records of earlier releases, which have flags in place of Harm and StepRecover.
+func (r *Record) UnmarshalJSON(data []byte) error {
+	type fields Record
+
+	stored := struct {
+		*fields
+
+		Harmed   bool `json:"harmed"`
+		Reverted bool `json:"reverted"`
+	}{fields: (*fields)(r)}
+
+	if err := json.Unmarshal(data, &stored); err != nil {
+		return err
+	}
+
+	if stored.Harmed {
+		r.Harm.Problem = "the node became unreachable or unhealthy"
+	}
+
+	if stored.Reverted && r.Step == StepVerify {
+		r.Step = StepRecover
+	}
+
+	return nil
+}
+
+// RemediationSuspended is the value that Ichor gives Cluster API's skip-remediation annotation, so that it never removes the user's own.
+const RemediationSuspended = "ichor-node-operation"
+
+// Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node is back in service.
+func (s State) Store(annotations map[string]string) error {
+	for name, part := range s.fieldsByAnnotation() {
+		delete(annotations, name)
+
+		if reflect.ValueOf(part).Elem().IsZero() {
+			continue
+		}
+
+		value, err := json.Marshal(part)
+		if err != nil {
+			return fmt.Errorf("encode annotation %s: %w", name, err)
+		}
+
+		annotations[name] = string(value)
+	}
+
+	if !s.Abort {
+		delete(annotations, controlplanev1.AbortOperationAnnotation)
+	}
+
+	if !s.AcceptDisks {
+		delete(annotations, controlplanev1.AcceptDisksAnnotation)
+	}
+
+	delete(annotations, controlplanev1.AfterRebootHookAnnotation)
+
+	if s.afterRebootHookPending() {
+		annotations[controlplanev1.AfterRebootHookAnnotation] = ""
+	}
+
+	suspend := s.Running() && !s.Record.Step.InService()
+
+	switch value, set := annotations[clusterv1.MachineSkipRemediationAnnotation]; {
+	case suspend && !set:
+		annotations[clusterv1.MachineSkipRemediationAnnotation] = RemediationSuspended
+	case !suspend && value == RemediationSuspended:
+		delete(annotations, clusterv1.MachineSkipRemediationAnnotation)
+	}
+
+	return nil
+}
+
+// OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that passed the
+// preconditions, and differs from the IDs of all earlier operations.
+func OperationID(work Work, history History) string {
+	if work.Urgent() {
+		return "revert-" + Digest(string(work.Key), history.Last)
+	}
+
+	return strings.ToLower(string(work.Kind)) + "-" + Digest(string(work.Key), history.Last)
+}
