@@ -104,13 +104,13 @@ jobs:
           - test-real-clock
           - test-lives
           - test-sequences
-          - test-virtual
+          - test-scenarios LONG=true
           - test-race-operations
           # A job may take six hours, so each suite has its own.
-          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/controlplane
-          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/evacuation
-          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/hosts
-          - test-real-servers SCENARIO_PACKAGES=./test/scenarios/nodeoperations
+          - test-real-servers SCENARIOS=./test/scenarios/controlplane
+          - test-real-servers SCENARIOS=./test/scenarios/evacuation
+          - test-real-servers SCENARIOS=./test/scenarios/hosts
+          - test-real-servers SCENARIOS=./test/scenarios/nodeoperations
     steps:
       - uses: actions/checkout@fbc6f3992d24b796d5a048ff273f7fcc4a7b6c09 # v5.1.0
         with:

@@ -180,8 +180,8 @@ func run(ctx context.Context, only string, s sizes) error {
 	}
 
 	var (
-		results  []result
-		failures []error
+		figures, failed int
+		failures        []error
 	)
 
 	for _, each := range parts {
@@ -200,19 +200,22 @@ func run(ctx context.Context, only string, s sizes) error {
 			continue
 		}
 
-		results = append(results, measured...)
+		// Each part prints its own table, so that an interrupted run loses nothing.
+		above, err := printResults(os.Stdout, measured)
+		failures = append(failures, err)
+		figures += len(measured)
+		failed += above
 	}
 
-	if len(results) == 0 && len(failures) == 0 {
+	if figures == 0 && len(failures) == 0 {
 		return fmt.Errorf("-run %q: no part matches", only)
 	}
 
-	failed, err := printResults(os.Stdout, results)
 	if failed > 0 {
-		failures = append(failures, fmt.Errorf("%d of %d figures are above their limit", failed, len(results)))
+		failures = append(failures, fmt.Errorf("%d of %d figures are above their limit", failed, figures))
 	}
 
-	return errors.Join(append(failures, err, ctx.Err())...)
+	return errors.Join(append(failures, ctx.Err())...)
 }
 
 // progress logs to stderr, separately from the results table.
