@@ -80,11 +80,11 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 		"never initialized":              {state: unreadable, machine: protected, holds: false},
 		"without Longhorn":               {state: longhorn.NotInstalled(), machine: protected, cluster: initialized, holds: false},
 	} {
-		r := reset{machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
+		r := reset{controlPlane: &controlplanev1.TalosControlPlane{}, machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
 		NewWithT(t).Expect(r.obstacle(test.state, &storagetest.Source{}) != "").To(Equal(test.holds), name)
 	}
 
-	governed := reset{machine: &clusterv1.Machine{}, cluster: parse[clusterv1.Cluster](t, initialized), governing: &bootstrapv1.TalosStorage{}}
+	governed := reset{controlPlane: &controlplanev1.TalosControlPlane{}, machine: &clusterv1.Machine{}, cluster: parse[clusterv1.Cluster](t, initialized), governing: &bootstrapv1.TalosStorage{}}
 	NewWithT(t).Expect(governed.obstacle(unreadable, &storagetest.Source{})).NotTo(BeEmpty())
 }
 
