@@ -204,6 +204,14 @@ var _ = Describe("The quick start", Ordered, func() {
 		Expect(output).To(ContainElements(strings.Split(codeBlocks(page, heading, "text")[0], "\n")))
 	})
 
+	It("collects the files for a bug report, without secrets", func() {
+		user.follow(codeBlocks("docs/troubleshooting.md", "Report a bug", "sh")...)
+
+		report := user.run("cat versions.txt plan.json objects.yaml events.txt")
+		Expect(report).To(And(ContainSubstring("ichor-controlplane-controller-manager"), ContainSubstring("kind: TalosControlPlane")))
+		Expect(report).NotTo(Or(ContainSubstring("PRIVATE KEY"), ContainSubstring("LS0tLS1CRUdJT")), "PEM, also in base64")
+	})
+
 	It("deletes the cluster and frees its hosts", func() {
 		follow("Delete the cluster")
 		Expect(user.run("kubectl get machines,taloshostclusters,taloshostmachines -o name")).To(BeEmpty())

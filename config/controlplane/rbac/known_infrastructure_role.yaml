@@ -1,5 +1,5 @@
 # Lets the manager create machines from templates for the known infrastructure providers. For another kind or API group,
-# add a ClusterRole with the same label and verbs. See docs/control-plane.md for an example.
+# add a ClusterRole with the same label and verbs. See docs/kinds/taloscontrolplane.md for an example.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -68,7 +68,7 @@ func (k *kindReads) try(ctx context.Context, kind schema.GroupKind, read func(co
 		return err
 	}
 
-	const rights = `grant the manager get, list and watch on this kind; see "Infrastructure permissions" in docs/control-plane.md`
+	const rights = `grant the manager get, list and watch on this kind; see "Infrastructure permissions" in docs/kinds/taloscontrolplane.md`
 
 	switch {
 	case bounded.Err() != nil:

@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/permissions"
 )
 
-// infrastructurePermissions lists the permissions that docs/control-plane.md requires infrastructure providers to grant.
+// infrastructurePermissions lists the permissions that docs/kinds/taloscontrolplane.md requires infrastructure providers to grant.
 var infrastructurePermissions = map[string][]string{
 	"simmachines":         {"create", "delete", "list", "patch", "watch"},
 	"simmachinetemplates": {"get", "list", "patch", "watch"},

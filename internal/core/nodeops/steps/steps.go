@@ -92,7 +92,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepPrepare, nodeops.StepAfterHook, nodeops.StepEnd},
 }, {
 	Step: nodeops.StepPrepare, run: prepareStep,
-	Purpose:    "Check the [safety rules](upgrade-reference.md#safety-rules) again, and record the health, workloads and storage that the node must regain after its reboot.",
+	Purpose:    "Check the [safety rules](kinds/taloscontrolplane.md#safety-rules) again, and record the health, workloads and storage that the node must regain after its reboot.",
 	Reads:      ReadsRules | ReadsControlPlane | ReadsHealth | ReadsWorkloads,
 	Cancelable: true,
 	Deadline:   noWait, Overdue: postponedBriefly,
@@ -228,7 +228,7 @@ var All = []Rules{{
 	Next: []nodeops.Step{nodeops.StepEnd},
 }, {
 	Step: nodeops.StepCompare, run: compareStep,
-	Purpose:  "Once a config change that is [under investigation](take-back-reference.md#when-only-an-application-fails) is off the node, see whether the workloads that failed recover without it.",
+	Purpose:  "Once a config change that is [under investigation](kinds/talosconfigpatch.md#when-only-an-application-fails) is off the node, see whether the workloads that failed recover without it.",
 	Reads:    ReadsOutages,
 	Deadline: restartTimeout, Overdue: Consequence{"The workloads that still fail do not count in the second attempt", endComparison},
 	Next: []nodeops.Step{nodeops.StepEnd},
@@ -386,7 +386,7 @@ var (
 
 func shortenedAfterBoot(deadline Deadline) Deadline {
 	return Deadline{
-		deadline.Text + ". After a boot, [less](upgrade-reference.md#rollbacks) if a service has failed",
+		deadline.Text + ". After a boot, [less](kinds/taloscontrolplane.md#rollbacks) if a service has failed",
 		func(o *Operation) time.Duration { return bootTimeout(o, deadline.of(o)) },
 	}
 }

@@ -18,7 +18,7 @@ var (
 	workloadsDeadline = Deadline{"`drain.workloadsTimeoutSeconds`", func(o *Operation) time.Duration { return o.Settings.WorkloadsTimeout }}
 
 	workloadsLost = Consequence{
-		"If the operation may have caused the outage, the rollout stops. A config change is [investigated](take-back-reference.md#when-only-an-application-fails) first. " +
+		"If the operation may have caused the outage, the rollout stops. A config change is [investigated](kinds/talosconfigpatch.md#when-only-an-application-fails) first. " +
 			"For any other outage, the plan only names the workloads",
 		giveUpOnWorkloads,
 	}
