@@ -228,6 +228,20 @@ $(BIN)/ichor-controlplane-manager:
 $(BIN)/ichor-infrastructure-manager:
 	go build -ldflags '$(LDFLAGS)' -o $@ ./infrastructure
 
+# conda-forge's packages. .ci/run and .github/actions/mdbook read their versions from this line.
+MDBOOK_PACKAGES := mdbook=0.5.2 mdbook-mermaid=0.17.0
+MDBOOK_DIR := $(abspath $(BIN)/tools/mdbook)
+
+.PHONY: book
+book: export PATH := $(PATH):$(MDBOOK_DIR)/bin
+book: ## Build the manual as a website with search into _artifacts/book; needs mdBook, or micromamba to install it
+	@if ! command -v mdbook >/dev/null || ! command -v mdbook-mermaid >/dev/null; then \
+		command -v micromamba >/dev/null || { echo "make book needs $(MDBOOK_PACKAGES) on the PATH, or micromamba to install them"; exit 1; }; \
+		micromamba create --quiet --yes --prefix '$(MDBOOK_DIR)' --channel conda-forge $(MDBOOK_PACKAGES); \
+	fi
+	go run ./internal/tools/book/cmd -output _artifacts/book
+	@echo "Open _artifacts/book/index.html"
+
 INSTALL_DIR ?= $(or $(shell go env GOBIN),$(shell go env GOPATH)/bin)
 
 # The directory next to the CLI with everything else that its up command runs.

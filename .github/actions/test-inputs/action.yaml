@@ -26,6 +26,8 @@ runs:
         tar -xzf actionlint.tar.gz actionlint
         echo "$PWD" >>"$GITHUB_PATH"
 
+    - uses: ./.github/actions/mdbook
+
     - name: Download the oldest supported Kubernetes
       shell: bash
       run: |

@@ -157,7 +157,7 @@ func eventReasons(t *testing.T, directory string) map[string]string {
 func TestIndexListsEveryPage(t *testing.T) {
 	index := page(t, "README.md")
 
-	for _, pattern := range []string{"*.md", "how-to/*.md", "*/README.md"} {
+	for _, pattern := range []string{"*.md", "how-to/*.md", "kinds/*.md", "*/README.md"} {
 		names, err := fs.Glob(os.DirFS(filepath.Join(root, "docs")), pattern)
 		check.NoError(t, err)
 

@@ -19,6 +19,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: No bootstrap manager can be scraped. While it is down, new machines get no config. Check the Pods in ichor-bootstrap-system.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-manager-is-down
   - {eval_time: 25m, alertname: IchorControlPlaneManagerAbsent, exp_alerts: []}
 
 - name: a manager has no Pod
@@ -34,6 +35,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: No control-plane manager can be scraped. While it is down, nothing is repaired or backed up. Check the Pods in ichor-controlplane-system.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-manager-is-down
 
 - name: an operation is stuck
   interval: 1m
@@ -50,6 +52,7 @@ tests:
     - exp_labels: {severity: critical, namespace: team, cluster: a, reason: OperationStuck}
       exp_annotations:
         summary: A node operation in Cluster a has failed or is stuck. Run clusterctl ichor plan -n team --cluster a
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/kinds/taloscontrolplane.md#failures
 
 - name: a Longhorn volume needs the user
   interval: 1m
@@ -63,6 +66,7 @@ tests:
     - exp_labels: {severity: warning, namespace: team, cluster: a, reason: StorageBlocked}
       exp_annotations:
         summary: Node operations in Cluster a are blocked (StorageBlocked). Run clusterctl ichor plan -n team --cluster a
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-rollout-is-stuck
 
 - name: an endpoint is down
   interval: 1m
@@ -79,6 +83,7 @@ tests:
     - exp_labels: {severity: critical, namespace: team, cluster: a}
       exp_annotations:
         summary: The control-plane endpoint of Cluster a is down. Run clusterctl ichor plan -n team --cluster a
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#the-endpoint-is-down
 
 - name: no node can be assessed
   interval: 1m
@@ -93,6 +98,7 @@ tests:
     - exp_labels: {severity: warning, namespace: team, cluster: a}
       exp_annotations:
         summary: Nodes of Cluster a cannot be assessed, so their operations do not advance. Run clusterctl ichor plan -n team --cluster a
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/kinds/talosclusterconfig.md#how-ichor-reaches-a-node
 
 - name: an operation is postponed after every drain, and another only once
   interval: 1m
@@ -109,6 +115,7 @@ tests:
     - exp_labels: {severity: warning, namespace: team, cluster: a}
       exp_annotations:
         summary: A node operation in Cluster a keeps being undone and retried. Run clusterctl ichor plan -n team --cluster a
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/kinds/taloscontrolplane.md#postponed-operations
 
 - name: an evacuation stalls, and another advances
   interval: 1m
@@ -125,6 +132,7 @@ tests:
     - exp_labels: {severity: warning, namespace: team, cluster: a}
       exp_annotations:
         summary: A deleted Machine of Cluster a cannot be evacuated. Check its StorageEvacuated condition.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/troubleshooting.md#a-deletion-hangs
   - {eval_time: 25m, alertname: IchorEvacuationStalled, exp_alerts: []}
 
 - name: a snapshot is overdue until it succeeds, and a daily one is not due yet
@@ -142,6 +150,7 @@ tests:
     - exp_labels: {severity: warning, namespace: team, cluster: a}
       exp_annotations:
         summary: A scheduled etcd snapshot of Cluster a is overdue. Check status.etcdSnapshot of its TalosControlPlane.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/how-to/etcd-backup.md#automatic-snapshots
   - {eval_time: 110m, alertname: IchorEtcdSnapshotStale, exp_alerts: []}
 
 - name: another manager takes a cluster, which is then taken back
@@ -157,6 +166,7 @@ tests:
     - exp_labels: {severity: critical, namespace: team, cluster: c}
       exp_annotations:
         summary: Another manager holds Cluster c, so it is paused here and gets no repairs or snapshots. Run clusterctl ichor plan -n team --cluster c
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/how-to/move.md#take-a-cluster-over
   - {eval_time: 20m, alertname: IchorClusterHeldElsewhere, exp_alerts: []}
 
 - name: a database stays near its quota, and another is defragmented in time
@@ -177,3 +187,4 @@ tests:
     - exp_labels: {severity: warning, namespace: team, cluster: a}
       exp_annotations:
         summary: The etcd database of Cluster a is near its quota. Check etcdDefragmentation, delete objects, or raise the quota.
+        runbook_url: https://github.com/maesh-dev/ichor/blob/main/docs/how-to/etcd-size.md#if-the-live-data-is-too-large
