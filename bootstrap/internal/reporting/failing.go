@@ -112,7 +112,7 @@ func (f *Failing) ReportReadFailure(ctx context.Context, writer Writer, before, 
 	return ctrl.Result{}, errors.Join(fault, err)
 }
 
-// Clear clears an object's failure.
+// Clear forgets an object's failure.
 func (f *Failing) Clear(object types.UID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -40,7 +40,7 @@ func (forObject MapFunc) requests(ctx context.Context, object client.Object) []r
 	return requests
 }
 
-// Enqueue enqueues immediately.
+// Enqueue adds the requests to the queue at once.
 func Enqueue(forObject MapFunc) handler.EventHandler {
 	return handler.EnqueueRequestsFromMapFunc(forObject.requests)
 }

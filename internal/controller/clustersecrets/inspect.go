@@ -17,11 +17,11 @@ import (
 )
 
 // CheckCached checks a cluster's cached secrets and returns a *FaultError for any problem. It does no live reads and no writes.
-// carrier names a machine that already uses the secrets, such as "Machine w-1", so a missing bundle is an error.
+// bundleUser names a machine that already uses the secrets, such as "Machine w-1", so a missing bundle is an error.
 //
 // known is false if the bundle lacks the label that the cache selects by; the next Cluster reconcile adds it. Only Open
 // detects a mismatch with spec.secretsRef.
-func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, carrier string) (known bool, err error) {
+func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, bundleUser string) (known bool, err error) {
 	key := keyOf(cluster, secrets.BundleName(cluster.Name))
 
 	secret, err := k.shared(ctx, key)
@@ -35,7 +35,7 @@ func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, ca
 			return false, err
 		}
 
-		return true, lost(cluster, hasBootstrapData(cluster, carrier))
+		return true, lost(cluster, hasBootstrapData(cluster, bundleUser))
 	}
 
 	bundle, err := k.Read(secret)

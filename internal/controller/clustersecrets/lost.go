@@ -49,7 +49,7 @@ func (k *Keeper) checkNotLost(ctx context.Context, cluster *clusterv1.Cluster) e
 		return lost(cluster, fmt.Sprintf("Cluster %s is initialized", cluster.Name))
 	}
 
-	return lostIfUsed(ctx, cluster, k.carrier)
+	return lostIfUsed(ctx, cluster, k.bundleUser)
 }
 
 // checkNotLostLive adds a live check to checkNotLost, for use right before creating a bundle. The latest data Secret may not be
@@ -64,12 +64,12 @@ func (k *Keeper) checkNotLostLive(ctx context.Context, cluster *clusterv1.Cluste
 
 // lostIfUsed returns a lost-bundle error if find names an object that uses the cluster's secrets.
 func lostIfUsed(ctx context.Context, cluster *clusterv1.Cluster, find func(context.Context, *clusterv1.Cluster) (string, error)) error {
-	carrier, err := find(ctx, cluster)
-	if carrier == "" || err != nil {
+	bundleUser, err := find(ctx, cluster)
+	if bundleUser == "" || err != nil {
 		return err
 	}
 
-	return lost(cluster, hasBootstrapData(cluster, carrier))
+	return lost(cluster, hasBootstrapData(cluster, bundleUser))
 }
 
 // Initialized reports whether the control plane is initialized, after which the secrets must not be regenerated.
@@ -166,6 +166,6 @@ func lost(cluster *clusterv1.Cluster, because string) error {
 		secrets.BundleName(cluster.Name), because)}
 }
 
-func hasBootstrapData(cluster *clusterv1.Cluster, carrier string) string {
-	return fmt.Sprintf("%s of Cluster %s already has bootstrap data", carrier, cluster.Name)
+func hasBootstrapData(cluster *clusterv1.Cluster, bundleUser string) string {
+	return fmt.Sprintf("%s of Cluster %s already has bootstrap data", bundleUser, cluster.Name)
 }

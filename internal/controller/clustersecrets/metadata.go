@@ -127,8 +127,8 @@ func (k *Keeper) rejectLeftovers(ctx context.Context, cluster *clusterv1.Cluster
 		return nil
 	}
 
-	carrier, err := k.carrier(ctx, cluster)
-	if carrier != "" || err != nil {
+	bundleUser, err := k.bundleUser(ctx, cluster)
+	if bundleUser != "" || err != nil {
 		return err
 	}
 

@@ -27,9 +27,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// carrier deterministically names an object that uses the cluster's secrets, or returns "". That is a Machine or MachinePool
+// bundleUser deterministically names an object that uses the cluster's secrets, or returns "". That is a Machine or MachinePool
 // with bootstrap data or a Node, or a TalosConfig whose data Secret Cluster API has not picked up yet.
-func (k *Keeper) carrier(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
+func (k *Keeper) bundleUser(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	namespace := client.InNamespace(cluster.Namespace)
 	machines, pools := &clusterv1.MachineList{}, &clusterv1.MachinePoolList{}
 
@@ -42,8 +42,8 @@ func (k *Keeper) carrier(ctx context.Context, cluster *clusterv1.Cluster) (strin
 		return "", fmt.Errorf("list MachinePools: %w", err)
 	}
 
-	if carrier := firstUser(cluster.Name, machines.Items, pools.Items); carrier != "" {
-		return carrier, nil
+	if bundleUser := firstUser(cluster.Name, machines.Items, pools.Items); bundleUser != "" {
+		return bundleUser, nil
 	}
 
 	return k.dataSecretUser(ctx, cluster)

@@ -58,3 +58,29 @@ func PreconditionOf(list string, i int, s Snapshot, machine string) string {
 
 	return d.Reason
 }
+
+// Preconditions returns the rationale of each phase and precondition, grouped by purpose and in evaluation order, for documentation.
+func Preconditions() map[string][]string {
+	reasons := func(preconditions []precondition) []string {
+		out := make([]string, 0, len(preconditions))
+		for _, each := range preconditions {
+			out = append(out, each.why)
+		}
+
+		return out
+	}
+
+	var order, repair []string
+
+	for _, each := range phases {
+		order = append(order, each.why)
+	}
+
+	for _, each := range remediation {
+		repair = append(repair, each.why)
+	}
+
+	return map[string][]string{
+		"steps": order, "first machine": reasons(firstMachine), "creation": reasons(creation), "removal": reasons(removal), "remediation": repair,
+	}
+}

@@ -53,32 +53,6 @@ var removal = []precondition{
 	{"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.", storageAllows},
 }
 
-// Preconditions returns the rationale of each phase and precondition, grouped by purpose and in evaluation order, for documentation.
-func Preconditions() map[string][]string {
-	reasons := func(preconditions []precondition) []string {
-		out := make([]string, 0, len(preconditions))
-		for _, each := range preconditions {
-			out = append(out, each.why)
-		}
-
-		return out
-	}
-
-	var order, repair []string
-
-	for _, each := range phases {
-		order = append(order, each.why)
-	}
-
-	for _, each := range remediation {
-		repair = append(repair, each.why)
-	}
-
-	return map[string][]string{
-		"steps": order, "first machine": reasons(firstMachine), "creation": reasons(creation), "removal": reasons(removal), "remediation": repair,
-	}
-}
-
 // firstUnmet returns the decision of the first precondition that blocks, or nil.
 func firstUnmet(p *planner, preconditions []precondition, m *Machine) *Decision {
 	for _, each := range preconditions {
