@@ -10,7 +10,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -20,6 +19,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 )
 
 // MapFunc maps a changed object to the objects to reconcile. Results are enqueued even with an error.
@@ -47,21 +48,11 @@ func Enqueue(forObject MapFunc) handler.EventHandler {
 
 // EnqueueAfter batches changes, enqueuing each object once after a delay.
 func EnqueueAfter(forObject MapFunc, after time.Duration) handler.EventHandler {
-	return onEvent(func(ctx context.Context, object client.Object, q queue) {
+	return objects.OnEvent(func(ctx context.Context, object client.Object, q objects.Queue) {
 		for _, request := range forObject.requests(ctx, object) {
 			q.AddAfter(request, after)
 		}
 	})
-}
-
-type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
-
-func onEvent(wake func(context.Context, client.Object, queue)) handler.EventHandler {
-	return handler.Funcs{
-		CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { wake(ctx, e.Object, q) },
-		UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q queue) { wake(ctx, e.ObjectNew, q) },
-		DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { wake(ctx, e.Object, q) },
-	}
 }
 
 // EnqueueGrouped calls forObject once for all events of a group within a delay. It suits a function that lists the whole group, and whose
@@ -69,7 +60,7 @@ func onEvent(wake func(context.Context, client.Object, queue)) handler.EventHand
 func EnqueueGrouped(groupOf func(client.Object) string, forObject MapFunc, delay time.Duration) handler.EventHandler {
 	var pending sync.Map
 
-	return onEvent(func(ctx context.Context, object client.Object, q queue) {
+	return objects.OnEvent(func(ctx context.Context, object client.Object, q objects.Queue) {
 		group := client.ObjectKey{Namespace: object.GetNamespace(), Name: groupOf(object)}
 		if _, scheduled := pending.LoadOrStore(group, true); scheduled {
 			return
@@ -99,11 +90,6 @@ func Metadata(metadata cache.Cache, kind string, wakes handler.EventHandler, mgr
 	object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(kind))
 
 	return source.Kind[client.Object](metadata, object, wakes, predicates.TypedResourceIsChanged[client.Object](mgr.GetScheme(), mgr.GetLogger()))
-}
-
-// Updated accepts the updates for which changed is true, and all other events. The watched objects must be of type T.
-func Updated[T client.Object](changed func(before, now T) bool) predicate.Funcs {
-	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool { return changed(e.ObjectOld.(T), e.ObjectNew.(T)) }}
 }
 
 // EditedOrResynced accepts resyncs and changes to spec, labels or annotations, and ignores status updates.

@@ -133,7 +133,7 @@ func clusterNamed() predicate.Predicate {
 
 // clusterChanged accepts resyncs and Cluster updates that affect its secrets or the record of its TalosClusterConfig.
 func clusterChanged() predicate.Predicate {
-	changed := reporting.Updated(func(before, now *clusterv1.Cluster) bool {
+	changed := objects.Updated(func(before, now *clusterv1.Cluster) bool {
 		return before.ResourceVersion == now.ResourceVersion || before.UID != now.UID ||
 			!maps.Equal(before.Labels, now.Labels) || !maps.Equal(before.Annotations, now.Annotations) ||
 			annotations.IsPaused(before, before) != annotations.IsPaused(now, now) || clustersecrets.Initialized(before) != clustersecrets.Initialized(now)

@@ -123,7 +123,7 @@ func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 
 		for _, each := range []string{"Ready", "RegistriesResolved", "SecretsBundleAvailable"} {
 			d.Expect(conditions.Get(now, each)).To(And(
-				HaveField("Status", metav1.ConditionUnknown), HaveField("Reason", "ReportReadFailure"), HaveField("Message", reporting.PersistentFailure)), each)
+				HaveField("Status", metav1.ConditionUnknown), HaveField("Reason", "NotRead"), HaveField("Message", reporting.PersistentFailure)), each)
 		}
 	}
 

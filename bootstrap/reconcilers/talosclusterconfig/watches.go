@@ -70,7 +70,7 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 // clusterChanged accepts changes to a Cluster's labels, initialization and pause.
 func clusterChanged() predicate.Predicate {
-	return reporting.Updated(func(before, now *clusterv1.Cluster) bool {
+	return objects.Updated(func(before, now *clusterv1.Cluster) bool {
 		return !maps.Equal(before.Labels, now.Labels) ||
 			clustersecrets.Initialized(before) != clustersecrets.Initialized(now) || isPaused(before) != isPaused(now)
 	})
@@ -101,7 +101,7 @@ func reportsNoCluster(config *bootstrapv1.TalosClusterConfig) bool {
 
 // changedToNoCluster accepts the transition to NoCluster, to catch a Cluster created while that status was being written.
 func changedToNoCluster() predicate.Predicate {
-	return reporting.Updated(func(before, now *bootstrapv1.TalosClusterConfig) bool {
+	return objects.Updated(func(before, now *bootstrapv1.TalosClusterConfig) bool {
 		return !reportsNoCluster(before) && reportsNoCluster(now)
 	})
 }

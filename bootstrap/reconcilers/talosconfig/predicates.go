@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
-	"github.com/maesh-dev/ichor/bootstrap/internal/reporting"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
+	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
 
@@ -25,7 +25,7 @@ func contentChanged() predicate.Predicate {
 
 // clusterChanged accepts Cluster updates that affect a render or its preconditions.
 func clusterChanged() predicate.Predicate {
-	return reporting.Updated(func(before, now *clusterv1.Cluster) bool {
+	return objects.Updated(func(before, now *clusterv1.Cluster) bool {
 		acceptsDefaults := metav1.HasAnnotation(before.ObjectMeta, bootstrapv1.ClusterConfigAnnotation) &&
 			!metav1.HasAnnotation(now.ObjectMeta, bootstrapv1.ClusterConfigAnnotation)
 

@@ -82,13 +82,13 @@ func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
 
 	w.Expect(made.patches["tunnel"].unread).To(MatchError(ContainSubstring("Secret wireguard: read")))
 	w.Expect(says(made, "Valid")).To(Equal(map[string]string{
-		"tunnel": "Unknown ReportReadFailure it may not be read", "elsewhere": "True Valid ", "everywhere": "Unknown ReportReadFailure it may not be read",
+		"tunnel": "Unknown NotRead it may not be read", "elsewhere": "True Valid ", "everywhere": "Unknown NotRead it may not be read",
 	}))
 	w.Expect(says(made, "Effective")).To(Equal(map[string]string{
-		"tunnel": "Unknown ReportReadFailure it may not be read", "elsewhere": "True Effective ", "everywhere": "Unknown ReportReadFailure it may not be read",
+		"tunnel": "Unknown NotRead it may not be read", "elsewhere": "True Effective ", "everywhere": "Unknown NotRead it may not be read",
 	}))
 	w.Expect(says(made, "Ready")).To(Equal(map[string]string{
-		"tunnel": "Unknown ReportReadFailure it may not be read", "elsewhere": "True Ready ", "everywhere": "Unknown ReportReadFailure it may not be read",
+		"tunnel": "Unknown NotRead it may not be read", "elsewhere": "True Ready ", "everywhere": "Unknown NotRead it may not be read",
 	}))
 	w.Expect(made.patches["everywhere"].selected).To(BeEquivalentTo(3))
 	w.Expect(made.patches["everywhere"].rendered).To(BeEquivalentTo(1))

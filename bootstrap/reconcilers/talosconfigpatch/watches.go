@@ -99,7 +99,7 @@ func joined(object client.Object) bool {
 
 // configChanged accepts changes to a TalosConfig's spec, pinned contract or addresses.
 func configChanged() predicate.Predicate {
-	return reporting.Updated(func(before, now *bootstrapv1.TalosConfig) bool {
+	return objects.Updated(func(before, now *bootstrapv1.TalosConfig) bool {
 		return before.Generation != now.Generation || before.Status.ConfigContract != now.Status.ConfigContract ||
 			!maps.Equal(values.OfConfig(before), values.OfConfig(now))
 	})

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/util/workqueue"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -49,23 +48,14 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		Complete(r)
 }
 
-var storageWaitBegins predicate.Predicate = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-	before, _ := e.ObjectOld.(*controlplanev1.TalosControlPlane)
-	after, _ := e.ObjectNew.(*controlplanev1.TalosControlPlane)
-
+var storageWaitBegins predicate.Predicate = objects.Updated(func(before, after *controlplanev1.TalosControlPlane) bool {
 	return waitsForStorage(after) && !waitsForStorage(before)
-}}
+})
 
-type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
-
-var machineEvents = handler.Funcs{
-	CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { enqueueCluster(ctx, e.Object, q) },
-	UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q queue) { enqueueCluster(ctx, e.ObjectNew, q) },
-	DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { enqueueCluster(ctx, e.Object, q) },
-}
+var machineEvents = objects.OnEvent(enqueueCluster)
 
 // enqueueCluster merges the events of Machines, because each reconcile reads them all. A deletion may need a hook, and does not wait.
-func enqueueCluster(ctx context.Context, machine client.Object, q queue) {
+func enqueueCluster(ctx context.Context, machine client.Object, q objects.Queue) {
 	for _, request := range objects.LabeledCluster(ctx, machine) {
 		if machine.GetDeletionTimestamp().IsZero() {
 			q.AddAfter(request, coalesce)
@@ -113,7 +103,7 @@ func withoutOperation(annotations map[string]string) map[string]string {
 }
 
 // watchLonghorn reconciles a Cluster with pending deletions when its storage changes. Without a cache, the poll interval applies.
-func (r *Reconciler) watchLonghorn(_ context.Context, q queue) error {
+func (r *Reconciler) watchLonghorn(_ context.Context, q objects.Queue) error {
 	if clusters, hasCache := r.ClusterCache.(workload.Clusters); hasCache {
 		clusters.Longhorn.Subscribe(func(cluster client.ObjectKey) {
 			if _, found := r.evacuating.Load(cluster); found {

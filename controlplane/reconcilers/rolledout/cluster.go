@@ -4,10 +4,8 @@ package rolledout
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -63,16 +61,9 @@ func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	}
 
 	condition := clusterCondition(tcp)
-	condition.Message, condition.ObservedGeneration = prose.ForCluster(condition.Message, cluster.Namespace, cluster.Name), cluster.Generation
+	condition.Message = prose.ForCluster(condition.Message, cluster.Namespace, cluster.Name)
 
-	if all := slices.Clone(cluster.GetConditions()); !meta.SetStatusCondition(&all, condition) {
-		return ctrl.Result{}, nil
-	}
-
-	changed := cluster.DeepCopy()
-	conditions.Set(changed, condition)
-
-	return retry.OnConflict(ctrl.Result{}, client.IgnoreNotFound(r.Client.Status().Patch(ctx, changed, objects.IfUnchanged(cluster))))
+	return retry.OnConflict(ctrl.Result{}, report(ctx, r.Client, cluster, condition))
 }
 
 // reportsOn is true for a running Cluster with a TalosControlPlane, once the topology controller has seen its generation.

@@ -103,7 +103,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	}
 
 	for _, s := range settings {
-		err = errors.Join(err, r.report(ctx, s.object, conditionOf(s, clusters)))
+		err = errors.Join(err, report(ctx, r.Client, s.object, conditionOf(s, clusters)))
 	}
 
 	return retry.OnConflict(ctrl.Result{}, err)
@@ -149,7 +149,7 @@ func (r *Reconciler) list(ctx context.Context, namespace string, lists ...client
 }
 
 // report uses an optimistic lock, because another controller writes the other conditions.
-func (r *Reconciler) report(ctx context.Context, before object, condition metav1.Condition) error {
+func report(ctx context.Context, c client.StatusClient, before object, condition metav1.Condition) error {
 	condition.ObservedGeneration = before.GetGeneration()
 
 	if all := slices.Clone(before.GetConditions()); !meta.SetStatusCondition(&all, condition) {
@@ -159,7 +159,7 @@ func (r *Reconciler) report(ctx context.Context, before object, condition metav1
 	changed := before.DeepCopyObject().(object)
 	conditions.Set(changed, condition)
 
-	return client.IgnoreNotFound(r.Client.Status().Patch(ctx, changed, objects.IfUnchanged(before)))
+	return client.IgnoreNotFound(c.Status().Patch(ctx, changed, objects.IfUnchanged(before)))
 }
 
 // progress is how far one Cluster is with the current settings.

@@ -8,14 +8,12 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
-	"k8s.io/client-go/util/workqueue"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/annotations"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
-	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -74,36 +72,26 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	return ctrl.Result{RequeueAfter: r.HealthInterval}, nil
 }
 
-type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
-
 // SetupWithManager adds the reconciler to the manager.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
+	converges := objects.Updated(func(before, now *clusterv1.Machine) bool { return convergence(before) != convergence(now) })
+
 	return ctrl.NewControllerManagedBy(mgr).Named("talosstorage").WithOptions(retry.Within(r.HealthInterval, mgr, options)).
 		For(&bootstrapv1.TalosStorage{}, builder.WithPredicates(objects.Edited)).
 		Watches(&bootstrapv1.TalosClusterConfig{}, handler.EnqueueRequestsFromMapFunc(r.inNamespace), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
-		Watches(&clusterv1.Machine{}, handler.Funcs{
-			CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { r.enqueue(ctx, e.Object, q) },
-			DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { r.enqueue(ctx, e.Object, q) },
-			UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q queue) {
-				if convergence(e.ObjectOld) != convergence(e.ObjectNew) {
-					r.enqueue(ctx, e.ObjectNew, q)
-				}
-			},
-		}).
+		Watches(&clusterv1.Machine{}, objects.OnEvent(r.enqueue), builder.WithPredicates(converges)).
 		Complete(r)
 }
 
 // convergence returns the parts of a Machine that Ready depends on.
-func convergence(object client.Object) [4]string {
-	machine, _ := object.(*clusterv1.Machine)
-
+func convergence(machine *clusterv1.Machine) [4]string {
 	return [4]string{
 		machine.Status.NodeRef.Name, machine.Annotations[bootstrapv1.RunningInputsAnnotation],
 		machine.Annotations[bootstrapv1.UnreadyVolumesAnnotation], machine.Annotations[controlplanev1.OperationFailedAnnotation],
 	}
 }
 
-func (r *Reconciler) enqueue(ctx context.Context, machine client.Object, q queue) {
+func (r *Reconciler) enqueue(ctx context.Context, machine client.Object, q objects.Queue) {
 	mayGovern := func(storage *bootstrapv1.TalosStorage) bool {
 		return storage.Spec.ClusterName == "" || storage.Spec.ClusterName == machine.GetLabels()[clusterv1.ClusterNameLabel]
 	}

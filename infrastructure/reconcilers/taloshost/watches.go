@@ -33,23 +33,19 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	r.bundles = lru.New[string, *secrets.Bundle](maxBundles)
 
 	specChanged := builder.WithPredicates(predicate.GenerationChangedPredicate{})
-	objectChanged := builder.WithPredicates(predicate.Or[client.Object](
-		predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}, predicate.LabelChangedPredicate{}))
+	objectChanged := builder.WithPredicates(objects.Edited)
 
 	return ctrl.NewControllerManagedBy(mgr).Named("taloshost").WithOptions(options).
 		For(&infrastructurev1.TalosHost{}, objectChanged).
 		Watches(&infrastructurev1.TalosHost{}, handler.EnqueueRequestsFromMapFunc(r.sharingAddress), specChanged).
 		Watches(&infrastructurev1.TalosHostMachine{}, r.hostsBy(index.ClaimedBy), objectChanged).
-		Watches(&clusterv1.Machine{}, r.hostsBy(index.Machine), builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
+		Watches(&clusterv1.Machine{}, r.hostsBy(index.Machine), builder.WithPredicates(objects.Updated(machineChanged))).
 		Watches(&clusterv1.Cluster{}, r.hostsBy(index.Cluster), specChanged).
 		Watches(&clusterv1.Cluster{}, handler.Funcs{DeleteFunc: r.forgetCredentials}).
 		Complete(r)
 }
 
-func machineChanged(e event.UpdateEvent) bool {
-	before, _ := e.ObjectOld.(*clusterv1.Machine)
-	after, _ := e.ObjectNew.(*clusterv1.Machine)
-
+func machineChanged(before, after *clusterv1.Machine) bool {
 	return before.Labels[infrastructurev1.HostLabel] != after.Labels[infrastructurev1.HostLabel] ||
 		before.Annotations[controlplanev1.OverwriteDisksAnnotation] != after.Annotations[controlplanev1.OverwriteDisksAnnotation] ||
 		!ptr.Equal(before.Spec.Bootstrap.DataSecretName, after.Spec.Bootstrap.DataSecretName) || drained(before) != drained(after)

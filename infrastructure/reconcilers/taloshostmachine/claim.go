@@ -75,7 +75,7 @@ func (s *scope) labelMachine(ctx context.Context, d hosts.BindingDecision) error
 
 func (s *scope) hold(host *infrastructurev1.TalosHost) {
 	s.host = host
-	s.record, _ = hosts.RecordOf(host) // A host with an invalid record has no holder.
+	s.record, _ = hosts.RecordOf(host) // A host with an invalid record has no claimant.
 }
 
 func (s *scope) labeledHost() string {

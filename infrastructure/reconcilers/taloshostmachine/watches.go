@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"time"
 
-	"k8s.io/client-go/util/workqueue"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -34,8 +33,6 @@ const (
 	batchDelay = 500 * time.Millisecond
 )
 
-type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
-
 // SetupWithManager adds the reconciler to the manager.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
 	err := mgr.GetFieldIndexer().IndexField(ctx, &infrastructurev1.TalosHostMachine{}, waitingField, func(object client.Object) []string {
@@ -51,13 +48,13 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 
 	return ctrl.NewControllerManagedBy(mgr).Named("taloshostmachine").WithOptions(options).
 		For(&infrastructurev1.TalosHostMachine{}).
-		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(ofMachine), builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})).
+		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(ofMachine), builder.WithPredicates(objects.Updated(machineChanged))).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.ofCluster), builder.WithPredicates(predicate.GenerationChangedPredicate{})).
 		Watches(&infrastructurev1.TalosHost{}, handler.Funcs{
-			CreateFunc: func(ctx context.Context, e event.CreateEvent, q queue) { r.hostChanged(ctx, e.Object, q) },
-			DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q queue) { r.hostChanged(ctx, e.Object, q) },
-			UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q queue) {
-				enqueueHolder(e.ObjectOld, q)
+			CreateFunc: func(ctx context.Context, e event.CreateEvent, q objects.Queue) { r.hostChanged(ctx, e.Object, q) },
+			DeleteFunc: func(ctx context.Context, e event.DeleteEvent, q objects.Queue) { r.hostChanged(ctx, e.Object, q) },
+			UpdateFunc: func(ctx context.Context, e event.UpdateEvent, q objects.Queue) {
+				enqueueClaimant(e.ObjectOld, q)
 				r.hostChanged(ctx, e.ObjectNew, q)
 			},
 		}).
@@ -70,18 +67,15 @@ func isWaiting(machine *infrastructurev1.TalosHostMachine) bool {
 	return machine.Status.HostName == "" || reason == infrastructurev1.HostLostReason || reason == infrastructurev1.NoHostAvailableReason
 }
 
-func machineChanged(e event.UpdateEvent) bool {
-	before, _ := e.ObjectOld.(*clusterv1.Machine)
-	after, _ := e.ObjectNew.(*clusterv1.Machine)
-
+func machineChanged(before, after *clusterv1.Machine) bool {
 	return before.Generation != after.Generation || linked(before) != linked(after) ||
 		before.Labels[infrastructurev1.HostLabel] != after.Labels[infrastructurev1.HostLabel] ||
 		before.Annotations[infrastructurev1.HostValuesAnnotation] != after.Annotations[infrastructurev1.HostValuesAnnotation]
 }
 
-// hostChanged enqueues the host's holder or, if it has none, all TalosHostMachines that wait for a host.
-func (r *Reconciler) hostChanged(ctx context.Context, host client.Object, q queue) {
-	if enqueueHolder(host, q) {
+// hostChanged enqueues the host's claimant or, if it has none, all TalosHostMachines that wait for a host.
+func (r *Reconciler) hostChanged(ctx context.Context, host client.Object, q objects.Queue) {
+	if enqueueClaimant(host, q) {
 		return
 	}
 
@@ -90,8 +84,8 @@ func (r *Reconciler) hostChanged(ctx context.Context, host client.Object, q queu
 	}
 }
 
-// enqueueHolder reports whether the host has a holder.
-func enqueueHolder(object client.Object, q queue) bool {
+// enqueueClaimant reports whether the host is claimed.
+func enqueueClaimant(object client.Object, q objects.Queue) bool {
 	host, _ := object.(*infrastructurev1.TalosHost)
 
 	record, err := hosts.RecordOf(host)
