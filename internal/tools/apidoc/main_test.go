@@ -34,7 +34,7 @@ properties:
 
 	var got strings.Builder
 
-	writeFields(&got, "", &object)
+	writeFields(&got, "Example", "", &object)
 
 	check.Equal(t, want, got.String())
 }
