@@ -227,10 +227,12 @@ func TestPatchCommandExplainsBadInput(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(badPatches)) {
 		tc := badPatches[name]
 
-		args, stdin := []string{"patch", "-f", "testdata/patch/base.yaml", "-p", "-"}, tc.patch
+		args := []string{"patch", "-f", "testdata/patch/base.yaml", "-p", "-"}
+		stdin := tc.patch
 
 		if tc.base != "" {
-			args, stdin = []string{"patch", "-f", "-", "-p", "testdata/patch/node.yaml"}, tc.base
+			args = []string{"patch", "-f", "-", "-p", "testdata/patch/node.yaml"}
+			stdin = tc.base
 		}
 
 		got := run(stdin, args...)

@@ -39,7 +39,8 @@ func TestBuiltBinaryPrintsItsVersionAndFindings(t *testing.T) {
 			var out, errOut bytes.Buffer
 
 			command := exec.CommandContext(t.Context(), binary, tc.args...)
-			command.Stdout, command.Stderr = &out, &errOut
+			command.Stdout = &out
+			command.Stderr = &errOut
 
 			g.Expect(command.Run()).To(Or(Succeed(), BeAssignableToTypeOf(&exec.ExitError{})))
 			g.Expect(command.ProcessState.ExitCode()).To(Equal(tc.code), errOut.String())

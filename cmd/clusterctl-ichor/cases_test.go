@@ -63,7 +63,8 @@ func TestRealWorldInputsYieldTheExpectedOutputAndExitCode(t *testing.T) {
 			t.Parallel()
 			g := NewWithT(t)
 
-			args, secretsFile := append(strings.Fields(tc.command), "-f", caseFiles+tc.file+".yaml"), filepath.Join(t.TempDir(), "secret.yaml")
+			args := append(strings.Fields(tc.command), "-f", caseFiles+tc.file+".yaml")
+			secretsFile := filepath.Join(t.TempDir(), "secret.yaml")
 			if tc.secret != "" {
 				args = append(args, "--secrets-file", secretsFile)
 			}
@@ -93,7 +94,8 @@ func TestConvertRejectsAnOversizedInlineManifestWithAlternatives(t *testing.T) {
 
 func TestValidateSkipsKustomizeAndSOPSFilesInAGitOpsFolder(t *testing.T) {
 	t.Parallel()
-	g, dir := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	dir := t.TempDir()
 
 	for name, content := range map[string]string{
 		"cluster.yaml":       textOf(g, caseFiles+"kubelet-fat-image.yaml"),
@@ -127,7 +129,9 @@ func TestConvertReadsCommonTextEncodings(t *testing.T) {
 		"CR":           strings.ReplaceAll(plain, "\n", "\r"),
 		"JSON escapes": "---\n" + `{"machine": {"nodeAnnotations": {"a": "\ud83d\ude00\/"}}} {"machine": {"sysctls": {"a.b": "c"}}}`,
 	} {
-		NewWithT(t).Expect(run(text, args...)).To(Equal(outcome{out: run(plain, args...).out}), name)
+		t.Run(name, func(t *testing.T) {
+			NewWithT(t).Expect(run(text, args...)).To(Equal(outcome{out: run(plain, args...).out}), name)
+		})
 	}
 
 	got := run("{apiVersion: v1, kind: Namespace}\n...\n{apiVersion: v1, kind: Secret}\n", "validate", "-f", "-")

@@ -127,7 +127,8 @@ func TestStockInstallerImageSurvivesConvertAndRender(t *testing.T) {
 	for _, contract := range ichorversion.Supported() {
 		t.Run(contract.String(), func(t *testing.T) {
 			t.Parallel()
-			g, dir := NewWithT(t), t.TempDir()
+			g := NewWithT(t)
+			dir := t.TempDir()
 
 			bundle, err := secrets.New(machinerysecrets.NewClock(), contract, secrets.WithECDSAServiceAccountKey())
 			g.Expect(err).NotTo(HaveOccurred())

@@ -67,8 +67,8 @@ func TestExistingSecretsFileIsNotOverwritten(t *testing.T) {
 	g.Expect(os.Stat(file)).To(HaveField("Mode()", fs.FileMode(0o600)))
 }
 
-// convert prints a note for each legacy v1alpha1 setting that the config contract replaces with a newer document kind. Talos accepts the
-// legacy setting, but the newer document overrides it regardless of patch order.
+// convert prints a note for each legacy v1alpha1 setting that the config contract replaces with a newer document kind.
+// Talos accepts the legacy setting, but the newer document overrides it regardless of patch order.
 func TestConvertNotesLegacySettingsThatTheConfigContractReplaces(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -140,7 +140,8 @@ func TestConvertedPatchValidates(t *testing.T) {
 	}
 }
 
-// convert yields the same output from standard input as from a file, provided that --name supplies the name that would come from the file.
+// convert yields the same output from standard input as from a file, provided that --name supplies the name that would
+// come from the file.
 func TestConvertReadsStandardInput(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

@@ -44,7 +44,8 @@ func TestCustomResourcesOfEachReleaseStillOpen(t *testing.T) {
 func expectValid(t *testing.T, sets string, files map[string][]byte) {
 	t.Helper()
 
-	g, dir := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	dir := t.TempDir()
 	g.Expect(sets).NotTo(BeEmpty(), "the archive lists no files")
 
 	for name, content := range files {

@@ -177,53 +177,56 @@ func TestErrorsInBrokenInputShowNoSecret(t *testing.T) {
 // The explain command must list every value of the machine config that the render command prints.
 func TestExplainCoversEveryRenderedValue(t *testing.T) {
 	t.Parallel()
-	g := NewWithT(t)
 
 	for _, machine := range []string{"cp-1", "w-1", "gpu"} {
-		var explained struct {
-			Values []struct {
-				Document, Path string
-				SetBy          struct{ Layer, Kind, Name string }
-			}
-		}
+		t.Run(machine, func(t *testing.T) {
+			g := NewWithT(t)
 
-		g.Expect(json.Unmarshal([]byte(run("", "explain", "-f", clusterFiles, "--machine", machine, "-o", "json").out), &explained)).To(Succeed())
-
-		got := map[string]bool{}
-
-		for _, value := range explained.Values {
-			g.Expect(value.SetBy.Layer).NotTo(BeEmpty())
-			g.Expect(value.SetBy.Kind).NotTo(BeEmpty())
-			g.Expect(value.SetBy.Name).NotTo(BeEmpty())
-
-			got[value.Document+":"+value.Path] = true
-		}
-
-		want := map[string]bool{}
-
-		decoder := yaml.NewDecoder(strings.NewReader(run("", "render", "-f", clusterFiles, "--machine", machine).out))
-
-		for {
-			var document map[string]any
-			if decoder.Decode(&document) != nil {
-				break
+			var explained struct {
+				Values []struct {
+					Document, Path string
+					SetBy          struct{ Layer, Kind, Name string }
+				}
 			}
 
-			id := "Config"
-			if kind, ok := document["kind"].(string); ok {
-				id = kind
+			g.Expect(json.Unmarshal([]byte(run("", "explain", "-f", clusterFiles, "--machine", machine, "-o", "json").out), &explained)).To(Succeed())
+
+			got := map[string]bool{}
+
+			for _, value := range explained.Values {
+				g.Expect(value.SetBy.Layer).NotTo(BeEmpty())
+				g.Expect(value.SetBy.Kind).NotTo(BeEmpty())
+				g.Expect(value.SetBy.Name).NotTo(BeEmpty())
+
+				got[value.Document+":"+value.Path] = true
 			}
 
-			if name, ok := document["name"].(string); ok {
-				id += "/" + name
+			want := map[string]bool{}
+
+			decoder := yaml.NewDecoder(strings.NewReader(run("", "render", "-f", clusterFiles, "--machine", machine).out))
+
+			for {
+				var document map[string]any
+				if decoder.Decode(&document) != nil {
+					break
+				}
+
+				id := "Config"
+				if kind, ok := document["kind"].(string); ok {
+					id = kind
+				}
+
+				if name, ok := document["name"].(string); ok {
+					id += "/" + name
+				}
+
+				for _, pointer := range pointers("", document) {
+					want[id+":"+pointer] = true
+				}
 			}
 
-			for _, pointer := range pointers("", document) {
-				want[id+":"+pointer] = true
-			}
-		}
-
-		g.Expect(slices.Sorted(maps.Keys(got))).To(Equal(slices.Sorted(maps.Keys(want))), machine)
+			g.Expect(slices.Sorted(maps.Keys(got))).To(Equal(slices.Sorted(maps.Keys(want))), machine)
+		})
 	}
 }
 
@@ -251,7 +254,8 @@ func pointers(at string, value any) []string {
 	return all
 }
 
-// The CLI resolves a patch's Secret reference from the input files. The test runs first with the Secret among the files, then without it.
+// The CLI resolves a patch's Secret reference from the input files. The test runs first with the Secret among the
+// files, then without it.
 func TestReferencesAreResolvedFromFiles(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli"
 )
 
-// Every command that renders rejects a kind, field or value that the machine's Talos does not support, and names the required version.
+// Every command that renders rejects a kind, field or value that the machine's Talos does not support, and names the
+// required version.
 func TestSettingsTooNewForTheMachineAreRejected(t *testing.T) {
 	t.Parallel()
 

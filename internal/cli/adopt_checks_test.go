@@ -51,7 +51,8 @@ type renderedNode struct {
 
 // render renders each node with any further files, by the name of its input.
 func (a *adoption) render(files ...string) map[string]renderedNode {
-	set, nodes := a.written(files...), map[string]renderedNode{}
+	set := a.written(files...)
+	nodes := map[string]renderedNode{}
 	renderer := inventory.NewRenderer(set)
 
 	subjects, _, err := inventory.Subjects(set)
@@ -80,7 +81,8 @@ func (a *adoption) render(files ...string) map[string]renderedNode {
 	return nodes
 }
 
-// rendersItsConfigs checks that node operations would find nothing to do, and returns the rendered configs by the name of their input.
+// rendersItsConfigs checks that node operations would find nothing to do, and returns the rendered configs by the name
+// of their input.
 func (a *adoption) rendersItsConfigs() map[string]string {
 	configs := map[string]string{}
 

@@ -92,7 +92,8 @@ func generate(t *testing.T, seed int) *generated {
 	t.Helper()
 
 	// Every other cluster runs Talos 1.14, which has the most documents and the mixed layouts.
-	random, contract := rand.New(rand.NewPCG(uint64(seed), 0)), seed%15
+	random := rand.New(rand.NewPCG(uint64(seed), 0))
+	contract := seed % 15
 	minor := max(contract, 12+random.IntN(2), 14*(seed%2))
 
 	c := &generated{adoption: newAdoption(t, contract), random: random, nodes: map[string]machineryconfig.Provider{}}
@@ -149,7 +150,8 @@ func (c *generated) mixed(name string, contract int, moved []move) machineryconf
 		return c.stock(name, contract)
 	}
 
-	result, modern := c.stock(name, min(contract, 13)), c.stock(name, 14).Documents()
+	result := c.stock(name, min(contract, 13))
+	modern := c.stock(name, 14).Documents()
 
 	for _, each := range moved {
 		legacy := merge.New(result.Clone())
@@ -235,7 +237,8 @@ func (c *generated) staysInCluster(name string, patched machineryconfig.Provider
 // accepts applies Talos' validation, and the table of what older releases cannot decode.
 func (c *generated) accepts(provider machineryconfig.Provider) error {
 	for _, document := range provider.Documents() {
-		kind, pointers := document.Kind(), []string{}
+		kind := document.Kind()
+		pointers := []string{}
 		if merge.IDOf(document).Kind == merge.LegacyKind {
 			kind = v1alpha1.Version
 		}
@@ -280,8 +283,8 @@ func (a *adoption) load(encoded []byte) machineryconfig.Provider {
 	return provider
 }
 
-// laterPatchTakesEffectOrIsReported adds an example to the adopted folder in the earliest layer, and compares each config with the one
-// that talosctl would make of the node's.
+// laterPatchTakesEffectOrIsReported adds an example to the adopted folder in the earliest layer, and compares each
+// config with the one that talosctl would make of the node's.
 func (c *generated) laterPatchTakesEffectOrIsReported(e example) {
 	expected := map[string]machineryconfig.Provider{}
 

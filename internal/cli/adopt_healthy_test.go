@@ -161,13 +161,15 @@ func TestAdoptRejectsACredentialThatCannotMoveToASecret(t *testing.T) {
 		"extraTags/X-LOGS-TOKEN": "machine: {logging: {destinations: [{endpoint: 'tcp://192.0.2.5:5140/', format: json_lines, extraTags: {X-LOGS-TOKEN: %s}}]}}",
 		"extraKernelArgs/0":      "machine: {install: {extraKernelArgs: [talos.environment=TS_AUTHKEY=%s]}}",
 	} {
-		a := newAdoption(t, 11)
-		a.add("cp1", fmt.Sprintf(patch, plantedCredential))
+		t.Run(field, func(t *testing.T) {
+			a := newAdoption(t, 11)
+			a.add("cp1", fmt.Sprintf(patch, plantedCredential))
 
-		code, output := a.adopt()
-		a.Expect(code).To(Equal(ExitFindings), field)
-		a.Expect(output).To(And(MatchRegexp(field+".*--allow possible-secret"), Not(ContainSubstring(plantedCredential))))
-		a.Expect(a.folder).NotTo(BeADirectory())
+			code, output := a.adopt()
+			a.Expect(code).To(Equal(ExitFindings), field)
+			a.Expect(output).To(And(MatchRegexp(field+".*--allow possible-secret"), Not(ContainSubstring(plantedCredential))))
+			a.Expect(a.folder).NotTo(BeADirectory())
+		})
 	}
 }
 

@@ -76,17 +76,20 @@ func TestDiffNamesTheDefaultsThatAMinorUpgradeChanges(t *testing.T) {
 		"a patch release":  {"v1.13.6", "v1.13.9", "debug: false", ""},
 		"one IP family":    {"v1.12.6", "v1.13.9", "machine: {network: {nameservers: [192.0.2.1]}}", "nameservers"},
 	} {
-		g, patch := NewWithT(t), hostPatch(t, "", legacyDocument(tc.legacy))
-		at := func(talos string) string {
-			return edited(t, hostCluster, "v1.13.6", talos, "configContract: v1.13", "configContract: v1.12",
-				"- 10.244.0.0/16", "- 10.244.0.0/16\n      - fc00:db8:10::/56")
-		}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			patch := hostPatch(t, "", legacyDocument(tc.legacy))
+			at := func(talos string) string {
+				return edited(t, hostCluster, "v1.13.6", talos, "configContract: v1.13", "configContract: v1.12",
+					"- 10.244.0.0/16", "- 10.244.0.0/16\n      - fc00:db8:10::/56")
+			}
 
-		out, _ := exits(g, ExitFine, "diff", "--from", at(tc.from), "--from", patch, "-f", at(tc.to), "-f", patch)
+			out, _ := exits(g, ExitFine, "diff", "--from", at(tc.from), "--from", patch, "-f", at(tc.to), "-f", patch)
 
-		for _, topic := range []string{"search domains", "NTS", "TLS 1.3", "2383", "nameservers"} {
-			g.Expect(strings.Contains(out, topic)).To(Equal(strings.Contains(tc.want, topic)), "%s: %s in\n%s", name, topic, out)
-		}
+			for _, topic := range []string{"search domains", "NTS", "TLS 1.3", "2383", "nameservers"} {
+				g.Expect(strings.Contains(out, topic)).To(Equal(strings.Contains(tc.want, topic)), "%s: %s in\n%s", name, topic, out)
+			}
+		})
 	}
 }
 

@@ -26,12 +26,14 @@ type adoption struct {
 func newAdoption(t *testing.T, minor int) *adoption {
 	t.Helper()
 
-	g, root := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	root := t.TempDir()
 
 	cluster, err := talosctl.New("lab", "https://198.18.0.250:6443", minor)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	cluster.Disk, cluster.Installer = "/dev/sda", fmt.Sprintf("ghcr.io/siderolabs/installer:v1.%d.1", max(minor, 12))
+	cluster.Disk = "/dev/sda"
+	cluster.Installer = fmt.Sprintf("ghcr.io/siderolabs/installer:v1.%d.1", max(minor, 12))
 
 	return &adoption{g, cluster, t.TempDir(), filepath.Join(root, "lab"), filepath.Join(root, "secrets.yaml")}
 }
@@ -146,7 +148,8 @@ func TestAdoptPreservesTheClusterNameAndEndpoint(t *testing.T) {
 
 	for _, minor := range []int{5, 14} {
 		a := newAdoption(t, minor)
-		a.Name, a.Endpoint = "Home_Lab", "https://k8s.example.com"
+		a.Name = "Home_Lab"
+		a.Endpoint = "https://k8s.example.com"
 		a.add("cp")
 		a.succeeds()
 
@@ -159,7 +162,8 @@ func TestAdoptAcceptsNodesWithDifferentTalosVersionsAndContracts(t *testing.T) {
 
 	a := newAdoption(t, 6)
 	a.add("cp")
-	a.Contract.Minor, a.Installer = 14, "factory.talos.dev/metal-installer/"+strings.Repeat("a", 64)+":v1.14.1"
+	a.Contract.Minor = 14
+	a.Installer = "factory.talos.dev/metal-installer/" + strings.Repeat("a", 64) + ":v1.14.1"
 	a.add("worker")
 
 	a.Expect(a.succeeds()).To(ContainSubstring("runs Talos v1.14.1"))
@@ -172,7 +176,8 @@ func TestAdoptGivesNewWorkersTheConfigContractOfExistingWorkers(t *testing.T) {
 
 	a := newAdoption(t, 6)
 	a.add("cp")
-	a.Contract.Minor, a.Installer = 14, "ghcr.io/siderolabs/installer:v1.14.1"
+	a.Contract.Minor = 14
+	a.Installer = "ghcr.io/siderolabs/installer:v1.14.1"
 	a.add("worker1")
 	a.add("worker2")
 
@@ -307,17 +312,19 @@ func TestAdoptRejectsBadInputBeforeItWritesAnything(t *testing.T) {
 		"files and nodes":        {want: "-f reads files instead of nodes", flags: []string{"--nodes", "192.0.2.1"}},
 		"secrets in the folder":  {want: "meant for Git", flags: []string{"--output-dir", "out", "--secrets-file", "out/secrets.yaml"}},
 	} {
-		a := newAdoption(t, 13)
-		a.add("cp")
+		t.Run(name, func(t *testing.T) {
+			a := newAdoption(t, 13)
+			a.add("cp")
 
-		if tc.prepare != nil {
-			tc.prepare(a)
-		}
+			if tc.prepare != nil {
+				tc.prepare(a)
+			}
 
-		code, output := a.adopt(tc.flags...)
-		a.Expect(output).To(MatchRegexp(tc.want), name)
-		a.Expect(output).NotTo(ContainSubstring(a.Bundle.Secrets.BootstrapToken), name)
-		a.Expect(code).NotTo(BeZero(), name)
-		a.Expect(os.ReadDir(filepath.Dir(a.folder))).To(BeEmpty(), name)
+			code, output := a.adopt(tc.flags...)
+			a.Expect(output).To(MatchRegexp(tc.want), name)
+			a.Expect(output).NotTo(ContainSubstring(a.Bundle.Secrets.BootstrapToken), name)
+			a.Expect(code).NotTo(BeZero(), name)
+			a.Expect(os.ReadDir(filepath.Dir(a.folder))).To(BeEmpty(), name)
+		})
 	}
 }

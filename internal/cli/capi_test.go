@@ -40,7 +40,8 @@ func runCAPICases(t *testing.T, base string, cases map[string]capiCase) {
 				return strings.NewReplacer(pairs...).Replace(text)
 			}
 
-			before, args := edit(base+"---\n"+test.extra, test.before), strings.Fields(test.command)
+			before := edit(base+"---\n"+test.extra, test.before)
+			args := strings.Fields(test.command)
 			if len(args) == 0 || args[0] == "-o" {
 				args = append([]string{"diff", "--fail-on-impossible", "--from", tempFile(t, before)}, args...)
 			}
@@ -73,7 +74,8 @@ func TestFilesAreCompletedAsClusterAPIWould(t *testing.T) {
 		secret     = "apiVersion: v1\nkind: Secret\nmetadata: {name: login}\nstringData: {password: " + ciphertext + "}\n" + sops
 	)
 
-	noEndpoint, encrypt := pairs("host: 192.0.2.10", `host: ""`), pairs("---\n", sops+"---\n")
+	noEndpoint := pairs("host: 192.0.2.10", `host: ""`)
+	encrypt := pairs("---\n", sops+"---\n")
 	claim := pairs("spec: {}", "spec: {addressClaims: [{name: lan, poolRef: {apiGroup: ipam.cluster.x-k8s.io, kind: InClusterIPPool, name: lan}}]}")
 	v1beta1 := pairs("v1beta2", "v1beta1", "apiGroup: controlplane.ichor.maesh.dev", "apiVersion: controlplane.ichor.maesh.dev/v1alpha1",
 		"apiGroup: bootstrap.ichor.maesh.dev", "apiVersion: bootstrap.ichor.maesh.dev/v1alpha1",
@@ -110,7 +112,8 @@ func TestDiffPredictsRollouts(t *testing.T) {
 	controlPlane := func(strategy string) []string {
 		return pairs("replicas: 3", "replicas: 3\n  rollout: {strategy: "+strategy+"}")
 	}
-	upgrade, otherVMs := pairs("v1.35.3", "v1.35.4"), pairs("workers-a", "workers-b", "numCores: 2", "numCores: 4")
+	upgrade := pairs("v1.35.3", "v1.35.4")
+	otherVMs := pairs("workers-a", "workers-b", "numCores: 2", "numCores: 4")
 	hostname := pairs("boot-a", "boot-b", "spec: {}", "spec: {hostname: {source: MachineName}}")
 	noSurge := workers("{strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}}")
 
@@ -197,7 +200,8 @@ func TestClusterClassIsResolved(t *testing.T) {
 	const variable = "{name: talosVersion, value: v1.14.0}"
 
 	external := pairs("  patches:\n", "  patches:\n  - {name: more, external: {generatePatchesExtension: a, discoverVariablesExtension: b}}\n", variable, "{name: zone, value: east}")
-	skip, noClass := pairs("version: v1.34.3", "version: v1.36.1"), pairs("{name: ichor}", "{name: other}")
+	skip := pairs("version: v1.34.3", "version: v1.36.1")
+	noClass := pairs("{name: ichor}", "{name: other}")
 
 	runCAPICases(t, textOf(t, "../../templates/sim/clusterclass-ichor.yaml")+"---\n"+textOf(t, "testdata/capi/topology.yaml"), map[string]capiCase{
 		"valid":      {command: "validate", want: "1 warning; 2 machine configs valid"},
@@ -231,7 +235,8 @@ func TestClusterClassIsResolved(t *testing.T) {
 }
 
 func TestFileWithAnUppercaseExtensionIsReported(t *testing.T) {
-	g, folder := NewWithT(t), filepath.Dir(edited(t, "testdata/capi/plain.yaml"))
+	g := NewWithT(t)
+	folder := filepath.Dir(edited(t, "testdata/capi/plain.yaml"))
 	patch := filepath.Join(folder, "patch.YAML")
 	g.Expect(os.WriteFile(patch, []byte(addressPatch("eth0", "192.0.2.21/24")), 0o600)).To(Succeed())
 

@@ -74,8 +74,10 @@ func TestValidateChecksConfigsAgainstTheHostsAddressAndSystemUUID(t *testing.T) 
 		"pod subnet":              {"address: 10.244.3.4", nodeID, `error.*inside pod subnet 10.244.0.0/16`},
 		"other family":            {"address: 2001:db8::11", nodeID, `warning.*IP family`},
 	} {
-		_, out, _ := runCLI("validate", "-f", edited(t, hostCluster, address, tc.host), "-f", hostPatch(t, "", tc.spec))
-		NewWithT(t).Expect(out).To(MatchRegexp(tc.want), name)
+		t.Run(name, func(t *testing.T) {
+			_, out, _ := runCLI("validate", "-f", edited(t, hostCluster, address, tc.host), "-f", hostPatch(t, "", tc.spec))
+			NewWithT(t).Expect(out).To(MatchRegexp(tc.want), name)
+		})
 	}
 }
 
@@ -113,8 +115,10 @@ func TestDiffReportsAChangedSecretsBundleAsImpossibleOrUnknown(t *testing.T) {
 	same := plain()
 
 	for want, files := range map[string][2]string{"Unknown": {encrypted("a"), encrypted("b")}, "Impossible": {same, plain()}, "Unchanged": {same, same}} {
-		_, out, errOut := runCLI("diff", "--from", cluster, "--from", files[0], "-f", cluster, "-f", files[1])
-		NewWithT(t).Expect(out).To(ContainSubstring("lab-cp-1: "+want), errOut)
+		t.Run(want, func(t *testing.T) {
+			_, out, errOut := runCLI("diff", "--from", cluster, "--from", files[0], "-f", cluster, "-f", files[1])
+			NewWithT(t).Expect(out).To(ContainSubstring("lab-cp-1: "+want), errOut)
+		})
 	}
 }
 
@@ -124,8 +128,8 @@ func TestDiffReportsChangesToSecretsPoolsAndHosts(t *testing.T) {
 	const pool, image, secret = "pool-renamed/before.yaml", "image-not-installed/before.yaml", "secret-hides-change/before.yaml"
 
 	for name, tc := range map[string]struct {
-		// before is the file with the original manifests. The changed manifests are that file with edits applied or, if there are no edits,
-		// after.yaml in the same directory.
+		// before is the file with the original manifests. The changed manifests are that file with edits applied or, if there
+		// are no edits, after.yaml in the same directory.
 		before, flags string
 		edits         []string
 		code          int
@@ -177,7 +181,8 @@ func TestDiffReportsAnUnknownEffectForEncryptedValues(t *testing.T) {
 		return tempFile(t, fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: %q}, stringData: {passphrase: 'ENC[%s]'}, sops: {version: 3.9.0}}", name, value))
 	}
 
-	// staticPod returns a patch whose pod comes from a missing ConfigMap. A placeholder is no pod, so diff leaves out the whole document.
+	// staticPod returns a patch whose pod comes from a missing ConfigMap. A placeholder is no pod, so diff leaves out the
+	// whole document.
 	staticPod := func(swappiness string) string {
 		return hostPatch(t, "", legacyDocument("machine: {sysctls: {vm.swappiness: '"+swappiness+"'}, podsFrom: [{configMapKeyRef: {name: a, key: a}}]}"))
 	}
@@ -190,15 +195,18 @@ func TestDiffReportsAnUnknownEffectForEncryptedValues(t *testing.T) {
 		"newly encrypted":  {caseFiles + "secret-hides-change/secret.yaml", encrypted("disk", "a"), "Unknown"},
 		"omitted document": {staticPod("1"), staticPod("2"), "Unknown"},
 	} {
-		_, out, errOut := runCLI("diff", "--from", cluster, "--from", tc.before, "-f", cluster, "-f", tc.after)
-		NewWithT(t).Expect(out).To(ContainSubstring("lab-cp-1: "+tc.want), name+": "+errOut)
+		t.Run(name, func(t *testing.T) {
+			_, out, errOut := runCLI("diff", "--from", cluster, "--from", tc.before, "-f", cluster, "-f", tc.after)
+			NewWithT(t).Expect(out).To(ContainSubstring("lab-cp-1: "+tc.want), name+": "+errOut)
+		})
 	}
 }
 
 func TestMarkdownDiffKeepsErrorsWhenThereAreManyNotes(t *testing.T) {
 	t.Parallel()
 
-	g, head := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	head := t.TempDir()
 
 	for i := range 80 {
 		app := fmt.Sprintf("%s/app-%d", head, i)

@@ -25,8 +25,10 @@ func TestFieldManagerDoesNotDependOnTheNameOfTheProgram(t *testing.T) {
 	}))
 	defer server.Close()
 
-	g, flags := NewWithT(t), genericclioptions.NewConfigFlags(false)
-	flags.APIServer, flags.KubeConfig = &server.URL, new(os.DevNull)
+	g := NewWithT(t)
+	flags := genericclioptions.NewConfigFlags(false)
+	flags.APIServer = &server.URL
+	flags.KubeConfig = new(os.DevNull)
 
 	g.Expect(input.Connection{ConfigFlags: flags}.Cluster(t.Context(), "c")).Error().To(HaveOccurred())
 	g.Expect(agent.Load()).To(Equal("clusterctl-ichor"))

@@ -146,7 +146,8 @@ func (s sample) cluster(t *testing.T, converted, secret string) string {
 		kubernetes = pinned
 	}
 
-	labels, install := "{}", ""
+	labels := "{}"
+	install := ""
 	if s.machineType == "controlplane" {
 		labels = `{cluster.x-k8s.io/control-plane: ""}`
 	}

@@ -157,7 +157,8 @@ func TestConvertHandlesWhatRepositoriesHave(t *testing.T) {
 func TestConvertKeepsJSON(t *testing.T) {
 	t.Parallel()
 
-	g, files := NewWithT(t), tree{}
+	g := NewWithT(t)
+	files := tree{}
 
 	for i, document := range strings.Split(oldCluster(t, inWorkers, installs(factoryInstaller)), "---\n") {
 		data, err := sigsyaml.YAMLToJSON([]byte(document))

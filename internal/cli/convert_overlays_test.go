@@ -59,8 +59,10 @@ func TestConvertComparesWhatKustomizationsBuild(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, files := NewWithT(t), overlaid(base, tc.fields, tc.patch)
-			root, credentials := files.write(t), filepath.Join(t.TempDir(), "credentials.yaml")
+			g := NewWithT(t)
+			files := overlaid(base, tc.fields, tc.patch)
+			root := files.write(t)
+			credentials := filepath.Join(t.TempDir(), "credentials.yaml")
 
 			_, messages := exits(g, tc.code, "convert", "-R", "-f", root, "--write", "--secrets-file", credentials)
 			g.Expect(messages).To(And(MatchRegexp(tc.want), Not(ContainSubstring(planted))))
@@ -74,8 +76,8 @@ func TestConvertComparesWhatKustomizationsBuild(t *testing.T) {
 	}
 }
 
-// randomOverlays spreads a cluster over two bases, and stacks overlays on them up to the directory "0". Each Talos patch sets a label
-// with a unique mark. The overlays are harmless if they touch no such patch.
+// randomOverlays spreads a cluster over two bases, and stacks overlays on them up to the directory "0". Each Talos
+// patch sets a label with a unique mark. The overlays are harmless if they touch no such patch.
 func randomOverlays(t *testing.T, random *rand.Rand) (files tree, harmless bool) {
 	t.Helper()
 
@@ -98,12 +100,15 @@ func randomOverlays(t *testing.T, random *rand.Rand) (files tree, harmless bool)
 
 	files["a/kustomization.yaml"] += "namespace: lab\n"
 	files["b/kustomization.yaml"] += "namespace: lab\n"
-	below, harmless := "../a, ../b", true
+	below := "../a, ../b"
+	harmless = true
 
 	for level := random.IntN(3); level >= 0; level-- {
-		kind, patch := "TalosControlPlane", "- {op: replace, path: /spec/replicas, value: 5}"
+		kind := "TalosControlPlane"
+		patch := "- {op: replace, path: /spec/replicas, value: 5}"
 		if random.IntN(2) == 0 {
-			kind, harmless = "TalosConfigTemplate", false
+			kind = "TalosConfigTemplate"
+			harmless = false
 			patch = oneOf(oldTemplate("pool", patches()), oldTemplate("pool", patches()),
 				"- {op: add, path: /spec/template/spec/strategicPatches, value: ['machine: {nodeLabels: {"+mark()+": a}}']}")
 		}

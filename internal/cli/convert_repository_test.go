@@ -28,7 +28,8 @@ func TestAConvertedTemplateRendersTheOldConfigs(t *testing.T) {
 	t.Parallel()
 
 	g := NewWithT(t)
-	file, credentials := edited(t, sideroCluster), filepath.Join(t.TempDir(), "credentials.yaml")
+	file := edited(t, sideroCluster)
+	credentials := filepath.Join(t.TempDir(), "credentials.yaml")
 
 	_, messages := exits(g, 0, "convert", "-f", file, "--write", "--secrets-file", credentials)
 	g.Expect(messages).To(ContainSubstring("hand a running cluster over"))
@@ -50,12 +51,16 @@ func TestAConvertedTemplateRendersTheOldConfigs(t *testing.T) {
 		},
 		"workers": {`example.com/mtu: "1400"`, "maxPods: 200", "Welcome to lab", "0o644", "password: " + planted, "address: 192.0.2.10", "hostname: workers"},
 	} {
-		config, _ := exits(g, 0, append([]string{"render", "--show-secrets", "--machine", machine}, files...)...)
-		g.Expect(config).NotTo(MatchRegexp("admissionControl|exclude-from-external"))
+		t.Run(machine, func(t *testing.T) {
+			g := NewWithT(t)
 
-		for _, setting := range settings {
-			g.Expect(flat(config)).To(ContainSubstring(setting))
-		}
+			config, _ := exits(g, 0, append([]string{"render", "--show-secrets", "--machine", machine}, files...)...)
+			g.Expect(config).NotTo(MatchRegexp("admissionControl|exclude-from-external"))
+
+			for _, setting := range settings {
+				g.Expect(flat(config)).To(ContainSubstring(setting))
+			}
+		})
 	}
 }
 
@@ -103,7 +108,8 @@ func TestConvertReportsWhatItCannotKeep(t *testing.T) {
 			t.Parallel()
 
 			g := NewWithT(t)
-			file, credentials := edited(t, sideroCluster, tc.from, tc.to), filepath.Join(t.TempDir(), "credentials.yaml")
+			file := edited(t, sideroCluster, tc.from, tc.to)
+			credentials := filepath.Join(t.TempDir(), "credentials.yaml")
 			before := textOf(t, file)
 
 			_, messages := exits(g, tc.code, "convert", "-f", file, "--write", "--secrets-file", credentials)
@@ -154,8 +160,10 @@ func TestConvertTranslatesPatchesByTheirEffect(t *testing.T) {
 		"machine: {install: {extraKernelArgs: [console=ttyS0]}}":                                               `ttyS0`,
 		"{apiVersion: v1alpha1, kind: LinkConfig, name: eth0, addresses: [{address: $(ipam.lan.address)/24}]}": `\$\(ipam.lan.address\)/24 .*values: Enabled`,
 	} {
-		g := NewWithT(t)
-		out, _ := exits(g, 0, "convert", "--contract", "v1.11", "-f", tempFile(t, patch))
-		g.Expect(flat(out)).To(MatchRegexp(want))
+		t.Run(patch, func(t *testing.T) {
+			g := NewWithT(t)
+			out, _ := exits(g, 0, "convert", "--contract", "v1.11", "-f", tempFile(t, patch))
+			g.Expect(flat(out)).To(MatchRegexp(want))
+		})
 	}
 }

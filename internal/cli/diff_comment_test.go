@@ -34,8 +34,8 @@ var commentLine = regexp.MustCompile(`^(|### Machine config changes|#### Message
 
 var backtickRun = regexp.MustCompile("`+")
 
-// isCodeItem reports whether a line is a Markdown list item that consists of one code span. In CommonMark, a code span ends at the next run
-// of backticks that is as long as the opening run.
+// isCodeItem reports whether a line is a Markdown list item that consists of one code span. In CommonMark, a code span
+// ends at the next run of backticks that is as long as the opening run.
 func isCodeItem(line string) bool {
 	runs := backtickRun.FindAllString(line, -1)
 	if len(runs) < 2 || len(runs[0]) > 80 {
@@ -47,8 +47,8 @@ func isCodeItem(line string) bool {
 	return !closedEarly && strings.HasPrefix(line, "- "+runs[0]+" ") && strings.HasSuffix(line, " "+runs[0])
 }
 
-// expectOnlyCode fails if a pull request comment exceeds GitHub's size limit, or if any text other than the fixed lines in commentLine
-// appears outside of Markdown code spans and blocks.
+// expectOnlyCode fails if a pull request comment exceeds GitHub's size limit, or if any text other than the fixed lines
+// in commentLine appears outside of Markdown code spans and blocks.
 func expectOnlyCode(t *testing.T, comment string) {
 	t.Helper()
 
@@ -139,7 +139,8 @@ func TestMarkdownDiffOfALargeClusterFitsIntoAComment(t *testing.T) {
 }
 
 func TestMarkdownDiffReportsChangesAndErrorsInFiles(t *testing.T) {
-	g, head := NewWithT(t), editedDemo(t, "correct-horse", "wrong-horse")
+	g := NewWithT(t)
+	head := editedDemo(t, "correct-horse", "wrong-horse")
 
 	out, _ := exits(g, ExitFine, "diff", "--from", demo, "-f", head, "-o", "markdown")
 	g.Expect(out).To(And(ContainSubstring("/password (Restart)"), Not(ContainSubstring("-horse"))))

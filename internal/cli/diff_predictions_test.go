@@ -122,16 +122,18 @@ func TestDiffPredictsWhichVersionChangesAreAllowed(t *testing.T) {
 }
 
 func TestDiffFailsOnAnImpossibleChangeOnlyWithFailOnImpossible(t *testing.T) {
-	g := NewWithT(t)
-
 	for _, name := range []string{"skipped-minor", "pinned-installer", "only-key-replaced"} {
-		args := []string{"diff", "--from", diffCases + name + "/before.yaml", "-f", diffCases + name + "/after.yaml", "-o", "json"}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
 
-		want, _ := exits(g, ExitFine, args...)
+			args := []string{"diff", "--from", diffCases + name + "/before.yaml", "-f", diffCases + name + "/after.yaml", "-o", "json"}
 
-		out, errOut := exits(g, ExitFindings, append(args, "--fail-on-impossible")...)
-		g.Expect(out).To(Equal(want))
-		g.Expect(errOut).To(ContainSubstring("the change is impossible for MachineDeployment default/lab-workers"))
+			want, _ := exits(g, ExitFine, args...)
+
+			out, errOut := exits(g, ExitFindings, append(args, "--fail-on-impossible")...)
+			g.Expect(out).To(Equal(want))
+			g.Expect(errOut).To(ContainSubstring("the change is impossible for MachineDeployment default/lab-workers"))
+		})
 	}
 }
 

@@ -21,7 +21,8 @@ func TestDiffPredictsTheEffectOfEachConfigChange(t *testing.T) {
 		"flannel-off":       `(?s)(Note: the existing (Flannel|kube-proxy) DaemonSet stays.*){2}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, dir := NewWithT(t), diffCases+name
+			g := NewWithT(t)
+			dir := diffCases + name
 			out, errOut := exits(g, ExitFine, "diff", "--from", dir+"/before.yaml", "-f", dir+"/after.yaml")
 			g.Expect(errOut + out).To(MatchRegexp(want))
 		})
@@ -54,7 +55,8 @@ func TestDiffComparesTwoSetsOfManifestFiles(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g, head := NewWithT(t), editedDemo(t, test.from, test.to)
+			g := NewWithT(t)
+			head := editedDemo(t, test.from, test.to)
 
 			if test.extra != "" {
 				g.Expect(os.CopyFS(head, os.DirFS(test.extra))).To(Succeed())

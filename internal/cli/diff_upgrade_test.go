@@ -32,7 +32,8 @@ func TestDiffAndValidateNameWhatAKubernetesUpgradeBreaks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, patch := NewWithT(t), hostPatch(t, "", legacyDocument("cluster: {"+tc.settings+"}"))
+			g := NewWithT(t)
+			patch := hostPatch(t, "", legacyDocument("cluster: {"+tc.settings+"}"))
 			before := edited(t, hostCluster, "v1.35.2", tc.from)
 			after := edited(t, hostCluster, "v1.35.2", tc.to)
 

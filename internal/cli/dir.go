@@ -21,7 +21,8 @@ func withDirFlag(version string, command *cobra.Command) *cobra.Command {
 	}
 
 	c := &up.Connection{Version: version, Command: command.Name(), NeedsManagers: command.Name() == "restore"}
-	flags, run := command.Flags(), command.RunE
+	flags := command.Flags()
+	run := command.RunE
 
 	flags.StringVar(&c.Directory, "dir", "", "use the management cluster that up keeps for this folder")
 
@@ -36,7 +37,9 @@ func withDirFlag(version string, command *cobra.Command) *cobra.Command {
 			}
 		}
 
-		c.Out, c.ErrOut, c.Cancels = command.OutOrStdout(), command.ErrOrStderr(), flags.Changed("cancel")
+		c.Out = command.OutOrStdout()
+		c.ErrOut = command.ErrOrStderr()
+		c.Cancels = flags.Changed("cancel")
 		c.Writes = storesRequest(command)
 
 		return c.Run(command.Context(), func(kubeconfig string) error {

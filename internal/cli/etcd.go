@@ -72,7 +72,8 @@ func etcdSubcommand(streams genericiooptions.IOStreams, run func(*etcdbackup.Etc
 
 		e := &etcdbackup.Etcd{Client: c, Out: streams.Out, Kubectl: givenFlags(command, "kubeconfig", "context")}
 		e.Unattended = !printers.IsTerminal(streams.In)
-		e.Folder, e.ForTarget = command.Flag("dir").Value.String(), forTarget(command)
+		e.Folder = command.Flag("dir").Value.String()
+		e.ForTarget = forTarget(command)
 
 		// The flag --dir has set the kubeconfig to the one in the state of up.
 		if e.Folder != "" {

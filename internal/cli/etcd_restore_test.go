@@ -291,8 +291,8 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 	r.Expect(skipped).To(Equal(map[string]string{"idle": "ichor-etcd-restore", "operating": "ichor-etcd-restore", "pinned": "by the user"}))
 }
 
-// The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd snapshot, because the
-// workload cluster's API is unreachable when etcd has no quorum.
+// The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd
+// snapshot, because the workload cluster's API is unreachable when etcd has no quorum.
 func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testing.T) {
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
 
@@ -334,7 +334,8 @@ func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testin
 }
 
 func TestEtcdRestoreNeedsConsentIfTheControlPlaneStoresOtherData(t *testing.T) {
-	bundle, codec := newSimulatedCluster(NewWithT(t)).Bundle(), protobuf.NewSerializer(clientgoscheme.Scheme, clientgoscheme.Scheme)
+	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
+	codec := protobuf.NewSerializer(clientgoscheme.Scheme, clientgoscheme.Scheme)
 	stored := func(object runtime.Object) string {
 		return runtime.EncodeOrDie(clientgoscheme.Codecs.EncoderForVersion(codec, schema.GroupVersions{corev1.SchemeGroupVersion, appsv1.SchemeGroupVersion}), object)
 	}
@@ -350,15 +351,17 @@ func TestEtcdRestoreNeedsConsentIfTheControlPlaneStoresOtherData(t *testing.T) {
 		"may store Ceph's mon.a;":     {"/registry/deployments/rook-ceph/mon-a": stored(storagetest.Monitor("a", "old")[0])},
 		"pv-db is encrypted":          {"/registry/persistentvolumes/pv-db": "k8s:enc:secretbox:v1:key2:abc"},
 	} {
-		r := newRestoreTest(t, bundle)
-		values["/registry/minions/old"] = stored(storagetest.Node("old"))
-		r.write(r.ca, values)
+		t.Run(want, func(t *testing.T) {
+			r := newRestoreTest(t, bundle)
+			values["/registry/minions/old"] = stored(storagetest.Node("old"))
+			r.write(r.ca, values)
 
-		r.Expect(r.run()).To(MatchError(ContainSubstring(want)))
-		r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
+			r.Expect(r.run()).To(MatchError(ContainSubstring(want)))
+			r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
 
-		r.options.AcceptVolumeLoss = true
-		r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=")))
+			r.options.AcceptVolumeLoss = true
+			r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=")))
+		})
 	}
 }
 
@@ -433,7 +436,8 @@ func TestEtcdRestoreCountsTheReplicasOfAWorkerWithoutANode(t *testing.T) {
 	r := newRestoreTest(t, simulated.Bundle())
 	r.write(r.ca, map[string]string{volumeKey: storedVolume, replicaKey: replicaOn("w1")})
 
-	world, address := talossim.ForTest(t, talossim.Options{}), ""
+	world := talossim.ForTest(t, talossim.Options{})
+	address := ""
 
 	for _, role := range []machine.Type{machine.TypeControlPlane, machine.TypeWorker} {
 		config, err := simulated.Config(role)
@@ -464,7 +468,8 @@ func TestEtcdRestoreKeepsAnUnreachableWorkerThatTheUserHasMarked(t *testing.T) {
 
 	for name, cluster := range map[string]string{"marked": "c", "foreign": "another"} {
 		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: name}}
-		host.Annotations, host.Spec.Address = map[string]string{infrastructurev1.SurvivorAnnotation: cluster}, "127.0.0.1"
+		host.Annotations = map[string]string{infrastructurev1.SurvivorAnnotation: cluster}
+		host.Spec.Address = "127.0.0.1"
 		r.Expect(r.client.Create(t.Context(), host)).To(Succeed())
 	}
 

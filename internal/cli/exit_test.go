@@ -47,8 +47,12 @@ clusters: [{name: c, cluster: {server: "http://%s"}}]}`
 		"plan": ExitUsage, "plan --watch": ExitUsage, "etcd snapshot db": ExitUsage, "etcd restore db": ExitUsage, "uninstall-hooks": ExitUsage,
 		"storage check --node w --for reboot": ExitUnknown,
 	} {
-		out, errOut := exits(g, want, strings.Fields(command+" --kubeconfig kubeconfig")...)
-		g.Expect(out+errOut).To(ContainSubstring("connection refused"), command)
+		t.Run(command, func(t *testing.T) {
+			g := NewWithT(t)
+
+			out, errOut := exits(g, want, strings.Fields(command+" --kubeconfig kubeconfig")...)
+			g.Expect(out+errOut).To(ContainSubstring("connection refused"), command)
+		})
 	}
 }
 

@@ -104,7 +104,8 @@ func addConnectionFlags(command *cobra.Command) input.Connection {
 	return input.Connection{ConfigFlags: flags}
 }
 
-// targetFlags returns the flags with which another command reaches the same Cluster. It leaves out those that may hold credentials.
+// targetFlags returns the flags with which another command reaches the same Cluster. It leaves out those that may hold
+// credentials.
 func targetFlags(command *cobra.Command) []string {
 	if command.Flags().Changed("dir") {
 		return givenFlags(command, "dir")

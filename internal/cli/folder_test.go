@@ -46,9 +46,11 @@ func TestABrokenManifestInAFolderIsNotSkipped(t *testing.T) {
 		"apiVersion: cluster.x-k8s.io/v1beta2\nkind: Cluster\nmetadata: {{ .Meta }}":         2,
 		"apiVersion: cluster.x-k8s.io/v1beta2\nkind: MachineDeploymnet\nmetadata: {name: a}": 1,
 	} {
-		g := NewWithT(t)
-		out, messages := exits(g, code, "validate", "-f", tree{"cluster.yaml": textOf(t, proxmoxCluster), "broken.yaml": content}.write(t))
-		g.Expect(out + messages).To(MatchRegexp("error: .*broken.yaml"))
+		t.Run(content, func(t *testing.T) {
+			g := NewWithT(t)
+			out, messages := exits(g, code, "validate", "-f", tree{"cluster.yaml": textOf(t, proxmoxCluster), "broken.yaml": content}.write(t))
+			g.Expect(out + messages).To(MatchRegexp("error: .*broken.yaml"))
+		})
 	}
 }
 
@@ -93,16 +95,18 @@ func TestAKustomizationFetchesAndRunsNothing(t *testing.T) {
 		"generators: [plugin.yaml]":                                     "needs a plugin",
 		"secretGenerator: [{name: a, literals: [" + planted + "]}]":     "has an error",
 	} {
-		g := NewWithT(t)
-		root := tree{
-			"kustomization.yaml": kustomization, "transformer.yaml": transformer, "plugin": "#!/bin/sh\ntouch \"$0.ran\"\n",
-			"plugin.yaml": "{apiVersion: a/v1, kind: A, metadata: {name: a, annotations: {config.kubernetes.io/function: 'exec: {path: ./plugin}'}}}",
-		}.write(t)
-		g.Expect(os.Chmod(root+"/plugin", 0o700)).To(Succeed())
+		t.Run(kustomization, func(t *testing.T) {
+			g := NewWithT(t)
+			root := tree{
+				"kustomization.yaml": kustomization, "transformer.yaml": transformer, "plugin": "#!/bin/sh\ntouch \"$0.ran\"\n",
+				"plugin.yaml": "{apiVersion: a/v1, kind: A, metadata: {name: a, annotations: {config.kubernetes.io/function: 'exec: {path: ./plugin}'}}}",
+			}.write(t)
+			g.Expect(os.Chmod(root+"/plugin", 0o700)).To(Succeed())
 
-		_, messages := exits(g, 2, "validate", "-k", root)
-		g.Expect(messages).To(And(ContainSubstring(want), ContainSubstring("kubectl kustomize"), Not(ContainSubstring(planted))))
-		g.Expect(root + "/plugin.ran").NotTo(BeAnExistingFile())
+			_, messages := exits(g, 2, "validate", "-k", root)
+			g.Expect(messages).To(And(ContainSubstring(want), ContainSubstring("kubectl kustomize"), Not(ContainSubstring(planted))))
+			g.Expect(root + "/plugin.ran").NotTo(BeAnExistingFile())
+		})
 	}
 }
 

@@ -61,8 +61,10 @@ func startMirror(t *testing.T) *httptest.Server {
 }
 
 func TestImagesCheckReportsImagesThatAMirrorLacks(t *testing.T) {
-	g, mirror := NewWithT(t), startMirror(t)
-	host, ca := mirror.Listener.Addr().String(), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: mirror.Certificate().Raw})
+	g := NewWithT(t)
+	mirror := startMirror(t)
+	host := mirror.Listener.Addr().String()
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: mirror.Certificate().Raw})
 
 	check := func(secret string, exit int) string {
 		out, messages := exits(g, exit, "images", "--check", "-f", tempFile(t, fmt.Sprintf(mirroredCluster, host)+secret))
@@ -85,7 +87,8 @@ func TestImagesCheckTrustsTheConfiguredRootCAs(t *testing.T) {
 	const roots = "---\n{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: roots}, spec: {layer: Cluster, clusterName: c, " +
 		"documents: [{kind: TrustedRootsConfig, trustedRootsConfig: {name: mirror, certificates: %q}}]}}\n"
 
-	g, mirror := NewWithT(t), startMirror(t)
+	g := NewWithT(t)
+	mirror := startMirror(t)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: mirror.Certificate().Raw})
 	cluster := strings.Replace(fmt.Sprintf(mirroredCluster, mirror.Listener.Addr()), ", tls: {caSecretRef: {name: mirror}}", "", 1) +
 		fmt.Sprintf(mirrorSecret, "right-password", "")

@@ -33,14 +33,17 @@ func TestInitRejectsInvalidFlagsBeforeContactingHosts(t *testing.T) {
 		"lab --control-plane 127.0.0.1 --longhorn-disk 127.0.0.1=/dev/sda": "not a host that --longhorn prepares",
 		"lab --control-plane 127.0.0.1 --output-dir " + occupied:           "is not empty",
 	} {
-		g := NewWithT(t)
-		_, messages := exits(g, ExitUsage, strings.Fields("init "+args)...)
-		g.Expect(messages).To(ContainSubstring(want))
+		t.Run(args, func(t *testing.T) {
+			g := NewWithT(t)
+			_, messages := exits(g, ExitUsage, strings.Fields("init "+args)...)
+			g.Expect(messages).To(ContainSubstring(want))
+		})
 	}
 }
 
 func TestInitPromptRepeatsUntilTheAnswerIsOneOfTheChoices(t *testing.T) {
-	g, disks := NewWithT(t), []string{"/dev/sda", "/dev/sdb"}
+	g := NewWithT(t)
+	disks := []string{"/dev/sda", "/dev/sdb"}
 	in := bufio.NewReader(strings.NewReader("\nsdb\n/dev/sdb\n"))
 
 	g.Expect(console.Choose(in, io.Discard, "the disk", disks)).To(Equal("/dev/sdb"))
@@ -59,7 +62,8 @@ func TestInitDoesNotAutoSelectADiskWithMBRPartitionsForLonghorn(t *testing.T) {
 	}, nil)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	folder, address := t.TempDir(), node.Address()
+	folder := t.TempDir()
+	address := node.Address()
 	args := []string{"init", "lab", "--control-plane", address, "--output-dir", folder, "--longhorn", "--install-disk", address + "=/dev/sda"}
 	run := func(flags ...string) string {
 		_, out, messages := runCLI(append(args, flags...)...)

@@ -51,7 +51,8 @@ func TestInputsThatWouldExpandOrCopyKeysAreRejected(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, input := NewWithT(t), filepath.Join(t.TempDir(), "input.yaml")
+			g := NewWithT(t)
+			input := filepath.Join(t.TempDir(), "input.yaml")
 
 			g.Expect(os.WriteFile(input, []byte(test.input), 0o600)).To(Succeed())
 			g.Expect(outputOf("validate", "-f", plainCluster, "-f", input)).To(ContainSubstring(test.want))
@@ -71,7 +72,9 @@ func TestEveryReaderOfFilesLimitsAliases(t *testing.T) {
 	}
 
 	for _, command := range [][]string{{"validate", "-k", directory}, {"convert", "-f", input}} {
-		NewWithT(t).Expect(outputOf(command...)).To(ContainSubstring("limit of 16 MiB"), command[0])
+		t.Run(strings.Join(command, " "), func(t *testing.T) {
+			NewWithT(t).Expect(outputOf(command...)).To(ContainSubstring("limit of 16 MiB"), command[0])
+		})
 	}
 }
 
@@ -79,7 +82,8 @@ func TestTerminalEscapesInAPatchAreShownAsText(t *testing.T) {
 	const patch = "apiVersion: bootstrap.ichor.maesh.dev/v1alpha1\nkind: TalosConfigPatch\nmetadata: {name: p, namespace: default}\n" +
 		`spec: {clusterName: lab, layer: Cluster, documents: [{kind: EnvironmentConfig, environmentConfig: {variables: {V: "a\e[2J"}}}]}`
 
-	g, input := NewWithT(t), filepath.Join(t.TempDir(), "input.yaml")
+	g := NewWithT(t)
+	input := filepath.Join(t.TempDir(), "input.yaml")
 
 	g.Expect(os.WriteFile(input, []byte(patch), 0o600)).To(Succeed())
 	g.Expect(outputOf("explain", "-f", plainCluster, "-f", input, "--machine", "lab-workers", "--show-secrets")).To(And(ContainSubstring(`a\u001b[2J`), Not(ContainSubstring("\x1b"))))

@@ -25,7 +25,9 @@ func TestModernizeRewritesLegacySettingsAndKeepsComments(t *testing.T) {
 			t.Parallel()
 
 			legacy := strings.ReplaceAll(textOf(t, "testdata/modernize/legacy.yaml"), "\n", lineEnd)
-			g, cluster, patches := NewWithT(t), clusterOnTalos114(t), tempFile(t, legacy)
+			g := NewWithT(t)
+			cluster := clusterOnTalos114(t)
+			patches := tempFile(t, legacy)
 
 			out, _ := exits(g, ExitFine, "modernize", "-f", cluster, "-f", patches)
 			g.Expect(out).To(And(ContainSubstring("lab-cp-1: Try"), ContainSubstring("0 with a reboot"), ContainSubstring("--write")))
@@ -67,7 +69,8 @@ func TestModernizeLeavesASectionThatWouldNotKeepItsValues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, patch := NewWithT(t), hostPatch(t, "", tc.spec)
+			g := NewWithT(t)
+			patch := hostPatch(t, "", tc.spec)
 			original := textOf(t, patch)
 
 			_, errOut := exits(g, ExitFine, "modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
@@ -87,13 +90,16 @@ func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
 		"pass its file with -f":          {clusterOnTalos114(t), hostPatch(t, "", legacyDocument("machine: {podsFrom: [{secretKeyRef: {name: a, key: a}}]}"))},
 		"no machine":                     {tempFile(t, ""), tempFile(t, "")},
 	} {
-		g, patch := NewWithT(t), tempFile(t, textOf(t, "testdata/modernize/legacy.yaml"))
-		before := textOf(t, tc.cluster) + textOf(t, patch)
+		t.Run(want, func(t *testing.T) {
+			g := NewWithT(t)
+			patch := tempFile(t, textOf(t, "testdata/modernize/legacy.yaml"))
+			before := textOf(t, tc.cluster) + textOf(t, patch)
 
-		code, _, errOut := runCLI("modernize", "-f", tc.cluster, "-f", patch, "-f", tc.other, "--write")
-		g.Expect(errOut).To(ContainSubstring(want))
-		g.Expect(code).NotTo(BeZero(), want)
-		g.Expect(textOf(t, tc.cluster)+textOf(t, patch)).To(Equal(before), want)
+			code, _, errOut := runCLI("modernize", "-f", tc.cluster, "-f", patch, "-f", tc.other, "--write")
+			g.Expect(errOut).To(ContainSubstring(want))
+			g.Expect(code).NotTo(BeZero(), want)
+			g.Expect(textOf(t, tc.cluster)+textOf(t, patch)).To(Equal(before), want)
+		})
 	}
 }
 
@@ -101,7 +107,8 @@ func TestModernizeChangesNoFileOnBadInput(t *testing.T) {
 func TestModernizedCNIPatchIsRejectedUntilConfigDocumentsIsSet(t *testing.T) {
 	t.Parallel()
 
-	g, patch := NewWithT(t), hostPatch(t, "", legacyDocument("cluster: {network: {cni: {name: none}}}"))
+	g := NewWithT(t)
+	patch := hostPatch(t, "", legacyDocument("cluster: {network: {cni: {name: none}}}"))
 
 	exits(g, ExitFine, "modernize", "-f", clusterOnTalos114(t), "-f", patch, "--write")
 

@@ -66,7 +66,8 @@ func TestConnectNodesTrustsAcceptedCAs(t *testing.T) {
 	object.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: node.Address()}}
 
 	settings := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c"}}
-	settings.Spec.ClusterName, settings.Spec.AcceptedCAsSecretRef = "c", &corev1.LocalObjectReference{Name: "accepted"}
+	settings.Spec.ClusterName = "c"
+	settings.Spec.AcceptedCAsSecretRef = &corev1.LocalObjectReference{Name: "accepted"}
 
 	c, cluster := newManagementCluster(g, current.Bundle(), object, settings)
 

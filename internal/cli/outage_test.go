@@ -46,7 +46,9 @@ func TestValidateAndDiffRejectPatchesThatWouldCauseAnOutage(t *testing.T) {
 		t.Run(rule, func(t *testing.T) {
 			t.Parallel()
 
-			g, harmful, allowed := NewWithT(t), hostPatch(t, "", spec), hostPatch(t, rule, spec)
+			g := NewWithT(t)
+			harmful := hostPatch(t, "", spec)
+			allowed := hostPatch(t, rule, spec)
 			rejected := MatchRegexp(`error: .*TalosConfigPatch default/extra.*\[rule: ` + rule + `\]`)
 
 			out, _ := exits(g, ExitFindings, "validate", "-f", hostCluster, "-f", harmful)
@@ -68,15 +70,17 @@ func TestValidateAndDiffRejectPatchesThatWouldCauseAnOutage(t *testing.T) {
 func TestAllowAnnotationPermitsANewAPIServerPortBeforeTheVIPIsSet(t *testing.T) {
 	t.Parallel()
 
-	g := NewWithT(t)
-
 	for allow, want := range map[string]int{"": 1, "endpoint-port": 0} {
-		patch := tempFile(t, fmt.Sprintf(`apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
+		t.Run(allow, func(t *testing.T) {
+			g := NewWithT(t)
+
+			patch := tempFile(t, fmt.Sprintf(`apiVersion: bootstrap.ichor.maesh.dev/v1alpha1
 kind: TalosConfigPatch
 metadata: {name: a, namespace: default, annotations: {bootstrap.ichor.maesh.dev/allow: %q}}
 spec: {layer: Role, role: ControlPlane, clusterName: lab, %s}
 `, allow, legacyDocument("cluster: {controlPlane: {localAPIServerPort: 7443}}")))
 
-		exits(g, want, "validate", "-f", hostCluster, "-f", patch)
+			exits(g, want, "validate", "-f", hostCluster, "-f", patch)
+		})
 	}
 }

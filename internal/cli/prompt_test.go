@@ -20,7 +20,8 @@ func TestOnlyAnAnswerTypedAfterTheQuestionCounts(t *testing.T) {
 		early, answer string
 		want          bool
 	}{{"y", "n", false}, {"n", "y", true}} {
-		g, out := NewWithT(t), gbytes.NewBuffer()
+		g := NewWithT(t)
+		out := gbytes.NewBuffer()
 
 		keyboard, terminal, err := pty.Open()
 		g.Expect(err).NotTo(HaveOccurred())

@@ -65,7 +65,8 @@ func TestValidateAgreesWithThePullsOfARealNode(t *testing.T) {
 	check.NoError(t, sigsyaml.UnmarshalStrict([]byte(textOf(t, "testdata/registries/sample.yaml")), &sample))
 	NewWithT(t).Expect(sample).NotTo(BeEmpty())
 
-	cluster, fill := textOf(t, "testdata/registries/cluster.yaml"), certificates(t)
+	cluster := textOf(t, "testdata/registries/cluster.yaml")
+	fill := certificates(t)
 
 	for i, trial := range sample {
 		t.Run(strconv.Itoa(i+1), func(t *testing.T) {

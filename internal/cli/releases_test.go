@@ -31,7 +31,8 @@ func TestReleaseThatBreaksISCSIIsReportedOnlyToItsUsers(t *testing.T) {
 }
 
 func TestDiffRejectsAnUpgradeOfAnEtcdThatIsTooOld(t *testing.T) {
-	g, after := NewWithT(t), edited(t, plainCluster, "v1.13.9", "v1.14.1")
+	g := NewWithT(t)
+	after := edited(t, plainCluster, "v1.13.9", "v1.14.1")
 
 	g.Expect(outputOf("diff", "--from", edited(t, plainCluster, "v1.13.9", "v1.13.0"), "-f", after)).To(MatchRegexp(`Impossible(.|\n)*older than 3.6.11`))
 	g.Expect(outputOf("diff", "--from", edited(t, plainCluster, "v1.13.9", "v1.13.1"), "-f", after)).To(
@@ -61,7 +62,8 @@ func TestSettingsThatFailWithAReleaseGetAWarning(t *testing.T) {
 	scheduler := func(fields string) string {
 		return "{cluster: {scheduler: {config: {apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration, " + fields + "}}}}"
 	}
-	number, plugins := scheduler("parallelism: 8"), scheduler("profiles: [{plugins: {score: {disabled: [{name: ImageLocality}]}}}]")
+	number := scheduler("parallelism: 8")
+	plugins := scheduler("profiles: [{plugins: {score: {disabled: [{name: ImageLocality}]}}}]")
 	installer := on("v1.13.9, configContract: v1.13", "{machine: {install: {disk: /dev/vda, image: 'ghcr.io/siderolabs/installer:v1.13.9'}}}")
 	installer = append(installer, "ProxmoxCluster", "OtherCluster") // This installer is for metal, which does not suit Proxmox.
 

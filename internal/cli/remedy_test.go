@@ -68,13 +68,15 @@ func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 }
 
 func TestListingPodsStoresNoRequest(t *testing.T) {
-	g := NewWithT(t)
-
 	for flag, want := range map[string]bool{"--kubernetes": true, "--list-pods": false} {
-		command, _, err := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{}).Find([]string{"rotate-ca"})
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(command.ParseFlags([]string{flag})).To(Succeed())
-		g.Expect(storesRequest(command)).To(Equal(want), flag)
+		t.Run(flag, func(t *testing.T) {
+			g := NewWithT(t)
+
+			command, _, err := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{}).Find([]string{"rotate-ca"})
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(command.ParseFlags([]string{flag})).To(Succeed())
+			g.Expect(storesRequest(command)).To(Equal(want), flag)
+		})
 	}
 }
 
@@ -102,7 +104,8 @@ metadata: {name: lab}
 }
 
 func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	machine := func(host, role string) *clusterv1.Machine {
 		m := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{
 			Name: "on-" + host, Labels: map[string]string{clusterv1.ClusterNameLabel: "lab", infrastructurev1.HostLabel: host, role: ""},
@@ -114,8 +117,10 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 		return m
 	}
 
-	cp, worker := machine("cp", clusterv1.MachineControlPlaneLabel), machine("worker", "worker")
-	cluster, tcp := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Name: "cp"}}
+	cp := machine("cp", clusterv1.MachineControlPlaneLabel)
+	worker := machine("worker", "worker")
+	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Name: "cp"}}
 	c := fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(cp, worker, cluster, tcp).Build()
 
 	var answer error
@@ -160,25 +165,27 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 
 func TestOnlyControlPlaneNodeIsNotReplacedEvenIfItIsNotLinked(t *testing.T) {
 	for nodeName, rejected := range map[string]bool{"cp": true, "other": false} {
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, `{"items": [{"metadata": {"name": "`+nodeName+`"}}]}`)
-		}))
-		t.Cleanup(server.Close)
+		t.Run(nodeName, func(t *testing.T) {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", "application/json")
+				_, _ = io.WriteString(w, `{"items": [{"metadata": {"name": "`+nodeName+`"}}]}`)
+			}))
+			t.Cleanup(server.Close)
 
-		kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "lab-kubeconfig"}, Data: map[string][]byte{
-			"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
-		}}
-		machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{ClusterName: "lab"}, ObjectMeta: metav1.ObjectMeta{
-			Name: "cp", Labels: map[string]string{clusterv1.ClusterNameLabel: "lab", clusterv1.MachineControlPlaneLabel: ""},
-			OwnerReferences: []metav1.OwnerReference{{Controller: new(true)}},
-		}}
-		target := &remedy.Cluster{
-			Client:  fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(machine, kubeconfig).Build(),
-			Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, Confirm: func(context.Context, consent.Set) error { return nil },
-		}
+			kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "lab-kubeconfig"}, Data: map[string][]byte{
+				"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
+			}}
+			machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{ClusterName: "lab"}, ObjectMeta: metav1.ObjectMeta{
+				Name: "cp", Labels: map[string]string{clusterv1.ClusterNameLabel: "lab", clusterv1.MachineControlPlaneLabel: ""},
+				OwnerReferences: []metav1.OwnerReference{{Controller: new(true)}},
+			}}
+			target := &remedy.Cluster{
+				Client:  fake.NewClientBuilder().WithScheme(input.NewScheme()).WithObjects(machine, kubeconfig).Build(),
+				Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, Confirm: func(context.Context, consent.Set) error { return nil },
+			}
 
-		_, err := target.Replace(t.Context(), "cp")
-		NewWithT(t).Expect(err != nil).To(Equal(rejected), "Node %s: %v", nodeName, err)
+			_, err := target.Replace(t.Context(), "cp")
+			NewWithT(t).Expect(err != nil).To(Equal(rejected), "Node %s: %v", nodeName, err)
+		})
 	}
 }

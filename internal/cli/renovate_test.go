@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/scaffold"
 )
 
-// renovateFinds returns what the preset extracts from a file. Renovate uses RE2, as Go does, and searches each match of the first
-// expression with the second.
+// renovateFinds returns what the preset extracts from a file. Renovate uses RE2, as Go does, and searches each match of
+// the first expression with the second.
 func renovateFinds(t *testing.T, content string) (found []string) {
 	t.Helper()
 
@@ -58,7 +58,10 @@ func TestRenovatePresetFindsTheVersionsInAFolderOfInit(t *testing.T) {
 	g.Expect(cluster).To(ContainSubstring("bootVersion: v1.13.6"))
 
 	for _, content := range []string{cluster, strings.ReplaceAll(cluster, "\n", "\r\n"), strings.ReplaceAll(cluster, "v1.35.4", `"v1.35.4"`)} {
-		g.Expect(renovateFinds(t, content)).To(ConsistOf("talos v1.13.9", "kubernetes v1.35.4", "kubernetes v1.35.4"))
+		t.Run(content, func(t *testing.T) {
+			g := NewWithT(t)
+			g.Expect(renovateFinds(t, content)).To(ConsistOf("talos v1.13.9", "kubernetes v1.35.4", "kubernetes v1.35.4"))
+		})
 	}
 }
 

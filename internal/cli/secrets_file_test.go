@@ -30,7 +30,8 @@ func useSOPS(t *testing.T, rule string) {
 		}
 	}
 
-	g, key := NewWithT(t), filepath.Join(t.TempDir(), "key")
+	g := NewWithT(t)
+	key := filepath.Join(t.TempDir(), "key")
 	g.Expect(exec.CommandContext(t.Context(), "age-keygen", "-o", key).Run()).To(Succeed())
 
 	recipient, err := exec.CommandContext(t.Context(), "age-keygen", "-y", key).Output()
@@ -54,7 +55,8 @@ func stateKeyIn(g Gomega, file string) []byte {
 }
 
 func TestInitWritesTheStateKeyBesideTheFolderAndNeverLosesASecret(t *testing.T) {
-	g, root := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	root := t.TempDir()
 
 	node, err := talossim.ForTest(t, talossim.Options{}).Start(t.Context(), talossim.NodeOptions{
 		Name: "host", Blank: true, Metal: true, Image: "ghcr.io/siderolabs/installer:v1.13.9",
@@ -62,7 +64,8 @@ func TestInitWritesTheStateKeyBesideTheFolderAndNeverLosesASecret(t *testing.T) 
 	}, nil)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	folder, file := filepath.Join(root, "clusters", "home"), filepath.Join(root, "clusters", "home-secrets.yaml")
+	folder := filepath.Join(root, "clusters", "home")
+	file := filepath.Join(root, "clusters", "home-secrets.yaml")
 	args := []string{"init", "lab", "--control-plane", node.Address(), "--output-dir", folder + "/"}
 
 	out, _ := exits(g, ExitFine, args...)

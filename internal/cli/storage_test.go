@@ -110,7 +110,9 @@ func TestStorageCheckReportsWhetherANodeCanBeDisrupted(t *testing.T) {
 		NewWithT(t).Expect(s.AddVolume(model.VolumeSpec{Name: "second", Spec: s.Volumes["data"].Spec, On: []string{"a", "b"}})).To(Succeed())
 		editDisk("c", func(d *lh.DiskSpec) { d.StorageReserved = 85 << 30 })(s)
 	}
-	three, two, one := volumeOn("a", "b", "c").AttachedTo("b"), volumeOn("a", "b").AttachedTo("b"), volumeOn("a")
+	three := volumeOn("a", "b", "c").AttachedTo("b")
+	two := volumeOn("a", "b").AttachedTo("b")
+	one := volumeOn("a")
 
 	for name, test := range map[string]struct {
 		volume    *longhornsim.VolumeBuilder
@@ -229,14 +231,18 @@ func TestStorageCheckAcceptsOrExplainsEachInputFormat(t *testing.T) {
 		"wrong type":        {strings.Replace(dump, "numberOfReplicas: 1", "numberOfReplicas: one", 1), "", 2, "spec.numberOfReplicas"},
 		"wrong operation":   {dump, "--for drain", 2, "must be reboot or delete"},
 	} {
-		code, stdout, stderr := checkStorage(test.input, "--for delete "+test.arguments)
-		g.Expect(stdout+stderr).To(ContainSubstring(test.want), name)
-		g.Expect(code).To(Equal(test.code), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			code, stdout, stderr := checkStorage(test.input, "--for delete "+test.arguments)
+			g.Expect(stdout+stderr).To(ContainSubstring(test.want), name)
+			g.Expect(code).To(Equal(test.code), name)
+		})
 	}
 }
 
-// The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds. In standby.json, a
-// volume was edited to be a standby volume.
+// The files are dumps of Longhorn 1.12.1, without its settings and without most fields of Kubernetes' own kinds. In
+// standby.json, a volume was edited to be a standby volume.
 func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 	const staleReplicas = "give up the replicas on disk da99b4.* storage check --node lab-worker-2 --for delete\n"
 
@@ -254,10 +260,12 @@ func TestStorageCheckEvaluatesDumpsOfRealLonghorn(t *testing.T) {
 		{"standby", "lab-worker-1 --for reboot", ExitFine, "Warning: A drain must leave the instance managers running.* a3 is a standby volume"},
 		{"attaching", "lab-worker-4 --for delete", ExitFindings, "VolumeBusy: sl: waiting for its attachment(?s:.*)none of Longhorn's pods"},
 	} {
-		g := NewWithT(t)
-		code, stdout, stderr := checkStorage(textOf(t, "testdata/longhorn/"+test.dump+".json"), "--node "+test.arguments)
-		g.Expect(stdout+stderr).To(MatchRegexp(test.want), test.dump)
-		g.Expect(code).To(Equal(test.code), test.dump)
+		t.Run(test.dump, func(t *testing.T) {
+			g := NewWithT(t)
+			code, stdout, stderr := checkStorage(textOf(t, "testdata/longhorn/"+test.dump+".json"), "--node "+test.arguments)
+			g.Expect(stdout+stderr).To(MatchRegexp(test.want), test.dump)
+			g.Expect(code).To(Equal(test.code), test.dump)
+		})
 	}
 }
 
@@ -268,8 +276,10 @@ func TestStorageCheckReadsDumpsAndSupportBundles(t *testing.T) {
 	)
 
 	for _, files := range []string{"load/dump/testdata/appended-dump.yaml", bundle, bundle + "/yamls", nodes + " -f " + bundle + "/yamls/namespaced"} {
-		g := NewWithT(t)
-		stdout, stderr := exits(g, ExitFine, strings.Fields("storage check --node w1 --for reboot -f "+files)...)
-		g.Expect(stdout+stderr).To(MatchRegexp("^Node w1, reboot: ok\n  Warning: The dump has none of Longhorn's pods.*\n$"), files)
+		t.Run(files, func(t *testing.T) {
+			g := NewWithT(t)
+			stdout, stderr := exits(g, ExitFine, strings.Fields("storage check --node w1 --for reboot -f "+files)...)
+			g.Expect(stdout+stderr).To(MatchRegexp("^Node w1, reboot: ok\n  Warning: The dump has none of Longhorn's pods.*\n$"), files)
+		})
 	}
 }

@@ -29,13 +29,15 @@ func TestUninstallDeletesTheExtensionConfig(t *testing.T) {
 		"one namespace":  {uninstall.Options{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, scheme := NewWithT(t), runtime.NewScheme()
+			g := NewWithT(t)
+			scheme := runtime.NewScheme()
 			g.Expect(clusterv1.AddToScheme(scheme)).To(Succeed())
 
 			manifest, err := os.ReadFile("../../config/extension/extensionconfig.yaml")
 			g.Expect(err).NotTo(HaveOccurred())
 
-			own, other := &unstructured.Unstructured{}, &unstructured.Unstructured{}
+			own := &unstructured.Unstructured{}
+			other := &unstructured.Unstructured{}
 			g.Expect(yaml.Unmarshal(manifest, own)).To(Succeed())
 			g.Expect(yaml.Unmarshal([]byte(strings.ReplaceAll(string(manifest), "ichor", "other")), other)).To(Succeed())
 

@@ -37,8 +37,12 @@ func TestValidateReportsValuesThatCannotWork(t *testing.T) {
 		{"gateway: 192.0.2.1", "gateway: $(host.address)/24", 1, `error.*must be an address without a prefix length`},
 		{"routes:", "mtu: $(host.values.mtu), routes:", 1, `error.*mtu.*a placeholder works only in a string`},
 	} {
-		out, messages := exits(g, tc.code, "validate", "-f", edited(t, file, tc.from, tc.to))
-		g.Expect(messages + out).To(MatchRegexp(tc.want))
+		t.Run(tc.from, func(t *testing.T) {
+			g := NewWithT(t)
+
+			out, messages := exits(g, tc.code, "validate", "-f", edited(t, file, tc.from, tc.to))
+			g.Expect(messages + out).To(MatchRegexp(tc.want))
+		})
 	}
 }
 

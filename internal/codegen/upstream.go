@@ -2,8 +2,8 @@
 
 package main
 
-// The generator reads these packages as source to type machinery's free-form fields. The imports keep their modules in the
-// build list, which pins their versions.
+// The generator reads these packages as source to type machinery's free-form fields. The imports keep their modules in
+// the build list, which pins their versions.
 import (
 	_ "github.com/opencontainers/runtime-spec/specs-go"
 	_ "k8s.io/apiserver/pkg/apis/apiserver/v1"

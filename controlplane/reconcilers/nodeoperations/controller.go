@@ -95,14 +95,16 @@ type Reconciler struct {
 	RunsOutside bool
 }
 
-// SetupWithManager adds the scheduler and the executor to the manager. Only the scheduler watches inputs that several Machines share.
+// SetupWithManager adds the scheduler and the executor to the manager. Only the scheduler watches inputs that several
+// Machines share.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	shared := &scope.Manager{
 		Client: r.Client, APIReader: r.APIReader, ClusterCache: r.ClusterCache, Recorder: r.Recorder, Clock: r.Clock, Pod: r.Pod, WatchFilter: r.WatchFilter,
 		HealthInterval: r.HealthInterval, PollInterval: r.PollInterval, OperationTiming: r.OperationTiming, RunsOutside: r.RunsOutside,
 		DefaultSnapshots: r.DefaultSnapshots,
 	}
-	reader, tasks := inputs.NewReader(r.Client, r.APIReader, r.Metadata), scope.NewTasks()
+	reader := inputs.NewReader(r.Client, r.APIReader, r.Metadata)
+	tasks := scope.NewTasks()
 
 	options := func() controller.Options {
 		fair := fairqueue.Options(concurrency)

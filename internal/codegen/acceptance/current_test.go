@@ -51,7 +51,8 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	isCurrent(want, "internal/core/version", "zz_generated.tables.go")
 }
 
-// Packages load and history read machinery independently. If a kind were missing, Ichor could send it to an older Talos, which would reject it.
+// Packages load and history read machinery independently. If a kind were missing, Ichor could send it to an older
+// Talos, which would reject it.
 func TestKindsTableListsExactlyTheDocumentKindsOfTalosMachinery(t *testing.T) {
 	buildModel(t)
 	check.Equal(t, xslices.Map(cachedCatalog.Kinds, func(kind load.Kind) string { return kind.Name }), version.Kinds())

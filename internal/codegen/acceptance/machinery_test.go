@@ -146,10 +146,11 @@ func machinerysDocuments(t *testing.T, f func(name string, doc talos.Document)) 
 // withoutTestData lists the kinds for which Talos machinery has no test file. The tests of fully populated documents cover them.
 var withoutTestData = map[string]bool{"ContainerConfig": true}
 
-// Each document in Talos machinery's test data is converted to Ichor's API type and back. Fields that Ichor forbids must be named in an
-// error, and all other fields must be unchanged.
+// Each document in Talos machinery's test data is converted to Ichor's API type and back. Fields that Ichor forbids
+// must be named in an error, and all other fields must be unchanged.
 func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
-	documents, refusing := map[string]int{}, map[string]int{}
+	documents := map[string]int{}
+	refusing := map[string]int{}
 
 	machinerysDocuments(t, func(name string, doc talos.Document) {
 		kind := offeredKind(doc)
@@ -173,7 +174,8 @@ func TestMachineryTestDataSurvivesARoundTrip(t *testing.T) {
 			if _, ok := errors.AsType[*machineconfigv1alpha1.RefusedError](err); ok {
 				refusing[kind]++
 
-				typed, err = byReference(t, kind, source, values), nil
+				typed = byReference(t, kind, source, values)
+				err = nil
 
 				_, stays := typed.TalosJSON(values.value)
 				if refused, ok := errors.AsType[*machineconfigv1alpha1.RefusedError](stays); ok {

@@ -37,7 +37,8 @@ func buildModel(t *testing.T) *model.API {
 	api, err := model.Build(catalog, decisions)
 	check.NoError(t, err)
 
-	cachedModel, cachedCatalog = api, catalog
+	cachedModel = api
+	cachedCatalog = catalog
 
 	return api
 }
@@ -65,8 +66,8 @@ var (
 	cachedVersions *history.Table
 )
 
-// filler sets every field of a Talos document to a sample value. For a field with a fixed set of permitted values, turn selects which one,
-// so that filling repeatedly with increasing turns uses them all.
+// filler sets every field of a Talos document to a sample value. For a field with a fixed set of permitted values, turn
+// selects which one, so that filling repeatedly with increasing turns uses them all.
 type filler struct {
 	scalars map[string]*model.Scalar // by Go name
 	structs map[string]*model.Struct // by Go name
@@ -78,7 +79,8 @@ type filler struct {
 
 // fillers returns a constructor for fillers, which set every field of the generated API types.
 func fillers(api *model.API) func() *filler {
-	scalars, structs := map[string]*model.Scalar{}, map[string]*model.Struct{}
+	scalars := map[string]*model.Scalar{}
+	structs := map[string]*model.Struct{}
 
 	for _, s := range api.Scalars {
 		scalars[s.Name] = s
@@ -191,8 +193,8 @@ func (f *filler) field(structName, name string) model.Field {
 	return model.Field{}
 }
 
-// choose handles fields whose permitted content depends on a sibling field, such as a plugin's arguments on its name. It picks one value
-// for the sibling, and keeps only the content that belongs to that value.
+// choose handles fields whose permitted content depends on a sibling field, such as a plugin's arguments on its name.
+// It picks one value for the sibling, and keeps only the content that belongs to that value.
 func (f *filler) choose(v reflect.Value) {
 	for i := range v.NumField() {
 		choice := f.field(v.Type().Name(), v.Type().Field(i).Name).Choice
@@ -200,14 +202,16 @@ func (f *filler) choose(v reflect.Value) {
 			continue
 		}
 
-		kinds, fields := map[string]string{}, map[string][]string{}
+		kinds := map[string]string{}
+		fields := map[string][]string{}
 
 		var names []string
 
 		for _, of := range choice.Of {
 			for _, name := range of.For {
 				names = append(names, name)
-				kinds[name], fields[name] = of.Kind, of.Fields
+				kinds[name] = of.Kind
+				fields[name] = of.Fields
 			}
 		}
 
@@ -306,8 +310,8 @@ func TestFullyPopulatedDocumentsSurviveARoundTrip(t *testing.T) {
 	}
 }
 
-// withoutRefused returns the JSON document source without the fields that Ichor forbids in patches. Talos machinery writes those fields
-// even if they are empty.
+// withoutRefused returns the JSON document source without the fields that Ichor forbids in patches. Talos machinery
+// writes those fields even if they are empty.
 func withoutRefused(t *testing.T, source []byte) []byte {
 	t.Helper()
 

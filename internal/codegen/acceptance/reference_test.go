@@ -30,7 +30,8 @@ func (onMetal) String() string        { return "metal" }
 func (onMetal) RequiresInstall() bool { return true }
 func (onMetal) InContainer() bool     { return false }
 
-// sampleValue resolves the Secret and ConfigMap references in the documentation's examples to made-up values of a suitable format.
+// sampleValue resolves the Secret and ConfigMap references in the documentation's examples to made-up values of a
+// suitable format.
 func sampleValue(source machineconfigv1alpha1.Source) (string, bool) {
 	switch {
 	case source.Key == "private":
@@ -112,8 +113,8 @@ func referencePages(t *testing.T, api *model.API) map[string][]byte {
 // tableRow matches a row of the API reference's field tables: path, format, first Talos version and merge behavior.
 var tableRow = regexp.MustCompile("(?m)^\\| `([^`]+)`[^|]*\\| ((?:[^|\\\\]|\\\\.)*) \\| [0-9.]* \\| ([^|]*) \\|")
 
-// For every field whose merge behavior the reference documents, a fully set document is patched in that field, and the result must match
-// the description.
+// For every field whose merge behavior the reference documents, a fully set document is patched in that field, and the
+// result must match the description.
 func TestFieldsMergeAsDescribedInTheReferenceDocs(t *testing.T) {
 	api := buildModel(t)
 	pages := referencePages(t, api)
@@ -153,8 +154,8 @@ func TestFieldsMergeAsDescribedInTheReferenceDocs(t *testing.T) {
 	}
 }
 
-// mergeOf merges a field with a changed copy and names the resulting behavior. It returns an empty string if the field is absent or its
-// value is inconclusive.
+// mergeOf merges a field with a changed copy and names the resulting behavior. It returns an empty string if the field
+// is absent or its value is inconclusive.
 func mergeOf(t *testing.T, full, other []byte, path []string) string {
 	t.Helper()
 
@@ -234,11 +235,13 @@ func mergeOfList(t *testing.T, full []byte, path []string, list []any) string {
 	}
 
 	// Probe with a list item that has a different merge key. It is appended to the list, unless patches replace the whole list.
-	other, keyOnly := maps.Clone(item), map[string]any{}
+	other := maps.Clone(item)
+	keyOnly := map[string]any{}
 
 	for _, key := range []string{"interface", "name", "mountPath", "image"} {
 		if text, isText := item[key].(string); isText {
-			keyOnly[key], other[key] = text, text+"2"
+			keyOnly[key] = text
+			other[key] = text + "2"
 		}
 	}
 
@@ -247,8 +250,8 @@ func mergeOfList(t *testing.T, full []byte, path []string, list []any) string {
 		return "replaces"
 	}
 
-	// Probe with an item that has only the merge key. The existing item keeps its other fields only if items are merged rather than
-	// replaced.
+	// Probe with an item that has only the merge key. The existing item keeps its other fields only if items are merged
+	// rather than replaced.
 	merged, _ = lookup(t, patched(t, full, path, []any{keyOnly}), path)
 	kept, _ := merged.([]any)[0].(map[string]any)
 	before, _ := lookup(t, toJSON(t, canonical(t, readOne(t, full))), path)

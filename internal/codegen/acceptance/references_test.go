@@ -173,8 +173,8 @@ spec:
       resources: {limits: {cpu: 2, memory: 1Gi}}
 `
 
-// fillReference sets a field that references a Secret or ConfigMap key in place of another field's inline value. If the inline form is
-// allowed too, f.turn selects which of the two fields is set.
+// fillReference sets a field that references a Secret or ConfigMap key in place of another field's inline value. If the
+// inline form is allowed too, f.turn selects which of the two fields is set.
 func (f *filler) fillReference(t *testing.T, owner reflect.Value, i int) {
 	t.Helper()
 
@@ -222,7 +222,8 @@ func jsonName(field reflect.StructField) string {
 	return name
 }
 
-// redactsReferencesOnly verifies that every field that Talos redacts comes from a Secret, and that Talos redacts every credential.
+// redactsReferencesOnly verifies that every field that Talos redacts comes from a Secret, and that Talos redacts every
+// credential.
 func redactsReferencesOnly(t *testing.T, doc *machineconfigv1alpha1.Document, source []byte) {
 	t.Helper()
 
@@ -255,14 +256,16 @@ func pathOf(tree any, pointer string) (string, bool) {
 
 		switch node := tree.(type) {
 		case map[string]any:
-			tree, path = node[step], strings.TrimPrefix(path+"."+step, ".")
+			tree = node[step]
+			path = strings.TrimPrefix(path+"."+step, ".")
 		case []any:
 			i, err := strconv.Atoi(step)
 			if err != nil || i >= len(node) {
 				return path, false
 			}
 
-			tree, path = node[i], path+"["+step+"]"
+			tree = node[i]
+			path = path + "[" + step + "]"
 		default:
 			return path, false
 		}
@@ -271,8 +274,8 @@ func pathOf(tree any, pointer string) (string, bool) {
 	return path, tree != nil
 }
 
-// The API server rejects a secret value written directly in a field that expects a Secret reference, and its error does not quote the
-// value.
+// The API server rejects a secret value written directly in a field that expects a Secret reference, and its error does
+// not quote the value.
 func TestInlineSecretInsteadOfAReferenceIsRejected(t *testing.T) {
 	server := newAPIServer(t)
 	fields := taggedFields("resolves")

@@ -194,8 +194,8 @@ func TestURLWithUserInfoIsRejected(t *testing.T) {
 	}
 }
 
-// testClientRefuses decodes a document with a forbidden field, as if it had been stored before the CRD forbade that field. The Go types
-// must drop the field's value and report the field as an error.
+// testClientRefuses decodes a document with a forbidden field, as if it had been stored before the CRD forbade that
+// field. The Go types must drop the field's value and report the field as an error.
 func testClientRefuses(t *testing.T, raw, message string) {
 	t.Helper()
 

@@ -28,8 +28,8 @@ func TestGoldenListOfSecretFieldsIsCurrent(t *testing.T) {
 	golden.Compare(t, filepath.Join("testdata", "secrets.golden"), emit.SecretReport(buildModel(t)))
 }
 
-// Every field of every machinery kind is filled and then redacted by Talos. Each redacted field must be forbidden, come from a Secret, or
-// belong to a kind that is not offered.
+// Every field of every machinery kind is filled and then redacted by Talos. Each redacted field must be forbidden, come
+// from a Secret, or belong to a kind that is not offered.
 func TestFieldsThatTalosRedactsAreNeverInline(t *testing.T) {
 	decisions := map[string]model.Decision{}
 	for _, s := range buildModel(t).Secrets {
@@ -101,8 +101,8 @@ func filled(t *testing.T, kind string) talos.Document {
 // mapKey is the key that the tests use in every generated map.
 const mapKey = "MAPKEY"
 
-// everything sets the fields of a Talos document. It gives each string a different value, because Talos rejects a veth pair whose ends have
-// the same name.
+// everything sets the fields of a Talos document. It gives each string a different value, because Talos rejects a veth
+// pair whose ends have the same name.
 type everything struct{ texts int }
 
 func (e *everything) text() string {

@@ -14,8 +14,8 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// fromTalosJSON decodes a document in Talos' format without dropping anything: an unknown field is an error, and a forbidden one is a
-// *RefusedError. Only the round-trip tests need this direction.
+// fromTalosJSON decodes a document in Talos' format without dropping anything: an unknown field is an error, and a
+// forbidden one is a *RefusedError. Only the round-trip tests need this direction.
 func fromTalosJSON(data []byte) (*machineconfigv1alpha1.Document, error) {
 	var object map[string]any
 
@@ -60,8 +60,8 @@ func fromTalosJSON(data []byte) (*machineconfigv1alpha1.Document, error) {
 	return doc, nil
 }
 
-// asTexts converts the numbers in a decoded JSON tree to strings wherever the API type typ expects a string. Talos machinery writes some
-// sizes as plain numbers, and component arguments may be numbers too.
+// asTexts converts the numbers in a decoded JSON tree to strings wherever the API type typ expects a string. Talos
+// machinery writes some sizes as plain numbers, and component arguments may be numbers too.
 func asTexts(typ reflect.Type, tree any) any {
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// For every field that references a Secret or ConfigMap key, binary values and oversized credentials are rejected. The error names the
-// field, object and key, but does not quote the value.
+// For every field that references a Secret or ConfigMap key, binary values and oversized credentials are rejected. The
+// error names the field, object and key, but does not quote the value.
 func TestBinaryOrOversizedValuesFromSecretsAndConfigMapsAreRejected(t *testing.T) {
 	secretKey := map[string]any{"name": "object", "key": "entry"}
 

@@ -17,8 +17,8 @@ import (
 // maxDocuments is how many documents a patch may hold.
 const maxDocuments = 128
 
-// The CRD's CEL validation rules must fit both of the API server's budgets: the cost that it estimates for the CRD, and the actual cost of
-// validating an object.
+// The CRD's CEL validation rules must fit both of the API server's budgets: the cost that it estimates for the CRD, and
+// the actual cost of validating an object.
 func TestCELRulesStayWithinTheCostBudget(t *testing.T) {
 	crd := patchCRD(t).DeepCopy()
 

@@ -74,8 +74,8 @@ func FuzzFlannelBackend(f *testing.F) {
 	fuzzUpstream[flannel.Backend](f, "KubeFlannelCNIConfig", "backendExtraConfig")
 }
 
-// fuzzUpstream round-trips random values of an upstream type through the typed document. Forbidden fields are removed by the paths in their
-// errors; everything else must be unchanged.
+// fuzzUpstream round-trips random values of an upstream type through the typed document. Forbidden fields are removed
+// by the paths in their errors; everything else must be unchanged.
 func fuzzUpstream[T any](f *testing.F, kind, path string) {
 	f.Helper()
 
@@ -176,5 +176,6 @@ func fillPlugin(v *schedulerv1.PluginConfig, c randfill.Continue) {
 		panic("arguments of " + name + ": " + err.Error()) // the filler generates only encodable values
 	}
 
-	v.Name, v.Args = name, runtime.RawExtension{Raw: raw}
+	v.Name = name
+	v.Args = runtime.RawExtension{Raw: raw}
 }

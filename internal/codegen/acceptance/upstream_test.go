@@ -109,7 +109,8 @@ func (r upstreamRoot) document(t *testing.T, content []byte) []byte {
 	if r.kind == "Config" {
 		object["version"] = "v1alpha1"
 	} else {
-		object["apiVersion"], object["kind"] = "v1alpha1", r.kind
+		object["apiVersion"] = "v1alpha1"
+		object["kind"] = r.kind
 	}
 
 	return encode(t, object)
@@ -188,7 +189,8 @@ func TestUpstreamTypesDecodeFullyPopulatedDocuments(t *testing.T) {
 	}
 }
 
-// Numbers in embedded component configs keep their exact value when a document is converted from the API type to Talos' format and back.
+// Numbers in embedded component configs keep their exact value when a document is converted from the API type to Talos'
+// format and back.
 func TestNumbersKeepEveryDigitInARoundTrip(t *testing.T) {
 	for name, content := range map[string]string{
 		"a fraction":             `{"clientConnection":{"qps":0.1}}`,

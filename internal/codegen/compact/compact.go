@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package compact shrinks the schema of TalosConfigPatch, which client-side kubectl apply must store in an annotation. It removes nothing
-// that the API server validates with. It is pure.
+// Package compact shrinks the schema of TalosConfigPatch, which client-side kubectl apply must store in an annotation.
+// It removes nothing that the API server validates with. It is pure.
 package compact
 
 import (
@@ -17,7 +17,8 @@ const documents = ".spec.documents.*"
 // standard are the prefixes of Kubernetes' own fields, which Kubernetes describes.
 var standard = []string{".apiVersion", ".kind", ".spec.clusterSelector.", ".spec.machineSelector.", ".status.conditions."}
 
-// Schema compacts the root of a schema in place. It returns the original of each description that it removes or shortens, by path.
+// Schema compacts the root of a schema in place. It returns the original of each description that it removes or
+// shortens, by path.
 func Schema(root *apiextensionsv1.JSONSchemaProps) map[string]string {
 	originals := map[string]string{}
 	compact(root, "", originals)
@@ -27,7 +28,8 @@ func Schema(root *apiextensionsv1.JSONSchemaProps) map[string]string {
 
 func compact(schema *apiextensionsv1.JSONSchemaProps, path string, originals map[string]string) {
 	if kept := keptDescription(path, schema.Description); kept != schema.Description {
-		originals[path], schema.Description = schema.Description, kept
+		originals[path] = schema.Description
+		schema.Description = kept
 	}
 
 	// The extension alone implies both alternatives.
@@ -36,7 +38,7 @@ func compact(schema *apiextensionsv1.JSONSchemaProps, path string, originals map
 	}
 
 	bounded := schema.Minimum != nil && schema.Maximum != nil
-	if schema.Format == "int64" || schema.Format == "int32" && bounded {
+	if schema.Format == "int64" || (schema.Format == "int32" && bounded) {
 		schema.Format = ""
 	}
 

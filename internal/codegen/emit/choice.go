@@ -18,8 +18,8 @@ func choiceMarkers(s *model.Struct) []string {
 	return xslices.Map(fields, func(f *model.Field) string { return secretRule(choiceRule(f.JSON, f.Choice), f.Choice.Message) })
 }
 
-// choiceRule returns a CEL rule that allows the field only if the discriminator selects a type, and only with that type's
-// fields.
+// choiceRule returns a CEL rule that allows the field only if the discriminator selects a type, and only with that
+// type's fields.
 func choiceRule(field string, c *model.Choice) string {
 	var (
 		names []string
@@ -47,8 +47,8 @@ func choiceRule(field string, c *model.Choice) string {
 	return rule + fmt.Sprintf("&&[self.%s].all(n,[self.%s].all(c,%s))", c.By, field, strings.Join(parts, "&&"))
 }
 
-// choiceTags encodes choiceRule as struct tags for the encoder: by:"name", plus the fields and kind for each discriminator
-// value.
+// choiceTags encodes choiceRule as struct tags for the encoder: by:"name", plus the fields and kind for each
+// discriminator value.
 func choiceTags(c *model.Choice) string {
 	var choices []string
 

@@ -46,7 +46,9 @@ func Files(api *model.API, goPackage string) (map[string][]byte, error) {
 	var errs []error
 
 	render := func(name, template string, data map[string]any) {
-		data["Package"], data["Module"], data["Version"] = goPackage, api.Module, api.Version
+		data["Package"] = goPackage
+		data["Module"] = api.Module
+		data["Version"] = api.Version
 		file := Prefix + name + ".go"
 
 		var buf bytes.Buffer
@@ -95,7 +97,7 @@ func goType(f *model.Field) string {
 	name := typeName(f.Type)
 
 	if f.Required || f.Type.Shape == model.List || f.Type.Shape == model.Map || f.Type.Shape == model.Base64 ||
-		f.Type.Shape == model.ScalarRef && isSlice(f.Type.Scalar) {
+		(f.Type.Shape == model.ScalarRef && isSlice(f.Type.Scalar)) {
 		return name
 	}
 
@@ -168,8 +170,8 @@ func tag(f *model.Field) string {
 // longestRefusal limits the description of a rejected field, in bytes, to keep the schema within its size limit.
 const longestRefusal = 90
 
-// fieldText returns a field's schema description. A rejected field shows its rejection message, so that users see it before
-// setting the field. A long message is shortened by dropping its alternatives.
+// fieldText returns a field's schema description. A rejected field shows its rejection message, so that users see it
+// before setting the field. A long message is shortened by dropping its alternatives.
 func fieldText(f *model.Field) string {
 	if f.Refusal == "" {
 		return f.Note

@@ -14,8 +14,8 @@ import (
 
 const validation = "kubebuilder:validation:"
 
-// fieldMarkers returns a field's markers in a fixed order, without the plus sign. Lists are atomic by default, and marking
-// them would add 14 KB to the schema.
+// fieldMarkers returns a field's markers in a fixed order, without the plus sign. Lists are atomic by default, and
+// marking them would add 14 KB to the schema.
 func fieldMarkers(f *model.Field) []string {
 	var out []string
 
@@ -69,8 +69,8 @@ func fieldMarkers(f *model.Field) []string {
 	return out
 }
 
-// sourceMarkers makes a string and its reference mutually exclusive. A CEL rule against duplicate names between a map or
-// list and its sources would be too expensive, so conversion to a Talos document checks that.
+// sourceMarkers makes a string and its reference mutually exclusive. A CEL rule against duplicate names between a map
+// or list and its sources would be too expensive, so conversion to a Talos document checks that.
 func sourceMarkers(s *model.Struct) []string {
 	plain := map[string]bool{}
 
@@ -132,8 +132,8 @@ func enum(values []string) string {
 }
 
 // ruleNamed returns a CEL rule that requires the member selected by kind. The schema's property limit excludes other
-// members. Each field access on such a wide object takes the API server about 20 microseconds, so the rule binds kind once
-// and uses binary search to check a single member.
+// members. Each field access on such a wide object takes the API server about 20 microseconds, so the rule binds kind
+// once and uses binary search to check a single member.
 func ruleNamed(documents []*model.Document) string {
 	return "[self.kind].all(k," + namedOf(documents) + ")"
 }

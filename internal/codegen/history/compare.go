@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// FormChange records that a field's format changed between minors. From and To are Field.Form values. Every change needs a
-// row, and every row must match a change.
+// FormChange records that a field's format changed between minors. From and To are Field.Form values. Every change
+// needs a row, and every row must match a change.
 type FormChange struct {
 	From, To string
 	// Items is the first minor that accepts list items under the field. It is zero if the change needs no entry in
@@ -23,8 +23,8 @@ type FormChange struct {
 	Reason string
 }
 
-// Table records the Talos minor that introduced each kind, field and value. Fields are JSON Pointers in which "*" matches
-// any list index or map key.
+// Table records the Talos minor that introduced each kind, field and value. Fields are JSON Pointers in which "*"
+// matches any list index or map key.
 type Table struct {
 	// Releases are the compared releases, oldest first.
 	Releases []*Release
@@ -207,8 +207,8 @@ func (t *Table) First(kind, pointer string) int {
 	return first
 }
 
-// Fields maps each field ("path.Type.Field") that is newer than its parent to the minor that introduced it. If that differs
-// between uses of the type, the latest minor applies.
+// Fields maps each field ("path.Type.Field") that is newer than its parent to the minor that introduced it. If that
+// differs between uses of the type, the latest minor applies.
 func (t *Table) Fields() map[string]int {
 	since := map[string]int{}
 

@@ -139,8 +139,8 @@ func TestUnparsableDocumentPackagesAreErrors(t *testing.T) {
 	}
 }
 
-// release returns a fake Talos machinery release v1.<minor>.0 in which document kind A has the given fields. If fields is nil, the release
-// has no kind A.
+// release returns a fake Talos machinery release v1.<minor>.0 in which document kind A has the given fields. If fields
+// is nil, the release has no kind A.
 func release(minor int, fields Document) *Release {
 	r := &Release{Module: "example.com/m", Version: fmt.Sprintf("v1.%d.0", minor), Minor: minor, Documents: map[string]Document{"Other": {}}}
 	if fields != nil {
@@ -178,7 +178,9 @@ func TestFirstTalosReleaseOfEachFieldIsFound(t *testing.T) {
 	check.Equal(t, since, table.Fields())
 
 	for pointer, want := range map[string]int{"": 2, "/a": 2, "/new/along": 3, "/new/later": 4, "/list/*/x": 2, "/list/*/y": 3} {
-		check.Equal(t, want, table.First("A", pointer))
+		t.Run(pointer, func(t *testing.T) {
+			check.Equal(t, want, table.First("A", pointer))
+		})
 	}
 }
 

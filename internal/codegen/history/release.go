@@ -37,8 +37,8 @@ type Release struct {
 	ControlPlaneOnly map[string]bool
 }
 
-// Read downloads and parses a release. An unrecognized registration or type is an error, because a missed field would appear
-// to be new in a later release.
+// Read downloads and parses a release. An unrecognized registration or type is an error, because a missed field would
+// appear to be new in a later release.
 func Read(ctx context.Context, from Source) (*Release, error) {
 	mod, err := from.fetch(ctx)
 	if err != nil {

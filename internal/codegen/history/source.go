@@ -36,7 +36,9 @@ func (s Source) fetch(ctx context.Context) (module, error) {
 	var out, errOut bytes.Buffer
 
 	command := exec.CommandContext(ctx, "go", append(args, s.Module)...)
-	command.Dir, command.Stdout, command.Stderr = s.Dir, &out, &errOut
+	command.Dir = s.Dir
+	command.Stdout = &out
+	command.Stderr = &errOut
 
 	runErr := command.Run()
 

@@ -110,8 +110,8 @@ func (p *pkg) declarations(file *ast.File) {
 	}
 }
 
-// constants collects string constants, and the string forms of exported, typed ones. For a numeric constant, that is the trailing comment,
-// from which machinery generates the string.
+// constants collects string constants, and the string forms of exported, typed ones. For a numeric constant, that is
+// the trailing comment, from which machinery generates the string.
 func (p *pkg) constants(group *ast.GenDecl) {
 	typ := ""
 
@@ -145,7 +145,7 @@ func (p *pkg) constants(group *ast.GenDecl) {
 func importOf(file *ast.File, name string) string {
 	for _, spec := range file.Imports {
 		imported := literal(spec.Path)
-		if spec.Name != nil && spec.Name.Name == name || spec.Name == nil && packageName(imported) == name {
+		if (spec.Name != nil && spec.Name.Name == name) || (spec.Name == nil && packageName(imported) == name) {
 			return imported
 		}
 	}

@@ -52,7 +52,8 @@ type place struct {
 }
 
 func (p place) at(pkg *pkg, file *ast.File) place {
-	p.pkg, p.file = pkg, file
+	p.pkg = pkg
+	p.file = file
 
 	return p
 }

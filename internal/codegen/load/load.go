@@ -93,7 +93,8 @@ func Load(ctx context.Context, source Source) (*Catalog, error) {
 		}
 
 		if len(kinds) > 0 && pkg.Module != nil {
-			catalog.Module, catalog.Version = pkg.Module.Path, pkg.Module.Version
+			catalog.Module = pkg.Module.Path
+			catalog.Version = pkg.Module.Version
 		}
 	}
 

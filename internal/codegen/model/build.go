@@ -57,7 +57,8 @@ func Build(catalog *load.Catalog, tables Tables) (*API, error) {
 	api.Structs = slices.SortedFunc(maps.Values(b.structs), func(x, y *Struct) int { return cmp.Compare(x.Name, y.Name) })
 	api.Scalars = slices.SortedFunc(maps.Values(b.scalars), func(x, y *Scalar) int { return cmp.Compare(x.Name, y.Name) })
 	api.Denied = slices.SortedFunc(slices.Values(tables.Denied), func(x, y DecidedKind) int { return cmp.Compare(x.Kind, y.Kind) })
-	api.Secrets, api.Owned = b.secrets, b.owned
+	api.Secrets = b.secrets
+	api.Owned = b.owned
 
 	slices.SortStableFunc(api.Owned, func(x, y Owned) int { return cmp.Compare(x.Kind, y.Kind) })
 	slices.SortFunc(api.Documents, func(x, y *Document) int { return cmp.Compare(x.Kind, y.Kind) })

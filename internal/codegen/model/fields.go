@@ -166,5 +166,6 @@ func (b *builder) limit(f *Field, key, at string) {
 		f.MaxLength, f.MaxItems = 0, 0
 	}
 
-	f.MaxLength, f.MaxItems = cmp.Or(row.MaxLength, f.MaxLength), cmp.Or(row.MaxItems, f.MaxItems)
+	f.MaxLength = cmp.Or(row.MaxLength, f.MaxLength)
+	f.MaxItems = cmp.Or(row.MaxItems, f.MaxItems)
 }

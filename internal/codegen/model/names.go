@@ -32,8 +32,8 @@ func goName(wire string) string {
 	return out.String()
 }
 
-// memberName makes the JSON name of a union member from a kind: HostnameConfig becomes hostnameConfig, LVMVolumeGroupConfig
-// becomes lvmVolumeGroupConfig.
+// memberName makes the JSON name of a union member from a kind: HostnameConfig becomes hostnameConfig,
+// LVMVolumeGroupConfig becomes lvmVolumeGroupConfig.
 func memberName(kind string) string {
 	runes := []rune(kind)
 
@@ -50,8 +50,8 @@ func memberName(kind string) string {
 	return strings.ToLower(string(runes[:end])) + string(runes[end:])
 }
 
-// words splits a name before an uppercase letter that follows a lowercase letter or digit, and at characters invalid in Go
-// identifiers.
+// words splits a name before an uppercase letter that follows a lowercase letter or digit, and at characters invalid in
+// Go identifiers.
 func words(name string) []string {
 	return strings.FieldsFunc(wordStart.ReplaceAllString(name, "$1 $2"), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 }

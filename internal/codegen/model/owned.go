@@ -62,9 +62,11 @@ func (b *builder) ownedFields(kind string, s *Struct, pointer string, compares b
 			b.owned = append(b.owned, Owned{Kind: kind, Pointer: at, Owner: row.Owner})
 		}
 
-		t, alone := f.Type, compares
+		t := f.Type
+		alone := compares
 		for t.Elem != nil {
-			t, alone = *t.Elem, false
+			t = *t.Elem
+			alone = false
 		}
 
 		if t.Shape == StructRef {

@@ -20,7 +20,8 @@ const (
 	// Pod is a pod or list of pods, which is too large for the schema. The field is rejected, and its sibling podFrom or
 	// podsFrom selects the keys.
 	Pod
-	// Configuration is an object whose schema covers only some uses. The field stays, and <field>From names a key that holds any object.
+	// Configuration is an object whose schema covers only some uses. The field stays, and <field>From names a key that
+	// holds any object.
 	Configuration
 )
 
@@ -118,7 +119,9 @@ func (b *builder) sibling(f *Field, v *types.Var, key, at string) *Field {
 			b.fail("%s: field %s is not a string, or a list or map of strings, so it cannot have a reference", at, key)
 		}
 	case Configuration:
-		out.JSON, out.Type, out.Form = f.JSON+fromSuffix, from, "object"
+		out.JSON = f.JSON + fromSuffix
+		out.Type = from
+		out.Form = "object"
 		out.Note = "Any YAML or JSON object, instead of " + f.JSON + "."
 	case Pod:
 		out.JSON = f.JSON + fromSuffix

@@ -156,7 +156,7 @@ func (x *rowIndex) has(table, name string) bool {
 func (x *rowIndex) identity(t types.Type, field string) bool {
 	named, isNamed := types.Unalias(t).(*types.Named)
 
-	return x.has(inIdentity, field) || isNamed && x.has(inIdentity, x.shortType(named))
+	return x.has(inIdentity, field) || (isNamed && x.has(inIdentity, x.shortType(named)))
 }
 
 // note returns a field's description, including its first Talos version.

@@ -103,7 +103,7 @@ func (b *builder) decide(f *Field) (Decision, string) {
 		return EitherWay, row.Reason
 	case referenced:
 		return Referenced, row.Reason
-	case f.Refusal != "" && (suspect || f.goType != nil && hasSecret(f.goType, nil)):
+	case f.Refusal != "" && (suspect || (f.goType != nil && hasSecret(f.goType, nil))):
 		return Refused, f.Refusal
 	case suspect:
 		if harmless, ok := lookup[HarmlessRow](b.rows, inHarmless, f.source); ok {
@@ -114,7 +114,8 @@ func (b *builder) decide(f *Field) (Decision, string) {
 	return "", ""
 }
 
-// hasSecret reports whether a type has a field with a secret-like name at any depth. It uses the Go name of a field that has no wire name.
+// hasSecret reports whether a type has a field with a secret-like name at any depth. It uses the Go name of a field
+// that has no wire name.
 func hasSecret(t types.Type, seen []types.Type) bool {
 	t = elementType(t)
 

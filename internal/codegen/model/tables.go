@@ -35,8 +35,8 @@ type Tables struct {
 	Overrides []Override
 	// Notes describe fields whose format, first version or merge behavior is not obvious.
 	Notes []Note
-	// Since maps each machinery field that is newer than its parent to the Talos minor that introduced it. It is derived, so
-	// unused entries are not errors.
+	// Since maps each machinery field that is newer than its parent to the Talos minor that introduced it. It is derived,
+	// so unused entries are not errors.
 	Since map[string]int
 	// Limits raise or lower a bound for one field.
 	Limits []Limit

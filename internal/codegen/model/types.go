@@ -200,8 +200,8 @@ func elementType(t types.Type) types.Type {
 	return types.Unalias(t)
 }
 
-// refusedType returns the most permissive schema type for a rejected field, so that users get the rejection message instead
-// of a type error. It returns false if there is no such type.
+// refusedType returns the most permissive schema type for a rejected field, so that users get the rejection message
+// instead of a type error. It returns false if there is no such type.
 func refusedType(t types.Type) (Type, bool) {
 	switch u := t.Underlying().(type) {
 	case *types.Pointer:

@@ -10,13 +10,13 @@ import (
 	"strings"
 )
 
-// UpstreamPackage is a third-party package whose types replace free-form fields in machinery. Field names come from json
-// tags.
+// UpstreamPackage is a third-party package whose types replace free-form fields in machinery. Field names come from
+// json tags.
 type UpstreamPackage struct {
 	// Path is the import path.
 	Path string
-	// As is the prefix of the mirrored Go names, and names the output file. It is not added to names that already start with
-	// it.
+	// As is the prefix of the mirrored Go names, and names the output file. It is not added to names that already start
+	// with it.
 	As string
 }
 

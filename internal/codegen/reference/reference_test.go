@@ -102,9 +102,11 @@ func TestReferencePagesDescribeEachKind(t *testing.T) {
 			"| CAConfig | secret | the bundle |\n",
 		},
 	} {
-		for _, part := range parts {
-			check.Contains(t, string(pages[page]), part)
-		}
+		t.Run(page, func(t *testing.T) {
+			for _, part := range parts {
+				check.Contains(t, string(pages[page]), part)
+			}
+		})
 	}
 }
 

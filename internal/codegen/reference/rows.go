@@ -50,7 +50,8 @@ func (r *rowBuilder) field(f *model.Field, path, pointer string, withItem bool) 
 		line.Since = minor(r.in.Since.First(r.kind, pointer))
 	}
 
-	inner, steps := f.Type, ""
+	inner := f.Type
+	steps := ""
 
 	for inner.Shape == model.List || inner.Shape == model.Map {
 		if inner.Shape == model.List {

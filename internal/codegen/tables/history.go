@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/history"
 )
 
-// Releases locates the machinery source of each supported Talos minor, oldest first. The newest is pinned by the module in
-// dir, and the others by the validators in test/tools.
+// Releases locates the machinery source of each supported Talos minor, oldest first. The newest is pinned by the module
+// in dir, and the others by the validators in test/tools.
 func Releases(dir string) (sources []history.Source) {
 	module := strings.TrimSuffix(machinery, "/")
 	nested := filepath.Join(dir, "test", "tools", "machinery")

@@ -8,8 +8,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// references are the fields whose values come from Secrets and ConfigMaps of the patch's namespace, so that patches can be kept
-// in Git.
+// references are the fields whose values come from Secrets and ConfigMaps of the patch's namespace, so that patches can
+// be kept in Git.
 func references() []model.ReferenceRow {
 	return slices.Concat(credentials(), contents(), pods(), admissionPlugins(), upstreamReferences())
 }
@@ -43,7 +43,8 @@ func credentials() []model.ReferenceRow {
 	}
 
 	for i := range rows {
-		rows[i].As, rows[i].Reason = model.Credential, redacts
+		rows[i].As = model.Credential
+		rows[i].Reason = redacts
 	}
 
 	return rows

@@ -63,7 +63,8 @@ func (c *comparison) swapsKubernetesCAs(Change) bool {
 		return false
 	}
 
-	before, after := c.before.K8sAPIServerCAConfig().AcceptedCAs(), c.after.K8sAPIServerCAConfig().AcceptedCAs()
+	before := c.before.K8sAPIServerCAConfig().AcceptedCAs()
+	after := c.after.K8sAPIServerCAConfig().AcceptedCAs()
 
 	// A worker issues nothing, so the swap alone changes nothing for it. It gets the swap when it drops the old CA.
 	return alsoAcceptsIssuer(before, after) && (c.running.isWorker() || alsoAcceptsIssuer(after, before))

@@ -51,7 +51,8 @@ func newComparison(running, desired Config, talos version.Talos, node Node) *com
 	return c
 }
 
-// valuesOf leaves out the control plane's keys on a worker, which never reads them. A template for both roles often puts them there.
+// valuesOf leaves out the control plane's keys on a worker, which never reads them. A template for both roles often
+// puts them there.
 func (c *comparison) valuesOf(loaded config.Config) values {
 	v := valuesOf(loaded, c.talos)
 
@@ -62,7 +63,8 @@ func (c *comparison) valuesOf(loaded config.Config) values {
 	return v
 }
 
-// ReadDifferently returns the accessors through which Talos reads other values from two configs, such as "/K8sNodeConfig/Taints/gpu".
+// ReadDifferently returns the accessors through which Talos reads other values from two configs, such as
+// "/K8sNodeConfig/Taints/gpu".
 func ReadDifferently(a, b Config, talos version.Talos) []string {
 	c := newComparison(a, b, talos, Node{})
 
@@ -86,8 +88,8 @@ func (c Config) load() config.Config {
 	return loaded
 }
 
-// matters reports whether a change has the effect of its rule. An Immediate change is applied unless it is only another spelling or a
-// move, because the accessors do not show all of these settings.
+// matters reports whether a change has the effect of its rule. An Immediate change is applied unless it is only another
+// spelling or a move, because the accessors do not show all of these settings.
 func (c *comparison) matters(change Change, r rule) bool {
 	if r.effect != Immediate || r.byValue {
 		return c.alters(change)
@@ -109,8 +111,8 @@ func (c *comparison) onlyMoves(change Change) bool {
 	return known && len(affected) > 0 && !slices.ContainsFunc(affected, c.differs)
 }
 
-// respelled returns the config in Talos' own encoding, which has one spelling for each value and omits empty lists. It returns the config
-// itself if machinery cannot load it.
+// respelled returns the config in Talos' own encoding, which has one spelling for each value and omits empty lists. It
+// returns the config itself if machinery cannot load it.
 func (c Config) respelled() Config {
 	provider, ok := c.load().(machineryconfig.Provider)
 	if !ok {
@@ -130,8 +132,8 @@ func (c Config) respelled() Config {
 	return respelled
 }
 
-// alters reports whether a change contributes to a difference in what Talos reads. Spelling out a default affects no value. Each half of a
-// moved field affects some, but those are equal in both configs.
+// alters reports whether a change contributes to a difference in what Talos reads. Spelling out a default affects no
+// value. Each half of a moved field affects some, but those are equal in both configs.
 func (c *comparison) alters(change Change) bool {
 	// Machinery's default images are those of its own release, not the node's.
 	pinsImage := change.under("/cluster/etcd/image", "/cluster/coreDNS/image", "KubeCoreDNSConfig/image")
@@ -145,8 +147,8 @@ func (c *comparison) alters(change Change) bool {
 	return !known || slices.ContainsFunc(affected, c.differs)
 }
 
-// affected returns the paths of the values that depend on a change. It makes the change alone in the running config, and undoes it alone in
-// the desired one. known is false if Talos cannot load either result.
+// affected returns the paths of the values that depend on a change. It makes the change alone in the running config,
+// and undoes it alone in the desired one. known is false if Talos cannot load either result.
 func (c *comparison) affected(change Change) (paths []string, known bool) {
 	made := c.running.with(change, c.desired).load()
 	undone := c.desired.with(change, c.running).load()

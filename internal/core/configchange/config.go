@@ -18,7 +18,8 @@ import (
 // legacyKind is the name that Ichor gives Talos' v1alpha1 document, which has no kind.
 const legacyKind = "Config"
 
-// Config is a parsed machine config. It is untyped, so that a node's config can be read even if it has fields that this build lacks.
+// Config is a parsed machine config. It is untyped, so that a node's config can be read even if it has fields that this
+// build lacks.
 type Config struct {
 	source    []byte
 	documents []document
@@ -31,7 +32,8 @@ type document struct {
 
 // Parse reads a multi-document machine config.
 func Parse(source []byte) (Config, error) {
-	config, decoder := Config{source: source}, yaml.NewDecoder(bytes.NewReader(source))
+	config := Config{source: source}
+	decoder := yaml.NewDecoder(bytes.NewReader(source))
 
 	for {
 		var fields map[string]any
@@ -61,13 +63,14 @@ func (c Config) HasKernelArgs() bool {
 	return len(arguments) > 0 && !c.GRUBUsesImageArgs(version.Talos{}) // With an install section, all releases agree.
 }
 
-// GRUBUsesImageArgs reports whether the installer of a release gives GRUB the kernel arguments of its image, and so those of the schematic. Otherwise
-// it uses only those of the config. Source: Talos, cmd/installer/cmd/installer/install.go.
+// GRUBUsesImageArgs reports whether the installer of a release gives GRUB the kernel arguments of its image, and so
+// those of the schematic. Otherwise it uses only those of the config. Source: Talos,
+// cmd/installer/cmd/installer/install.go.
 func (c Config) GRUBUsesImageArgs(talos version.Talos) bool {
 	fromImage, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install", "grubUseUKICmdline"}).(bool)
 	noInstallSection := lookup(c.fields(legacyKind, ""), []string{"machine", "install"}) == nil
 
-	return fromImage || c.index("UnattendedInstallConfig", "") >= 0 || noInstallSection && talos.Since("v1.14.0")
+	return fromImage || c.index("UnattendedInstallConfig", "") >= 0 || (noInstallSection && talos.Since("v1.14.0"))
 }
 
 // StaticPods returns the user's static pods as NAMESPACE/NAME.
@@ -133,7 +136,8 @@ func lookup(value any, path []string) any {
 // with returns a copy of the config in which the field or document of a change is as it is in another config.
 func (c Config) with(change Change, other Config) Config {
 	documents := slices.Clone(c.documents)
-	fields, i := other.fields(change.Kind, change.Name), c.index(change.Kind, change.Name)
+	fields := other.fields(change.Kind, change.Name)
+	i := c.index(change.Kind, change.Name)
 
 	switch whole := len(change.Path) == 0; {
 	case !whole && i >= 0:
@@ -149,7 +153,8 @@ func (c Config) with(change Change, other Config) Config {
 
 // copyField returns a copy of fields in which a path has the value that it has in source.
 func copyField(fields, source map[string]any, path []string) map[string]any {
-	key, result := path[0], map[string]any{}
+	key := path[0]
+	result := map[string]any{}
 	maps.Copy(result, fields)
 
 	value := source[key]

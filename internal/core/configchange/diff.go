@@ -43,7 +43,8 @@ type Change struct {
 	// nominal is the effect that the change would have if it altered a value.
 	nominal Effect
 
-	// obstacle is the cause and the remedy of an Impossible change, and note names the Kubernetes objects that a change leaves alone.
+	// obstacle is the cause and the remedy of an Impossible change, and note names the Kubernetes objects that a change
+	// leaves alone.
 	obstacle, note string
 
 	// erases is as in rule.
@@ -72,8 +73,8 @@ func (c Change) String() string {
 
 func (c Change) pointer() string { return merge.JoinPointer(c.Path) }
 
-// under reports whether the change is at or below one of the locations. A location is a document kind, a kind with a pointer, or a
-// pointer into the v1alpha1 document. An asterisk stands for any key.
+// under reports whether the change is at or below one of the locations. A location is a document kind, a kind with a
+// pointer, or a pointer into the v1alpha1 document. An asterisk stands for any key.
 func (c Change) under(locations ...string) bool {
 	own := append([]string{c.Kind}, c.Path...)
 	matches := func(want, key string) bool { return want == key || want == "*" }
@@ -114,19 +115,21 @@ func (c Changes) Touch(locations ...string) bool {
 	return slices.ContainsFunc(c.Effective(), func(change Change) bool {
 		inDocument := func(location string) bool { return strings.HasPrefix(location, change.Kind+"/") }
 
-		return change.under(locations...) || len(change.Path) == 0 && slices.ContainsFunc(locations, inDocument)
+		return change.under(locations...) || (len(change.Path) == 0 && slices.ContainsFunc(locations, inDocument))
 	})
 }
 
 // Paths returns the locations of the changes.
 func (c Changes) Paths() []string { return xslices.Map(c, Change.String) }
 
-// Node holds the facts about a node that the effect of a change depends on. The zero value is a node about which nothing is known.
+// Node holds the facts about a node that the effect of a change depends on. The zero value is a node about which
+// nothing is known.
 type Node struct {
 	// UKI is true if the node booted a unified kernel image, whose command line is part of the image.
 	UKI bool
 
-	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key during this boot, each with the slot that opened it.
+	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key during this boot, each with the
+	// slot that opened it.
 	FailedKeySyncs map[string]int
 
 	// Volumes are the node's data volumes. Settled is true if Talos has had the time to find all that exist.
@@ -188,8 +191,8 @@ func differences(running, desired Config) Changes {
 	return changes
 }
 
-// compare descends into added and removed maps too, because the effect depends on the innermost field. An empty map equals none:
-// Talos' encoders disagree on whether to write one.
+// compare descends into added and removed maps too, because the effect depends on the innermost field. An empty map
+// equals none: Talos' encoders disagree on whether to write one.
 func compare(changes Changes, at Change, before, after any) Changes {
 	beforeFields, beforeIsMap := before.(map[string]any)
 	afterFields, afterIsMap := after.(map[string]any)

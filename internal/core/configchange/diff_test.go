@@ -85,17 +85,20 @@ func TestDiffListsEachChangeWithItsTypePathAndEffect(t *testing.T) {
 			want: []change{{"Added", "KubeSchedulerConfig:/enabled", "None"}, {"Modified", "KubeSchedulerConfig:/image", "Restart"}},
 		},
 	} {
-		var got []change
-		for _, c := range test.diff(t) {
-			got = append(got, change{Type: fmt.Sprint(c.Type), Path: c.String(), Effect: c.Effect.String()})
-		}
+		t.Run(name, func(t *testing.T) {
+			var got []change
+			for _, c := range test.diff(t) {
+				got = append(got, change{Type: fmt.Sprint(c.Type), Path: c.String(), Effect: c.Effect.String()})
+			}
 
-		check.EqualIn(t, name, test.want, got)
+			check.EqualIn(t, name, test.want, got)
+		})
 	}
 }
 
-// Each edit is listed under its expected effect. An omitted from or to is an empty config, and "moved" means between a legacy field and its
-// document. None means that only the spelling changes, and Try that the node may lose its network. Only Impossible has an obstacle.
+// Each edit is listed under its expected effect. An omitted from or to is an empty config, and "moved" means between a
+// legacy field and its document. None means that only the spelling changes, and Try that the node may lose its network.
+// Only Impossible has an obstacle.
 func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 	const (
 		auth      = "---{kind: RegistryAuthConfig, name: r, password: %s}"
@@ -182,7 +185,8 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 			"growth enabled":        changeValue(volume, "maxSize: 1GiB", "maxSize: 1GiB, grow: true"),
 			"EPHEMERAL limit removed, so it grows at boot": {from: fmt.Sprintf(ephemeral, "provisioning: {maxSize: 9GiB}")},
 			"both forms removed":                           {from: "machine: {env: {a: b}}---{kind: EnvironmentConfig, variables: {a: b}}"},
-			// Moving the settings adds a VolumeConfig for EPHEMERAL. Talos 1.14 then mounts that volume with nosuid and nodev, which needs a reboot.
+			// Moving the settings adds a VolumeConfig for EPHEMERAL. Talos 1.14 then mounts that volume with nosuid and nodev,
+			// which needs a reboot.
 			"moved encryption on 1.14": movedEncryption,
 		},
 		configchange.Reinstall: {"kernel argument": {to: fmt.Sprintf(install, "extraKernelArgs: [x]")}},
@@ -201,16 +205,18 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 			"argument added on UKI":    bootedFromUKI(changeValue(install, "extraKernelArgs: [a]", "extraKernelArgs: [a, b]")),
 		},
 	} {
-		for name, e := range edits {
-			changes := e.diff(t)
-			if got := changes.Effect(); got != want || len(changes) == 0 {
-				t.Errorf("%s: got %s at %v, want %s", name, got, changes.Effective().Paths(), want)
-			}
+		t.Run(fmt.Sprint(want), func(t *testing.T) {
+			for name, e := range edits {
+				changes := e.diff(t)
+				if got := changes.Effect(); got != want || len(changes) == 0 {
+					t.Errorf("%s: got %s at %v, want %s", name, got, changes.Effective().Paths(), want)
+				}
 
-			if obstacle := changes.Obstacle(); (obstacle != "") != (want == configchange.Impossible) || strings.HasSuffix(obstacle, " ") {
-				t.Errorf("%s: obstacle %q", name, obstacle)
+				if obstacle := changes.Obstacle(); (obstacle != "") != (want == configchange.Impossible) || strings.HasSuffix(obstacle, " ") {
+					t.Errorf("%s: obstacle %q", name, obstacle)
+				}
 			}
-		}
+		})
 	}
 }
 
@@ -250,7 +256,8 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 		{"s-v", "---{kind: SwapVolumeConfig, name: v, encryption: {provider: luks2, keys: [%s]}}"},
 	} {
 		for name, test := range tests {
-			e, want := changeValue(form.format, test.from, test.to), configchange.Reboot
+			e := changeValue(form.format, test.from, test.to)
+			want := configchange.Reboot
 			if test.enrollmentFailed {
 				e.node.FailedKeySyncs = map[string]int{form.volumeID: 0}
 			}
@@ -277,9 +284,11 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 			to:   "---{kind: VolumeConfig, name: STATE, encryption: {provider: luks2, keys: [" + rotatedPassphraseKey + "]}}",
 		},
 	} {
-		if got := e.diff(t).Obstacle(); !strings.Contains(got, lockedOut) {
-			t.Errorf("%s: got %q", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := e.diff(t).Obstacle(); !strings.Contains(got, lockedOut) {
+				t.Errorf("%s: got %q", name, got)
+			}
+		})
 	}
 }
 
@@ -320,9 +329,11 @@ func TestDiffNotesChangesThatLeaveExistingKubernetesObjectsAsTheyAre(t *testing.
 		"kube-proxy mode":                     {edit: changeValue("---{kind: KubeProxyConfig, mode: %s}", "ipvs", "nftables"), want: noNote},
 		"a worker does not manage kube-proxy": {edit: changeValue("machine: {type: worker}\ncluster: {proxy: {disabled: %s}}", "false", "true"), want: noNote},
 	} {
-		if got := cmp.Or(strings.Join(test.diff(t).Notes(), "\n"), noNote); !strings.Contains(got, test.want) {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := cmp.Or(strings.Join(test.diff(t).Notes(), "\n"), noNote); !strings.Contains(got, test.want) {
+				t.Errorf("%s: got %q, want %q", name, got, test.want)
+			}
+		})
 	}
 }
 

@@ -13,7 +13,8 @@ import (
 type Effect int
 
 const (
-	// None is the effect of a different spelling of the same value: a default, another unit, or a legacy field moved to its document.
+	// None is the effect of a different spelling of the same value: a default, another unit, or a legacy field moved to
+	// its document.
 	None Effect = iota - 1
 
 	// Immediate changes take effect without interrupting anything. They never restart a static pod or the kubelet.
@@ -45,7 +46,9 @@ func (c *comparison) classify(change Change) Change {
 
 	for _, part := range c.partsOf(change) {
 		if r := c.ruleFor(part); r.effect > change.Effect && c.matters(part, r) {
-			change.Effect, change.nominal, change.obstacle = r.effect, r.effect, r.obstacle
+			change.Effect = r.effect
+			change.nominal = r.effect
+			change.obstacle = r.obstacle
 			change.erases = r.erases
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// key is a LUKS key. Talos opens a volume only with the configured keys, each in its own slot, and only then enrolls new keys and removes
-// old ones. Source: Talos, internal/pkg/encryption.
+// key is a LUKS key. Talos opens a volume only with the configured keys, each in its own slot, and only then enrolls
+// new keys and removes old ones. Source: Talos, internal/pkg/encryption.
 type key struct {
 	// source yields the passphrase. Two keys with the same source open the same slot.
 	source keySource
@@ -34,11 +34,14 @@ func keysOf(encryption config.EncryptionConfig) map[int]key {
 
 		switch {
 		case configured.Static() != nil:
-			k.source.kind, k.source.value = "static", string(configured.Static().Key())
+			k.source.kind = "static"
+			k.source.value = string(configured.Static().Key())
 		case configured.KMS() != nil:
-			k.source.kind, k.source.value = "kms", configured.KMS().Endpoint()
+			k.source.kind = "kms"
+			k.source.value = configured.KMS().Endpoint()
 		case configured.TPM() != nil:
-			k.source.kind, k.enrollment = "tpm", fmt.Sprint(configured.TPM().PCRs(), configured.TPM().CheckSecurebootOnEnroll())
+			k.source.kind = "tpm"
+			k.enrollment = fmt.Sprint(configured.TPM().PCRs(), configured.TPM().CheckSecurebootOnEnroll())
 		}
 
 		keys[configured.Slot()] = k
@@ -70,16 +73,16 @@ func (c *comparison) losesAllKeys(change Change) bool {
 	return c.staysEncrypted(change) && len(survivingSlots(c.volumes(change))) == 0
 }
 
-// losesOnlyWorkingKey holds if the key that opened the volume goes although Talos failed to enroll a key. Talos names the failed slot
-// only in prose, so no other key counts as enrolled.
+// losesOnlyWorkingKey holds if the key that opened the volume goes although Talos failed to enroll a key. Talos names
+// the failed slot only in prose, so no other key counts as enrolled.
 func (c *comparison) losesOnlyWorkingKey(change Change) bool {
 	opened, failed := c.node.FailedKeySyncs[volumeID(change)]
 
 	return failed && c.staysEncrypted(change) && !slices.Contains(survivingSlots(c.volumes(change)), opened)
 }
 
-// VolumesLosingKeys returns the IDs of the volumes from which the desired config removes or replaces a key. That is safe only if the
-// node has enrolled the keys of its running config, which a config does not show.
+// VolumesLosingKeys returns the IDs of the volumes from which the desired config removes or replaces a key. That is
+// safe only if the node has enrolled the keys of its running config, which a config does not show.
 func VolumesLosingKeys(running, desired Config, talos version.Talos) []string {
 	before, after := running.load(), desired.load()
 	if before == nil || after == nil {

@@ -57,8 +57,8 @@ func componentOf(change Change) Component {
 	return NoComponent
 }
 
-// runs reports whether a node with the config runs a component. A control-plane node counts as running kube-proxy, because it
-// renders the manifest.
+// runs reports whether a node with the config runs a component. A control-plane node counts as running kube-proxy,
+// because it renders the manifest.
 func (c Config) runs(component Component) bool {
 	if c.isWorker() {
 		return component == Kubelet
@@ -75,8 +75,8 @@ func (c Config) KubeletVersion() version.Kubernetes {
 	return versionOf(cmp.Or(c.text("KubeletConfig", "image"), c.text(legacyKind, "machine", "kubelet", "image")))
 }
 
-// upgradedWith returns the component that a change configures, if that component's image changes too. The setting may be valid only
-// for the new image.
+// upgradedWith returns the component that a change configures, if that component's image changes too. The setting may
+// be valid only for the new image.
 func (c Changes) upgradedWith(change Change) Component {
 	for _, other := range c {
 		for _, image := range components[other.Component].images {
@@ -115,8 +115,8 @@ func (c Changes) Images(desired Config) map[Component]string {
 	return images
 }
 
-// manifests are the IDs of Talos' own bootstrap manifests, with the settings that they are rendered from. Inline and extra manifests
-// are applied only when they change. Source: Talos' k8s.ManifestController.
+// manifests are the IDs of Talos' own bootstrap manifests, with the settings that they are rendered from. Inline and
+// extra manifests are applied only when they change. Source: Talos' k8s.ManifestController.
 var manifests = []struct{ ids, settings []string }{
 	{ids: []string{
 		"01-csr-node-bootstrap", "01-csr-approver-role-binding", "01-csr-renewal-role-binding", "11-kube-config-in-cluster",
@@ -127,8 +127,8 @@ var manifests = []struct{ ids, settings []string }{
 	{[]string{"11-core-dns", "11-core-dns-svc"}, []string{"/cluster/coreDNS", "KubeCoreDNSConfig"}},
 }
 
-// Manifests returns the IDs of the manifests to apply after the changes reach a control-plane node: Talos creates their objects but
-// never updates them. The kubelet is in the last stage of a Kubernetes upgrade, so it brings all of them.
+// Manifests returns the IDs of the manifests to apply after the changes reach a control-plane node: Talos creates their
+// objects but never updates them. The kubelet is in the last stage of a Kubernetes upgrade, so it brings all of them.
 func (c Changes) Manifests() []string {
 	var ids []string
 

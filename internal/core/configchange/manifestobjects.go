@@ -35,12 +35,13 @@ func (c Change) HoldsInlineManifests() bool {
 	return c.under("/cluster/inlineManifests", "KubeInlineManifestConfig")
 }
 
-// ChangedObjects compares the objects of two configs' inline manifests. It leaves out the values of each Secret, and of all objects in a
-// manifest that contains one of the secrets.
+// ChangedObjects compares the objects of two configs' inline manifests. It leaves out the values of each Secret, and of
+// all objects in a manifest that contains one of the secrets.
 func ChangedObjects(running, desired Config, talos version.Talos, secrets []string) []ObjectChange {
 	var old, current []Manifest
 	for _, change := range ChangedManifests(running, desired, talos) {
-		old, current = append(old, change.Before), append(current, change.After)
+		old = append(old, change.Before)
+		current = append(current, change.After)
 	}
 
 	before, after := objectsByName(old...), objectsByName(current...)
@@ -81,7 +82,8 @@ func keysOfBoth[V any](a, b map[string]V) []string {
 
 func withoutValues(fields []FieldChange) []FieldChange {
 	for i := range fields {
-		fields[i].From, fields[i].To = nil, nil
+		fields[i].From = nil
+		fields[i].To = nil
 	}
 
 	return fields

@@ -34,7 +34,8 @@ type Manifest struct {
 	content string
 }
 
-// ExtraManifests returns the inline and extra manifests of a control-plane node. Source: Talos' ControlPlaneExtraManifestsController.
+// ExtraManifests returns the inline and extra manifests of a control-plane node. Source: Talos'
+// ControlPlaneExtraManifestsController.
 func (c Config) ExtraManifests(talos version.Talos) []Manifest {
 	if c.isWorker() {
 		return nil
@@ -87,8 +88,8 @@ func stringOf(value any) string {
 	return text
 }
 
-// Objects returns the objects of an inline manifest as Talos reads them. The error has nothing of the content. Manifests whose
-// objects are kept together must share a budget.
+// Objects returns the objects of an inline manifest as Talos reads them. The error has nothing of the content.
+// Manifests whose objects are kept together must share a budget.
 func (m Manifest) Objects(aliases *yamlsyntax.AliasBudget) ([]map[string]any, error) {
 	if err := aliases.Spend([]byte(m.content)); err != nil {
 		return nil, fmt.Errorf("inline manifest %s: %w", m.Name, err)
@@ -139,8 +140,8 @@ type ManifestChange struct {
 	Before, After Manifest
 }
 
-// ChangedManifests returns the inline and extra manifests that differ between two configs. A manifest that only moves to its own document,
-// or only gets another name or other headers, does not.
+// ChangedManifests returns the inline and extra manifests that differ between two configs. A manifest that only moves
+// to its own document, or only gets another name or other headers, does not.
 func ChangedManifests(running, desired Config, talos version.Talos) []ManifestChange {
 	var changes []ManifestChange
 
@@ -207,7 +208,8 @@ func ManifestNotes(running, desired Config, talos version.Talos, prune bool) []s
 
 // objectsByName skips a manifest that cannot be read, which validation reports.
 func objectsByName(manifests ...Manifest) map[string]map[string]any {
-	byName, aliases := map[string]map[string]any{}, &yamlsyntax.AliasBudget{}
+	byName := map[string]map[string]any{}
+	aliases := &yamlsyntax.AliasBudget{}
 
 	for _, manifest := range manifests {
 		objects, _ := manifest.Objects(aliases)

@@ -60,22 +60,26 @@ func TestManifestIsAppliedAndNotedOnlyIfItsObjectsOrItsURLChange(t *testing.T) {
 		"other headers":                 {talos: talos114, from: legacy("extraManifests: [u]"), to: legacy("extraManifests: [u], extraManifestHeaders: {a: b}")},
 		"a worker applies no manifests": {talos: talos114, from: "machine: {type: worker}", to: "machine: {type: worker}" + inline("m", configMap)},
 	} {
-		from, to := must(configchange.Parse([]byte(tc.from))), must(configchange.Parse([]byte(tc.to)))
+		t.Run(name, func(t *testing.T) {
+			from := must(configchange.Parse([]byte(tc.from)))
+			to := must(configchange.Parse([]byte(tc.to)))
 
-		var ids []string
-		for _, change := range configchange.ChangedManifests(from, to, tc.talos) {
-			ids = append(ids, change.ID)
-		}
+			var ids []string
+			for _, change := range configchange.ChangedManifests(from, to, tc.talos) {
+				ids = append(ids, change.ID)
+			}
 
-		check.EqualIn(t, name, tc.ids, ids)
-		check.EqualIn(t, name, tc.notes, configchange.ManifestNotes(from, to, tc.talos, pruneManifests))
+			check.EqualIn(t, name, tc.ids, ids)
+			check.EqualIn(t, name, tc.notes, configchange.ManifestNotes(from, to, tc.talos, pruneManifests))
+		})
 	}
 }
 
 func TestManifestsShareTheLimitOfAliases(t *testing.T) {
 	content := "{apiVersion: v1, kind: ConfigMap, a: [&a " + strings.Repeat("x", 100_000) + strings.Repeat(", *a", 100) + "]}"
 	config := must(configchange.Parse(fmt.Appendf(nil, "cluster: {inlineManifests: [{name: a, contents: %q}, {name: b, contents: %[1]q}]}", content)))
-	manifests, aliases := config.ExtraManifests(talos114), &yamlsyntax.AliasBudget{}
+	manifests := config.ExtraManifests(talos114)
+	aliases := &yamlsyntax.AliasBudget{}
 
 	must(manifests[0].Objects(aliases))
 

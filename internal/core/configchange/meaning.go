@@ -16,7 +16,8 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// partialInterfaces expose only a part of a document, and Talos gets the rest by type assertion. Such documents are compared as a whole.
+// partialInterfaces expose only a part of a document, and Talos gets the rest by type assertion. Such documents are
+// compared as a whole.
 var partialInterfaces = []reflect.Type{
 	reflect.TypeFor[config.NetworkCommonLinkConfig](), reflect.TypeFor[config.NetworkDHCPConfig](),
 	reflect.TypeFor[config.NetworkVirtualIPConfig](), reflect.TypeFor[config.NetworkCommonProbeConfig](),

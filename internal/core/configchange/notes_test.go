@@ -30,8 +30,10 @@ func TestStorageChangeThatDoesLessOrMoreThanItSeemsGetsANote(t *testing.T) {
 		"growth to a share":        {changeValue(volume, "maxSize: 95%", "maxSize: 95%, grow: true"), "ignores a maxSize in percent"},
 		"growth to a size":         {changeValue(volume, "maxSize: 1GiB", "maxSize: 2GiB, grow: true"), ""},
 	} {
-		if got := strings.Join(test.diff(t).Notes(), "; "); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
-			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := strings.Join(test.diff(t).Notes(), "; "); !strings.Contains(got, test.want) || (got == "") != (test.want == "") {
+				t.Errorf("%s: got %q, want %q", name, got, test.want)
+			}
+		})
 	}
 }

@@ -26,7 +26,7 @@ func Revert(running, previous Config, talos version.Talos, node Node) (Config, C
 	}
 
 	staying := slices.DeleteFunc(slices.Clone(changes), func(change Change) bool {
-		irreversible := change.Effect >= Reinstall || keyRemoved && change.under(volumeKeys...)
+		irreversible := change.Effect >= Reinstall || (keyRemoved && change.under(volumeKeys...))
 
 		return !irreversible && !slices.Contains(minorUpgrades, changes.upgradedWith(change))
 	})
@@ -52,8 +52,8 @@ func versionOf(image any) version.Kubernetes {
 	return parsed
 }
 
-// Restore reports whether the changes to a desired config only put back values of a previous one. The installer image does not count,
-// because a running node does not read it.
+// Restore reports whether the changes to a desired config only put back values of a previous one. The installer image
+// does not count, because a running node does not read it.
 func (c Changes) Restore(desired, previous Config) bool {
 	departs := func(change Change) bool {
 		if change.Type == Reordered {

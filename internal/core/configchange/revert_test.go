@@ -32,12 +32,14 @@ func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 		"a removed disk key may be compromised":             {edit: changeValue(keys, oldKey+", "+newKey, newKey), staying: "VolumeConfig/EPHEMERAL:/encryption/keys"},
 		"kernel arguments need a reinstall":                 {edit: edit{to: "machine: {install: {extraKernelArgs: [x]}}"}, staying: "Config:/machine/install/extraKernelArgs"},
 	} {
-		running := parse(test.to)
-		target, staying := configchange.Revert(running, parse(test.from), talos114, test.node)
-		reverted := configchange.Diff(running, target, talos114, test.node)
+		t.Run(name, func(t *testing.T) {
+			running := parse(test.to)
+			target, staying := configchange.Revert(running, parse(test.from), talos114, test.node)
+			reverted := configchange.Diff(running, target, talos114, test.node)
 
-		check.EqualIn(t, name, test.reverted, strings.Join(reverted.Paths(), " "))
-		check.EqualIn(t, name, test.staying, strings.Join(staying.Paths(), " "))
+			check.EqualIn(t, name, test.reverted, strings.Join(reverted.Paths(), " "))
+			check.EqualIn(t, name, test.staying, strings.Join(staying.Paths(), " "))
+		})
 	}
 }
 
@@ -62,6 +64,8 @@ func TestChangesThatOnlyRestoreThePreviousConfigAreRecognized(t *testing.T) {
 		"the previous order":                                 {edit: edit{from: second + first, to: first + second}, previous: first + second, restores: true},
 		"a new order":                                        {edit: edit{from: first + second, to: second + first}, previous: first + second, restores: false},
 	} {
-		check.EqualIn(t, name, test.restores, test.diff(t).Restore(parse(test.to), parse(test.previous)))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.restores, test.diff(t).Restore(parse(test.to), parse(test.previous)))
+		})
 	}
 }

@@ -60,9 +60,9 @@ func inVolumes(pointers ...string) []string {
 	return locations
 }
 
-// rules are tried in order. Every kind and every legacy field has one without a condition. Talos' own dry run cannot replace them: from
-// 1.14 on it never asks for a reboot. Sources: the controllers and services that read each setting in Talos 1.12 to 1.14, and
-// CanApplyImmediate up to 1.13.
+// rules are tried in order. Every kind and every legacy field has one without a condition. Talos' own dry run cannot
+// replace them: from 1.14 on it never asks for a reboot. Sources: the controllers and services that read each setting
+// in Talos 1.12 to 1.14, and CanApplyImmediate up to 1.13.
 var rules = slices.Concat(identityRules, installRules, volumeRules, hostRules, networkRules, kubernetesRules)
 
 var identityRules = []rule{
@@ -195,7 +195,8 @@ var kubernetesRules = []rule{
 	}},
 }
 
-// ruleFor returns the first rule that applies. A kind or field that this build does not know gets a reboot, which applies any change.
+// ruleFor returns the first rule that applies. A kind or field that this build does not know gets a reboot, which
+// applies any change.
 func (c *comparison) ruleFor(change Change) rule {
 	for _, r := range rules {
 		if change.under(r.at...) && (r.when == nil || r.when(c, change)) {
@@ -237,7 +238,8 @@ func (c *comparison) replacesAllCAs(change Change) bool {
 	return c.running.isWorker() && !anySurvives
 }
 
-// onlyAddsModules holds if every running module stays with its parameters. Talos loads modules while it runs, but never unloads one.
+// onlyAddsModules holds if every running module stays with its parameters. Talos loads modules while it runs, but never
+// unloads one.
 func (c *comparison) onlyAddsModules(Change) bool {
 	if !c.loaded() {
 		return false

@@ -74,7 +74,8 @@ func forEachLeafField(of reflect.Type, path []string, visit func([]string, refle
 
 // Every kind and field of a Talos config has a rule for the effect of changing it, and every rule names one that exists.
 func TestEveryKindAndFieldHasAChangeClassification(t *testing.T) {
-	all, known := configTypesByKind(), map[string]bool{}
+	all := configTypesByKind()
+	known := map[string]bool{}
 	if len(all) < 90 {
 		t.Fatalf("found only %d of the 90 or more kinds: the search is broken", len(all))
 	}
@@ -131,8 +132,8 @@ func TestChangeToAnyFieldIsDetected(t *testing.T) {
 		"discovery": "enabled: true", "cni": "name: flannel", "cluster": "controlPlane: {endpoint: 'https://a'}", "machine": "type: controlplane",
 	}
 
-	// Skip the fields that Talos reads only during installation or not at all. Also skip the encryption providers, which have only one
-	// valid value, and publicKeys, which must be PEM.
+	// Skip the fields that Talos reads only during installation or not at all. Also skip the encryption providers, which
+	// have only one valid value, and publicKeys, which must be PEM.
 	ignored := []string{
 		"UnattendedInstallConfig/reboot", "Config/persist", "Config/machine/install/bootloader", "Config/machine/install/diskSelector/name",
 		"Config/machine/features/rbac", "Config/machine/features/apidCheckExtKeyUsage", "Config/cluster/apiServer/disablePodSecurityPolicy",
@@ -147,7 +148,8 @@ func TestChangeToAnyFieldIsDetected(t *testing.T) {
 				return
 			}
 
-			location, format := kind+"/"+strings.Join(path, "/"), path[len(path)-1]+": %s"
+			location := kind + "/" + strings.Join(path, "/")
+			format := path[len(path)-1] + ": %s"
 
 			for suffix, particular := range valid {
 				if strings.HasSuffix(location, "/"+suffix) {
@@ -182,7 +184,8 @@ func TestChangeToAnyFieldIsDetected(t *testing.T) {
 	}
 }
 
-// Two generated configs differ only in their secrets bundle. Every difference must be rejected as a change of the cluster's identity.
+// Two generated configs differ only in their secrets bundle. Every difference must be rejected as a change of the
+// cluster's identity.
 func TestSecretsAreClassifiedAsIdentityChanges(t *testing.T) {
 	for _, contract := range []*config.VersionContract{config.TalosVersion1_13, config.TalosVersion1_14} {
 		var inputs [2]*generate.Input

@@ -22,7 +22,7 @@ func NextStage(running, desired Config, changes Changes) (Changes, []byte, error
 	staged := desired
 
 	for _, change := range changes {
-		if !due(change) || live && change.bootOnly {
+		if !due(change) || (live && change.bootOnly) {
 			staged = staged.with(change, running)
 		}
 	}
@@ -49,8 +49,8 @@ func changesMinor(running, desired Config, changes Changes) bool {
 	})
 }
 
-// configuresAPIServer reports whether settings of the API server change with its image. Undoing those must not restart the kubelet, which
-// would stop the broken pod only once it has reached the API.
+// configuresAPIServer reports whether settings of the API server change with its image. Undoing those must not restart
+// the kubelet, which would stop the broken pod only once it has reached the API.
 func configuresAPIServer(changes Changes) bool {
 	return slices.ContainsFunc(changes.Effective(), func(c Change) bool { return c.Component == NoComponent && changes.upgradedWith(c) == APIServer })
 }
@@ -59,7 +59,7 @@ func firstStage(changes Changes, apiServerAlone bool) func(Change) bool {
 	component := changes.NextComponent()
 	interrupts := func(c Change) bool { return c.Effect == Restart || c.Effect >= Reboot }
 	inUpgrade := func(c Change) bool {
-		return changes.upgradedWith(c) != NoComponent || c.unusedImage && component != NoComponent
+		return changes.upgradedWith(c) != NoComponent || (c.unusedImage && component != NoComponent)
 	}
 	independent := func(c Change) bool { return c.Effect <= Reboot && !inUpgrade(c) }
 

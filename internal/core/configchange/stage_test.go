@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// The order is: changes that can cut off the network, other settings, the API server, the other Kubernetes components, and changes that need
-// a reinstall. A tag such as "old" or "new" counts as another minor version.
+// The order is: changes that can cut off the network, other settings, the API server, the other Kubernetes components,
+// and changes that need a reinstall. A tag such as "old" or "new" counts as another minor version.
 func TestChangesAreSplitIntoOrderedStages(t *testing.T) {
 	const (
 		encryption = "{provider: luks2, keys: [{slot: 0, nodeID: {}}]}"
@@ -36,8 +36,8 @@ cluster: {apiServer: {image: new}, proxy: {image: new}}---{kind: LinkConfig, nam
 			{Upgrades: "kube-proxy", Paths: "Config:/cluster/proxy/image Config:/machine/kubelet/extraArgs/a Config:/machine/kubelet/image"},
 			{Paths: "Config:/machine/install/extraKernelArgs"},
 		}},
-		// A fix for an already upgraded API server must not wait for the other nodes' API servers to be upgraded, because those upgrades
-		// wait for this node to become healthy.
+		// A fix for an already upgraded API server must not wait for the other nodes' API servers to be upgraded, because
+		// those upgrades wait for this node to become healthy.
 		"repair of an upgraded component": {
 			edit: edit{from: "cluster: {apiServer: {image: new, extraArgs: {removed: x}}, scheduler: {image: old}}", to: "cluster: {apiServer: {image: new}, scheduler: {image: new}}"},
 			want: []stage{{Paths: "Config:/cluster/apiServer/extraArgs/removed"}, {Upgrades: "kube-scheduler", Paths: "Config:/cluster/scheduler/image"}},
@@ -104,25 +104,30 @@ cluster: {apiServer: {image: %[1]s}, controllerManager: {image: %[1]s}, schedule
 			want: []stage{{Paths: "Config:/machine/sysctls/a Config:/machine/systemDiskEncryption/state/keys Config:/machine/systemDiskEncryption/state/provider VolumeConfig/STATE"}},
 		},
 	} {
-		if test.talos.IsZero() {
-			test.talos = talos114
-		}
+		t.Run(name, func(t *testing.T) {
+			if test.talos.IsZero() {
+				test.talos = talos114
+			}
 
-		var got []stage
+			var got []stage
 
-		running, desired, changes := parse(test.from), parse(test.to), test.diff(t)
+			running := parse(test.from)
+			desired := parse(test.to)
+			changes := test.diff(t)
 
-		for changes.Effect() != configchange.None && len(got) <= len(test.want) {
-			now, config, err := configchange.NextStage(running, desired, changes)
-			staged := must(configchange.Parse(must(config, err)))
-			applied := configchange.Diff(running, staged, test.talos, test.node)
+			for changes.Effect() != configchange.None && len(got) <= len(test.want) {
+				now, config, err := configchange.NextStage(running, desired, changes)
+				staged := must(configchange.Parse(must(config, err)))
+				applied := configchange.Diff(running, staged, test.talos, test.node)
 
-			check.EqualIn(t, name, now.Paths(), applied.Effective().Paths())
+				check.EqualIn(t, name, now.Paths(), applied.Effective().Paths())
 
-			got = append(got, stage{Upgrades: now.NextComponent().String(), Paths: strings.Join(applied.Paths(), " ")})
-			running, changes = staged, configchange.Diff(staged, desired, test.talos, test.node)
-		}
+				got = append(got, stage{Upgrades: now.NextComponent().String(), Paths: strings.Join(applied.Paths(), " ")})
+				running = staged
+				changes = configchange.Diff(staged, desired, test.talos, test.node)
+			}
 
-		check.EqualIn(t, name, test.want, got)
+			check.EqualIn(t, name, test.want, got)
+		})
 	}
 }

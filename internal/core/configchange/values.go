@@ -13,8 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// values are the results of machinery's accessors, by path: "/K8sKubeletConfig/ExtraArgs/v". Talos reads a config only through these
-// accessors, which apply defaults, parse units, and choose between a legacy field and its document. Values hold secrets.
+// values are the results of machinery's accessors, by path: "/K8sKubeletConfig/ExtraArgs/v". Talos reads a config only
+// through these accessors, which apply defaults, parse units, and choose between a legacy field and its document.
+// Values hold secrets.
 type values map[string]any
 
 // readElsewhere are the accessors whose results another accessor repeats, or that Talos combines or completes after reading them.
@@ -55,8 +56,10 @@ func (v values) readInstall(c config.Config) {
 	}
 
 	if install := c.UnattendedInstallConfig(); install != nil {
-		v[disk], v["/Machine/Install/Image"] = install.VolumeSelector().String(), install.InstallerImage()
-		v["/Machine/Install/Zero"], v["/Machine/Install/GrubUseUKICmdline"] = install.VolumeWipe(), true
+		v[disk] = install.VolumeSelector().String()
+		v["/Machine/Install/Image"] = install.InstallerImage()
+		v["/Machine/Install/Zero"] = install.VolumeWipe()
+		v["/Machine/Install/GrubUseUKICmdline"] = true
 	}
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// volume is a system, user, raw or swap volume with the defaults that Talos' controllers add. Its fields are exported for reflection.
-// Source: Talos, controllers/block/internal/volumes/volumeconfig.
+// volume is a system, user, raw or swap volume with the defaults that Talos' controllers add. Its fields are exported
+// for reflection. Source: Talos, controllers/block/internal/volumes/volumeconfig.
 type volume struct {
 	Type, DiskSelector string
 	MinSize            uint64
@@ -57,7 +57,8 @@ var systemVolumes = append([]string{constants.StatePartitionLabel, constants.Eph
 
 // volumesOf returns the volumes by their Talos ID: EPHEMERAL, u-data.
 func volumesOf(c config.Config, talos version.Talos) map[string]volume {
-	byID, data := map[string]volume{}, volume{MinSize: volumes.MinDataSize}
+	byID := map[string]volume{}
+	data := volume{MinSize: volumes.MinDataSize}
 
 	for _, id := range systemVolumes {
 		byID[id] = systemVolume(c, id, talos)
@@ -114,7 +115,8 @@ func (v volume) mounted(filesystem config.SystemVolumeFilesystemConfig, mount co
 		v.MinAllocationGroup = xfs.MinAllocationGroupSize().ValueOrZero()
 	}
 
-	v.Secure, v.NoAccessTime = mount.Secure(), mount.DisableAccessTime()
+	v.Secure = mount.Secure()
+	v.NoAccessTime = mount.DisableAccessTime()
 
 	return v
 }
@@ -129,7 +131,9 @@ func (v volume) encrypted(e config.EncryptionConfig) volume {
 		v.KeySize = cmp.Or(e.KeySize(), 512)
 	}
 
-	v.BlockSize, v.AllowDiscards, v.Keys = e.BlockSize(), e.AllowDiscards(), keysOf(e)
+	v.BlockSize = e.BlockSize()
+	v.AllowDiscards = e.AllowDiscards()
+	v.Keys = keysOf(e)
 	v.Options = strings.Join(slices.Sorted(slices.Values(e.Options())), ",")
 
 	return v
@@ -155,8 +159,8 @@ func (c *comparison) volumes(change Change) (before, after volume) {
 	return volumesOf(c.before, c.talos)[id], volumesOf(c.after, c.talos)[id]
 }
 
-// growsVolume holds if the next boot may grow the partition further than the last one did. Talos honors only an absolute limit when it
-// grows one. Source: Talos, controllers/block/internal/volumes/grow.go.
+// growsVolume holds if the next boot may grow the partition further than the last one did. Talos honors only an
+// absolute limit when it grows one. Source: Talos, controllers/block/internal/volumes/grow.go.
 func (c *comparison) growsVolume(change Change) bool {
 	before, after := c.volumes(change)
 	limitLifted := after.MaxSize.unlimited() && !before.MaxSize.unlimited()
@@ -193,8 +197,8 @@ func (c *comparison) removesUnformatted(change Change) bool {
 	return c.desired.index(change.Kind, change.Name) < 0 && c.neverFormatted(change)
 }
 
-// neverFormatted holds if the volume has failed on a device that lacks its format, such as another system's disk, or a partition that
-// Talos could not encrypt. Talos keeps to that device until the volume is removed or the node boots.
+// neverFormatted holds if the volume has failed on a device that lacks its format, such as another system's disk, or a
+// partition that Talos could not encrypt. Talos keeps to that device until the volume is removed or the node boots.
 func (c *comparison) neverFormatted(change Change) bool {
 	before, _ := c.volumes(change)
 	status := c.node.Volumes.Of(volumeID(change))
@@ -220,7 +224,8 @@ func (c *comparison) keepsMinSize(change Change) bool {
 	return c.loaded() && c.node.Volumes.Of(volumeID(change)).Size >= max(after.MinSize, 1)
 }
 
-// keepsDisk holds if the new selector matches the disk that the node's partition is on. A selector can so be widened for other nodes.
+// keepsDisk holds if the new selector matches the disk that the node's partition is on. A selector can so be widened
+// for other nodes.
 func (c *comparison) keepsDisk(change Change) bool {
 	_, after := c.volumes(change)
 	path := c.node.Volumes.Of(volumeID(change)).Disk
@@ -281,5 +286,5 @@ func (c *comparison) extendsLogicalVolume(change Change) bool {
 
 	before, after := limit(c.before), limit(c.after)
 
-	return before.bytes > 0 && after.bytes > before.bytes || before.percent > 0 && after.percent > before.percent
+	return (before.bytes > 0 && after.bytes > before.bytes) || (before.percent > 0 && after.percent > before.percent)
 }

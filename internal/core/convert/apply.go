@@ -25,8 +25,8 @@ func IsJSONPatch(root *yaml.Node) bool {
 	return root.Kind == yaml.SequenceNode && slices.ContainsFunc(root.Content, func(item *yaml.Node) bool { return has(item, "op") })
 }
 
-// Apply returns a config with one Talos document or JSON patch applied as Talos' own tools would. A JSON patch applies to the legacy
-// document. An error never quotes a value.
+// Apply returns a config with one Talos document or JSON patch applied as Talos' own tools would. A JSON patch applies
+// to the legacy document. An error never quotes a value.
 func Apply(config machineryconfig.Provider, patch *yaml.Node) (patched machineryconfig.Provider, err error) {
 	// Talos' merge panics on some null items.
 	defer func() {

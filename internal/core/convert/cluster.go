@@ -92,7 +92,8 @@ func (e *endpoint) UnmarshalText(text []byte) error {
 	}
 
 	port, err := strconv.ParseUint(cmp.Or(parsed.Port(), "443"), 10, 16)
-	e.Host, e.Port = parsed.Hostname(), int32(port)
+	e.Host = parsed.Hostname()
+	e.Port = int32(port)
 
 	return err
 }
@@ -105,16 +106,17 @@ func (s *source) checkEndpoint() {
 	}
 }
 
-// extractClusterValues moves the values that belong on the Cluster out of a document, with a note for each. Malformed values stay, so that
-// they are reported as errors.
+// extractClusterValues moves the values that belong on the Cluster out of a document, with a note for each. Malformed
+// values stay, so that they are reported as errors.
 func (c *converter) extractClusterValues(s *source) {
 	for _, value := range clusterValues {
 		pointer := value.pointer(s.id)
-		if pointer == "" || value.kind == k8s.KubeNetworkConfig && slices.Contains(c.options.Allow, rules.ClusterNetwork) {
+		if pointer == "" || (value.kind == k8s.KubeNetworkConfig && slices.Contains(c.options.Allow, rules.ClusterNetwork)) {
 			continue
 		}
 
-		node, into := yamlsyntax.Find(s.root, pointer), value.target(&c.out.Cluster)
+		node := yamlsyntax.Find(s.root, pointer)
+		into := value.target(&c.out.Cluster)
 		if node != nil {
 			c.out.inCluster = append(c.out.inCluster, clusterPlace{value.field, s.at(pointer)})
 		}

@@ -33,8 +33,8 @@ const (
 	maxEntries = 1024
 	maxValues  = 20000
 
-	// maxObject limits the JSON size of the patch and the Secret in bytes. The API server limits a Secret to 1 MiB, and etcd
-	// limits a request, which may contain the object twice, to 1.5 MiB.
+	// maxObject limits the JSON size of the patch and the Secret in bytes. The API server limits a Secret to 1 MiB, and
+	// etcd limits a request, which may contain the object twice, to 1.5 MiB.
 	maxObject = 700 << 10
 )
 
@@ -67,13 +67,14 @@ type Options struct {
 
 	// Secrets allows creating a Secret. Otherwise, documents with credentials are rejected.
 	Secrets bool
-	// Running is set for the complete config of a node that is to be adopted. The patch then leaves out the cluster's identity in any
-	// layout, and the caller must compare the result with the config. Whatever may be a credential moves to the Secret, or is an error.
+	// Running is set for the complete config of a node that is to be adopted. The patch then leaves out the cluster's
+	// identity in any layout, and the caller must compare the result with the config. Whatever may be a credential moves
+	// to the Secret, or is an error.
 	Running bool
 	// Allow lists the rules whose errors become warnings. It is stored in the patch's allow annotation.
 	Allow []rules.ID
-	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from the config.
-	// JSON patches apply to its base config, or to that of the newest contract.
+	// Contract is the config contract that a complete machine config is compared with. If it is zero, it is derived from
+	// the config. JSON patches apply to its base config, or to that of the newest contract.
 	Contract version.Contract
 	// Worker is set if JSON patches apply to the base config of a worker.
 	Worker bool
@@ -249,7 +250,8 @@ func (c *converter) convert(s *source) {
 			continue
 		}
 
-		each.converted, each.order = deletion, len(c.sources)
+		each.converted = deletion
+		each.order = len(c.sources)
 		c.removals = append(c.removals, each)
 	}
 
@@ -276,7 +278,8 @@ func (c *converter) result() (*Result, error) {
 		ObjectMeta: metav1.ObjectMeta{Name: c.options.Name, Namespace: c.options.Namespace},
 		Spec:       bootstrapv1.TalosConfigPatchSpec{Layer: c.options.Layer, Role: c.options.Role, Documents: c.documents},
 	}
-	result.Secret, result.ConfigMap = c.secret.object(), c.secret.configMap()
+	result.Secret = c.secret.object()
+	result.ConfigMap = c.secret.configMap()
 
 	if slices.ContainsFunc(result.documents, func(s *source) bool { return s.takesValues }) {
 		result.Patch.Spec.Values = bootstrapv1.Enabled
@@ -311,8 +314,8 @@ func (r *Result) Empty() bool { return len(r.Patch.Spec.Documents)+len(r.Patch.S
 const largeManifestAdvice = "a whole machine config must fit in a Secret of 1 MiB, so install large manifests from a URL " +
 	"(cluster.extraManifests, KubeExternalManifestConfig) or with a ClusterResourceSet"
 
-// checkOrder rejects deletions of values that are set again later. Talos applies a document's deletions before its settings
-// and later documents, but a TalosConfigPatch applies deletions after all documents.
+// checkOrder rejects deletions of values that are set again later. Talos applies a document's deletions before its
+// settings and later documents, but a TalosConfigPatch applies deletions after all documents.
 func (c *converter) checkOrder() {
 	for _, each := range c.removals {
 		for _, s := range c.out.documents {

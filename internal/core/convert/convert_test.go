@@ -209,7 +209,9 @@ func TestConvertBuildsThePatchAndItsSecret(t *testing.T) {
 	t.Parallel()
 
 	o := options()
-	o.Namespace, o.Layer, o.Role = "fleet", bootstrapv1.PatchLayerRole, bootstrapv1.MachineRoleWorker
+	o.Namespace = "fleet"
+	o.Layer = bootstrapv1.PatchLayerRole
+	o.Role = bootstrapv1.MachineRoleWorker
 
 	result, err := convert.Convert(documents("# of mine\napiVersion: v1alpha1\nkind: WireguardConfig\nname: wg0\nprivateKey: hunter2\n"), o)
 	check.NoError(t, err)
@@ -251,12 +253,14 @@ func TestAdmissionAndRenderErrorsMapToFilePositions(t *testing.T) {
 		"spec.deletions[7]":                                          "nowhere",
 		"metadata.name":                                              "nowhere",
 	} {
-		got := "nowhere"
-		if place, ok := result.Find(path); ok {
-			got = strings.Join([]string{place.String(), place.Document, place.Pointer}, " ")
-		}
+		t.Run(path, func(t *testing.T) {
+			got := "nowhere"
+			if place, ok := result.Find(path); ok {
+				got = strings.Join([]string{place.String(), place.Document, place.Pointer}, " ")
+			}
 
-		check.EqualIn(t, path, want, got)
+			check.EqualIn(t, path, want, got)
+		})
 	}
 }
 

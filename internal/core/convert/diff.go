@@ -19,7 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// differ reduces a document to the patch that produces it from the corresponding base document, and collects the necessary deletions.
+// differ reduces a document to the patch that produces it from the corresponding base document, and collects the
+// necessary deletions.
 type differ struct {
 	document config.Document
 	id       merge.ID
@@ -51,7 +52,8 @@ func (d *differ) reduce(s *source) error {
 	}
 
 	d.place = s.place
-	s.pruned, s.done = true, !d.fields(base.root, s.root, nil, identityKeys...)
+	s.pruned = true
+	s.done = !d.fields(base.root, s.root, nil, identityKeys...)
 
 	if row, owned := machineconfigv1alpha1.Denied(d.id.Kind); owned && !s.done && d.id.Kind != k8s.KubeClusterConfig {
 		s.addError("", 0, "differs from the document that Ichor generates from the secrets bundle and the endpoint (https://host:port): "+
@@ -84,7 +86,7 @@ func (d *differ) node(base, want *yaml.Node, tokens []string) bool {
 // fields reduces a map. The keys in keep identify it and always stay.
 func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) (needed bool) {
 	for pair := range slices.Chunk(base.Content, 2) {
-		if _, value := yamlsyntax.Child(want, pair[0].Value); (value == nil || yamlsyntax.IsNull(value) && !sameValue(pair[1], emptyString)) && !slices.Contains(keep, pair[0].Value) {
+		if _, value := yamlsyntax.Child(want, pair[0].Value); (value == nil || (yamlsyntax.IsNull(value) && !sameValue(pair[1], emptyString))) && !slices.Contains(keep, pair[0].Value) {
 			d.remove(want, pair[1], below(tokens, pair[0].Value))
 		}
 	}
@@ -97,7 +99,8 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 			kept = append(kept, pair...)
 		case value == nil && pair[1].Kind == yaml.SequenceNode && d.equalsAbsent(pair[1], below(tokens, pair[0].Value)):
 		case value == nil || d.node(value, pair[1], below(tokens, pair[0].Value)):
-			kept, needed = append(kept, pair...), true
+			kept = append(kept, pair...)
+			needed = true
 		}
 	}
 
@@ -106,12 +109,13 @@ func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) 
 	return needed
 }
 
-// remove deletes a base value that the config does not have. Secrets stay, and so do the images of running components, which follow the Machine's version.
+// remove deletes a base value that the config does not have. Secrets stay, and so do the images of running components,
+// which follow the Machine's version.
 func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	runs := scalarField(at, "disabled") != "true" && scalarField(at, "enabled") != "false"
 
 	for _, pointer := range pointersIn(value) {
-		if pointer = merge.JoinPointer(tokens) + pointer; rules.Protected(d.id, pointer) != nil || runs && path.Base(pointer) == "image" {
+		if pointer = merge.JoinPointer(tokens) + pointer; rules.Protected(d.id, pointer) != nil || (runs && path.Base(pointer) == "image") {
 			if value.Kind == yaml.MappingNode {
 				d.fields(value, &yaml.Node{Kind: yaml.MappingNode, Line: at.Line}, tokens)
 			}
@@ -130,21 +134,24 @@ func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	}
 }
 
-// equalsAbsent reports whether a value is an empty list or map that Talos does not tell from a missing one. Inside a free-form value, it does.
+// equalsAbsent reports whether a value is an empty list or map that Talos does not tell from a missing one. Inside a
+// free-form value, it does.
 func (d *differ) equalsAbsent(value *yaml.Node, tokens []string) bool {
 	parent := tokens[:max(len(tokens)-1, 0)]
 
 	return value.Kind != yaml.ScalarNode && len(value.Content) == 0 && !merge.IsFreeForm(d.document, parent)
 }
 
-// items reduces a list that patches append to: it deletes the base items that want does not start with, and keeps the rest of want.
+// items reduces a list that patches append to: it deletes the base items that want does not start with, and keeps the
+// rest of want.
 func (d *differ) items(base, want *yaml.Node, tokens []string) {
 	kept := 0
 
 	for _, item := range base.Content {
 		switch {
 		case len(want.Content) > 0 && sameValue(item, want.Content[0]):
-			want.Content, kept = want.Content[1:], kept+1
+			want.Content = want.Content[1:]
+			kept = kept + 1
 		case item.Value == "" || item.Value == sampleHost: // the real cluster has another host in its certSANs
 			d.add(want, below(tokens, strconv.Itoa(kept)))
 		default:

@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Difference returns the patch that turns a base config into a patched one, as for a running node. It keeps the installer image and the
-// subnets, and may be empty. The caller must compare the result with the patched config.
+// Difference returns the patch that turns a base config into a patched one, as for a running node. It keeps the
+// installer image and the subnets, and may be empty. The caller must compare the result with the patched config.
 func Difference(base, patched machineryconfig.Provider, options Options) (*Result, error) {
 	options.Running = true
 	c := &converter{options: options, secret: newValueStore(options), out: &Result{}, exact: true}
@@ -104,8 +104,8 @@ func SampleCluster() *clusterv1.Cluster {
 // SampleKubernetes is a version that every supported Talos accepts, and that no patch pins by chance.
 const SampleKubernetes = "v1.34.98"
 
-// translateJSONPatches replaces the sources up to the last JSON patch with their effect on the base config. An operation means nothing
-// by itself: add and replace also drop the other fields of a map.
+// translateJSONPatches replaces the sources up to the last JSON patch with their effect on the base config. An
+// operation means nothing by itself: add and replace also drop the other fields of a map.
 func (c *converter) translateJSONPatches(sources []*source) []*source {
 	end := 0
 

@@ -75,8 +75,8 @@ func describeForeignObject(root *yaml.Node, kind, apiVersion string) string {
 	}
 }
 
-// isManifest recognizes a Kubernetes object by its metadata. It excludes Talos kinds, because RAIDArrayConfig also has that
-// field.
+// isManifest recognizes a Kubernetes object by its metadata. It excludes Talos kinds, because RAIDArrayConfig also has
+// that field.
 func isManifest(root *yaml.Node, kind string) bool {
 	return kind != "" && has(root, "metadata") && !slices.Contains(version.Kinds(), kind)
 }
@@ -110,8 +110,8 @@ func describeForeignFile(root *yaml.Node) string {
 // wrappers are the fields of other providers and tools in which patches are wrapped.
 var wrappers = []string{"strategicPatches", "configPatches", "patches"}
 
-// describeWrapper describes a wrapped list of strings or JSON patches, or returns "". A wrapped list of documents is reported with
-// the missing kind error instead.
+// describeWrapper describes a wrapped list of strings or JSON patches, or returns "". A wrapped list of documents is
+// reported with the missing kind error instead.
 func describeWrapper(root *yaml.Node) string {
 	for _, key := range wrappers {
 		_, list := yamlsyntax.Child(root, key)
@@ -217,7 +217,8 @@ func fieldHint(id merge.ID, tokens []string) string {
 		return "; in this config format it is " + write
 	}
 
-	name, siblings := tokens[len(tokens)-1], documentFields(id.Kind, tokens[:len(tokens)-1]...).byName
+	name := tokens[len(tokens)-1]
+	siblings := documentFields(id.Kind, tokens[:len(tokens)-1]...).byName
 
 	for _, parent := range slices.Sorted(maps.Keys(siblings)) {
 		if fieldsAt(siblings[parent].Type, nil).has(name) {

@@ -26,8 +26,8 @@ const planted = "hunter2"
 
 var rules = sync.OnceValues(func() (*admission.Rules, error) { return admission.Load(crd.Bases()) })
 
-// FuzzConvert checks that no input causes a panic or reveals a secret, that an admitted patch survives a round trip through Talos' format,
-// and that admission errors point to the input.
+// FuzzConvert checks that no input causes a panic or reveals a secret, that an admitted patch survives a round trip
+// through Talos' format, and that admission errors point to the input.
 func FuzzConvert(f *testing.F) {
 	for _, text := range faulty {
 		f.Add(text)
@@ -171,7 +171,8 @@ func deletionForm(t *testing.T, kind, name, path string) string {
 
 	root := map[string]any{}
 	if kind != "Config" {
-		root["apiVersion"], root["kind"] = "v1alpha1", kind
+		root["apiVersion"] = "v1alpha1"
+		root["kind"] = kind
 	}
 
 	if name != "" {

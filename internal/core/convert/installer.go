@@ -21,15 +21,16 @@ var installerPointers = map[string]string{
 	runtime.UnattendedInstallConfigKind: "/installer/image",
 }
 
-// extractInstaller moves a stock installer image out of a document, with notes about what replaces it. In a patch, it would override
-// spec.talos and block every upgrade.
+// extractInstaller moves a stock installer image out of a document, with notes about what replaces it. In a patch, it
+// would override spec.talos and block every upgrade.
 func (c *converter) extractInstaller(s *source) {
 	pointer, ok := installerPointers[s.id.Kind]
 	if !ok {
 		return
 	}
 
-	node, place := yamlsyntax.Find(s.root, pointer), s.at(pointer)
+	node := yamlsyntax.Find(s.root, pointer)
+	place := s.at(pointer)
 	if node == nil || node.Value == "" || yamlsyntax.IsNull(node) {
 		return
 	}

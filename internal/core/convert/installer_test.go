@@ -59,20 +59,24 @@ func TestKnownInstallerImagesConvertToVersionSchematicAndPlatform(t *testing.T) 
 		"ghcr.io/siderolabs/installer:v1.13.2@sha256:" + schematicID: "",
 		"ghcr.io/example/installer:v1.13.2":                          "",
 	} {
-		g, got := NewWithT(t), mustConvert(t, installPatch(image))
-		g.Expect(settingsOf(got)).To(Equal(want), image)
-		g.Expect(got.Empty()).To(Equal(want != ""), image)
+		t.Run(image, func(t *testing.T) {
+			g := NewWithT(t)
+			got := mustConvert(t, installPatch(image))
+			g.Expect(settingsOf(got)).To(Equal(want), image)
+			g.Expect(got.Empty()).To(Equal(want != ""), image)
 
-		if want == "" {
-			g.Expect(got.Notes).To(ConsistOf(withMessage(`^a\.yaml:1: .*/machine/install/image: .*stays in the patch`)))
-		}
+			if want == "" {
+				g.Expect(got.Notes).To(ConsistOf(withMessage(`^a\.yaml:1: .*/machine/install/image: .*stays in the patch`)))
+			}
+		})
 	}
 }
 
 // Every installer image that Ichor derives from settings converts back to settings that yield the same image.
 func TestDerivedInstallerImagesSurviveARoundTrip(t *testing.T) {
 	t.Parallel()
-	g, random := NewWithT(t), rand.New(rand.NewPCG(1, 0)) //nolint:gosec // reproducible input
+	g := NewWithT(t)
+	random := rand.New(rand.NewPCG(1, 0)) //nolint:gosec // reproducible input
 	oneOf := func(values ...string) string { return values[random.IntN(len(values))] }
 
 	for range 100 {
@@ -105,7 +109,8 @@ func FuzzInstallerImage(f *testing.F) {
 			return
 		}
 
-		g, settings := NewWithT(t), settingsOf(got)
+		g := NewWithT(t)
+		settings := settingsOf(got)
 		g.Expect(got.Empty()).To(Equal(settings != ""))
 
 		if settings == "" || strings.HasPrefix(image, "ghcr.io/siderolabs/installer:") {

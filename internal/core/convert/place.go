@@ -74,8 +74,8 @@ func (r *Result) FindField(index int, pointer string) (Place, bool) {
 	return r.documents[index].at(pointer), true
 }
 
-// Fields yields the location of everything that the patch takes from the input, with the path of its patch document or deletion. A
-// field comes before its ancestors.
+// Fields yields the location of everything that the patch takes from the input, with the path of its patch document or
+// deletion. A field comes before its ancestors.
 func (r *Result) Fields() iter.Seq2[string, Place] {
 	return func(yield func(string, Place) bool) {
 		for i, s := range r.documents {
@@ -94,8 +94,8 @@ func (r *Result) Fields() iter.Seq2[string, Place] {
 	}
 }
 
-// OldForms returns, in input order, the legacy settings for which the contract has dedicated documents. They are not errors,
-// because Talos accepts both forms.
+// OldForms returns, in input order, the legacy settings for which the contract has dedicated documents. They are not
+// errors, because Talos accepts both forms.
 func (r *Result) OldForms(contract version.Contract) []Fault {
 	var old []Fault
 

@@ -92,7 +92,8 @@ func (c *converter) replacePlaceholders(file []*source) {
 		}
 
 		for _, node := range s.secretValues() {
-			*node, s.pruned = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: placeholder, Line: node.Line}, true
+			*node = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: placeholder, Line: node.Line}
+			s.pruned = true
 		}
 	}
 }

@@ -33,20 +33,24 @@ func replaceSecrets(config string, replacement func() string) string {
 	})
 }
 
-// If a machine config has placeholders instead of secrets, convert yields the same patch as with the real secrets, but no secrets bundle.
+// If a machine config has placeholders instead of secrets, convert yields the same patch as with the real secrets, but
+// no secrets bundle.
 func TestPlaceholdersForSecretsDoNotChangeTheConvertedPatch(t *testing.T) {
 	t.Parallel()
 
 	for seed := range uint64(48) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			g, random := NewWithT(t), rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // reproducible input
+			g := NewWithT(t)
+			random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // reproducible input
 
 			contract := version.Supported()[random.IntN(len(version.Supported()))]
 			config := completeConfig(t, contract, []machine.Type{machine.TypeControlPlane, machine.TypeWorker}[seed%2], "/dev/sda")
 
 			// One secret is always replaced with a placeholder, plus none, half or all of the others.
-			certain, share, index := random.IntN(len(secretValue.FindAllString(config, -1))), random.IntN(3), -1
+			certain := random.IntN(len(secretValue.FindAllString(config, -1)))
+			share := random.IntN(3)
+			index := -1
 
 			got := mustConvert(t, replaceSecrets(config, func() string {
 				if index++; index != certain && random.IntN(2) >= share {
@@ -77,7 +81,8 @@ func FuzzPlaceholder(f *testing.F) {
 	}
 
 	f.Fuzz(func(t *testing.T, choice uint, text string) {
-		g, config := NewWithT(t), configs[choice%uint(len(configs))]
+		g := NewWithT(t)
+		config := configs[choice%uint(len(configs))]
 
 		got, err := convert.Convert(documents(replaceSecrets(config, func() string { return strconv.Quote(planted + text) })), options())
 		if err != nil {

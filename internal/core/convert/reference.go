@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// refer moves a field's value to the Secret and sets the matching reference, if needed. It returns false if the value stays
-// inline.
+// refer moves a field's value to the Secret and sets the matching reference, if needed. It returns false if the value
+// stays inline.
 func (w *walker) refer(out map[string]any, reference, plain reflect.StructField, node *yaml.Node, pointer string) bool {
 	name, _, _ := strings.Cut(reference.Tag.Get("json"), ",")
 	refused := machineconfigv1alpha1.Refusal(plain) != ""
@@ -56,8 +56,8 @@ func (w *walker) refer(out map[string]any, reference, plain reflect.StructField,
 	return true
 }
 
-// referPlugin moves the configuration of an admission plugin into the ConfigMap, or into the Secret if it contains a credential. It
-// returns false for PodSecurity, which has a typed form.
+// referPlugin moves the configuration of an admission plugin into the ConfigMap, or into the Secret if it contains a
+// credential. It returns false for PodSecurity, which has a typed form.
 func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, pointer string) bool {
 	if plugin := yamlsyntax.Find(w.s.root, path.Join(pointer, "../name")); plugin == nil || plugin.Value == "PodSecurity" {
 		return false
@@ -83,7 +83,8 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 
 // referEntries moves the secrets out of a map, or out of a list of NAME=value. The rest stays.
 func (w *walker) referEntries(out map[string]any, name string, plain reflect.StructField, node *yaml.Node, pointer string) bool {
-	moved, rest := map[string]any{}, *node
+	moved := map[string]any{}
+	rest := *node
 	rest.Content = nil
 
 	step := 1
@@ -95,7 +96,9 @@ func (w *walker) referEntries(out map[string]any, name string, plain reflect.Str
 	for i, entry := range slices.Collect(slices.Chunk(node.Content, step)) {
 		value := entry[step-1]
 
-		key, text, at := entry[0].Value, value.Value, pointer+"/"+jsonpointer.Escape(entry[0].Value)
+		key := entry[0].Value
+		text := value.Value
+		at := pointer + "/" + jsonpointer.Escape(entry[0].Value)
 		if node.Kind == yaml.SequenceNode {
 			key, text, _ = strings.Cut(text, "=")
 			at = pointer + "/" + strconv.Itoa(i)
@@ -231,7 +234,8 @@ func (w *walker) leaves(document config.Document) map[string]string {
 	out := map[string]string{}
 
 	for _, leaf := range merge.LeavesOf(document) {
-		pointer, text := leaf.Pointer, leaf.Value.Reveal()
+		pointer := leaf.Pointer
+		text := leaf.Value.Reveal()
 		if pointer == "/version" || pointer == "/kind" || pointer == "/apiVersion" {
 			continue // implied by the document kind
 		}

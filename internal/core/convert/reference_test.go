@@ -33,7 +33,8 @@ func TestConvertMovesSecretContentToASecretThatThePatchReferences(t *testing.T) 
 	golden.Compare(t, "testdata/references-converted.yaml", got)
 }
 
-// This test fails for each document kind that a newer Talos machinery adds, until the kind is supported or rejected with a reason.
+// This test fails for each document kind that a newer Talos machinery adds, until the kind is supported or rejected
+// with a reason.
 func TestEveryTalosDocumentKindIsSupportedOrRejectedWithAReason(t *testing.T) {
 	t.Parallel()
 
@@ -51,7 +52,8 @@ func TestEveryTalosDocumentKindIsSupportedOrRejectedWithAReason(t *testing.T) {
 	}
 }
 
-// convert moves environment variables whose names suggest a secret, such as TS_AUTHKEY, into the Secret. The others stay in the patch.
+// convert moves environment variables whose names suggest a secret, such as TS_AUTHKEY, into the Secret. The others
+// stay in the patch.
 func TestVariablesWithSecretNamesMoveToTheSecret(t *testing.T) {
 	t.Parallel()
 

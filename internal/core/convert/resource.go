@@ -81,11 +81,13 @@ func splitAtRepeatedKeys(root *yaml.Node) []*yaml.Node {
 
 	for pair := range slices.Chunk(root.Content, 2) {
 		if seen == nil || seen[pair[0].Value] {
-			items, seen = append(items, &yaml.Node{Kind: yaml.MappingNode}), map[string]bool{}
+			items = append(items, &yaml.Node{Kind: yaml.MappingNode})
+			seen = map[string]bool{}
 		}
 
 		last := items[len(items)-1]
-		last.Content, seen[pair[0].Value] = append(last.Content, pair...), true
+		last.Content = append(last.Content, pair...)
+		seen[pair[0].Value] = true
 	}
 
 	return items
@@ -106,7 +108,8 @@ func (c *converter) unwrap(resources []resource) []*source {
 	}
 
 	active := c.activeResources(resources)
-	chosen, nodes := active[0], nodesOf(active)
+	chosen := active[0]
+	nodes := nodesOf(active)
 
 	if i := slices.IndexFunc(active, func(r resource) bool { return !sameValue(r.spec, chosen.spec) }); i >= 0 {
 		message := fmt.Sprintf("is another config of the same node as the one at %s: keep only one of them", chosen.place())
@@ -164,7 +167,8 @@ func (c *converter) documentsOf(r resource) []*source {
 			inner.addError("/spec", 0, "is empty: get the config from a node that has one")
 		}
 
-		c.faults, c.out.Comments = append(c.faults, inner.faults...), c.out.Comments || inner.comments
+		c.faults = append(c.faults, inner.faults...)
+		c.out.Comments = c.out.Comments || inner.comments
 		roots = xslices.Map(documents, func(document *yaml.Node) *yaml.Node { return document.Content[0] })
 	} else {
 		c.note(r.place(), "this release of talosctl prints only the first document of a config: if the node has more, get its config with a current talosctl")

@@ -58,16 +58,19 @@ var dumpForms = []struct {
 	{jsonResource, "[", ",", "]"},
 }
 
-// Whatever its format and order, a dump of Talos resources converts to the selected node's active config, or fails if that is ambiguous.
+// Whatever its format and order, a dump of Talos resources converts to the selected node's active config, or fails if
+// that is ambiguous.
 func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 	t.Parallel()
 
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			g, random := NewWithT(t), rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // reproducible input
+			g := NewWithT(t)
+			random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // reproducible input
 
-			form, contract := dumpForms[random.IntN(len(dumpForms))], version.Supported()[random.IntN(len(version.Supported()))]
+			form := dumpForms[random.IntN(len(dumpForms))]
+			contract := version.Supported()[random.IntN(len(version.Supported()))]
 			config := func() string {
 				return completeConfig(t, contract, machine.TypeWorker, []string{"/dev/sda", "/dev/sdb"}[random.IntN(2)])
 			}
@@ -78,13 +81,17 @@ func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 			)
 
 			for i := range 1 + random.IntN(3) {
-				node, running, saved := fmt.Sprint("n", i), config(), config()
+				node := fmt.Sprint("n", i)
+				running := config()
+				saved := config()
 				printed = append(printed, form.print(node, "v1alpha1", running), form.print(node, "persistent", saved))
-				active, staged = append(active, running), append(staged, saved != running)
+				active = append(active, running)
+				staged = append(staged, saved != running)
 			}
 
 			random.Shuffle(len(printed), func(i, j int) { printed[i], printed[j] = printed[j], printed[i] })
-			dump, selection := documents(form.before+strings.Join(printed, form.between)+form.after), options()
+			dump := documents(form.before + strings.Join(printed, form.between) + form.after)
+			selection := options()
 
 			_, err := convert.Convert(dump, selection)
 			if same := strings.Repeat(active[0], len(active)) == strings.Join(active, ""); same {
@@ -126,10 +133,14 @@ func TestMachineConfigResourceDumpsInEveryFormatYieldTheSamePatch(t *testing.T) 
 		"equal nodes":     {blockResource("n0", "v1alpha1", config) + blockResource("n1", "v1alpha1", config), "n0.*n1 have the same config"},
 		"extracted specs": {config + "---\n" + config, "is repeated here"},
 	} {
-		got := mustConvert(t, tc.dump)
-		g.Expect(got.Patch.Spec.Documents).To(BeComparableTo(want.Documents), name)
-		g.Expect(got.Patch.Spec.Deletions).To(ConsistOf(want.Deletions), name) // JSON sorts the keys
-		g.Expect(got.Notes).To(ContainElement(withMessage(tc.note)), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			got := mustConvert(t, tc.dump)
+			g.Expect(got.Patch.Spec.Documents).To(BeComparableTo(want.Documents), name)
+			g.Expect(got.Patch.Spec.Deletions).To(ConsistOf(want.Deletions), name) // JSON sorts the keys
+			g.Expect(got.Notes).To(ContainElement(withMessage(tc.note)), name)
+		})
 	}
 }
 
@@ -149,8 +160,10 @@ func TestInvalidResourceDumpsAreExplained(t *testing.T) {
 		"another resource":      {"metadata: {type: LinkStatuses.net.talos.dev}\nspec: {}", `type LinkStatuses.*get machineconfig`},
 		"table":                 {"NODE   NAMESPACE   TYPE\nn0   config   MachineConfig", `-o yaml`},
 	} {
-		_, err := convert.Convert(documents(tc.dump), options())
-		NewWithT(t).Expect(err).To(MatchError(MatchRegexp(tc.want)), name)
+		t.Run(name, func(t *testing.T) {
+			_, err := convert.Convert(documents(tc.dump), options())
+			NewWithT(t).Expect(err).To(MatchError(MatchRegexp(tc.want)), name)
+		})
 	}
 }
 
@@ -175,8 +188,8 @@ func FuzzMachineConfigResource(f *testing.F) {
 
 		checkFaults(t, dump, err)
 
-		// Compute the highest line that an error may name. YAML has other line breaks besides the line feed, and a parser may report the
-		// line after the last.
+		// Compute the highest line that an error may name. YAML has other line breaks besides the line feed, and a parser may
+		// report the line after the last.
 		lines := len(strings.Split(strings.NewReplacer("\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n").Replace(dump), "\n")) + 1
 		failed, _ := errors.AsType[*convert.Error](err)
 

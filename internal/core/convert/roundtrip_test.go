@@ -95,7 +95,7 @@ func TestConvertedPatchMergesLikeMachinery(t *testing.T) {
 
 	for name, tc := range plainPatches {
 		for _, contract := range version.Supported() {
-			if !contract.AtLeast(tc.since) || tc.before > 0 && contract.AtLeast(tc.before) {
+			if !contract.AtLeast(tc.since) || (tc.before > 0 && contract.AtLeast(tc.before)) {
 				continue
 			}
 

@@ -59,8 +59,8 @@ func (s *source) normalizeLegacy(running, base machineryconfig.Provider) {
 	}
 }
 
-// prepareLegacyFallback prepares the legacy sections that stand in for documents of the base config. Rendering fills in their images and
-// networks, which then follow the Machine and the Cluster.
+// prepareLegacyFallback prepares the legacy sections that stand in for documents of the base config. Rendering fills in
+// their images and networks, which then follow the Machine and the Cluster.
 //
 //nolint:staticcheck // It reads the legacy fields.
 func (s *source) prepareLegacyFallback(running, base machineryconfig.Provider) {
@@ -90,8 +90,9 @@ func (s *source) prepareLegacyFallback(running, base machineryconfig.Provider) {
 
 // setDefault sets a field unless it has a value or its parent is missing.
 func (s *source) setDefault(pointer string, value *yaml.Node) {
-	parent, present := yamlsyntax.Find(s.root, path.Dir(pointer)), yamlsyntax.Find(s.root, pointer)
-	if parent == nil || present != nil && !yamlsyntax.IsNull(present) {
+	parent := yamlsyntax.Find(s.root, path.Dir(pointer))
+	present := yamlsyntax.Find(s.root, pointer)
+	if parent == nil || (present != nil && !yamlsyntax.IsNull(present)) {
 		return
 	}
 
@@ -104,7 +105,8 @@ func boolean(value bool) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: strconv.FormatBool(value)}
 }
 
-// dropUnknownPodFields removes the fields of a static pod that the kubelet ignores. The conversion reports any other problem of the pod.
+// dropUnknownPodFields removes the fields of a static pod that the kubelet ignores. The conversion reports any other
+// problem of the pod.
 func dropUnknownPodFields(pod *yaml.Node) {
 	if pod == nil {
 		return
@@ -133,7 +135,8 @@ func (w *walker) findSuspects() {
 	for _, pointer := range rules.Suspects(w.s.document) {
 		staysInGit := w.secret.committed && rules.IsPlainManifest(pointer, w.canonical[pointer])
 		if w.plain[pointer] == nil && !staysInGit {
-			w.named[pointer], w.suspects[pointer] = true, true
+			w.named[pointer] = true
+			w.suspects[pointer] = true
 		}
 	}
 }

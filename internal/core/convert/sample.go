@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// sampleFormats holds the strings that Talos parses while it decodes a document. Each takes a number that makes the sample distinct.
+// sampleFormats holds the strings that Talos parses while it decodes a document. Each takes a number that makes the
+// sample distinct.
 var sampleFormats = map[reflect.Type]string{
 	reflect.TypeFor[machineconfigv1alpha1.MetaAddr]():                       "198.18.%d.1",
 	reflect.TypeFor[machineconfigv1alpha1.NetipAddr]():                      "198.18.%d.1",
@@ -36,8 +37,8 @@ var sampleFormats = map[reflect.Type]string{
 // firstNumber is valid as a port, an MTU and a VLAN ID, and is the default of no field.
 const firstNumber = 3301
 
-// Sample returns a value that Talos can decode in place of a text that is substituted later, or nil if the field needs or has none.
-// Except for booleans, the samples of different serial numbers differ.
+// Sample returns a value that Talos can decode in place of a text that is substituted later, or nil if the field needs
+// or has none. Except for booleans, the samples of different serial numbers differ.
 func Sample(kind string, tokens []string, text string, serial int) any {
 	return sampleOf(typeAt(documentType(kind), tokens), text, serial)
 }
@@ -83,7 +84,8 @@ func (s *source) findValues() bool {
 
 		switch sample := Sample(s.id.Kind, merge.PointerTokens(pointer), node.Value, len(s.samples)).(type) {
 		case string:
-			s.samples[pointer], s.pruned = sample, true
+			s.samples[pointer] = sample
+			s.pruned = true
 		case int, bool:
 			s.addErrorAt(pointer, values.ErrNotString.Error())
 		}

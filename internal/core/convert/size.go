@@ -76,7 +76,8 @@ func (r *Result) checkLargest() error {
 				name = strconv.Quote(node.Value)
 			}
 
-			largest, fault = size, Fault{s.at(leaf.Pointer), fmt.Sprintf("%s is too large (%d KiB): %s", name, size>>10, largeManifestAdvice)}
+			largest = size
+			fault = Fault{s.at(leaf.Pointer), fmt.Sprintf("%s is too large (%d KiB): %s", name, size>>10, largeManifestAdvice)}
 		}
 	}
 

@@ -138,7 +138,8 @@ func (s *source) setRoot(node *yaml.Node) bool {
 		return false
 	}
 
-	s.root, s.place.Line = root, root.Line
+	s.root = root
+	s.place.Line = root.Line
 
 	return true
 }
@@ -174,7 +175,8 @@ func (s *source) load() bool {
 	}
 
 	loaded := patch.Documents()[0]
-	s.id, s.document = loaded.ID, loaded.Document
+	s.id = loaded.ID
+	s.document = loaded.Document
 
 	deletions, err := merge.TakeDeletions(s.root)
 	if err != nil {
@@ -230,8 +232,8 @@ func (s *source) findEscapedPatch() (found bool) {
 	return found
 }
 
-// reportLoadErrors records a load error and any further ones. merge.Load stops at the first error, so reportLoadErrors removes the invalid
-// field and retries. It returns the remaining patch, or nil if that cannot be loaded.
+// reportLoadErrors records a load error and any further ones. merge.Load stops at the first error, so reportLoadErrors
+// removes the invalid field and retries. It returns the remaining patch, or nil if that cannot be loaded.
 func (s *source) reportLoadErrors(err error) *merge.Patch {
 	tree := s.withSamples()
 	pointers := pointersOf(tree)
@@ -244,7 +246,8 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 			return nil
 		}
 
-		pointer, line := detail.Pointer, detail.Line
+		pointer := detail.Pointer
+		line := detail.Line
 		if s.pruned {
 			line = s.at(pointer).Line // the error's line is one of the encoded tree
 		}
@@ -258,7 +261,8 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 
 		// If the field is forbidden, report that instead of its invalid format.
 		if above, why := rejectedAt(s.id, pointer); why != "" {
-			pointer, message = above, why
+			pointer = above
+			message = why
 		}
 
 		s.addError(pointer, line, message)
@@ -312,7 +316,8 @@ func isTemplate(text string) bool {
 // at returns the location of a field or, if it is missing, of its closest existing ancestor.
 func (s *source) at(pointer string) Place {
 	place := s.place
-	place.Document, place.Pointer = s.id.String(), pointer
+	place.Document = s.id.String()
+	place.Pointer = pointer
 	node := s.root
 
 	for _, token := range merge.PointerTokens(pointer) {
@@ -321,7 +326,8 @@ func (s *source) at(pointer string) Place {
 			break
 		}
 
-		node, place.Line = next, key.Line
+		node = next
+		place.Line = key.Line
 	}
 
 	return place
@@ -335,7 +341,8 @@ func (s *source) drop(pointer string) {
 		}
 	}
 
-	s.pruned, s.done = true, !hasSettings(s.root)
+	s.pruned = true
+	s.done = !hasSettings(s.root)
 }
 
 // isEmpty reports whether a legacy document has only null settings. Other kinds can be meaningful with just a name.
@@ -359,7 +366,9 @@ func documentID(root *yaml.Node) merge.ID {
 		return merge.ID{}
 	}
 
-	kind, name, apiVersion := scalarField(root, "kind"), scalarField(root, "name"), scalarField(root, "apiVersion")
+	kind := scalarField(root, "kind")
+	name := scalarField(root, "name")
+	apiVersion := scalarField(root, "apiVersion")
 	if kind == "" && apiVersion == "" && slices.ContainsFunc(legacyKeys, func(key string) bool { return has(root, key) }) {
 		return merge.ID{Kind: merge.LegacyKind}
 	}

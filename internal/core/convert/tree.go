@@ -73,15 +73,19 @@ func (e *expander) copy(node *yaml.Node, depth int) (*yaml.Node, error) {
 func (e *expander) withoutContent(node *yaml.Node) *yaml.Node {
 	out := &yaml.Node{Kind: node.Kind, Tag: node.Tag, Value: node.Value, Style: node.Style, Line: node.Line, Column: node.Column}
 	if e.keepComments {
-		out.HeadComment, out.LineComment, out.FootComment = node.HeadComment, node.LineComment, node.FootComment
+		out.HeadComment = node.HeadComment
+		out.LineComment = node.LineComment
+		out.FootComment = node.FootComment
 	}
 
 	return out
 }
 
-// Parse returns the non-empty document nodes of a YAML stream, with their comments and without aliases. An error never quotes a value.
+// Parse returns the non-empty document nodes of a YAML stream, with their comments and without aliases. An error never
+// quotes a value.
 func Parse(data []byte) ([]*yaml.Node, error) {
-	s, e := &source{}, expander{keepComments: true}
+	s := &source{}
+	e := expander{keepComments: true}
 
 	documents, ok := s.readStream(data)
 	if !ok {
@@ -144,8 +148,8 @@ func (e *expander) copyPairs(node, out *yaml.Node, depth int) error {
 	return nil
 }
 
-// isBareKey reports whether an entry in braces lacks the ": " after its key. Such a key may be a password, which a later error would quote:
-// YAML reads {password:secret} as one key, and {password: se,cret} as two.
+// isBareKey reports whether an entry in braces lacks the ": " after its key. Such a key may be a password, which a
+// later error would quote: YAML reads {password:secret} as one key, and {password: se,cret} as two.
 func isBareKey(key, value *yaml.Node) bool {
 	hasSeparator := value.Line > key.Line || value.Column >= key.Column+utf8.RuneCountInString(key.Value+": ")
 	hasColon := key.Style == 0 && strings.Contains(key.Value, ":")

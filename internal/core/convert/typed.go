@@ -47,8 +47,8 @@ func newWalker(s *source, secret *valueStore) *walker {
 	return w
 }
 
-// toAPIDocument converts a decoded Talos document to its API type. It sets exactly the fields present in the file, including
-// explicit zeros.
+// toAPIDocument converts a decoded Talos document to its API type. It sets exactly the fields present in the file,
+// including explicit zeros.
 func (s *source) toAPIDocument(secret *valueStore) (machineconfigv1alpha1.Document, bool) {
 	var converted machineconfigv1alpha1.Document
 

@@ -59,8 +59,8 @@ func installedMinor(provider machineryconfig.Provider) version.Contract {
 	return minor
 }
 
-// chooseVersions sets the Kubernetes version, and the oldest Talos release that fits the config. The installer image gives only a
-// lower bound, because talosctl upgrade does not update it.
+// chooseVersions sets the Kubernetes version, and the oldest Talos release that fits the config. The installer image
+// gives only a lower bound, because talosctl upgrade does not update it.
 func (w *Whole) chooseVersions(provider machineryconfig.Provider, legacy *source, file []*source) error {
 	var ok bool
 

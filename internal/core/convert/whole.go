@@ -37,8 +37,8 @@ type Whole struct {
 	Talos version.Talos
 	// Endpoint is the control-plane endpoint as the config spells it.
 	Endpoint string
-	// Bundle is a Secret with the cluster's secrets bundle. It is nil for a worker config, which lacks the private keys, and for a
-	// config whose secrets are placeholders.
+	// Bundle is a Secret with the cluster's secrets bundle. It is nil for a worker config, which lacks the private keys,
+	// and for a config whose secrets are placeholders.
 	Bundle *corev1.Secret
 }
 
@@ -52,8 +52,9 @@ func (s *source) isWholeConfig() bool {
 	return machine != nil && has(machine, "type", "token", "ca") && yamlsyntax.Find(s.root, "/cluster/token") != nil
 }
 
-// reduceWholeConfig reduces the file that holds a complete machine config to its differences from the base config that Ichor generates.
-// The base is generated with the file's own secrets, so that a secret that the bundle cannot reproduce remains and is reported.
+// reduceWholeConfig reduces the file that holds a complete machine config to its differences from the base config that
+// Ichor generates. The base is generated with the file's own secrets, so that a secret that the bundle cannot reproduce
+// remains and is reported.
 func (c *converter) reduceWholeConfig(sources []*source) {
 	index := slices.IndexFunc(sources, (*source).isWholeConfig)
 	if index < 0 {
@@ -180,7 +181,8 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 	return c.subtract(base, provider, legacy, file, order)
 }
 
-// subtract removes from the documents of a config what the base config has, and records deletions for what only the base config has.
+// subtract removes from the documents of a config what the base config has, and records deletions for what only the
+// base config has.
 func (c *converter) subtract(base, provider machineryconfig.Provider, legacy *source, file []*source, order int) error {
 	if c.options.Running {
 		normalizeRunning(file, provider, base)
@@ -213,7 +215,8 @@ func (c *converter) addRemovals(d *differ, provider machineryconfig.Provider, or
 			continue
 		}
 
-		each.converted, each.order = bootstrapv1.PatchDeletion{Kind: d.id.Kind, Name: d.id.Name, Path: each.pointer()}, order
+		each.converted = bootstrapv1.PatchDeletion{Kind: d.id.Kind, Name: d.id.Name, Path: each.pointer()}
+		each.order = order
 		c.removals = append(c.removals, each)
 	}
 }
@@ -304,7 +307,8 @@ func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*s
 	return bundle, err
 }
 
-// extractEncryptionKey completes a bundle from a KubeEtcdEncryptionConfig whose first provider is not secretbox, which machinery skips.
+// extractEncryptionKey completes a bundle from a KubeEtcdEncryptionConfig whose first provider is not secretbox, which
+// machinery skips.
 func extractEncryptionKey(bundle *secrets.Bundle, provider machineryconfig.Provider) {
 	document, found := merge.Find[*k8s.KubeEtcdEncryptionConfigV1Alpha1](provider.Documents())
 	if !found || bundle.Secrets.SecretboxEncryptionSecret != "" {

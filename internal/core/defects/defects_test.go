@@ -62,8 +62,10 @@ func TestDefectIsReportedOnlyToTheMachinesThatItAffects(t *testing.T) {
 			want: []version.Defect{version.UnencryptedImageCache},
 		},
 	} {
-		found := test.machine.Of(nodeopstest.Must(version.ParseTalos(test.talos)))
-		NewWithT(t).Expect(xslices.Map(found, func(f Finding) version.Defect { return f.ID })).To(ConsistOf(test.want), name)
+		t.Run(name, func(t *testing.T) {
+			found := test.machine.Of(nodeopstest.Must(version.ParseTalos(test.talos)))
+			NewWithT(t).Expect(xslices.Map(found, func(f Finding) version.Defect { return f.ID })).To(ConsistOf(test.want), name)
+		})
 	}
 }
 

@@ -116,7 +116,7 @@ func (m *Machine) verifiesKubernetesImages() bool {
 
 	return verification != nil && slices.ContainsFunc(verification.Rules(), func(rule configtypes.ImageVerificationRule) bool {
 		fixed, _, hasWildcard := strings.Cut(rule.ImagePattern(), "*")
-		matches := strings.HasPrefix(fixed, registry) || hasWildcard && strings.HasPrefix(registry, fixed)
+		matches := strings.HasPrefix(fixed, registry) || (hasWildcard && strings.HasPrefix(registry, fixed))
 
 		return matches && !rule.Skip() && !rule.Deny()
 	})
@@ -168,7 +168,8 @@ func (m *Machine) bootsFromSDCard() bool { return m.bootsFrom("mmc", sdCardSelec
 
 func (m *Machine) bootsFromUSB() bool { return m.bootsFrom("usb", usbSelector) }
 
-// bootsFrom uses the transport of the node's system disk or, if that is unknown, the way in which the config selects the install disk.
+// bootsFrom uses the transport of the node's system disk or, if that is unknown, the way in which the config selects
+// the install disk.
 func (m *Machine) bootsFrom(transport string, selector *regexp.Regexp) bool {
 	if m.Node.Disks != nil {
 		for _, disk := range m.Node.Disks() {

@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// Limit is how long a verdict holds, counted from when the read of its oldest fact began. It leaves time for one read of etcd that waits
-// ten seconds for a dead member, and for the write that records the call.
+// Limit is how long a verdict holds, counted from when the read of its oldest fact began. It leaves time for one read
+// of etcd that waits ten seconds for a dead member, and for the write that records the call.
 const Limit = 20 * time.Second
 
-// Recent is the age up to which a fact is reused for a decision that disrupts. An older one is read again first, so that most of Limit remains.
+// Recent is the age up to which a fact is reused for a decision that disrupts. An older one is read again first, so
+// that most of Limit remains.
 const Recent = 2 * time.Second
 
 // ErrExpired means that a call was not made, and that its caller must read the facts again.

@@ -12,7 +12,8 @@ import (
 )
 
 func TestVerdictHoldsUpToTheLimitAndNotWithoutATime(t *testing.T) {
-	g, read := NewWithT(t), time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
+	g := NewWithT(t)
+	read := time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 
 	g.Expect(expiry.Check(read, read.Add(20*time.Second))).To(Succeed())
 	g.Expect(expiry.Check(read, read.Add(20*time.Second+time.Millisecond))).To(MatchError(expiry.ErrExpired))

@@ -14,9 +14,9 @@ import (
 	"github.com/google/cel-go/parser"
 )
 
-// contradictory reports whether an expression has mutually exclusive constraints on one field, such as a transport that is
-// both NVMe and SATA. It analyzes comparisons of fields with constants, joined by &&, || and !, and assumes that anything
-// else can be true.
+// contradictory reports whether an expression has mutually exclusive constraints on one field, such as a transport that
+// is both NVMe and SATA. It analyzes comparisons of fields with constants, joined by &&, || and !, and assumes that
+// anything else can be true.
 func contradictory(text string, env *cel.Env) bool {
 	if !strings.Contains(text, "&&") {
 		return false
@@ -116,7 +116,8 @@ func (c contradictions) demandOf(expr ast.Expr) (path string, asked demand, ok b
 	constant, known := c.constant(right)
 
 	if !known {
-		left, function = right, mirrored[function]
+		left = right
+		function = mirrored[function]
 		constant, known = c.constant(args[0])
 	}
 

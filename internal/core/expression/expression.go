@@ -33,8 +33,8 @@ func ParseBoolean(text string, env *cel.Env) (talos.Expression, error) {
 	return parse(text, env, talos.ParseBooleanExpression)
 }
 
-// ParseSelector parses a disk, volume or link selector and rejects one that provably never matches. The error quotes the
-// expression.
+// ParseSelector parses a disk, volume or link selector and rejects one that provably never matches. The error quotes
+// the expression.
 func ParseSelector(text string, env *cel.Env) (talos.Expression, error) {
 	expression, err := ParseBoolean(text, env)
 
@@ -89,8 +89,8 @@ func neverTrue(text string, env *cel.Env) bool {
 	return err == nil && value == types.False
 }
 
-// hasConstant reports whether an expression contains a boolean literal or a call on literals only. Most do not and can skip
-// partial evaluation.
+// hasConstant reports whether an expression contains a boolean literal or a call on literals only. Most do not and can
+// skip partial evaluation.
 func hasConstant(tree *cel.Ast) bool {
 	literal := func(expr ast.Expr) bool { return expr.Kind() == ast.LiteralKind }
 

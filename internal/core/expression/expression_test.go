@@ -138,25 +138,27 @@ func TestHostileExpressionsAreParsedOrRejectedQuickly(t *testing.T) {
 		"regular expression":   "disk.model.matches('" + strings.Repeat("(a{1,1000}){1,1000}", 90) + "')",
 		"regular expression 2": "disk.model.matches('" + strings.Repeat("(", 900) + strings.Repeat(")*", 500) + "')",
 	} {
-		var before, after runtime.MemStats
+		t.Run(name, func(t *testing.T) {
+			var before, after runtime.MemStats
 
-		runtime.ReadMemStats(&before)
+			runtime.ReadMemStats(&before)
 
-		start := time.Now()
-		_, err := expression.ParseBoolean(text, celenv.DiskLocator())
-		elapsed := time.Since(start)
+			start := time.Now()
+			_, err := expression.ParseBoolean(text, celenv.DiskLocator())
+			elapsed := time.Since(start)
 
-		runtime.ReadMemStats(&after)
+			runtime.ReadMemStats(&after)
 
-		t.Logf("%s: %v, %d KiB, %.60v", name, elapsed.Round(time.Millisecond), (after.TotalAlloc-before.TotalAlloc)>>10, err)
+			t.Logf("%s: %v, %d KiB, %.60v", name, elapsed.Round(time.Millisecond), (after.TotalAlloc-before.TotalAlloc)>>10, err)
 
-		if tier.Long && elapsed > limit {
-			t.Errorf("%s takes %v", name, elapsed)
-		}
+			if tier.Long && elapsed > limit {
+				t.Errorf("%s takes %v", name, elapsed)
+			}
 
-		if allocated := after.TotalAlloc - before.TotalAlloc; allocated > memory {
-			t.Errorf("%s takes %d bytes", name, allocated)
-		}
+			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > memory {
+				t.Errorf("%s takes %d bytes", name, allocated)
+			}
+		})
 	}
 }
 

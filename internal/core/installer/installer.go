@@ -30,8 +30,8 @@ var (
 	factoryInstaller = regexp.MustCompile(`^([\w.:/-]+)/(?:([a-z0-9-]+)-)?installer(-secureboot)?/([0-9a-f]{64})` + releaseTag)
 )
 
-// Stock returns the settings from which Ichor derives an equivalent image. For a custom image, it returns false and at most
-// the version.
+// Stock returns the settings from which Ichor derives an equivalent image. For a custom image, it returns false and at
+// most the version.
 func Stock(image string) (bootstrapv1.TalosSpec, bool) {
 	talos := bootstrapv1.TalosSpec{Installer: bootstrapv1.InstallerSpec{Platform: defaultPlatform}}
 
@@ -50,7 +50,9 @@ func Stock(image string) (bootstrapv1.TalosSpec, bool) {
 		return talos, false
 	}
 
-	registry, platform, secureBoot := match[1], match[2], match[3] != ""
+	registry := match[1]
+	platform := match[2]
+	secureBoot := match[3] != ""
 	talos.SchematicID, talos.Version = match[4], match[5]
 	talos.Installer.Platform = cmp.Or(platform, defaultPlatform)
 

@@ -38,7 +38,8 @@ func answerable(patches []*Patch, source Source) []*Patch {
 	return slices.DeleteFunc(slices.Clone(patches), func(patch *Patch) bool { return patch.object.Name != source.Name })
 }
 
-// acceptedAsRunning reports whether the user's word that nodes already run a setting decides. It does only where no node can show otherwise.
+// acceptedAsRunning reports whether the user's word that nodes already run a setting decides. It does only where no
+// node can show otherwise.
 func (r *render) acceptedAsRunning(found rules.Finding, cause ObjectKey) bool {
 	switch {
 	case !found.Enforced, found.Rule == rules.DuplicateHostname, r.in.Running != nil:

@@ -27,7 +27,8 @@ func legacySpec(content string) string {
 
 func TestAllowAnnotationCoversOnlyItsOwnPatch(t *testing.T) {
 	t.Parallel()
-	g, in := NewWithT(t), input(t, "v1.13", true)
+	g := NewWithT(t)
+	in := input(t, "v1.13", true)
 
 	in.Patches = []*machineconfig.Patch{allowing(t, "a", "etcd-config, host-address,typo", legacySpec("cluster: {etcd: {extraArgs: {brand-new: ['1']}}}, machine: {certSANs: ['a b']}"))}
 	g.Expect(in.Patches[0].Check()).To(Succeed())
@@ -50,11 +51,13 @@ func TestAllowAnnotationCannotOverrideTalosOrSecretRules(t *testing.T) {
 		"file":                             legacySpec("machine: {files: [{op: create, path: /var/../system/state/config.yaml, content: x}]}"),
 		"Talos, after an overridden error": "documents: [{kind: SysctlConfig, sysctlConfig: {params: {a.b: c}}}, {kind: UserVolumeConfig, userVolumeConfig: {name: a}}]",
 	} {
-		in := input(t, "v1.13", true)
-		in.Patches = []*machineconfig.Patch{allowing(t, "a", strings.Trim(fmt.Sprint(rules.All()), "[]"), spec)}
+		t.Run(name, func(t *testing.T) {
+			in := input(t, "v1.13", true)
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", strings.Trim(fmt.Sprint(rules.All()), "[]"), spec)}
 
-		_, err := machineconfig.Render(in)
-		NewWithT(t).Expect(err).To(MatchError(MatchRegexp(`rule: cluster-secret|is required`)), name)
+			_, err := machineconfig.Render(in)
+			NewWithT(t).Expect(err).To(MatchError(MatchRegexp(`rule: cluster-secret|is required`)), name)
+		})
 	}
 }
 
@@ -62,17 +65,20 @@ func TestDangerousEtcdFlagsAreRejectedEvenIfComponentFlagsAreAllowed(t *testing.
 	t.Parallel()
 
 	for _, flag := range []string{"force-new-cluster", "force-new-cluster=true", "initial-cluster", "initial-cluster-state", "unsafe-no-fsync=true"} {
-		in := input(t, "v1.13", true)
-		in.Patches = []*machineconfig.Patch{allowing(t, "a", "component-flag", legacySpec("cluster: {etcd: {extraArgs: {"+flag+": ['true']}}}"))}
+		t.Run(flag, func(t *testing.T) {
+			in := input(t, "v1.13", true)
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", "component-flag", legacySpec("cluster: {etcd: {extraArgs: {"+flag+": ['true']}}}"))}
 
-		_, err := machineconfig.Render(in)
-		NewWithT(t).Expect(err).To(MatchError(ContainSubstring("[rule: data-loss]")), flag)
+			_, err := machineconfig.Render(in)
+			NewWithT(t).Expect(err).To(MatchError(ContainSubstring("[rule: data-loss]")), flag)
+		})
 	}
 }
 
 func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
 	t.Parallel()
-	g, in := NewWithT(t), input(t, "v1.13", false)
+	g := NewWithT(t)
+	in := input(t, "v1.13", false)
 
 	in.Patches = []*machineconfig.Patch{allowing(t, "a", "", legacySpec("machine: {nodeTaints: {gpu: 'true:NoSchedule'}}"))}
 	g.Expect(in.Patches[0].Check()).To(Succeed())
@@ -99,13 +105,17 @@ func TestRequiredDocumentMayBeDeletedIfThePatchSetsItsLegacyEquivalent(t *testin
 		{"{kind: KubeAPIServerConfig}, {kind: KubeAuthenticationConfig}", "cluster: {apiServer: {extraArgs: {v: ['2']}}}", "kube-apiserver:v1.34.2"},
 		{"{kind: KubeNetworkConfig}, {kind: KubeFlannelCNIConfig}", "cluster: {network: {cni: {name: none}}}", "10.244.0.0/16"},
 	} {
-		g, in, deletions := NewWithT(t), input(t, "v1.14", true), "deletions: ["+tc.deletions+"]"
-		g.Expect(allowing(t, "a", "", deletions).Check()).To(MatchError(HaveSuffix("[rule: required-document]")))
+		t.Run(tc.deletions, func(t *testing.T) {
+			g := NewWithT(t)
+			in := input(t, "v1.14", true)
+			deletions := "deletions: [" + tc.deletions + "]"
+			g.Expect(allowing(t, "a", "", deletions).Check()).To(MatchError(HaveSuffix("[rule: required-document]")))
 
-		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec(tc.legacy))}
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", "", deletions+", "+legacySpec(tc.legacy))}
 
-		rendered := mustRender(t, in)
-		g.Expect(rendered.Bytes).To(ContainSubstring(tc.want))
+			rendered := mustRender(t, in)
+			g.Expect(rendered.Bytes).To(ContainSubstring(tc.want))
+		})
 	}
 }
 
@@ -118,19 +128,24 @@ func TestPatchThatLosesDataIsRejectedUnlessAllowed(t *testing.T) {
 		"documents: [{kind: UserVolumeConfig, userVolumeConfig: {name: a, provisioning: {diskSelector: {match: '!system_disk'}, minSize: 1GiB}}}, " +
 			"{kind: Config, config: {machine: {kubelet: {extraMounts: [{source: /var/data, destination: /var/mnt/a, type: bind}]}}}}]",
 	} {
-		g, in := NewWithT(t), input(t, "v1.13", true)
+		t.Run(spec, func(t *testing.T) {
+			g := NewWithT(t)
+			in := input(t, "v1.13", true)
 
-		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
-		g.Expect(machineconfig.Render(in)).Error().To(MatchError(HaveSuffix("[rule: data-loss]")), spec)
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}
+			g.Expect(machineconfig.Render(in)).Error().To(MatchError(HaveSuffix("[rule: data-loss]")), spec)
 
-		in.Patches = []*machineconfig.Patch{allowing(t, "a", "data-loss", spec)}
-		g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", ConsistOf(HaveSuffix("[rule: data-loss]"))), spec)
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", "data-loss", spec)}
+			g.Expect(machineconfig.Render(in)).To(HaveField("Warnings", ConsistOf(HaveSuffix("[rule: data-loss]"))), spec)
+		})
 	}
 }
 
 func TestDeletingTheKubeProxyDocumentWarnsUnlessKubeProxyIsDisabled(t *testing.T) {
 	t.Parallel()
-	g, in, deletions := NewWithT(t), input(t, "v1.14", true), "deletions: [{kind: KubeProxyConfig}]"
+	g := NewWithT(t)
+	in := input(t, "v1.14", true)
+	deletions := "deletions: [{kind: KubeProxyConfig}]"
 
 	for _, spec := range []string{deletions, deletions + ", " + legacySpec("cluster: {proxy: {mode: ipvs}}")} {
 		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", spec)}

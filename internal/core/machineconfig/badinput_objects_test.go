@@ -95,21 +95,24 @@ var badObjects = map[string]badInput{
 		contract: "v1.13",
 		change: change(func(in *machineconfig.Input) {
 			withInstall(in)
-			in.TalosConfig.Spec.Install.Disk, in.TalosConfig.Spec.Install.DiskSelector = "", `disk.transport == "nvme"`
+			in.TalosConfig.Spec.Install.Disk = ""
+			in.TalosConfig.Spec.Install.DiskSelector = `disk.transport == "nvme"`
 		}),
 		at: "System layer: TalosConfig w1 spec.install | | diskSelector",
 	},
 	"disk expression that is none": {
 		change: change(func(in *machineconfig.Input) {
 			withInstall(in)
-			in.TalosConfig.Spec.Install.Disk, in.TalosConfig.Spec.Install.DiskSelector = "", `disk.size >`
+			in.TalosConfig.Spec.Install.Disk = ""
+			in.TalosConfig.Spec.Install.DiskSelector = `disk.size >`
 		}),
 		at: "System layer: TalosConfig w1 spec.install | | diskSelector",
 	},
 	"disk expression over an unknown field": {
 		change: change(func(in *machineconfig.Input) {
 			withInstall(in)
-			in.TalosConfig.Spec.Install.Disk, in.TalosConfig.Spec.Install.DiskSelector = "", `disk.vendor == "x"`
+			in.TalosConfig.Spec.Install.Disk = ""
+			in.TalosConfig.Spec.Install.DiskSelector = `disk.vendor == "x"`
 		}),
 		at: "System layer: TalosConfig w1 spec.install | | diskSelector",
 	},

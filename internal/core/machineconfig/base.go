@@ -122,8 +122,8 @@ func acceptCAs(in *Input, provider machineryconfig.Provider) error {
 // maxSubnets allows one subnet per address family.
 const maxSubnets = 2
 
-// setSubnets validates the CIDR blocks before passing them to machinery, which panics on a malformed block. Other invalid
-// blocks would stop the API server and controller manager from starting.
+// setSubnets validates the CIDR blocks before passing them to machinery, which panics on a malformed block. Other
+// invalid blocks would stop the API server and controller manager from starting.
 func setSubnets(in *Input, name string, blocks []string, target *[]string) error {
 	if len(blocks) == 0 {
 		return nil
@@ -170,9 +170,9 @@ func machineError(in *Input, path string, err error) *Error {
 	return renderError(Source{Layer: LayerBase, Kind: in.Machine.Kind, Name: in.Machine.Name, Path: path}, "", err)
 }
 
-// repairEncryption corrects the generated etcd encryption keys so that existing data stays readable. Clusters created before
-// Talos 1.3 have an AES-CBC key. Given two keys, machinery renders only one for contracts up to 1.13, and for 1.14 it puts
-// the AES-CBC key under the wrong provider.
+// repairEncryption corrects the generated etcd encryption keys so that existing data stays readable. Clusters created
+// before Talos 1.3 have an AES-CBC key. Given two keys, machinery renders only one for contracts up to 1.13, and for
+// 1.14 it puts the AES-CBC key under the wrong provider.
 func repairEncryption(in *Input, provider machineryconfig.Provider) error {
 	if !in.Machine.ControlPlane {
 		return nil

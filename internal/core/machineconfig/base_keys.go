@@ -33,7 +33,8 @@ func (k *keyDocuments) resolve(clusterConfig *bootstrapv1.TalosClusterConfig, se
 		return nil
 	}
 
-	k.source, k.secret = clusterConfigSource(LayerBase, clusterConfig, keyDocumentsPath), ref.Name
+	k.source = clusterConfigSource(LayerBase, clusterConfig, keyDocumentsPath)
+	k.secret = ref.Name
 
 	values, err := secretValues(secrets, ref.Name, machineconfigv1alpha1.MaxCredential, bootstrapv1.KeyDocumentsKey)
 	if err != nil {
@@ -65,7 +66,8 @@ func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machinerycon
 		return nil, kept.fault(wrongKinds)
 	}
 
-	documents, legacy := base.Documents(), base.RawV1Alpha1().ClusterConfig
+	documents := base.Documents()
+	legacy := base.RawV1Alpha1().ClusterConfig
 
 	for _, document := range loaded.Documents() {
 		var hasBundleKey bool
@@ -73,7 +75,8 @@ func replaceKeyDocuments(in *Input, base machineryconfig.Provider) (machinerycon
 		switch typed := document.(type) {
 		case *k8s.KubeEtcdEncryptionConfigV1Alpha1:
 			hasBundleKey = strings.Contains(kept.text, cmp.Or(in.Bundle.Secrets.SecretboxEncryptionSecret, in.Bundle.Secrets.AESCBCEncryptionSecret))
-			legacy.ClusterSecretboxEncryptionSecret, legacy.ClusterAESCBCEncryptionSecret = "", ""
+			legacy.ClusterSecretboxEncryptionSecret = ""
+			legacy.ClusterAESCBCEncryptionSecret = ""
 		case *k8s.KubeServiceAccountConfigV1Alpha1:
 			hasBundleKey = bytes.Equal(bytes.TrimSpace(typed.IssuingKey().Key), bytes.TrimSpace(in.Bundle.Certs.K8sServiceAccount.Key))
 			legacy.ClusterServiceAccount = nil

@@ -60,7 +60,9 @@ func TestKeyDocumentsOfAnotherClusterOrKindAreRejected(t *testing.T) {
 		"{apiVersion: v1alpha1, kind: HostnameConfig, hostname: hunter2}": "and nothing else",
 		"hunter2: [": "and nothing else",
 	} {
-		_, err := machineconfig.Render(withKeyDocuments(t, "v1.14", true, documents))
-		NewWithT(t).Expect(err).To(MatchError(And(ContainSubstring("spec.keyDocumentsSecretRef"), ContainSubstring(want), Not(ContainSubstring("hunter2")))))
+		t.Run(documents, func(t *testing.T) {
+			_, err := machineconfig.Render(withKeyDocuments(t, "v1.14", true, documents))
+			NewWithT(t).Expect(err).To(MatchError(And(ContainSubstring("spec.keyDocumentsSecretRef"), ContainSubstring(want), Not(ContainSubstring("hunter2")))))
+		})
 	}
 }

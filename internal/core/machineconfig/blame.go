@@ -23,7 +23,8 @@ const (
 	absent = -2
 )
 
-// attributeAll turns findings into Errors that name the object that caused them. Findings in the base config are attributed to the Cluster.
+// attributeAll turns findings into Errors that name the object that caused them. Findings in the base config are
+// attributed to the Cluster.
 func (r *render) attributeAll(findings []rules.Finding) []error {
 	setters := r.setters()
 
@@ -74,11 +75,12 @@ func (r *render) culprits(findings []rules.Finding, check func(*merge.Config) []
 	return culprits
 }
 
-// settledFindings checks a partly merged config as if no edit followed. The conflicts that settle resolves would otherwise hide
-// Talos' own errors.
+// settledFindings checks a partly merged config as if no edit followed. The conflicts that settle resolves would
+// otherwise hide Talos' own errors.
 func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
 	scratch := *r
-	scratch.warnings, scratch.warned = nil, nil
+	scratch.warnings = nil
+	scratch.warned = nil
 
 	settled, err := partial.Clone()
 	if err != nil || scratch.settle(settled) != nil {
@@ -88,8 +90,9 @@ func (r *render) settledFindings(partial *merge.Config) []rules.Finding {
 	return r.findings(settled)
 }
 
-// mayAffect reports whether the edit can cause or resolve a finding. That requires touching the finding's document, or the legacy document
-// that others are checked against. Any edit can affect a finding without a document, or an enforced one, which spans documents.
+// mayAffect reports whether the edit can cause or resolve a finding. That requires touching the finding's document, or
+// the legacy document that others are checked against. Any edit can affect a finding without a document, or an enforced
+// one, which spans documents.
 func (e edit) mayAffect(f rules.Finding) bool {
 	return f.Document == (merge.ID{}) || f.Enforced || slices.ContainsFunc(e.touches, func(id merge.ID) bool {
 		return id == f.Document || id.Kind == merge.LegacyKind || f.Document.Kind == merge.LegacyKind
@@ -117,8 +120,8 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 	return fault
 }
 
-// narrow identifies the field that causes a finding, by removing the edit's values one at a time. If that fails and the document existed
-// before the edit, it returns the common parent of those values.
+// narrow identifies the field that causes a finding, by removing the edit's values one at a time. If that fails and the
+// document existed before the edit, it returns the common parent of those values.
 func (r *render) narrow(culprit int, f rules.Finding, document string) (string, string) {
 	merged := merge.New(r.provider)
 
@@ -170,8 +173,8 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 	return id.String(), commonPointer(set)
 }
 
-// causingValue returns the value whose removal resolves the finding. It prefers one whose removal causes no new finding, because removing
-// a name or a required field also makes the original message disappear.
+// causingValue returns the value whose removal resolves the finding. It prefers one whose removal causes no new
+// finding, because removing a name or a required field also makes the original message disappear.
 func (r *render) causingValue(merged *merge.Config, set []address, f rules.Finding) (address, bool) {
 	var first *address
 

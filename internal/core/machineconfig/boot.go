@@ -22,13 +22,13 @@ type BootNeeds struct {
 	// Unknown are the images that the config leaves to Talos, and whose tags are not known.
 	Unknown []version.Image
 
-	// TimeServer is true if etcd and the kubelet wait for the time without a limit. DefaultTimeServer is true if the config also names
-	// no server.
+	// TimeServer is true if etcd and the kubelet wait for the time without a limit. DefaultTimeServer is true if the
+	// config also names no server.
 	TimeServer, DefaultTimeServer bool
 }
 
-// BootNeedsOf returns what a node with a machine config needs on a Talos release with these default images. The objects of Talos' manifests
-// are not part of it, because Talos leaves existing ones alone.
+// BootNeedsOf returns what a node with a machine config needs on a Talos release with these default images. The objects
+// of Talos' manifests are not part of it, because Talos leaves existing ones alone.
 func BootNeedsOf(machineConfig []byte, defaults version.Images) (BootNeeds, error) {
 	c, err := configloader.NewFromBytes(machineConfig)
 	if err != nil || c.RawV1Alpha1() == nil {
@@ -39,7 +39,7 @@ func BootNeedsOf(machineConfig []byte, defaults version.Images) (BootNeeds, erro
 
 	needs := BootNeeds{
 		SystemImages: ComponentImages(c.K8sKubeletConfig()),
-		TimeServer:   timeSync == nil || !timeSync.Disabled() && timeSync.BootTimeout() == 0,
+		TimeServer:   timeSync == nil || (!timeSync.Disabled() && timeSync.BootTimeout() == 0),
 	}
 	needs.PodImages = needs.choose(sandboxImage(c), defaults, version.PauseImage)
 	needs.DefaultTimeServer = needs.TimeServer && (timeSync == nil || len(timeSync.Servers()) == 0)

@@ -29,11 +29,13 @@ func TestBootNeedsFollowTheTalosVersionAndTheConfig(t *testing.T) {
 			SystemImages: kubelet, PodImages: []string{"own"},
 		},
 	} {
-		got, err := machineconfig.BootNeedsOf([]byte("version: v1alpha1\nmachine: {kubelet: {image: kubelet}, "+machine+"}\n"+cluster), version.ImagesOf("v1.13.9"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		t.Run(machine, func(t *testing.T) {
+			got, err := machineconfig.BootNeedsOf([]byte("version: v1alpha1\nmachine: {kubelet: {image: kubelet}, "+machine+"}\n"+cluster), version.ImagesOf("v1.13.9"))
+			if err != nil {
+				t.Fatal(err)
+			}
 
-		check.EqualIn(t, machine, want, got)
+			check.EqualIn(t, machine, want, got)
+		})
 	}
 }

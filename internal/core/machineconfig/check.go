@@ -41,7 +41,8 @@ func (r *render) addressing() rules.Addressing {
 	}
 }
 
-// check validates the merged config. It records the warnings, and returns all errors, each attributed to the object that caused it.
+// check validates the merged config. It records the warnings, and returns all errors, each attributed to the object
+// that caused it.
 func (r *render) check(merged *merge.Config) error {
 	talos, err := r.talos()
 	if err != nil {
@@ -117,8 +118,8 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 	return r.dropFindingsInUse(blocking)
 }
 
-// allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. The culprit is
-// another patch if that one adds the virtual IP and is merged later.
+// allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. The
+// culprit is another patch if that one adds the virtual IP and is merged later.
 func (r *render) allowedWithPort(found rules.Finding) bool {
 	if found.Rule != rules.EndpointPort {
 		return false
@@ -135,8 +136,8 @@ func (r *render) allowedWithPort(found rules.Finding) bool {
 	return false
 }
 
-// dropFindingsInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster can still replace its
-// machines.
+// dropFindingsInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster
+// can still replace its machines.
 func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 	accepted := func(found rules.Finding) bool { return accepts(r.patches, found.Rule, Source{}) }
 	if len(r.in.InUse) == 0 && !slices.ContainsFunc(findings, accepted) {
@@ -160,7 +161,8 @@ func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 	return kept
 }
 
-// findings checks a partly merged config. An error that a later edit resolves, such as a missing install disk, must not hide others.
+// findings checks a partly merged config. An error that a later edit resolves, such as a missing install disk, must not
+// hide others.
 func (r *render) findings(merged *merge.Config) []rules.Finding {
 	machine := r.machine
 	machine.Exhaustive = true

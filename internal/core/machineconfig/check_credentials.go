@@ -15,7 +15,8 @@ import (
 
 var errCredential = errors.New("appears to be a credential: keep it in a Secret and refer to its key")
 
-// Credentials returns an Error for each value written in the patch that is or appears to be a credential, whatever the patch allows.
+// Credentials returns an Error for each value written in the patch that is or appears to be a credential, whatever the
+// patch allows.
 func (p *Patch) Credentials() []*Error {
 	var found []*Error
 

@@ -14,12 +14,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// firstUnattended is the minor version of the first config contract with a separate install document. That document supports
-// disk selector expressions but not kernel arguments.
+// firstUnattended is the minor version of the first config contract with a separate install document. That document
+// supports disk selector expressions but not kernel arguments.
 const firstUnattended = 14
 
-// CheckClusterConfig returns the machine-independent warnings and Errors of a TalosClusterConfig. It checks only the names of referenced
-// Secrets. Errors never contain a URL.
+// CheckClusterConfig returns the machine-independent warnings and Errors of a TalosClusterConfig. It checks only the
+// names of referenced Secrets. Errors never contain a URL.
 func CheckClusterConfig(object *bootstrapv1.TalosClusterConfig) (warnings []string, err error) {
 	layer := &system{in: &Input{Contract: version.Newest(), Machine: Machine{ControlPlane: true}}}
 	err = errors.Join(layer.registries(object), layer.cni(object), reservedUses(object))
@@ -47,8 +47,8 @@ func registryWarnings(object *bootstrapv1.TalosClusterConfig, contributions []co
 	return warnings
 }
 
-// CheckInstall validates the disk selector and, if the contract is known, that it supports the install settings. The source locates the
-// settings.
+// CheckInstall validates the disk selector and, if the contract is known, that it supports the install settings. The
+// source locates the settings.
 func CheckInstall(source Source, install bootstrapv1.InstallSpec, contract version.Contract) error {
 	var errs []error
 

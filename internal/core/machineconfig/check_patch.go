@@ -15,16 +15,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Check returns an Error for each problem that the patch would cause on any machine, including those of Err. Referenced objects need not
-// exist. Talos' own validation does not run, because it rejects sparse documents that are complete once merged.
+// Check returns an Error for each problem that the patch would cause on any machine, including those of Err. Referenced
+// objects need not exist. Talos' own validation does not run, because it rejects sparse documents that are complete
+// once merged.
 func (p *Patch) Check() error {
 	_, err := p.Review()
 
 	return err
 }
 
-// Review is Check with warnings about what is allowed but probably unintended. They name the object, document and field, and contain no
-// secrets.
+// Review is Check with warnings about what is allowed but probably unintended. They name the object, document and
+// field, and contain no secrets.
 func (p *Patch) Review() (warnings []string, err error) {
 	read, filled := p.withPlaceholders()
 	warnings = slices.Concat(read.warnings, read.removedEtcdFlags(), read.UnfilledVariables())
@@ -65,8 +66,8 @@ func (p *Patch) Review() (warnings []string, err error) {
 	return warnings, errors.Join(errs...)
 }
 
-// CheckForTalos returns the errors that a new or changed patch causes in a cluster that runs the given Talos version. Render reports the
-// same problems as warnings unless Input.Strict is set.
+// CheckForTalos returns the errors that a new or changed patch causes in a cluster that runs the given Talos version.
+// Render reports the same problems as warnings unless Input.Strict is set.
 func (p *Patch) CheckForTalos(talos version.Talos) error {
 	if p.object.Spec.Role != bootstrapv1.MachineRoleWorker && !p.selectsEveryRole() {
 		return nil

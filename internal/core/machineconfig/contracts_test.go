@@ -57,8 +57,8 @@ func TestEveryContractRendersAValidConfig(t *testing.T) {
 	}
 }
 
-// Each encryption key in the secrets bundle must be listed under its own cipher's provider, as on the API server that wrote the cluster's
-// data.
+// Each encryption key in the secrets bundle must be listed under its own cipher's provider, as on the API server that
+// wrote the cluster's data.
 func TestEachEncryptionKeyIsRenderedUnderTheProviderOfItsCipher(t *testing.T) {
 	t.Parallel()
 
@@ -82,7 +82,8 @@ func TestEachEncryptionKeyIsRenderedUnderTheProviderOfItsCipher(t *testing.T) {
 				t.Parallel()
 
 				in := input(t, contract, true)
-				in.Bundle.Secrets.AESCBCEncryptionSecret, in.Bundle.Secrets.SecretboxEncryptionSecret = keys.aescbc, keys.secretbox
+				in.Bundle.Secrets.AESCBCEncryptionSecret = keys.aescbc
+				in.Bundle.Secrets.SecretboxEncryptionSecret = keys.secretbox
 
 				check.Equal(t, keys.want, encryptionKeys(renderOf(t, in), in.Contract))
 
@@ -95,8 +96,8 @@ func TestEachEncryptionKeyIsRenderedUnderTheProviderOfItsCipher(t *testing.T) {
 	}
 }
 
-// encryptionKeys returns the provider, name and secret of each key, starting with the one that encrypts new data. In the legacy layout
-// Talos builds the providers: secretbox with key2, then AES-CBC with key1.
+// encryptionKeys returns the provider, name and secret of each key, starting with the one that encrypts new data. In
+// the legacy layout Talos builds the providers: secretbox with key2, then AES-CBC with key1.
 func encryptionKeys(r rendered, contract version.Contract) []string {
 	var keys []string
 

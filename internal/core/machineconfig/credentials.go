@@ -19,8 +19,8 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// Credentials holds the values of the Secrets that a TalosClusterConfig references. The values are kept in memory only and
-// are hidden when formatted.
+// Credentials holds the values of the Secrets that a TalosClusterConfig references. The values are kept in memory only
+// and are hidden when formatted.
 type Credentials struct {
 	registries   map[string]registryCredentials
 	acceptedCAs  acceptedCAs
@@ -113,9 +113,9 @@ func reservedUses(config *bootstrapv1.TalosClusterConfig) error {
 	return errors.Join(errs...)
 }
 
-// ResolveCredentials extracts the values that a TalosClusterConfig references from secrets, which is keyed by name and omits
-// missing Secrets. It returns an Error for every missing or reserved Secret and every missing, empty or conflicting key.
-// Errors name the Secret and key, never a value.
+// ResolveCredentials extracts the values that a TalosClusterConfig references from secrets, which is keyed by name and
+// omits missing Secrets. It returns an Error for every missing or reserved Secret and every missing, empty or
+// conflicting key. Errors name the Secret and key, never a value.
 func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[string]Object) (Credentials, error) {
 	credentials := Credentials{registries: map[string]registryCredentials{}, resolved: true}
 
@@ -139,7 +139,8 @@ func ResolveCredentials(config *bootstrapv1.TalosClusterConfig, secrets map[stri
 		source := registrySource(config, registry.Host)
 
 		resolved, errs := resolveRegistry(source, registry, secrets)
-		credentials.registries[registry.Host], faults = resolved, append(faults, errs...)
+		credentials.registries[registry.Host] = resolved
+		faults = append(faults, errs...)
 	}
 
 	if ref := config.Spec.AcceptedCAsSecretRef; ref != nil {
@@ -184,7 +185,8 @@ func resolveRegistry(source Source, registry *bootstrapv1.Registry, secrets map[
 		}
 
 		report("tls.clientCertificateSecretRef", err)
-		resolved.clientCert, resolved.clientKey = values[corev1.TLSCertKey], values[corev1.TLSPrivateKeyKey]
+		resolved.clientCert = values[corev1.TLSCertKey]
+		resolved.clientKey = values[corev1.TLSPrivateKeyKey]
 	}
 
 	return resolved, errs
@@ -216,7 +218,8 @@ func (c *registryCredentials) setAuth(registry *bootstrapv1.Registry, name strin
 		return fmt.Errorf("secret %q has the keys %s: exactly one is allowed, remove the others", name, quoted(present))
 	}
 
-	key, username := present[0], registry.Username
+	key := present[0]
+	username := registry.Username
 
 	values, err := secretValues(secrets, name, machineconfigv1alpha1.MaxCredential, key)
 	if err != nil {

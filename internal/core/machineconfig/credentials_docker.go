@@ -23,7 +23,8 @@ type dockerLogin struct {
 	IdentityToken string `json:"identitytoken"`
 }
 
-// setDockerAuth takes a registry's credentials from a Secret of type kubernetes.io/dockerconfigjson. Errors quote nothing from it.
+// setDockerAuth takes a registry's credentials from a Secret of type kubernetes.io/dockerconfigjson. Errors quote
+// nothing from it.
 func (c *registryCredentials) setDockerAuth(host, name, content string) error {
 	var config struct {
 		Auths map[string]dockerLogin `json:"auths"`

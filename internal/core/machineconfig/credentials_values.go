@@ -15,8 +15,8 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// maxCertificates limits the size of trusted certificates in bytes. It matches the schema's limit for inline certificates
-// and is about the size of a browser's CA bundle.
+// maxCertificates limits the size of trusted certificates in bytes. It matches the schema's limit for inline
+// certificates and is about the size of a browser's CA bundle.
 const maxCertificates = 256 << 10
 
 // checkValue verifies that a value is text within the size limit.

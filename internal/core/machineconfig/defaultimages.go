@@ -12,7 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// ImagesLeftToTalos returns the images that a machine needs and that its config does not set, so that its Talos release chooses them.
+// ImagesLeftToTalos returns the images that a machine needs and that its config does not set, so that its Talos release
+// chooses them.
 func ImagesLeftToTalos(machineConfig []byte) ([]version.Image, error) {
 	c, loadErr := configloader.NewFromBytes(machineConfig)
 
@@ -44,7 +45,8 @@ func ImagesLeftToTalos(machineConfig []byte) ([]version.Image, error) {
 // errUnloadable replaces the loader's error, which may quote secrets.
 var errUnloadable = errors.New("the machine config cannot be loaded")
 
-// CoreDNSImage returns the image that a config sets for CoreDNS, or "". Machinery's accessor would fill in the default of its own version.
+// CoreDNSImage returns the image that a config sets for CoreDNS, or "". Machinery's accessor would fill in the default
+// of its own version.
 func CoreDNSImage(c config.Provider) string {
 	if document, ok := c.K8sCoreDNSConfig().(*k8s.KubeCoreDNSConfigV1Alpha1); ok {
 		return document.PodImage

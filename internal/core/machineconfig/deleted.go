@@ -17,7 +17,8 @@ func (r *render) warnOfDeletedSettings() {
 		return
 	}
 
-	replay, setters := merge.New(r.provider), map[address][]Source{}
+	replay := merge.New(r.provider)
+	setters := map[address][]Source{}
 
 	for _, each := range edits {
 		var reported []Source

@@ -27,14 +27,17 @@ func TestSettingThatAnotherPatchDeletesIsReported(t *testing.T) {
 		"a later setting":  {deleting("/machine/certSANs"), names, ""},
 		"its own setting":  {resolver, names + ", " + deleting("/machine/certSANs"), ""},
 	} {
-		g, in := NewWithT(t), input(t, "v1.13", true)
-		in.Patches = []*machineconfig.Patch{allowing(t, "a", "", tc.first), controlPlanePatch(t, "b", tc.second)}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			in := input(t, "v1.13", true)
+			in.Patches = []*machineconfig.Patch{allowing(t, "a", "", tc.first), controlPlanePatch(t, "b", tc.second)}
 
-		if warnings := mustRender(t, in).Warnings; tc.field == "" {
-			g.Expect(warnings).To(BeEmpty(), name)
-		} else {
-			g.Expect(warnings).To(ConsistOf(And(ofRule("cleared-value"), HavePrefix("Cluster layer: TalosConfigPatch a spec.documents[0]: "+tc.field+
-				": has no effect, because TalosConfigPatch b spec.deletions[0] deletes it"))), name)
-		}
+			if warnings := mustRender(t, in).Warnings; tc.field == "" {
+				g.Expect(warnings).To(BeEmpty(), name)
+			} else {
+				g.Expect(warnings).To(ConsistOf(And(ofRule("cleared-value"), HavePrefix("Cluster layer: TalosConfigPatch a spec.documents[0]: "+tc.field+
+					": has no effect, because TalosConfigPatch b spec.deletions[0] deletes it"))), name)
+			}
+		})
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Entries in spec.deletions that cannot match anything in any machine's config are reported. Otherwise a typo would look like a successful
-// deletion.
+// Entries in spec.deletions that cannot match anything in any machine's config are reported. Otherwise a typo would
+// look like a successful deletion.
 func TestMistypedDeletionsAreReported(t *testing.T) {
 	t.Parallel()
 
@@ -43,12 +43,14 @@ spec:
 	_, rendering := machineconfig.Render(in)
 
 	for name, err := range map[string]error{"the patch": in.Patches[0].Err(), "the render": rendering} {
-		var got []string
-		for _, fault := range machineconfig.Errors(err) {
-			got = append(got, fmt.Sprintf("%s | %s | %s | %s", fault.Source, fault.Document, fault.Field, fault.Reason))
-		}
+		t.Run(name, func(t *testing.T) {
+			var got []string
+			for _, fault := range machineconfig.Errors(err) {
+				got = append(got, fmt.Sprintf("%s | %s | %s | %s", fault.Source, fault.Document, fault.Field, fault.Reason))
+			}
 
-		check.EqualIn(t, name, want, got)
+			check.EqualIn(t, name, want, got)
+		})
 	}
 }
 
@@ -81,13 +83,15 @@ func TestDeletionsOfProtectedBaseSettingsAreRejected(t *testing.T) {
 		"{kind: Config, path: /machine/kubelet}":                "",
 		"{kind: KubeAdmissionControlConfig, name: PodSecurity}": "",
 	} {
-		p := patch(t, "metadata: {name: p}\nspec: {layer: Cluster, clusterName: c1, deletions: ["+deletion+"]}")
+		t.Run(deletion, func(t *testing.T) {
+			p := patch(t, "metadata: {name: p}\nspec: {layer: Cluster, clusterName: c1, deletions: ["+deletion+"]}")
 
-		switch err := p.Check(); {
-		case want == "" && err != nil:
-			t.Errorf("%s: got %v", deletion, err)
-		case want != "" && (err == nil || !strings.HasPrefix(err.Error(), "Cluster layer: TalosConfigPatch p spec.deletions[0]: ") || !strings.Contains(err.Error(), want)):
-			t.Errorf("%s: got %v, want %q", deletion, err, want)
-		}
+			switch err := p.Check(); {
+			case want == "" && err != nil:
+				t.Errorf("%s: got %v", deletion, err)
+			case want != "" && (err == nil || !strings.HasPrefix(err.Error(), "Cluster layer: TalosConfigPatch p spec.deletions[0]: ") || !strings.Contains(err.Error(), want)):
+				t.Errorf("%s: got %v, want %q", deletion, err, want)
+			}
+		})
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// mergeLayers merges the edits. If they enable the legacy discovery settings, which Talos rejects beside a DiscoveryIdentityConfig,
-// it merges them again into a base that has the cluster's identity in the legacy fields.
+// mergeLayers merges the edits. If they enable the legacy discovery settings, which Talos rejects beside a
+// DiscoveryIdentityConfig, it merges them again into a base that has the cluster's identity in the legacy fields.
 func (r *render) mergeLayers() (*merge.Config, *Provenance, error) {
 	unmerged := *r
 
@@ -36,7 +36,8 @@ func (r *render) mergeLayers() (*merge.Config, *Provenance, error) {
 
 	base := r.provider.Clone()
 	legacy := base.RawV1Alpha1().ClusterConfig
-	legacy.ClusterID, legacy.ClusterSecret = identity.ClusterID(), identity.ClusterSecret()
+	legacy.ClusterID = identity.ClusterID()
+	legacy.ClusterSecret = identity.ClusterSecret()
 
 	r.provider, err = container.New(slices.DeleteFunc(base.Documents(), func(each config.Document) bool { return each.Kind() == identity.Kind() })...)
 	if err != nil {

@@ -11,9 +11,9 @@
 //	Pool     the selected patches, then those in the TalosConfig's patchRefs, in that order
 //	Machine
 //
-// Package merge applies each layer. check.go then validates the result with package rules, and blame.go attributes each error to the
-// object that caused it.
+// Package merge applies each layer. check.go then validates the result with package rules, and blame.go attributes each
+// error to the object that caused it.
 //
-// The package is pure: the same Input produces the same bytes, and callers read all objects beforehand. Reconcilers, webhooks and the CLI
-// import it.
+// The package is pure: the same Input produces the same bytes, and callers read all objects beforehand. Reconcilers,
+// webhooks and the CLI import it.
 package machineconfig

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// addDocumentsEdit moves the legacy settings of the base and the system layer to their documents. A section stays while a patch uses its
-// legacy form, so that the field and the patches need not change at the same moment.
+// addDocumentsEdit moves the legacy settings of the base and the system layer to their documents. A section stays while
+// a patch uses its legacy form, so that the field and the patches need not change at the same moment.
 func (r *render) addDocumentsEdit() error {
 	config := r.in.ClusterConfig
 	if config == nil || config.Spec.Talos.ConfigDocuments == "" {
@@ -34,7 +34,8 @@ func (r *render) addDocumentsEdit() error {
 
 	sections := modern.Sections()
 
-	// A worker's legacy network implies Flannel, whose document it cannot have. Its move would look like a change of the cluster's network.
+	// A worker's legacy network implies Flannel, whose document it cannot have. Its move would look like a change of the
+	// cluster's network.
 	if !r.in.Machine.ControlPlane {
 		sections = slices.DeleteFunc(sections, func(section modern.Section) bool { return section.Overlaps("/cluster/network") })
 	}
@@ -106,8 +107,8 @@ func bodyOf(document machineconfigv1alpha1.Document) (*yaml.Node, error) {
 	return yamlsyntax.Find(root.Content[0], "/"+document.Kind.FieldName()), nil
 }
 
-// intentionallyIneffective returns the parts of rewritten patches that are meant to change nothing: the empty document that guards a deletion, and
-// on a worker, the deletion of a control-plane setting.
+// intentionallyIneffective returns the parts of rewritten patches that are meant to change nothing: the empty document
+// that guards a deletion, and on a worker, the deletion of a control-plane setting.
 func (r *render) intentionallyIneffective() (sources []Source) {
 	if r.documents.IsZero() {
 		return nil

@@ -17,7 +17,8 @@ import (
 
 func onTalos114(in machineconfig.Input, documents string) machineconfig.Input {
 	in.ClusterConfig = clusterConfig(&in).DeepCopy()
-	in.ClusterConfig.Spec.Talos.Version, in.ClusterConfig.Spec.Talos.ConfigDocuments = "v1.14.1", documents
+	in.ClusterConfig.Spec.Talos.Version = "v1.14.1"
+	in.ClusterConfig.Spec.Talos.ConfigDocuments = documents
 
 	return in
 }
@@ -42,7 +43,8 @@ func TestConfigDocumentsRestartOnlyWhatTalosRunsDifferently(t *testing.T) {
 			t.Run(fmt.Sprint(minor, controlPlane), func(t *testing.T) {
 				t.Parallel()
 
-				g, in := NewWithT(t), input(t, fmt.Sprint("v1.", minor), controlPlane)
+				g := NewWithT(t)
+				in := input(t, fmt.Sprint("v1.", minor), controlPlane)
 				clusterConfig(&in).Spec.CertSANs = []string{"a.example.com"}
 
 				changes := configchange.Diff(parsedConfig(t, onTalos114(in, "")), parsedConfig(t, onTalos114(in, "v1.14")), version.Newest().Talos(), configchange.Node{})
@@ -65,15 +67,18 @@ func TestConfigDocumentsLeaveASectionThatAPatchUses(t *testing.T) {
 		"set":     legacySpec("machine: {kubelet: {extraArgs: {v: ['2']}}}"),
 		"deleted": "deletions: [{kind: Config, path: /machine/kubelet/defaultRuntimeSeccompProfileEnabled}]",
 	} {
-		rendered := mustRender(t, onTalos114(withPatch(t, input(t, "v1.12", true), "", spec), "v1.14"))
-		NewWithT(t).Expect(string(rendered.Bytes)).To(And(ContainSubstring("kind: KubeAPIServerConfig"), Not(ContainSubstring("kind: KubeletConfig"))), name)
+		t.Run(name, func(t *testing.T) {
+			rendered := mustRender(t, onTalos114(withPatch(t, input(t, "v1.12", true), "", spec), "v1.14"))
+			NewWithT(t).Expect(string(rendered.Bytes)).To(And(ContainSubstring("kind: KubeAPIServerConfig"), Not(ContainSubstring("kind: KubeletConfig"))), name)
+		})
 	}
 }
 
 func TestConfigDocumentsAndAKubernetesUpgradeGoOneAfterTheOther(t *testing.T) {
 	t.Parallel()
 
-	g, legacy := NewWithT(t), onTalos114(input(t, "v1.13", true), "")
+	g := NewWithT(t)
+	legacy := onTalos114(input(t, "v1.13", true), "")
 	moved := onTalos114(legacy, "v1.14")
 	upgraded := atVersion(moved, "v1.35.4")
 

@@ -68,9 +68,11 @@ func TestInvalidEmbeddedConfigsAreRejected(t *testing.T) {
 	} {
 		for name, tc := range cases {
 			for _, contract := range []string{"v1.14", "v1.13"} {
-				document, want := embeddedPlaces[place].modern, embeddedPlaces[place].modernPointer
+				document := embeddedPlaces[place].modern
+				want := embeddedPlaces[place].modernPointer
 				if contract == "v1.13" {
-					document, want = embeddedPlaces[place].legacy, embeddedPlaces[place].legacyPlace
+					document = embeddedPlaces[place].legacy
+					want = embeddedPlaces[place].legacyPlace
 				}
 
 				if document == "" {

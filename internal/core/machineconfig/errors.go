@@ -38,8 +38,8 @@ const (
 	ReasonValidationFailed Reason = bootstrapv1.TalosConfigValidationFailedReason
 )
 
-// Error is a problem in the inputs of a config that only the user can fix. It names the layer, object, Talos document and field where
-// known, and never contains a secret value.
+// Error is a problem in the inputs of a config that only the user can fix. It names the layer, object, Talos document
+// and field where known, and never contains a secret value.
 type Error struct {
 	// Reason classifies the error.
 	Reason Reason

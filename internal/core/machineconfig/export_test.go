@@ -8,8 +8,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 )
 
-// TalosPatch builds a patch from a document in Talos' format, so that tests can check the merged config with values that the API types
-// reject. The patch is in the object's layer and targets its cluster.
+// TalosPatch builds a patch from a document in Talos' format, so that tests can check the merged config with values
+// that the API types reject. The patch is in the object's layer and targets its cluster.
 func TalosPatch(object *bootstrapv1.TalosConfigPatch, document string) (*Patch, error) {
 	loaded, err := merge.Load([]byte(document))
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 
 var errDeletedSetting = errors.New("has no effect, because a patch deletes this document: repeat the setting in the legacy document")
 
-// completeLegacy fills in the legacy sections that replace deleted documents. Without it, Talos would use its own default Kubernetes
-// version and subnets instead of those of the Machine and the Cluster.
+// completeLegacy fills in the legacy sections that replace deleted documents. Without it, Talos would use its own
+// default Kubernetes version and subnets instead of those of the Machine and the Cluster.
 func (r *render) completeLegacy(merged *merge.Config) error {
 	documents := merged.Documents()
 
@@ -53,7 +53,8 @@ func (r *render) completeLegacy(merged *merge.Config) error {
 	return nil
 }
 
-// legacyDefaults returns a legacy document with the values to carry over from a deleted one, or nil if no legacy section replaces it.
+// legacyDefaults returns a legacy document with the values to carry over from a deleted one, or nil if no legacy
+// section replaces it.
 func legacyDefaults(deleted config.Document, documents []config.Document) config.Document {
 	machine, cluster := merge.Legacy(documents)
 	inCluster := func(section *v1alpha1.ClusterConfig) config.Document { return &v1alpha1.Config{ClusterConfig: section} }

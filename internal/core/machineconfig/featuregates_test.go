@@ -37,11 +37,14 @@ func TestAFeatureGateIsRejectedFromTheVersionThatRemovesOrLocksIt(t *testing.T) 
 		"NodeSwap=false":                            {"v1.33.7", "v1.34.0", "1.34 has locked the feature gate NodeSwap to true"},
 		"kube:GitRepoVolumeDriver=1":                {"v1.35.4", "v1.36.0", "1.36 has locked the feature gate GitRepoVolumeDriver to false"},
 	} {
-		g, spec := NewWithT(t), modernAPIServerFlags("feature-gates: ['"+gate+"']")
+		t.Run(gate, func(t *testing.T) {
+			g := NewWithT(t)
+			spec := modernAPIServerFlags("feature-gates: ['" + gate + "']")
 
-		g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.accepted, spec))).NotTo(HaveField("Warnings", ContainElement(ofRule("removed-setting"))), gate)
-		g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.rejected, spec))).Error().To(
-			MatchError(And(ContainSubstring(tc.message), ContainSubstring("remove it"), ofRule("removed-setting"))), gate)
+			g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.accepted, spec))).NotTo(HaveField("Warnings", ContainElement(ofRule("removed-setting"))), gate)
+			g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.rejected, spec))).Error().To(
+				MatchError(And(ContainSubstring(tc.message), ContainSubstring("remove it"), ofRule("removed-setting"))), gate)
+		})
 	}
 }
 
@@ -61,14 +64,16 @@ func TestAFeatureGateIsAcceptedUnlessItIsCertainToStopItsComponent(t *testing.T)
 		"a pre-release":            {"v1.37.0-alpha.1", modernAPIServerFlags("feature-gates: [SidecarContainers=true]"), false},
 		"an image without version": {"v1.36.3", customKubelet, true},
 	} {
-		g := NewWithT(t)
-		warned := HaveField("Warnings", ContainElement(ofRule("removed-setting")))
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			warned := HaveField("Warnings", ContainElement(ofRule("removed-setting")))
 
-		if !tc.warns {
-			warned = Not(warned)
-		}
+			if !tc.warns {
+				warned = Not(warned)
+			}
 
-		g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.kubernetes, tc.spec))).To(warned, name)
+			g.Expect(machineconfig.Render(proposedAt(t, "v1.14", tc.kubernetes, tc.spec))).To(warned, name)
+		})
 	}
 }
 
@@ -85,7 +90,8 @@ func TestAFlagOverridesALockedGateInTheKubeletsFileOnlyBeforeKubernetes132(t *te
 func TestFeatureGatesAreKnownUpToTheNewestSupportedKubernetes(t *testing.T) {
 	t.Parallel()
 
-	g, contracts := NewWithT(t), version.Supported()
+	g := NewWithT(t)
+	contracts := version.Supported()
 	contract := contracts[len(contracts)-1]
 
 	newest, err := version.NewestKubernetes(contract.Talos())

@@ -25,9 +25,10 @@ import (
 // format invalidates all of them. A new input field must not change the encoding of inputs that leave it unset.
 const fingerprintForm = "ichor: inputs of a machine config, form 1"
 
-// Fingerprint returns a hex digest of the content that the config is rendered from. It is stable across builds, restarts and management
-// clusters, and ignores UIDs and resource versions. It is safe to display: the HMAC key derives from the private key of the cluster's
-// Talos CA, which prevents guessing secrets. Render returns any error that Fingerprint does.
+// Fingerprint returns a hex digest of the content that the config is rendered from. It is stable across builds,
+// restarts and management clusters, and ignores UIDs and resource versions. It is safe to display: the HMAC key derives
+// from the private key of the cluster's Talos CA, which prevents guessing secrets. Render returns any error that
+// Fingerprint does.
 func Fingerprint(in Input) (string, error) {
 	if in.Bundle == nil || in.Bundle.Certs == nil || in.Bundle.Certs.OS == nil {
 		return "", errors.New("the secrets bundle is missing")
@@ -179,7 +180,8 @@ func (c Credentials) registryFacts() map[string][]string {
 	return facts
 }
 
-// fingerprinted returns the CAs as Fingerprint encodes them. Without any it returns nil, which leaves older fingerprints unchanged.
+// fingerprinted returns the CAs as Fingerprint encodes them. Without any it returns nil, which leaves older
+// fingerprints unchanged.
 func (a acceptedCAs) fingerprinted() [][]string {
 	if len(slices.Concat(a.talos, a.kubernetes, a.aggregator)) == 0 {
 		return nil
@@ -192,12 +194,14 @@ func bundleFactsOf(bundle *machinerysecrets.Bundle) bundleFacts {
 	var facts bundleFacts
 
 	if bundle.Cluster != nil {
-		facts.ID, facts.Secret = bundle.Cluster.ID, bundle.Cluster.Secret
+		facts.ID = bundle.Cluster.ID
+		facts.Secret = bundle.Cluster.Secret
 	}
 
 	if bundle.Secrets != nil {
 		facts.BootstrapToken = bundle.Secrets.BootstrapToken
-		facts.AESCBC, facts.Secretbox = bundle.Secrets.AESCBCEncryptionSecret, bundle.Secrets.SecretboxEncryptionSecret
+		facts.AESCBC = bundle.Secrets.AESCBCEncryptionSecret
+		facts.Secretbox = bundle.Secrets.SecretboxEncryptionSecret
 	}
 
 	if bundle.TrustdInfo != nil {

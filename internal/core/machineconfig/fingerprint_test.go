@@ -45,8 +45,8 @@ func refer(in *machineconfig.Input, key string) {
 	})
 }
 
-// MachinePool Secrets store the fingerprint of their inputs for years. A new encoding would rewrite all of them. If a new input fails this
-// test, keep the old encoding for inputs that do not use it.
+// MachinePool Secrets store the fingerprint of their inputs for years. A new encoding would rewrite all of them. If a
+// new input fails this test, keep the old encoding for inputs that do not use it.
 func TestRenderInputFingerprintIsStableAcrossReleases(t *testing.T) {
 	t.Parallel()
 
@@ -71,8 +71,12 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 		same   bool
 	}{
 		"identity of the objects": {func(in *machineconfig.Input) {
-			in.Cluster.UID, in.Cluster.ResourceVersion, in.Cluster.Generation = "another", "9", 9
-			in.TalosConfig.UID, in.ClusterConfig.UID, in.ClusterConfig.Generation = "another", "another", 9
+			in.Cluster.UID = "another"
+			in.Cluster.ResourceVersion = "9"
+			in.Cluster.Generation = 9
+			in.TalosConfig.UID = "another"
+			in.ClusterConfig.UID = "another"
+			in.ClusterConfig.Generation = 9
 		}, true},
 		"labels and annotations": {func(in *machineconfig.Input) {
 			in.ClusterConfig.Labels = map[string]string{"moved": "true"}
@@ -105,13 +109,16 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 			})
 		}, false},
 		"token of the bundle": {func(in *machineconfig.Input) {
-			bundle, info := *in.Bundle, *in.Bundle.TrustdInfo
+			bundle := *in.Bundle
+			info := *in.Bundle.TrustdInfo
 			info.Token = "another"
 			bundle.TrustdInfo, in.Bundle = &info, &bundle
 		}, false},
 		// The fingerprint is keyed with the CA key, so that nobody can test guessed secret values against it.
 		"key of the Talos CA": {func(in *machineconfig.Input) {
-			bundle, certs, authority := *in.Bundle, *in.Bundle.Certs, *in.Bundle.Certs.OS
+			bundle := *in.Bundle
+			certs := *in.Bundle.Certs
+			authority := *in.Bundle.Certs.OS
 			authority.Key = []byte("another")
 			certs.OS, bundle.Certs, in.Bundle = &authority, &certs, &bundle
 		}, false},

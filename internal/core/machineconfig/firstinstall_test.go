@@ -19,7 +19,8 @@ func newHost(t *testing.T, contract string) machineconfig.Input {
 
 	in := input(t, contract, true)
 	withInstall(&in)
-	in.Machine.Labels[infrastructurev1.HostLabel], in.FirstInstall = "h1", true
+	in.Machine.Labels[infrastructurev1.HostLabel] = "h1"
+	in.FirstInstall = true
 
 	return in
 }
@@ -59,7 +60,8 @@ func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, in := NewWithT(t), withPatch(t, newHost(t, tc.contract), "", "documents: ["+tc.documents+"]")
+			g := NewWithT(t)
+			in := withPatch(t, newHost(t, tc.contract), "", "documents: ["+tc.documents+"]")
 			if tc.rule == "" {
 				g.Expect(renderWarnings(t, in)).NotTo(ContainSubstring("[rule: no-"))
 
@@ -78,10 +80,12 @@ func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
 func TestConfigWithoutAnIPAddressOnlyWarnsIfARunningNodesConfigHasNone(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
+	g := NewWithT(t)
+	in := withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
 
 	running := machineconfig.Peer{Machine: in.Machine, TalosConfig: in.TalosConfig}
-	running.Machine.Name, running.Machine.Labels = "running", map[string]string{infrastructurev1.HostLabel: "h0"}
+	running.Machine.Name = "running"
+	running.Machine.Labels = map[string]string{infrastructurev1.HostLabel: "h0"}
 
 	in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindTalosConfigPatch, Name: "harm"}: true}
 	in.Joined = []machineconfig.Peer{running}
@@ -95,7 +99,8 @@ func TestConfigWithoutAnIPAddressOnlyWarnsIfARunningNodesConfigHasNone(t *testin
 func TestConfigWithoutAnIPAddressOnlyWarnsForAMachineWithoutATalosHost(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
+	g := NewWithT(t)
+	in := withPatch(t, newHost(t, "v1.13"), "", "documents: [{kind: LinkConfig, linkConfig: {name: eno1, mtu: 9000}}]")
 
 	delete(in.Machine.Labels, infrastructurev1.HostLabel)
 	g.Expect(renderWarnings(t, in)).To(ofRule("no-address"))
@@ -114,13 +119,17 @@ func TestUnusablePodOrServiceSubnetsFailANewClusterButOnlyWarnLater(t *testing.T
 		{"v1.13", "10.100.0.0/16", "10.96.0.0/12", "overlaps"},
 		{"v1.14", "10.0.0.0/8", "10.96.0.0/12", "overlaps"},
 	} {
-		g, in := NewWithT(t), newHost(t, tc.contract)
-		network := &in.Cluster.Spec.ClusterNetwork
-		network.Pods.CIDRBlocks, network.Services.CIDRBlocks = []string{tc.pods}, []string{tc.services}
-		g.Expect(machineconfig.Render(in)).Error().To(MatchError(And(HavePrefix("Base layer: Cluster c1"), ContainSubstring(tc.want), ofRule("cluster-subnets"))))
+		t.Run(tc.contract, func(t *testing.T) {
+			g := NewWithT(t)
+			in := newHost(t, tc.contract)
+			network := &in.Cluster.Spec.ClusterNetwork
+			network.Pods.CIDRBlocks = []string{tc.pods}
+			network.Services.CIDRBlocks = []string{tc.services}
+			g.Expect(machineconfig.Render(in)).Error().To(MatchError(And(HavePrefix("Base layer: Cluster c1"), ContainSubstring(tc.want), ofRule("cluster-subnets"))))
 
-		in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindCluster, Name: "c1"}: true}
-		g.Expect(renderWarnings(t, in)).To(ContainSubstring(tc.want))
+			in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindCluster, Name: "c1"}: true}
+			g.Expect(renderWarnings(t, in)).To(ContainSubstring(tc.want))
+		})
 	}
 }
 
@@ -160,18 +169,21 @@ func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
 		"a worker does not run the patch":    {"", []machineconfig.Peer{controlPlane, otherWorker}, true},
 		"the cluster has no node":            {"", nil, true},
 	} {
-		in := worker
-		in.NewerRules, in.Joined = rules.NewerThan(tc.knownRules), tc.joined
+		t.Run(name, func(t *testing.T) {
+			in := worker
+			in.NewerRules = rules.NewerThan(tc.knownRules)
+			in.Joined = tc.joined
 
-		if len(tc.joined) > 0 {
-			in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindCluster, Name: "c1"}: true}
-		}
+			if len(tc.joined) > 0 {
+				in.InUse = map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindCluster, Name: "c1"}: true}
+			}
 
-		if config, err := machineconfig.Render(in); tc.rejected {
-			NewWithT(t).Expect(err).To(MatchError(ofRule(rule)), name)
-		} else {
-			NewWithT(t).Expect(config, err).To(HaveField("Warnings", ContainElement(ofRule(rule))), name)
-		}
+			if config, err := machineconfig.Render(in); tc.rejected {
+				NewWithT(t).Expect(err).To(MatchError(ofRule(rule)), name)
+			} else {
+				NewWithT(t).Expect(config, err).To(HaveField("Warnings", ContainElement(ofRule(rule))), name)
+			}
+		})
 	}
 }
 
@@ -185,7 +197,8 @@ func TestAcceptedOutageRulePassesANewMachineOnlyIfNoNodeCanShowOtherwise(t *test
 
 	controlPlane := machineconfig.Peer{Machine: input(t, "v1.13", true).Machine, TalosConfig: worker.TalosConfig}
 	otherWorker := machineconfig.Peer{Machine: worker.Machine, TalosConfig: worker.TalosConfig}
-	noPatch, thePatch := map[machineconfig.ObjectKey]bool{}, map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindTalosConfigPatch, Name: "harm"}: true}
+	noPatch := map[machineconfig.ObjectKey]bool{}
+	thePatch := map[machineconfig.ObjectKey]bool{{Kind: machineconfig.KindTalosConfigPatch, Name: "harm"}: true}
 
 	for name, test := range map[string]struct {
 		joined   []machineconfig.Peer
@@ -200,7 +213,8 @@ func TestAcceptedOutageRulePassesANewMachineOnlyIfNoNodeCanShowOtherwise(t *test
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := worker
-			in.Joined, in.InUse = test.joined, test.inUse
+			in.Joined = test.joined
+			in.InUse = test.inUse
 
 			_, err := machineconfig.Render(in)
 			NewWithT(t).Expect(err != nil).To(Equal(test.rejected), "%v", err)

@@ -44,9 +44,11 @@ func input(t testing.TB, contract string, controlPlane bool) machineconfig.Input
 	parsed, err := version.ParseContract(contract)
 	check.NoError(t, err)
 
-	name, machineLabels := "w1", map[string]string{"pool": "storage", "node.cluster.x-k8s.io/pool": "storage"}
+	name := "w1"
+	machineLabels := map[string]string{"pool": "storage", "node.cluster.x-k8s.io/pool": "storage"}
 	if controlPlane {
-		name, machineLabels = "cp1", map[string]string{clusterv1.MachineControlPlaneLabel: ""}
+		name = "cp1"
+		machineLabels = map[string]string{clusterv1.MachineControlPlaneLabel: ""}
 	}
 
 	credentials, err := machineconfig.ResolveCredentials(nil, nil)

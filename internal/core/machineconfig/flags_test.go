@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// The validation rule "cluster-secret" rejects the flags that are on the deny lists of Talos 1.12 to 1.14. The other flags in this test are
-// on none of those lists.
+// The validation rule "cluster-secret" rejects the flags that are on the deny lists of Talos 1.12 to 1.14. The other
+// flags in this test are on none of those lists.
 func TestCredentialAndDataFlagsAreRejectedOrCauseWarnings(t *testing.T) {
 	t.Parallel()
 
@@ -55,24 +55,27 @@ func TestCredentialAndDataFlagsAreRejectedOrCauseWarnings(t *testing.T) {
 		{etcd, rules.DataLoss, "config-file wal-dir wal_dir"},
 		{etcd, rules.RiskyFlag, "client-cert-file client-key-file peer-client-cert-file peer-client-key-file"},
 	} {
-		for flag := range strings.FieldsSeq(tc.flags) {
-			g, content := NewWithT(t), fmt.Sprintf(tc.section, flag)
-			tagged := HaveSuffix("[rule: " + string(tc.rule) + "]")
+		t.Run(tc.section, func(t *testing.T) {
+			for flag := range strings.FieldsSeq(tc.flags) {
+				g := NewWithT(t)
+				content := fmt.Sprintf(tc.section, flag)
+				tagged := HaveSuffix("[rule: " + string(tc.rule) + "]")
 
-			in := input(t, "v1.13", true)
-			in.Patches = []*machineconfig.Patch{allowing(t, "a", "", legacySpec(content))}
-			rendered, err := machineconfig.Render(in)
+				in := input(t, "v1.13", true)
+				in.Patches = []*machineconfig.Patch{allowing(t, "a", "", legacySpec(content))}
+				rendered, err := machineconfig.Render(in)
 
-			switch {
-			case tc.rule == "":
-				g.Expect(err).NotTo(HaveOccurred(), content)
-				g.Expect(rendered.Warnings).To(BeEmpty(), content)
-			case tc.rule.Severity() == rules.SeverityWarning:
-				g.Expect(err).NotTo(HaveOccurred(), content)
-				g.Expect(rendered.Warnings).To(ConsistOf(tagged), content)
-			default:
-				g.Expect(machineconfig.Errors(err)).To(ConsistOf(MatchError(tagged)), content)
+				switch {
+				case tc.rule == "":
+					g.Expect(err).NotTo(HaveOccurred(), content)
+					g.Expect(rendered.Warnings).To(BeEmpty(), content)
+				case tc.rule.Severity() == rules.SeverityWarning:
+					g.Expect(err).NotTo(HaveOccurred(), content)
+					g.Expect(rendered.Warnings).To(ConsistOf(tagged), content)
+				default:
+					g.Expect(machineconfig.Errors(err)).To(ConsistOf(MatchError(tagged)), content)
+				}
 			}
-		}
+		})
 	}
 }

@@ -17,7 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// referring has one document for each form of key reference: credential, string, map entry, variable list entry, bytes, pod and pod list.
+// referring has one document for each form of key reference: credential, string, map entry, variable list entry, bytes,
+// pod and pod list.
 var referring = []string{
 	"{kind: WireguardConfig, wireguardConfig: {name: wg0, privateKeySecretRef: {name: s, key: k}}}",
 	"{kind: RegistryAuthConfig, registryAuthConfig: {name: r.example.com, username: u, passwordSecretRef: {name: s, key: k}}}",
@@ -34,8 +35,8 @@ var referring = []string{
 	"{kind: Config, config: {machine: {podsFrom: [{secretKeyRef: {name: s, key: k}}]}}}",
 }
 
-// FuzzReferences checks that, for any Secret value and referencing field, a render deterministically yields a config or errors with a
-// location, and that no output reveals the value.
+// FuzzReferences checks that, for any Secret value and referencing field, a render deterministically yields a config or
+// errors with a location, and that no output reveals the value.
 func FuzzReferences(f *testing.F) {
 	around := [][2]string{
 		{"", ""},
@@ -91,8 +92,8 @@ func FuzzReferences(f *testing.F) {
 	})
 }
 
-// FuzzProvenance checks, for any two patches, that recording provenance changes neither the config, the error nor the patches, and that it
-// lists exactly the config's values, each once and with its source.
+// FuzzProvenance checks, for any two patches, that recording provenance changes neither the config, the error nor the
+// patches, and that it lists exactly the config's values, each once and with its source.
 func FuzzProvenance(f *testing.F) {
 	specs := []string{
 		"{documents: [{kind: SysctlConfig, sysctlConfig: {params: {vm.swappiness: '1'}}}]}",
@@ -123,10 +124,13 @@ func FuzzProvenance(f *testing.F) {
 				return
 			}
 
-			object.Name, object.Namespace = fmt.Sprintf("p%d", i), namespace
-			object.Spec.Layer, object.Spec.Role = bootstrapv1.PatchLayerCluster, ""
+			object.Name = fmt.Sprintf("p%d", i)
+			object.Namespace = namespace
+			object.Spec.Layer = bootstrapv1.PatchLayerCluster
+			object.Spec.Role = ""
 			object.Spec.ClusterTargeting = bootstrapv1.ClusterTargeting{ClusterName: "c1"}
-			objects, before = append(objects, object), append(before, object.DeepCopy())
+			objects = append(objects, object)
+			before = append(before, object.DeepCopy())
 			in.Patches = append(in.Patches, machineconfig.ParsePatch(object))
 		}
 
@@ -154,7 +158,8 @@ func recordsEveryValue(t *testing.T, config machineconfig.Config) {
 	loaded, err := configloader.NewFromBytes(config.Bytes)
 	check.NoError(t, err)
 
-	want, got := map[string]string{}, map[string]string{}
+	want := map[string]string{}
+	got := map[string]string{}
 
 	for _, document := range loaded.Documents() {
 		for _, leaf := range merge.LeavesOf(document) {

@@ -18,9 +18,9 @@ var hostnameConfig = merge.ID{Kind: network.HostnameKind}
 
 func isHostname(document merge.PatchDocument) bool { return document.ID == hostnameConfig }
 
-// settleHostname resolves conflicts between the ways to set a hostname, which Talos rejects in combination. A legacy hostname from a
-// patch removes the generated HostnameConfig, but not one that the user wrote. A remaining HostnameConfig removes the stableHostname
-// feature of contracts 1.2 to 1.11.
+// settleHostname resolves conflicts between the ways to set a hostname, which Talos rejects in combination. A legacy
+// hostname from a patch removes the generated HostnameConfig, but not one that the user wrote. A remaining
+// HostnameConfig removes the stableHostname feature of contracts 1.2 to 1.11.
 func (r *render) settleHostname(merged *merge.Config) error {
 	machine, _ := merge.Legacy(merged.Documents())
 
@@ -52,8 +52,8 @@ func (r *render) settleHostname(merged *merge.Config) error {
 // maxHostLabel is the maximum length of a hostname's first label.
 const maxHostLabel = 63
 
-// checkHostname rejects a generated hostname that would give the Node a different name than the machine. Talos treats everything after
-// the first dot as the domain, so all machines of a pool "a.b" would register as Node "a".
+// checkHostname rejects a generated hostname that would give the Node a different name than the machine. Talos treats
+// everything after the first dot as the domain, so all machines of a pool "a.b" would register as Node "a".
 func (r *render) checkHostname(documents []config.Document) error {
 	hostname, ok := merge.Find[*network.HostnameConfigV1Alpha1](documents)
 	if !ok || r.userHostname {

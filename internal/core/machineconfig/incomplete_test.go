@@ -14,7 +14,8 @@ import (
 func TestAPIServerDocumentNeedsItsAuthenticationAndAuthorizers(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), onTalos114(input(t, "v1.13", true), "")
+	g := NewWithT(t)
+	in := onTalos114(input(t, "v1.13", true), "")
 	server := "deletions: [{kind: Config, path: /cluster/apiServer}], documents: [{kind: KubeAPIServerConfig, " +
 		"kubeAPIServerConfig: {image: 'registry.k8s.io/kube-apiserver:" + in.Machine.KubernetesVersion + "'}}"
 
@@ -34,7 +35,8 @@ func TestNewTagNeedsANewDigest(t *testing.T) {
 		return withPatch(t, input(t, "v1.13", true), "", legacySpec("machine: {install: {image: '"+image+"'}}"))
 	}
 
-	g, running := NewWithT(t), installing("v1.13.1", "a")
+	g := NewWithT(t)
+	running := installing("v1.13.1", "a")
 
 	_, err := machineconfig.Render(onNode(t, installing("v1.13.2", "a"), running))
 	g.Expect(err).To(MatchError(MatchRegexp(`harm.*/machine/install/image: changes its tag to v1.13.2 but keeps its digest.*pinned-digest`)))
@@ -46,7 +48,8 @@ func TestNewTagNeedsANewDigest(t *testing.T) {
 func TestExtensionThatWaitsForItsConfigIsReported(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), input(t, "v1.13", false)
+	g := NewWithT(t)
+	in := input(t, "v1.13", false)
 	clusterConfig(&in).Spec.Talos.Schematic.Extensions = []string{"siderolabs/iscsi-tools", "siderolabs/multipath-tools"}
 
 	g.Expect(mustRender(t, in).Warnings).To(ConsistOf(And(HavePrefix("ExtensionServiceConfig/multipathd: is missing"), ofRule("extension-config"))))

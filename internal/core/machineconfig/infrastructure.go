@@ -25,7 +25,8 @@ var userDataLimits = map[string]struct {
 func infrastructureWarnings(cluster *clusterv1.Cluster, merged *merge.Config, machine Machine, size int) []string {
 	var warnings []string
 
-	wanted, actual := int(cluster.Spec.ClusterNetwork.APIServerPort), rules.APIServerPort(merged.Documents())
+	wanted := int(cluster.Spec.ClusterNetwork.APIServerPort)
+	actual := rules.APIServerPort(merged.Documents())
 	if machine.ControlPlane && wanted != 0 && wanted != actual {
 		warnings = append(warnings, fmt.Sprintf("Cluster %s: spec.clusterNetwork.apiServerPort: %d is not applied, and the API server listens on %d; "+
 			"patch apiPort of KubeAPIServerConfig, or cluster.controlPlane.localAPIServerPort before contract v1.14", cluster.Name, wanted, actual))

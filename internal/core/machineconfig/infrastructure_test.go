@@ -29,7 +29,8 @@ func TestIgnoredAPIServerPortAndOversizedUserDataCauseWarnings(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := input(t, "v1.14", test.port != 0)
-			in.Cluster.Spec.ClusterNetwork.APIServerPort, in.Cluster.Spec.InfrastructureRef.Kind = test.port, test.kind
+			in.Cluster.Spec.ClusterNetwork.APIServerPort = test.port
+			in.Cluster.Spec.InfrastructureRef.Kind = test.kind
 			in.ClusterConfig = &bootstrapv1.TalosClusterConfig{}
 
 			for i := range test.names {

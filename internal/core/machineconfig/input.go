@@ -57,31 +57,31 @@ type Input struct {
 	// References are the values of the Secrets and ConfigMaps that the patches reference; see ReferencedObjects.
 	References References
 
-	// Previous is any earlier result of Render, or the zero value. It saves encoding and decoding the documents that both configs
-	// have in common, and never changes the result.
+	// Previous is any earlier result of Render, or the zero value. It saves encoding and decoding the documents that both
+	// configs have in common, and never changes the result.
 	Previous Config
 
 	// Provenance enables recording what set each value, which slows rendering down.
 	Provenance bool
 
-	// Strict also enforces rules that reject input that an earlier release accepted. The CLI sets it. Controllers must not, so that
-	// stored objects keep rendering.
+	// Strict also enforces rules that reject input that an earlier release accepted. The CLI sets it. Controllers must
+	// not, so that stored objects keep rendering.
 	Strict bool
 
 	// Proposed is set for manifests under review, which may be meant for a running cluster.
 	Proposed bool
 
-	// Descriptive is set to show or compare a config that no node gets from this render. Nodes may already run it, so without Running
-	// or FirstInstall, what is certain to cause an outage is only a warning.
+	// Descriptive is set to show or compare a config that no node gets from this render. Nodes may already run it, so
+	// without Running or FirstInstall, what is certain to cause an outage is only a warning.
 	Descriptive bool
 
-	// Running is the config that the node runs, if there is a node. A change from it that is certain to cause an outage is an error.
-	// What the node already runs is only a warning. It also keeps the node's config as it is where releases render differently, so
-	// Fingerprint needs it too. It holds secrets.
+	// Running is the config that the node runs, if there is a node. A change from it that is certain to cause an outage is
+	// an error. What the node already runs is only a warning. It also keeps the node's config as it is where releases
+	// render differently, so Fingerprint needs it too. It holds secrets.
 	Running []byte
 
-	// FirstInstall is set for the config that a new machine boots from. What is certain to fail is then an error, unless the object that
-	// causes it is in InUse.
+	// FirstInstall is set for the config that a new machine boots from. What is certain to fail is then an error, unless
+	// the object that causes it is in InUse.
 	FirstInstall bool
 
 	// InUse are the objects that a node of the cluster runs in their current generation. It is nil until the nodes have been read.
@@ -96,7 +96,8 @@ type Input struct {
 	// ControlPlanes are the cluster's control-plane machines, for rules that span machines. They do not affect the rendered bytes.
 	ControlPlanes []Peer
 
-	// Machines are the cluster's machines, for finding a hostname that two of them share. They do not affect the rendered bytes either.
+	// Machines are the cluster's machines, for finding a hostname that two of them share. They do not affect the rendered
+	// bytes either.
 	Machines []Peer
 
 	// anyVersion is set by Unvalidated.

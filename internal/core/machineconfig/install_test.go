@@ -78,7 +78,8 @@ func TestInstallerImageFollowsClusterAndPoolSettings(t *testing.T) {
 			talos: bootstrapv1.TalosSpec{
 				Version: "v1.13.4", SchematicID: schematic("a"), Installer: bootstrapv1.InstallerSpec{Platform: "metal", SecureBoot: bootstrapv1.Enabled},
 				Pools: []bootstrapv1.TalosPool{with(pool("p", "storage"), func(p *bootstrapv1.TalosPool) {
-					p.Version, p.SchematicID = "v1.13.6", schematic("b")
+					p.Version = "v1.13.6"
+					p.SchematicID = schematic("b")
 					p.Installer = bootstrapv1.InstallerSpec{Registry: "r.example", Platform: "nocloud", SecureBoot: bootstrapv1.Disabled}
 				})},
 			},
@@ -90,7 +91,10 @@ func TestInstallerImageFollowsClusterAndPoolSettings(t *testing.T) {
 				Pools: []bootstrapv1.TalosPool{
 					with(pool("gpu", "gpu"), func(p *bootstrapv1.TalosPool) { p.SchematicID = schematic("b") }),
 					with(pool("canary", "storage"), func(p *bootstrapv1.TalosPool) { p.Version = "v1.13.6" }),
-					with(pool("storage", "storage"), func(p *bootstrapv1.TalosPool) { p.Version, p.SchematicID = "v1.13.5", schematic("c") }),
+					with(pool("storage", "storage"), func(p *bootstrapv1.TalosPool) {
+						p.Version = "v1.13.5"
+						p.SchematicID = schematic("c")
+					}),
 				},
 			},
 			want: "factory.talos.dev/metal-installer/" + schematic("a") + ":v1.13.6",
@@ -115,19 +119,21 @@ func TestKernelArgumentsDisableTheUKICommandLine(t *testing.T) {
 	t.Parallel()
 
 	for _, contract := range []string{"v1.12", "v1.13"} {
-		in := input(t, contract, false)
-		withInstall(&in)
+		t.Run(contract, func(t *testing.T) {
+			in := input(t, contract, false)
+			withInstall(&in)
 
-		plain := renderOf(t, in).legacy().MachineConfig.MachineInstall
-		if plain.InstallGrubUseUKICmdline != nil && !*plain.InstallGrubUseUKICmdline {
-			t.Errorf("%s: grubUseUKICmdline is off without kernel arguments", contract)
-		}
+			plain := renderOf(t, in).legacy().MachineConfig.MachineInstall
+			if plain.InstallGrubUseUKICmdline != nil && !*plain.InstallGrubUseUKICmdline {
+				t.Errorf("%s: grubUseUKICmdline is off without kernel arguments", contract)
+			}
 
-		in.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"console=ttyS0", "quiet"}
+			in.TalosConfig.Spec.Install.ExtraKernelArgs = []string{"console=ttyS0", "quiet"}
 
-		got := renderOf(t, in).legacy().MachineConfig.MachineInstall
-		check.EqualIn(t, contract, []string{"console=ttyS0", "quiet"}, got.InstallExtraKernelArgs)
-		check.EqualIn(t, contract+" grubUseUKICmdline", new(false), got.InstallGrubUseUKICmdline)
+			got := renderOf(t, in).legacy().MachineConfig.MachineInstall
+			check.EqualIn(t, contract, []string{"console=ttyS0", "quiet"}, got.InstallExtraKernelArgs)
+			check.EqualIn(t, contract+" grubUseUKICmdline", new(false), got.InstallGrubUseUKICmdline)
+		})
 	}
 }
 
@@ -152,13 +158,15 @@ func TestPlatformDeterminesWhetherAnInstallDiskIsRequired(t *testing.T) {
 	for platform, refused := range map[bootstrapv1.Platform]bool{
 		"": false, bootstrapv1.PlatformCloud: false, bootstrapv1.PlatformContainer: false, bootstrapv1.PlatformMetal: true,
 	} {
-		in := input(t, "v1.13", false)
-		in.TalosConfig.Spec.Platform = platform
+		t.Run(fmt.Sprint(platform), func(t *testing.T) {
+			in := input(t, "v1.13", false)
+			in.TalosConfig.Spec.Platform = platform
 
-		_, err := machineconfig.Render(in)
-		if (err != nil) != refused {
-			t.Errorf("platform %q without an install disk: %v, refused should be %t", platform, err, refused)
-		}
+			_, err := machineconfig.Render(in)
+			if (err != nil) != refused {
+				t.Errorf("platform %q without an install disk: %v, refused should be %t", platform, err, refused)
+			}
+		})
 	}
 }
 
@@ -177,22 +185,24 @@ func TestAutomaticSourceSetsNoHostnameAndPatchesOverrideTheMachineName(t *testin
 		"modern": "{kind: HostnameConfig, hostnameConfig: {hostname: mine}}",
 		"legacy": "{kind: Config, config: {machine: {network: {hostname: mine}}}}",
 	} {
-		in := input(t, "v1.13", false)
-		in.TalosConfig.Spec.Hostname.Source = bootstrapv1.HostnameSourceMachineName
-		in.Patches = []*machineconfig.Patch{patch(t, "metadata: {name: p}\nspec: {layer: Machine, clusterName: c1, documents: ["+document+"]}")}
+		t.Run(layout, func(t *testing.T) {
+			in := input(t, "v1.13", false)
+			in.TalosConfig.Spec.Hostname.Source = bootstrapv1.HostnameSourceMachineName
+			in.Patches = []*machineconfig.Patch{patch(t, "metadata: {name: p}\nspec: {layer: Machine, clusterName: c1, documents: ["+document+"]}")}
 
-		r := renderOf(t, in)
+			r := renderOf(t, in)
 
-		names := []string{}
-		if network := r.legacy().MachineConfig.MachineNetwork; network != nil {
-			names = append(names, network.NetworkHostname)
-		}
+			names := []string{}
+			if network := r.legacy().MachineConfig.MachineNetwork; network != nil {
+				names = append(names, network.NetworkHostname)
+			}
 
-		if modern := hostname(r, on{}); modern != "0 documents" {
-			names = append(names, fmt.Sprint(modern))
-		}
+			if modern := hostname(r, on{}); modern != "0 documents" {
+				names = append(names, fmt.Sprint(modern))
+			}
 
-		check.EqualIn(t, layout, []string{"mine"}, names)
+			check.EqualIn(t, layout, []string{"mine"}, names)
+		})
 	}
 }
 
@@ -239,19 +249,21 @@ func TestHostnameThatTalosWouldTruncateIsRejected(t *testing.T) {
 	}
 }
 
-// On the Container platform, a patch may mount any host directory into the kubelet, because Talos then sees its host's files. On other
-// platforms, a directory that cannot exist on Talos is rejected.
+// On the Container platform, a patch may mount any host directory into the kubelet, because Talos then sees its host's
+// files. On other platforms, a directory that cannot exist on Talos is rejected.
 func TestContainersMayMountHostDirectories(t *testing.T) {
 	t.Parallel()
 
 	for platform, refused := range map[bootstrapv1.Platform]bool{bootstrapv1.PlatformContainer: false, bootstrapv1.PlatformCloud: true} {
-		patch := talosPatch(t, "data", bootstrapv1.PatchLayerCluster, "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}")
-		in := input(t, "v1.13", false)
-		in.TalosConfig.Spec.Platform = platform
-		in.Patches = append(in.Patches, patch)
+		t.Run(fmt.Sprint(platform), func(t *testing.T) {
+			patch := talosPatch(t, "data", bootstrapv1.PatchLayerCluster, "{machine: {kubelet: {extraMounts: [{destination: /var/data, type: bind, source: /data, options: [bind, rw]}]}}}")
+			in := input(t, "v1.13", false)
+			in.TalosConfig.Spec.Platform = platform
+			in.Patches = append(in.Patches, patch)
 
-		if _, err := machineconfig.Render(in); (err != nil) != refused {
-			t.Errorf("platform %s: got %v", platform, err)
-		}
+			if _, err := machineconfig.Render(in); (err != nil) != refused {
+				t.Errorf("platform %s: got %v", platform, err)
+			}
+		})
 	}
 }

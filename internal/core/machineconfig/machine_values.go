@@ -27,7 +27,9 @@ func (m Machine) OnHost(host *infrastructurev1.TalosHost) Machine {
 	maps.Copy(labels, m.Labels)
 	labels[infrastructurev1.HostLabel] = host.Name
 
-	m.Labels, m.Values, m.AwaitsHost = labels, m.Values.WithHost(host), false
+	m.Labels = labels
+	m.Values = m.Values.WithHost(host)
+	m.AwaitsHost = false
 
 	return m
 }
@@ -90,12 +92,13 @@ func (in *Input) awaits(name string) bool {
 
 	unallocated := in.declaresClaim(values.ClaimOf(name)) && values.OfConfig(in.TalosConfig) == nil
 
-	return unallocated || values.IsOfHost(name) && in.Machine.AwaitsHost
+	return unallocated || (values.IsOfHost(name) && in.Machine.AwaitsHost)
 }
 
 // whyMissing returns the remedy for a value that the machine does not have.
 func (in *Input) whyMissing(name string) string {
-	source, claim := in.valueSource("", name), values.ClaimOf(name)
+	source := in.valueSource("", name)
+	claim := values.ClaimOf(name)
 
 	switch {
 	case in.Machine.Kind == KindMachinePool:
@@ -155,7 +158,8 @@ type Awaited struct {
 	Value    string
 }
 
-// WithoutAwaited omits the documents that wait for a value, and returns them. Use it only for validation: the rendered config is incomplete.
+// WithoutAwaited omits the documents that wait for a value, and returns them. Use it only for validation: the rendered
+// config is incomplete.
 func WithoutAwaited(in Input) (Input, []Awaited) {
 	if !slices.ContainsFunc(in.Patches, func(patch *Patch) bool { return len(patch.fields) > 0 }) {
 		return in, nil

@@ -79,7 +79,8 @@ func annotation(text string) string {
 func TestValuesRenderAsIfTheyWereWritten(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), withValues(t, everySource)
+	g := NewWithT(t)
+	in := withValues(t, everySource)
 	g.Expect(string(mustRender(t, in).Bytes)).To(Equal(string(mustRender(t, withValues(t, everySourceWritten)).Bytes)))
 
 	warnings, err := in.Patches[0].Review()
@@ -119,7 +120,8 @@ func TestProvenanceNamesWhereEachPlaceholderWasFilledFrom(t *testing.T) {
 func TestPlaceholdersStayTextUnlessThePatchEnablesValues(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), withValues(t, "")
+	g := NewWithT(t)
+	in := withValues(t, "")
 	in.Patches = []*machineconfig.Patch{valuesPatch(t, "", annotation("$(host.name) $(host.typo)"))}
 
 	rendered := mustRender(t, in)
@@ -131,11 +133,13 @@ func TestValueStaysOneString(t *testing.T) {
 	t.Parallel()
 
 	for _, value := range []string{`a", "other": "b`, "a: {b: [c]} # d", "--- !!binary", "*alias", "$(host.name)", "true"} {
-		in, written := withValues(t, annotation("$(host.values.note)")), withValues(t, "")
-		in.Machine.Values["host.values.note"] = value
-		written.Patches = []*machineconfig.Patch{valuesPatch(t, "", annotation(value))}
+		t.Run(value, func(t *testing.T) {
+			in, written := withValues(t, annotation("$(host.values.note)")), withValues(t, "")
+			in.Machine.Values["host.values.note"] = value
+			written.Patches = []*machineconfig.Patch{valuesPatch(t, "", annotation(value))}
 
-		NewWithT(t).Expect(string(mustRender(t, in).Bytes)).To(Equal(string(mustRender(t, written).Bytes)), value)
+			NewWithT(t).Expect(string(mustRender(t, in).Bytes)).To(Equal(string(mustRender(t, written).Bytes)), value)
+		})
 	}
 }
 
@@ -193,14 +197,17 @@ func TestAdmissionRejectsWhatNoValueCanFix(t *testing.T) {
 		`  - {kind: KubeNodeConfig, kubeNodeConfig: {labels: {"a b": c, example.com/host: $(host.name)}}}`:                        "/labels/a b",
 		`  - {kind: KubeExternalManifestConfig, kubeExternalManifestConfig: {name: a, url: "https://u:p@$(host.address)/a.yml"}}`: "password",
 	} {
-		NewWithT(t).Expect(valuesPatch(t, bootstrapv1.Enabled, documents).Check()).To(MatchError(ContainSubstring(want)), documents)
+		t.Run(documents, func(t *testing.T) {
+			NewWithT(t).Expect(valuesPatch(t, bootstrapv1.Enabled, documents).Check()).To(MatchError(ContainSubstring(want)), documents)
+		})
 	}
 }
 
 func TestFingerprintCoversOnlyTheValuesInUse(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), withValues(t, annotation("$(host.values.mac)"))
+	g := NewWithT(t)
+	in := withValues(t, annotation("$(host.values.mac)"))
 	before, err := machineconfig.Fingerprint(in)
 	g.Expect(err).NotTo(HaveOccurred())
 
@@ -215,10 +222,13 @@ func TestOnlyValuesThatAreYetToComeAreAwaited(t *testing.T) {
 	t.Parallel()
 
 	machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: "v1.36.1"}}
-	machine.Name, machine.Spec.InfrastructureRef.Kind = "w1", infrastructurev1.TalosHostMachineKind
+	machine.Name = "w1"
+	machine.Spec.InfrastructureRef.Kind = infrastructurev1.TalosHostMachineKind
 
-	g, in := NewWithT(t), withValues(t, annotation("$(host.address)")+"\n"+annotation("$(ipam.data.address)")+"\n"+annotation("$(ipam.typo.address)"))
-	in.Machine, in.TalosConfig.Annotations = machineconfig.NewMachine(machine), nil
+	g := NewWithT(t)
+	in := withValues(t, annotation("$(host.address)")+"\n"+annotation("$(ipam.data.address)")+"\n"+annotation("$(ipam.typo.address)"))
+	in.Machine = machineconfig.NewMachine(machine)
+	in.TalosConfig.Annotations = nil
 
 	in, awaited := machineconfig.WithoutAwaited(in)
 	g.Expect(awaited).To(HaveExactElements(HaveField("Value", "host.address"), HaveField("Value", "ipam.data.address")))
@@ -230,10 +240,12 @@ func TestOnlyValuesThatAreYetToComeAreAwaited(t *testing.T) {
 func TestHostnameFromAValueMustNotBeShared(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), withValues(t, "  - {kind: HostnameConfig, hostnameConfig: {hostname: $(machine.values.link)}}")
+	g := NewWithT(t)
+	in := withValues(t, "  - {kind: HostnameConfig, hostnameConfig: {hostname: $(machine.values.link)}}")
 	other := in.Machine
 	other.Name = "w2"
-	in.FirstInstall, in.Machines = true, []machineconfig.Peer{{Machine: other, TalosConfig: in.TalosConfig}}
+	in.FirstInstall = true
+	in.Machines = []machineconfig.Peer{{Machine: other, TalosConfig: in.TalosConfig}}
 
 	_, err := machineconfig.Render(in)
 	g.Expect(err).To(MatchError(ContainSubstring("w2")))

@@ -80,14 +80,21 @@ func TestKubeletMountThatHidesAVolumeOnTheHostIsAnErrorUnlessTheNodeRunsIt(t *te
 		"/var/mnt/data:/var/openebs /var/openebs:/var/openebs": "/var/openebs hides the volume at /var/mnt/data for the whole node",
 		"/var/mnt/data:/var/a:bind /var/b:/var/a/b":            "/var/b hides the volume at /var/mnt/data/b for the whole node",
 	} {
-		g, in := NewWithT(t), withMounts(t, "v1.13.3", mounts)
+		t.Run(mounts, func(t *testing.T) {
+			g := NewWithT(t)
+			in := withMounts(t, "v1.13.3", mounts)
 
-		changed, first, files := in, in, in
-		changed.Running, first.FirstInstall, files.Proposed = mustRender(t, withMounts(t, "v1.13.3", "")).Bytes, true, true
+			changed := in
+			first := in
+			files := in
+			changed.Running = mustRender(t, withMounts(t, "v1.13.3", "")).Bytes
+			first.FirstInstall = true
+			files.Proposed = true
 
-		g.Expect(renderWarnings(t, onNode(t, in, in))).To(ContainSubstring(finding))
-		g.Expect(renderWarnings(t, files)).To(ContainSubstring(finding))
-		g.Expect(machineconfig.Render(changed)).Error().To(MatchError(ContainSubstring(finding)))
-		g.Expect(machineconfig.Render(first)).Error().To(MatchError(ContainSubstring(finding)))
+			g.Expect(renderWarnings(t, onNode(t, in, in))).To(ContainSubstring(finding))
+			g.Expect(renderWarnings(t, files)).To(ContainSubstring(finding))
+			g.Expect(machineconfig.Render(changed)).Error().To(MatchError(ContainSubstring(finding)))
+			g.Expect(machineconfig.Render(first)).Error().To(MatchError(ContainSubstring(finding)))
+		})
 	}
 }

@@ -62,7 +62,7 @@ func TestQuestionableSettingsRenderWithANotice(t *testing.T) {
 				return slices.ContainsFunc(config.Warnings, func(warning string) bool { return strings.Contains(warning, text) })
 			}
 
-			if tc.want != "" && !has(tc.want) || tc.not != "" && has(tc.not) {
+			if (tc.want != "" && !has(tc.want)) || (tc.not != "" && has(tc.not)) {
 				t.Errorf("got %q, want %q and not %q", config.Warnings, tc.want, tc.not)
 			}
 		})
@@ -98,15 +98,15 @@ func TestPatchNoticesGiveTheLocationButNoValues(t *testing.T) {
 			in.Patches = append(in.Patches, documentPatch(t, tc.document))
 
 			got := strings.Join(mustRender(t, in).Warnings, "\n")
-			if tc.want == "" && got != "" || !strings.HasPrefix(got, tc.want) {
+			if (tc.want == "" && got != "") || !strings.HasPrefix(got, tc.want) {
 				t.Errorf("got %q, want %q", got, tc.want)
 			}
 		})
 	}
 }
 
-// Flags that the next etcd rejects are reported both when the patch is written and when etcd is upgraded. They are not if the patch pins
-// its own etcd image or targets no machine that runs etcd.
+// Flags that the next etcd rejects are reported both when the patch is written and when etcd is upgraded. They are not
+// if the patch pins its own etcd image or targets no machine that runs etcd.
 func TestRemovedEtcdFlagsAreReported(t *testing.T) {
 	t.Parallel()
 
@@ -159,12 +159,14 @@ func TestVirtualIPOnAWorkerIsReported(t *testing.T) {
 		true:  "",
 		false: bad + "spec.documents[0]: Layer2VIPConfig/10.0.0.5: has no effect on a worker",
 	} {
-		in := input(t, "v1.14", controlPlane)
-		in.Patches = append(in.Patches, patch)
+		t.Run(fmt.Sprint(controlPlane), func(t *testing.T) {
+			in := input(t, "v1.14", controlPlane)
+			in.Patches = append(in.Patches, patch)
 
-		if got := renderWarnings(t, in); want == "" && got != "" || !strings.HasPrefix(got, want) {
-			t.Errorf("control plane %v: got %v, want %q", controlPlane, got, want)
-		}
+			if got := renderWarnings(t, in); (want == "" && got != "") || !strings.HasPrefix(got, want) {
+				t.Errorf("control plane %v: got %v, want %q", controlPlane, got, want)
+			}
+		})
 	}
 
 	if warnings, _ := patch.Review(); len(warnings) != 1 || !strings.Contains(warnings[0], "has no effect on a worker") {

@@ -124,7 +124,8 @@ func TestSettingsThatCauseAnOutageAreRejectedOnlyWhenNew(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, good := NewWithT(t), vipCluster(t, tc.contract, !tc.worker)
+			g := NewWithT(t)
+			good := vipCluster(t, tc.contract, !tc.worker)
 			harmful := withPatch(t, good, "", tc.spec)
 			rejected := MatchError(And(ContainSubstring("TalosConfigPatch harm"), ContainSubstring(tc.message), ofRule(tc.rule)))
 
@@ -133,8 +134,10 @@ func TestSettingsThatCauseAnOutageAreRejectedOnlyWhenNew(t *testing.T) {
 			g.Expect(renderWarnings(t, onNode(t, harmful, harmful))).To(ofRule(tc.rule), "already on the node")
 			g.Expect(machineconfig.Render(onNode(t, good, harmful))).Error().NotTo(HaveOccurred(), "patch deleted")
 
-			proposed, described := harmful, harmful
-			proposed.Proposed, described.Descriptive = true, true
+			proposed := harmful
+			described := harmful
+			proposed.Proposed = true
+			described.Descriptive = true
 			g.Expect(renderWarnings(t, described)).To(ofRule(tc.rule), "only described")
 			g.Expect(machineconfig.Render(proposed)).Error().To(rejected, "in files")
 
@@ -162,8 +165,10 @@ func TestChangesThatCauseNoOutageAreAccepted(t *testing.T) {
 		"additional issuer": "documents: [{kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {service-account-issuer: ['https://oidc.example.com', '" +
 			defaultIssuer + "']}}}]",
 	} {
-		good := vipCluster(t, "v1.14", true)
-		NewWithT(t).Expect(renderWarnings(t, onNode(t, withPatch(t, good, "", spec), good))).NotTo(ContainSubstring("[rule:"), name)
+		t.Run(name, func(t *testing.T) {
+			good := vipCluster(t, "v1.14", true)
+			NewWithT(t).Expect(renderWarnings(t, onNode(t, withPatch(t, good, "", spec), good))).NotTo(ContainSubstring("[rule:"), name)
+		})
 	}
 }
 
@@ -183,26 +188,32 @@ func TestAtLeastOneControlPlaneMachineMustKeepTheEndpointVIP(t *testing.T) {
 	t.Parallel()
 
 	for _, spec := range []string{vipDocument, legacySpec("machine: {network: {interfaces: [{interface: eth0, dhcp: true, vip: {ip: 192.0.2.10}}]}}")} {
-		g, before := NewWithT(t), vipCluster(t, "v1.13", true)
-		before.Patches = []*machineconfig.Patch{controlPlanePatch(t, "vip", spec)}
+		t.Run(spec, func(t *testing.T) {
+			g := NewWithT(t)
+			before := vipCluster(t, "v1.13", true)
+			before.Patches = []*machineconfig.Patch{controlPlanePatch(t, "vip", spec)}
 
-		after := onNode(t, before, before)
-		after.Patches = []*machineconfig.Patch{patch(t, "{metadata: {name: vip}, spec: {layer: Machine, clusterName: c1, machineSelector: {matchLabels: {rack: b}}, "+spec+"}}")}
-		after.ControlPlanes = []machineconfig.Peer{{Machine: after.Machine, TalosConfig: after.TalosConfig}}
-		g.Expect(machineconfig.Render(after)).Error().To(MatchError(ofRule("endpoint-vip")))
+			after := onNode(t, before, before)
+			after.Patches = []*machineconfig.Patch{patch(t, "{metadata: {name: vip}, spec: {layer: Machine, clusterName: c1, machineSelector: {matchLabels: {rack: b}}, "+spec+"}}")}
+			after.ControlPlanes = []machineconfig.Peer{{Machine: after.Machine, TalosConfig: after.TalosConfig}}
+			g.Expect(machineconfig.Render(after)).Error().To(MatchError(ofRule("endpoint-vip")))
 
-		holder := after.ControlPlanes[0]
-		holder.Machine.Name, holder.Machine.Labels = "cp2", map[string]string{clusterv1.MachineControlPlaneLabel: "", "rack": "b"}
-		after.ControlPlanes = append(after.ControlPlanes, holder)
-		g.Expect(renderWarnings(t, after)).NotTo(ContainSubstring("endpoint-vip"))
+			holder := after.ControlPlanes[0]
+			holder.Machine.Name = "cp2"
+			holder.Machine.Labels = map[string]string{clusterv1.MachineControlPlaneLabel: "", "rack": "b"}
+			after.ControlPlanes = append(after.ControlPlanes, holder)
+			g.Expect(renderWarnings(t, after)).NotTo(ContainSubstring("endpoint-vip"))
+		})
 	}
 }
 
 func TestChangingTheAPIServerPortBehindAnExternalEndpointOnlyWarns(t *testing.T) {
 	t.Parallel()
 
-	g, before := NewWithT(t), vipCluster(t, "v1.13", true)
-	before.Patches, before.Proposed = nil, true
+	g := NewWithT(t)
+	before := vipCluster(t, "v1.13", true)
+	before.Patches = nil
+	before.Proposed = true
 	before.Cluster.Spec.ControlPlaneEndpoint.Port = 443
 	g.Expect(renderWarnings(t, before)).To(BeEmpty())
 
@@ -213,7 +224,8 @@ func TestChangingTheAPIServerPortBehindAnExternalEndpointOnlyWarns(t *testing.T)
 func TestWorkerValidationUsesTheControlPlanesCNI(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), vipCluster(t, "v1.14", false)
+	g := NewWithT(t)
+	in := vipCluster(t, "v1.14", false)
 	in.Proposed = true
 	in.Patches = append(in.Patches, controlPlanePatch(t, "cilium",
 		"deletions: [{kind: KubeFlannelCNIConfig}], documents: [{kind: KubeProxyConfig, kubeProxyConfig: {enabled: false}}]"))
@@ -226,7 +238,8 @@ func TestWorkerValidationUsesTheControlPlanesCNI(t *testing.T) {
 func TestKubePrismPortCanOnlyBeChosenForANewCluster(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), vipCluster(t, "v1.14", true)
+	g := NewWithT(t)
+	in := vipCluster(t, "v1.14", true)
 	clusterConfig(&in).Spec.Network.KubePrismPort = new(int32(0))
 	in.Proposed = true
 
@@ -246,7 +259,8 @@ func TestContractThatPredatesKubePrismGetsNoKubePrismWarning(t *testing.T) {
 func TestFirewallMayClosePortsThatOnlyTheNodeItselfUses(t *testing.T) {
 	t.Parallel()
 
-	g, in := NewWithT(t), input(t, "v1.14", true)
+	g := NewWithT(t)
+	in := input(t, "v1.14", true)
 	in.FirstInstall = true
 	in.Cluster.Status.ControlPlane = &clusterv1.ClusterControlPlaneStatus{DesiredReplicas: new(int32(1))}
 

@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 )
 
-// Patch is a parsed TalosConfigPatch, safe for concurrent renders. Documents with references or placeholders are parsed during each
-// render, so that the referenced values are never cached.
+// Patch is a parsed TalosConfigPatch, safe for concurrent renders. Documents with references or placeholders are parsed
+// during each render, so that the referenced values are never cached.
 type Patch struct {
 	object    *bootstrapv1.TalosConfigPatch
 	layer     Layer
@@ -37,13 +37,14 @@ type Patch struct {
 	err       error
 }
 
-// ParsePatch prepares a TalosConfigPatch for merging. It always returns a Patch: an invalid one fails only the renders of the machines
-// that it applies to. See Err.
+// ParsePatch prepares a TalosConfigPatch for merging. It always returns a Patch: an invalid one fails only the renders
+// of the machines that it applies to. See Err.
 func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 	patch := &Patch{object: object, layer: Layer(object.Spec.Layer), documents: make([]*merge.Patch, len(object.Spec.Documents))}
 
 	patch.selects = targeting.Machines(object.Spec.MachineTargeting)
-	patch.emptied, patch.fields = map[int][]string{}, map[int][]values.Field{}
+	patch.emptied = map[int][]string{}
+	patch.fields = map[int][]values.Field{}
 
 	patch.policy.Allowed = patch.rulesIn(bootstrapv1.AllowAnnotation)
 	patch.accepted = patch.rulesIn(bootstrapv1.AcceptAnnotation)
@@ -58,7 +59,8 @@ func ParsePatch(object *bootstrapv1.TalosConfigPatch) *Patch {
 		}
 
 		if objects := objectsOf(&object.Spec.Documents[i]); len(objects) > 0 || len(patch.fields[i]) > 0 {
-			patch.waiting, patch.objects = append(patch.waiting, i), append(patch.objects, objects...)
+			patch.waiting = append(patch.waiting, i)
+			patch.objects = append(patch.objects, objects...)
 			patch.secrets = append(patch.secrets, secretsOf(&object.Spec.Documents[i])...)
 
 			continue
@@ -95,7 +97,8 @@ func (p *Patch) checkDeletions() []error {
 	documents := talosDocuments(read.documents...)
 
 	for i, deletion := range p.object.Spec.Deletions {
-		id, source := merge.ID{Kind: deletion.Kind, Name: deletion.Name}, p.source(deletionPath(i))
+		id := merge.ID{Kind: deletion.Kind, Name: deletion.Name}
+		source := p.source(deletionPath(i))
 		if err := merge.CheckDeletion(id, deletion.Path); err != nil {
 			errs = append(errs, editError(source, err))
 		} else {
@@ -117,7 +120,8 @@ func (p *Patch) record(source Source, findings []rules.Finding) []error {
 			p.warnings = append(p.warnings, err.Error())
 			p.warned = append(p.warned, Warned{found.Rule, source, err.Error()})
 		} else if !failed[found.Field] {
-			errs, failed[found.Field] = append(errs, err), true
+			errs = append(errs, err)
+			failed[found.Field] = true
 		}
 	}
 
@@ -131,7 +135,9 @@ func (p *Patch) resolve(references References, fill func(values.Field) (string, 
 	}
 
 	resolved := *p
-	resolved.documents, resolved.warnings, resolved.waiting = slices.Clone(p.documents), slices.Clone(p.warnings), nil
+	resolved.documents = slices.Clone(p.documents)
+	resolved.warnings = slices.Clone(p.warnings)
+	resolved.waiting = nil
 
 	resolved.emptied, resolved.warned = maps.Clone(p.emptied), slices.Clone(p.warned)
 	errs := []error{p.err}
@@ -208,8 +214,8 @@ const documentStart = "--- "
 // Objects returns the Secrets and ConfigMaps that the patch references, sorted by kind and name.
 func (p *Patch) Objects() []ObjectKey { return p.objects }
 
-// Without returns a copy that omits the documents referencing any of the objects, and the paths of those documents. Use it only for
-// validation: the rendered config is incomplete.
+// Without returns a copy that omits the documents referencing any of the objects, and the paths of those documents. Use
+// it only for validation: the rendered config is incomplete.
 func (p *Patch) Without(objects ...ObjectKey) (*Patch, []string) {
 	var (
 		left  = *p

@@ -27,13 +27,13 @@ type Peer struct {
 	TalosConfig *bootstrapv1.TalosConfig
 }
 
-// ExclusiveAddresses returns the static addresses that no other machine may have. Machines can share link-local addresses, and those
-// of loopback and dummy links.
+// ExclusiveAddresses returns the static addresses that no other machine may have. Machines can share link-local
+// addresses, and those of loopback and dummy links.
 func (c Config) ExclusiveAddresses() []netip.Addr {
 	documents := slices.DeleteFunc(slices.Clone(c.merged.Documents()), func(document config.Document) bool {
 		link, isLink := document.(config.NetworkCommonLinkConfig)
 
-		return isLink && link.Name() == "lo" || document.Kind() == network.DummyLinkKind
+		return (isLink && link.Name() == "lo") || document.Kind() == network.DummyLinkKind
 	})
 
 	shared := map[string]bool{}
@@ -65,8 +65,8 @@ func soleMachine(cluster *clusterv1.Cluster) bool {
 	return soleControlPlane(cluster) && (workers == nil || ptr.Deref(workers.DesiredReplicas, 0) == 0)
 }
 
-// otherControlPlanes merges the configs of the other control-plane machines, and skips those that do not merge. If a worker's input names
-// none, it assumes one that only has the labels of its cluster and role.
+// otherControlPlanes merges the configs of the other control-plane machines, and skips those that do not merge. If a
+// worker's input names none, it assumes one that only has the labels of its cluster and role.
 func (r *render) otherControlPlanes() [][]config.Document {
 	peers := r.in.ControlPlanes
 
@@ -92,8 +92,9 @@ func (r *render) otherControlPlanes() [][]config.Document {
 	return configs
 }
 
-// sharedWithJoinedNode reports whether a finding in an object that nodes run is also theirs. That of an install rule need not be, because their own
-// patches may supply the address or the room that this machine lacks. Nor need one that depends on the Kubernetes version.
+// sharedWithJoinedNode reports whether a finding in an object that nodes run is also theirs. That of an install rule
+// need not be, because their own patches may supply the address or the room that this machine lacks. Nor need one that
+// depends on the Kubernetes version.
 func (r *render) sharedWithJoinedNode(finding rules.Finding) bool {
 	rule := finding.Rule
 
@@ -114,9 +115,9 @@ func (r *render) sharedWithJoinedNode(finding rules.Finding) bool {
 	})
 }
 
-// mayHaveRun reports whether machines that are gone may have run the cause of a finding before its rule existed. Only a node to which the
-// cause applies could show otherwise. There is none for a pool at zero, a sole worker that is replaced without surge, or a MachinePool,
-// whose instances have no TalosConfig.
+// mayHaveRun reports whether machines that are gone may have run the cause of a finding before its rule existed. Only a
+// node to which the cause applies could show otherwise. There is none for a pool at zero, a sole worker that is
+// replaced without surge, or a MachinePool, whose instances have no TalosConfig.
 func (r *render) mayHaveRun(finding rules.Finding, cause ObjectKey) bool {
 	if !finding.Enforced || finding.Rule == rules.DuplicateHostname || !slices.Contains(r.in.NewerRules, finding.Rule) {
 		return false
@@ -163,7 +164,9 @@ func (r *render) configOf(peer Peer) []config.Document {
 
 func (r *render) inputOf(peer Peer) Input {
 	in := *r.in
-	in.Machine, in.TalosConfig, in.Provenance = peer.Machine, peer.TalosConfig, false
+	in.Machine = peer.Machine
+	in.TalosConfig = peer.TalosConfig
+	in.Provenance = false
 
 	// A peer without a version follows its control plane. Merging its config needs some version.
 	in.Machine.KubernetesVersion = cmp.Or(peer.Machine.KubernetesVersion, r.in.Machine.KubernetesVersion)
@@ -171,7 +174,8 @@ func (r *render) inputOf(peer Peer) Input {
 	return in
 }
 
-// machineWithNodeName returns another machine to which a patch gives the same Node name, or "". It merges only the configs that can have the name.
+// machineWithNodeName returns another machine to which a patch gives the same Node name, or "". It merges only the
+// configs that can have the name.
 func (r *render) machineWithNodeName(nodeName string) string {
 	if len(r.in.Machines) == 0 {
 		return ""

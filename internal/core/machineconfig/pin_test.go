@@ -26,7 +26,8 @@ func TestConfigContractIsPinnedForMachinesButNotMachinePools(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			config := &bootstrapv1.TalosConfig{}
-			config.Spec.ConfigContract, config.Status.ConfigContract = test.spec, test.status
+			config.Spec.ConfigContract = test.spec
+			config.Status.ConfigContract = test.status
 
 			contract, err := machineconfig.SelectContract(config, nil, machineconfig.Pins{
 				Machine: machineconfig.MachinePin(config, machineconfig.Machine{Kind: test.kind}), Cluster: "v1.12",

@@ -26,8 +26,8 @@ const (
 	tinkerbellCluster = "TinkerbellCluster"
 )
 
-// providerPlatforms has the Talos platforms that read the data of an infrastructure provider, by the kind of its cluster. The first is
-// the usual one. A provider that is not listed may boot any.
+// providerPlatforms has the Talos platforms that read the data of an infrastructure provider, by the kind of its
+// cluster. The first is the usual one. A provider that is not listed may boot any.
 var providerPlatforms = map[string][]string{
 	"AWSCluster":       {"aws"},
 	"AzureCluster":     {"azure"},
@@ -41,8 +41,9 @@ var providerPlatforms = map[string][]string{
 	"VSphereCluster":   {"vmware"},
 }
 
-// bootsMetalImage reports whether the machine starts from a disk image of the platform metal, and reads its config as user data. Talos
-// then validates the config as for an install. Source: Talos, internal/app/machined/pkg/controllers/config/acquire.go.
+// bootsMetalImage reports whether the machine starts from a disk image of the platform metal, and reads its config as
+// user data. Talos then validates the config as for an install. Source: Talos,
+// internal/app/machined/pkg/controllers/config/acquire.go.
 func (r *render) bootsMetalImage() bool {
 	switch provider := r.infrastructure(); {
 	case r.in.Running != nil, r.onHost():
@@ -54,7 +55,8 @@ func (r *render) bootsMetalImage() bool {
 	}
 }
 
-// infrastructure returns the kind of the provider's cluster object, or "" if the input names no provider. The Cluster need not have one.
+// infrastructure returns the kind of the provider's cluster object, or "" if the input names no provider. The Cluster
+// need not have one.
 func (r *render) infrastructure() string {
 	return cmp.Or(r.in.Cluster.Spec.InfrastructureRef.Kind, strings.Replace(r.in.Machine.InfrastructureKind, "Machine", "Cluster", 1))
 }
@@ -81,7 +83,8 @@ func (r *render) warnOfUnsuitableInstaller(merged *merge.Config) {
 
 	content, known := installer.Content(image)
 	provider := r.in.Cluster.Spec.InfrastructureRef.Kind
-	platform, suitable := content.Installer.Platform, providerPlatforms[provider]
+	platform := content.Installer.Platform
+	suitable := providerPlatforms[provider]
 
 	if known && isTalosPlatform(platform) && suitable != nil && !slices.Contains(suitable, platform) && !r.onHost() {
 		warn("installs the platform %s, which ignores the network data and metadata of a %s: use an installer for %s, as with spec.talos.installer.platform",

@@ -35,12 +35,14 @@ func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, in := NewWithT(t), input(t, tc.contract, false)
+			g := NewWithT(t)
+			in := input(t, tc.contract, false)
 			if tc.running {
 				in = onNode(t, in, in)
 			}
 
-			in.Cluster.Spec.InfrastructureRef.Kind, in.TalosConfig.Spec.Platform = tc.provider, tc.platform
+			in.Cluster.Spec.InfrastructureRef.Kind = tc.provider
+			in.TalosConfig.Spec.Platform = tc.platform
 			in.Machine.InfrastructureKind = tc.machine
 			clusterConfig(&in).Spec.Talos.Installer.Platform = cmp.Or(tc.installer, "metal")
 

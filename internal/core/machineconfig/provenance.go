@@ -134,11 +134,12 @@ func (p *Provenance) finish(merged *merge.Config) {
 	}
 
 	// Drop the history, which could leak secrets: fmt does not call the formatting methods of unexported fields.
-	p.history, p.effective = nil, nil
+	p.history = nil
+	p.effective = nil
 }
 
-// addValues finds the leaves that placeholders became. A merge moves list items, and Talos normalizes some strings, so a leaf is recognized by
-// its edit, the name of its field and its content.
+// addValues finds the leaves that placeholders became. A merge moves list items, and Talos normalizes some strings, so
+// a leaf is recognized by its edit, the name of its field and its content.
 func (p *Provenance) addValues(edits []edit) {
 	fields := map[Source][]values.Field{}
 	for _, each := range edits {

@@ -119,14 +119,16 @@ func TestBaseConfigValuesHaveARecordedSource(t *testing.T) {
 	}
 
 	for contract, leaves := range cases {
-		in := input(t, contract, true)
-		in.Provenance = true
+		t.Run(contract, func(t *testing.T) {
+			in := input(t, contract, true)
+			in.Provenance = true
 
-		config := mustRender(t, in)
+			config := mustRender(t, in)
 
-		for at, want := range leaves {
-			check.EqualIn(t, contract+" "+at[0]+" "+at[1], want, explain(t, config, at[0], at[1]).SetBy)
-		}
+			for at, want := range leaves {
+				check.EqualIn(t, contract+" "+at[0]+" "+at[1], want, explain(t, config, at[0], at[1]).SetBy)
+			}
+		})
 	}
 }
 

@@ -19,8 +19,9 @@ var providerLabels = []string{
 	nodeLabelPrefix + "esxi-host", // Source: cluster-api-provider-vsphere, ESXiHostInfoLabel.
 }
 
-// ownLabels returns the machine's labels without the provider's. One that an earlier release put into the node's config stays while its
-// value is current. After that it must go, or Talos and Cluster API would keep overwriting each other on the Node.
+// ownLabels returns the machine's labels without the provider's. One that an earlier release put into the node's config
+// stays while its value is current. After that it must go, or Talos and Cluster API would keep overwriting each other
+// on the Node.
 func (in *Input) ownLabels() map[string]string {
 	labels := in.Machine.Labels
 
@@ -48,14 +49,16 @@ func (in *Input) runsLabel(key, value string) bool {
 	return set && running == value
 }
 
-// Tinkerbell replaces the placeholder everywhere in the bootstrap data. Source: cluster-api-provider-tinkerbell, ensureHardwareUserData.
+// Tinkerbell replaces the placeholder everywhere in the bootstrap data. Source: cluster-api-provider-tinkerbell,
+// ensureHardwareUserData.
 var (
 	providerIDPlaceholder = []byte("PROVIDER_ID")
 	substitutedProviderID = regexp.MustCompile(`tinkerbell://[a-z0-9-]+/[a-z0-9.-]+`)
 )
 
-// WithProviderID returns a rendered config as the infrastructure provider would hand it to a node. The Machine's provider ID may be
-// unknown while its node boots, and is then taken from the running config. A node that runs the placeholder itself keeps it.
+// WithProviderID returns a rendered config as the infrastructure provider would hand it to a node. The Machine's
+// provider ID may be unknown while its node boots, and is then taken from the running config. A node that runs the
+// placeholder itself keeps it.
 func WithProviderID(rendered, running []byte, providerID string) []byte {
 	if !bytes.Contains(rendered, providerIDPlaceholder) || bytes.Contains(running, providerIDPlaceholder) {
 		return rendered

@@ -30,8 +30,8 @@ type References struct {
 	reserved []string
 }
 
-// NewReferences wraps the objects listed by ReferencedObjects. Omit missing objects from the map; patches that reference
-// them then fail to render.
+// NewReferences wraps the objects listed by ReferencedObjects. Omit missing objects from the map; patches that
+// reference them then fail to render.
 func NewReferences(objects map[ObjectKey]Object) References {
 	return References{objects: objects, resolved: true}
 }
@@ -57,8 +57,8 @@ func (r References) SecretValues() []string {
 	return values
 }
 
-// ReferencedObjects returns the Secrets and ConfigMaps that a machine's patches reference, sorted by kind and name. It does
-// not need Input.References. If patch selection fails, it returns nil and Render reports the error.
+// ReferencedObjects returns the Secrets and ConfigMaps that a machine's patches reference, sorted by kind and name. It
+// does not need Input.References. If patch selection fails, it returns nil and Render reports the error.
 func ReferencedObjects(in Input) []ObjectKey {
 	if !slices.ContainsFunc(in.Patches, func(patch *Patch) bool { return len(patch.objects) > 0 }) {
 		return nil

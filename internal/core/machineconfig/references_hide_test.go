@@ -23,8 +23,8 @@ func parsed(t *testing.T, documents string) *Patch {
 	return ParsePatch(object)
 }
 
-// In an error message, only the Secret values that the patch references are masked. Values of other keys and the rest of the message stay
-// readable.
+// In an error message, only the Secret values that the patch references are masked. Values of other keys and the rest
+// of the message stay readable.
 func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 	t.Parallel()
 
@@ -58,8 +58,8 @@ func TestOnlyReferencedValuesAreMaskedInErrors(t *testing.T) {
 	}
 }
 
-// withPlaceholders reports exactly the fields in which it replaced a reference with a placeholder, even if user-chosen map keys end in
-// "From" or "SecretRef" like reference fields do.
+// withPlaceholders reports exactly the fields in which it replaced a reference with a placeholder, even if user-chosen
+// map keys end in "From" or "SecretRef" like reference fields do.
 func TestReferencePlaceholdersAreLocatedByField(t *testing.T) {
 	t.Parallel()
 

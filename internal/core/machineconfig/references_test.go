@@ -152,8 +152,8 @@ func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 	}
 }
 
-// Content from a referenced Secret or ConfigMap may hold values that a patch must not contain inline. It reaches the machine config, but
-// secret content is masked in all other output.
+// Content from a referenced Secret or ConfigMap may hold values that a patch must not contain inline. It reaches the
+// machine config, but secret content is masked in all other output.
 func TestContentFromSecretsIsRenderedButMaskedInOtherOutput(t *testing.T) {
 	t.Parallel()
 
@@ -221,7 +221,7 @@ func TestContentFromSecretsIsRenderedButMaskedInOtherOutput(t *testing.T) {
 			config, err := machineconfig.Render(in)
 
 			if tc.fails {
-				if err == nil || !strings.HasPrefix(err.Error(), tc.want) || tc.hidden != "" && strings.Contains(err.Error(), tc.hidden) {
+				if err == nil || !strings.HasPrefix(err.Error(), tc.want) || (tc.hidden != "" && strings.Contains(err.Error(), tc.hidden)) {
 					t.Errorf("got %v, want %q", err, tc.want)
 				}
 

@@ -23,8 +23,10 @@ type verdict struct{ err, warning string }
 func checkVerdict(t *testing.T, in machineconfig.Input, rule string, want verdict) {
 	t.Helper()
 
-	g, files := NewWithT(t), in
-	files.Strict, files.Proposed = true, true
+	g := NewWithT(t)
+	files := in
+	files.Strict = true
+	files.Proposed = true
 
 	switch {
 	case want.err != "":
@@ -213,7 +215,8 @@ func TestImagePullSecretSuppliesTheEntryOfItsHost(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, in := NewWithT(t), input(t, "v1.14", false)
+			g := NewWithT(t)
+			in := input(t, "v1.14", false)
 			clusterConfig(&in).Spec.Registries = []bootstrapv1.Registry{{Host: tc.host, Username: tc.username, AuthSecretRef: ref("pull")}}
 			secrets := map[string]machineconfig.Object{"pull": secretWith(map[string][]byte{".dockerconfigjson": []byte(`{"auths": {` + tc.auths + `}}`)})}
 

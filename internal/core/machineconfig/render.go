@@ -70,8 +70,8 @@ type edit struct {
 	fields []values.Field
 }
 
-// Render builds and validates the config of one machine. The same Input always produces the same bytes. On failure, the error wraps one
-// or more Errors, unless the caller omitted a required input.
+// Render builds and validates the config of one machine. The same Input always produces the same bytes. On failure, the
+// error wraps one or more Errors, unless the caller omitted a required input.
 func Render(in Input) (Config, error) {
 	config, err := renderConfig(&in)
 
@@ -134,8 +134,8 @@ func renderConfig(in *Input) (Config, error) {
 	}, nil
 }
 
-// Unvalidated returns the documents that Render would validate, even for versions that Ichor does not support. Use it only to compare
-// configs. The result holds secrets.
+// Unvalidated returns the documents that Render would validate, even for versions that Ichor does not support. Use it
+// only to compare configs. The result holds secrets.
 func Unvalidated(in Input) ([]byte, error) {
 	in.anyVersion = true
 
@@ -292,7 +292,8 @@ func (r *render) addPatches(patches []*Patch) error {
 			continue
 		}
 
-		r.warnings, r.warned = append(r.warnings, patch.warnings...), append(r.warned, patch.warned...)
+		r.warnings = append(r.warnings, patch.warnings...)
+		r.warned = append(r.warned, patch.warned...)
 
 		for _, object := range patch.objects {
 			r.referenced = append(r.referenced, Source{Layer: patch.layer, Kind: object.Kind, Name: object.Name})
@@ -305,7 +306,9 @@ func (r *render) addPatches(patches []*Patch) error {
 
 			r.userHostname = r.userHostname || slices.ContainsFunc(document.Documents(), isHostname)
 			e := mergeEdit(patch.source(documentPath(i)), document)
-			e.patch, e.emptied, e.fields = patch, patch.emptied[i], patch.fields[i]
+			e.patch = patch
+			e.emptied = patch.emptied[i]
+			e.fields = patch.fields[i]
 			r.edits = append(r.edits, e)
 		}
 
@@ -335,7 +338,7 @@ func (r *render) mergeOnce() (*merge.Config, *Provenance, error) {
 			return nil, nil, editError(each.source, err)
 		}
 
-		r.hadVIP = r.hadVIP || r.in.Machine.ControlPlane && rules.HoldsVIP(merged.Documents(), r.in.Cluster.Spec.ControlPlaneEndpoint)
+		r.hadVIP = r.hadVIP || (r.in.Machine.ControlPlane && rules.HoldsVIP(merged.Documents(), r.in.Cluster.Spec.ControlPlaneEndpoint))
 	}
 
 	if err := r.settle(merged); err != nil {
@@ -364,7 +367,9 @@ func editError(source Source, err error) *Error {
 	fault := renderError(source, "", err)
 
 	if detail, ok := errors.AsType[*merge.Error](err); ok {
-		fault.Document, fault.Field, fault.Err = detail.ID.String(), detail.Pointer, detail.Err
+		fault.Document = detail.ID.String()
+		fault.Field = detail.Pointer
+		fault.Err = detail.Err
 	}
 
 	return fault

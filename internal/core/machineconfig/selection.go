@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// SelectClusterConfig returns the TalosClusterConfig that targets the Cluster, or nil if none does. If several do, or the Cluster has lost
-// the one that it had, it returns an Error, which blocks rendering.
+// SelectClusterConfig returns the TalosClusterConfig that targets the Cluster, or nil if none does. If several do, or
+// the Cluster has lost the one that it had, it returns an Error, which blocks rendering.
 func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.TalosClusterConfig) (*bootstrapv1.TalosClusterConfig, error) {
 	var (
 		selected []*bootstrapv1.TalosClusterConfig
@@ -69,8 +69,8 @@ func SelectClusterConfig(cluster *clusterv1.Cluster, configs []bootstrapv1.Talos
 	}
 }
 
-// LostClusterConfig returns an Error if a Cluster has had a TalosClusterConfig, and its current one is nil. Talos' defaults would bring
-// back Flannel and kube-proxy, and remove the registry mirrors.
+// LostClusterConfig returns an Error if a Cluster has had a TalosClusterConfig, and its current one is nil. Talos'
+// defaults would bring back Flannel and kube-proxy, and remove the registry mirrors.
 func LostClusterConfig(cluster *clusterv1.Cluster, current *bootstrapv1.TalosClusterConfig) error {
 	name, had := cluster.Annotations[bootstrapv1.ClusterConfigAnnotation]
 	if !had || current != nil {
@@ -96,8 +96,8 @@ type Pins struct {
 	Cluster string
 }
 
-// MachinePin returns the value for Pins.Machine. A Machine keeps the contract of its first render. A MachinePool keeps creating
-// instances, so a contract in its TalosConfig takes precedence.
+// MachinePin returns the value for Pins.Machine. A Machine keeps the contract of its first render. A MachinePool keeps
+// creating instances, so a contract in its TalosConfig takes precedence.
 func MachinePin(talosConfig *bootstrapv1.TalosConfig, machine Machine) string {
 	if machine.Kind == KindMachinePool && talosConfig.Spec.ConfigContract != "" {
 		return ""
@@ -106,8 +106,9 @@ func MachinePin(talosConfig *bootstrapv1.TalosConfig, machine Machine) string {
 	return talosConfig.Status.ConfigContract
 }
 
-// SelectContract returns the first contract that is set among: the machine's pin, the TalosConfig, the TalosClusterConfig, the cluster's
-// pin, and the cluster's Talos version. There is no default, because a provider upgrade would then change existing clusters.
+// SelectContract returns the first contract that is set among: the machine's pin, the TalosConfig, the
+// TalosClusterConfig, the cluster's pin, and the cluster's Talos version. There is no default, because a provider
+// upgrade would then change existing clusters.
 func SelectContract(talosConfig *bootstrapv1.TalosConfig, clusterConfig *bootstrapv1.TalosClusterConfig, pins Pins) (version.Contract, error) {
 	type candidate struct {
 		value  string
@@ -164,9 +165,11 @@ type talosSettings struct {
 func (s *talosSettings) useSchematic(id string, content *bootstrapv1.Schematic) {
 	switch {
 	case id != "":
-		s.SchematicID, s.Schematic = id, nil
+		s.SchematicID = id
+		s.Schematic = nil
 	case !content.IsZero():
-		s.SchematicID, s.Schematic = schematic.ID(content), content
+		s.SchematicID = schematic.ID(content)
+		s.Schematic = content
 	}
 }
 

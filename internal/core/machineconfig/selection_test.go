@@ -78,7 +78,8 @@ func TestContractIsSelectedByPrecedence(t *testing.T) {
 			talosConfig.Spec.ConfigContract = tc.in.talosConfig
 
 			clusterConfig := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c1"}}
-			clusterConfig.Spec.Talos.ConfigContract, clusterConfig.Spec.Talos.Version = tc.in.clusterConfig, tc.in.clusterTalos
+			clusterConfig.Spec.Talos.ConfigContract = tc.in.clusterConfig
+			clusterConfig.Spec.Talos.Version = tc.in.clusterTalos
 
 			if tc.in.noClusterConfig {
 				clusterConfig = nil
@@ -283,7 +284,8 @@ func TestRenderInputCopiesTheFieldsOfAMachineOrMachinePool(t *testing.T) {
 	}
 
 	pool := &clusterv1.MachinePool{ObjectMeta: metav1.ObjectMeta{Name: "p", Labels: map[string]string{"on": "the pool"}}}
-	pool.Spec.Template.Labels, pool.Spec.Template.Spec = map[string]string{"on": "the template"}, spec
+	pool.Spec.Template.Labels = map[string]string{"on": "the template"}
+	pool.Spec.Template.Spec = spec
 
 	want = machineconfig.Machine{
 		Name: "p", Kind: machineconfig.KindMachinePool, Labels: map[string]string{"on": "the template"},

@@ -37,7 +37,8 @@ func (r *render) checkSize(encoded []byte) error {
 	return r.tooLarge(fmt.Sprintf("the machine config has %d bytes, and a Secret holds %d at most", len(encoded), corev1.MaxSecretSize))
 }
 
-// checkReferences rejects a config before its references are copied into it. The limit leaves room for values that later patches replace.
+// checkReferences rejects a config before its references are copied into it. The limit leaves room for values that
+// later patches replace.
 func (r *render) checkReferences() error {
 	const limit = 4 * corev1.MaxSecretSize
 
@@ -45,7 +46,8 @@ func (r *render) checkReferences() error {
 		return nil
 	}
 
-	total, aliases := 0, yamlsyntax.AliasBudget{}
+	total := 0
+	aliases := yamlsyntax.AliasBudget{}
 
 	for _, patch := range r.patches {
 		for i := range patch.object.Spec.Documents {

@@ -29,8 +29,11 @@ func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 			want:   []string{"spec.machineSelector"},
 		},
 		"cluster selector with an unknown operator": {
-			change: func(s *bootstrapv1.TalosStorageSpec) { s.ClusterName, s.ClusterSelector = "", broken },
-			want:   []string{"spec.clusterSelector"},
+			change: func(s *bootstrapv1.TalosStorageSpec) {
+				s.ClusterName = ""
+				s.ClusterSelector = broken
+			},
+			want: []string{"spec.clusterSelector"},
 		},
 		"cluster by name and by selector": {
 			change: func(s *bootstrapv1.TalosStorageSpec) { s.ClusterSelector = &metav1.LabelSelector{} },
@@ -38,7 +41,8 @@ func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 		},
 		"several fields of the volume": {
 			change: func(s *bootstrapv1.TalosStorageSpec) {
-				s.Volume.DiskSelector, s.Volume.MinSize = "disk.transprt == 1", "large"
+				s.Volume.DiskSelector = "disk.transprt == 1"
+				s.Volume.MinSize = "large"
 			},
 			want: []string{"spec.volume.diskSelector", "spec.volume.minSize"},
 		},
@@ -84,22 +88,28 @@ func TestWholeDiskSelectorWithSystemDiskIsAnErrorUnlessTheNodeRunsIt(t *testing.
 	const finding = "Talos has no system_disk for whole-disk volume longhorn"
 
 	for _, contract := range []string{"v1.12", "v1.13", "v1.14"} {
-		g, in := NewWithT(t), input(t, contract, false)
-		without := mustRender(t, in).Bytes
+		t.Run(contract, func(t *testing.T) {
+			g := NewWithT(t)
+			in := input(t, contract, false)
+			without := mustRender(t, in).Bytes
 
-		withStorage(&in)
-		in.Storages[0].Spec.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDisk, DiskSelector: `disk.transport == "nvme" && !system_disk`}
+			withStorage(&in)
+			in.Storages[0].Spec.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDisk, DiskSelector: `disk.transport == "nvme" && !system_disk`}
 
-		changed, first, corrected := in, in, input(t, contract, false)
-		changed.Running, first.FirstInstall = without, true
+			changed := in
+			first := in
+			corrected := input(t, contract, false)
+			changed.Running = without
+			first.FirstInstall = true
 
-		withStorage(&corrected)
+			withStorage(&corrected)
 
-		g.Expect(renderWarnings(t, onNode(t, in, in))).To(ContainSubstring(finding))
-		g.Expect(renderWarnings(t, onNode(t, corrected, in))).NotTo(ContainSubstring(finding))
-		g.Expect(machineconfig.Render(in)).Error().To(MatchError(ContainSubstring(finding)))
-		g.Expect(machineconfig.Render(changed)).Error().To(MatchError(ContainSubstring(finding)))
-		g.Expect(machineconfig.Render(first)).Error().To(MatchError(ContainSubstring(finding)))
+			g.Expect(renderWarnings(t, onNode(t, in, in))).To(ContainSubstring(finding))
+			g.Expect(renderWarnings(t, onNode(t, corrected, in))).NotTo(ContainSubstring(finding))
+			g.Expect(machineconfig.Render(in)).Error().To(MatchError(ContainSubstring(finding)))
+			g.Expect(machineconfig.Render(changed)).Error().To(MatchError(ContainSubstring(finding)))
+			g.Expect(machineconfig.Render(first)).Error().To(MatchError(ContainSubstring(finding)))
+		})
 	}
 }
 
@@ -122,12 +132,15 @@ func TestStorageThatMayNotWorkIsAWarning(t *testing.T) {
 		"machine: {" + plain + ", " + fmt.Sprintf(label, "config") + "}":                                                                       "add siderolabs/iscsi-tools and siderolabs/util-linux-tools",
 		document("UserVolumeConfig", `name: a, volumeType: disk, provisioning: {diskSelector: {match: 'disk.serial == "a" || !system_disk'}}`): "whole-disk-selector",
 	} {
-		in := input(t, "v1.13", false)
-		in.Proposed, in.Patches = true, []*machineconfig.Patch{talosPatch(t, "storage", bootstrapv1.PatchLayerCluster, patch)}
+		t.Run(patch, func(t *testing.T) {
+			in := input(t, "v1.13", false)
+			in.Proposed = true
+			in.Patches = []*machineconfig.Patch{talosPatch(t, "storage", bootstrapv1.PatchLayerCluster, patch)}
 
-		if got := renderWarnings(t, in); !strings.Contains(got, want) || (got == "") != (want == "") {
-			t.Errorf("%s: got %q, want %q", patch, got, want)
-		}
+			if got := renderWarnings(t, in); !strings.Contains(got, want) || (got == "") != (want == "") {
+				t.Errorf("%s: got %q, want %q", patch, got, want)
+			}
+		})
 	}
 }
 
@@ -136,7 +149,9 @@ func TestLonghornDisksOnAMachinePoolAreAnError(t *testing.T) {
 
 	pool := func(contract string) machineconfig.Input {
 		in := input(t, contract, false)
-		in.Machine.Kind, in.Machine.Name, in.FirstInstall = machineconfig.KindMachinePool, "spot", true
+		in.Machine.Kind = machineconfig.KindMachinePool
+		in.Machine.Name = "spot"
+		in.FirstInstall = true
 
 		return in
 	}
@@ -144,7 +159,8 @@ func TestLonghornDisksOnAMachinePoolAreAnError(t *testing.T) {
 		return MatchError(And(ContainSubstring(cause), ContainSubstring("MachinePool spot"), ofRule("data-loss")))
 	}
 
-	g, governed := NewWithT(t), pool("v1.14")
+	g := NewWithT(t)
+	governed := pool("v1.14")
 	withStorage(&governed)
 	g.Expect(machineconfig.Render(governed)).Error().To(rejected("TalosStorage longhorn"))
 

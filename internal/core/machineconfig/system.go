@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// nodeLabelPrefix selects the Machine labels that are copied to the Node. Others are excluded because Cluster API may change
-// them at any time, which would cause config drift.
+// nodeLabelPrefix selects the Machine labels that are copied to the Node. Others are excluded because Cluster API may
+// change them at any time, which would cause config drift.
 const nodeLabelPrefix = "node.cluster.x-k8s.io/"
 
 // contribution is one merge or deletion in the system layer.
@@ -160,13 +160,15 @@ func (s *system) nodeLabels() {
 func (s *system) nodeDocument(labels, annotations map[string]string) config.Document {
 	if s.modernKubernetes() {
 		document := k8s.NewKubeNodeConfigV1Alpha1()
-		document.LabelsConfig, document.AnnotationsConfig = labels, annotations
+		document.LabelsConfig = labels
+		document.AnnotationsConfig = annotations
 
 		return document
 	}
 
 	return legacy(func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) {
-		machine.MachineNodeLabels, machine.MachineNodeAnnotations = labels, annotations
+		machine.MachineNodeLabels = labels
+		machine.MachineNodeAnnotations = annotations
 	})
 }
 

@@ -75,7 +75,8 @@ func (s *system) installerOfHost(settings talosSettings) error {
 	return nil
 }
 
-// settleInstall moves the image from installerOfHost to the form in which a patch specifies the disk. Talos rejects both forms together.
+// settleInstall moves the image from installerOfHost to the form in which a patch specifies the disk. Talos rejects
+// both forms together.
 func (r *render) settleInstall(merged *merge.Config) error {
 	machine, _ := merge.Legacy(merged.Documents())
 	section := machine.MachineInstall
@@ -138,7 +139,8 @@ func (r *render) warnOfMissingInstaller(merged *merge.Config) {
 	case hasDocument && document.Installer.Image == "":
 		found.Document = merge.IDOf(document)
 	case hasDisk && section.InstallImage == "":
-		found.Document, found.Field = merge.ID{Kind: merge.LegacyKind}, "/machine/install"
+		found.Document = merge.ID{Kind: merge.LegacyKind}
+		found.Field = "/machine/install"
 	default:
 		return
 	}
@@ -158,13 +160,14 @@ func (r *render) hasOnlyImage(section *v1alpha1.InstallConfig) bool {
 
 func unattendedInstall(image string, wipe bool) *runtime.UnattendedInstallConfigV1Alpha1 {
 	document := runtime.NewUnattendedInstallConfigV1Alpha1()
-	document.Installer.Image, document.ProvisioningSpec.Wipe = image, &wipe
+	document.Installer.Image = image
+	document.ProvisioningSpec.Wipe = &wipe
 
 	return document
 }
 
-// installerImage returns the explicit installer image, or the Image Factory image for the version, schematic and platform.
-// The platform has no default, because a metal installer breaks a vSphere VM, for example.
+// installerImage returns the explicit installer image, or the Image Factory image for the version, schematic and
+// platform. The platform has no default, because a metal installer breaks a vSphere VM, for example.
 func installerImage(install bootstrapv1.InstallSpec, settings talosSettings) (string, error) {
 	if install.Image != "" {
 		return install.Image, nil
@@ -197,9 +200,11 @@ func (s *system) unattendedInstall(source Source, install bootstrapv1.InstallSpe
 		return renderError(source, "extraKernelArgs", kernelArgsUnsupportedError(s.in.Contract))
 	}
 
-	selector, field := install.DiskSelector, "diskSelector"
+	selector := install.DiskSelector
+	field := "diskSelector"
 	if selector == "" {
-		selector, field = fmt.Sprintf("disk.dev_path == %q", install.Disk), "disk"
+		selector = fmt.Sprintf("disk.dev_path == %q", install.Disk)
+		field = "disk"
 	}
 
 	match, err := expression.ParseSelector(selector, celenv.DiskLocator())

@@ -89,7 +89,8 @@ func (s *system) cni(config *bootstrapv1.TalosClusterConfig) error {
 	s.put(source, legacy(func(_ *v1alpha1.MachineConfig, cluster *v1alpha1.ClusterConfig) {
 		settings := &v1alpha1.CNIConfig{CNIName: constants.NoneCNI}
 		if cni.Type == bootstrapv1.CNIManifests {
-			settings.CNIName, settings.CNIUrls = constants.CustomCNI, cni.URLs
+			settings.CNIName = constants.CustomCNI
+			settings.CNIUrls = cni.URLs
 		}
 
 		cluster.ClusterNetwork = &v1alpha1.ClusterNetworkConfig{CNI: settings}
@@ -165,8 +166,9 @@ func (s *system) certSANs(source Source, names []string) {
 	}
 }
 
-// addEndpointSANs adds the hosts of spec.talosAPI.endpoints to the Talos API certificate of a new control-plane node, so that the
-// talosconfig works. A running node keeps those that it has, and gets no others. The edit is the last, in order to repeat no patch's name.
+// addEndpointSANs adds the hosts of spec.talosAPI.endpoints to the Talos API certificate of a new control-plane node,
+// so that the talosconfig works. A running node keeps those that it has, and gets no others. The edit is the last, in
+// order to repeat no patch's name.
 func (r *render) addEndpointSANs() {
 	config := r.in.ClusterConfig
 	if config == nil || len(config.Spec.TalosAPI.Endpoints) == 0 || !r.in.Machine.ControlPlane {

@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// registries generates the documents for TalosClusterConfig.spec.registries. Every supported Talos version accepts these
-// kinds, regardless of the contract.
+// registries generates the documents for TalosClusterConfig.spec.registries. Every supported Talos version accepts
+// these kinds, regardless of the contract.
 func (s *system) registries(config *bootstrapv1.TalosClusterConfig) error {
 	var errs []error
 

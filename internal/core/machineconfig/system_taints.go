@@ -15,12 +15,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// A worker's kubelet registers with the Machine's taints, so that no pod is scheduled before Cluster API observes the Node. On
-// control-plane nodes, Talos' own taint keeps pods off.
+// A worker's kubelet registers with the Machine's taints, so that no pod is scheduled before Cluster API observes the
+// Node. On control-plane nodes, Talos' own taint keeps pods off.
 //
-// Cluster API's uninitialized taint is unsuitable, because a Node that registers again would keep it until a manager runs.
-// So are Talos' node taint settings, which Talos keeps reapplying. A worker lacks permission for that, so the API server would reject the
-// whole Node update, including labels and annotations.
+// Cluster API's uninitialized taint is unsuitable, because a Node that registers again would keep it until a manager
+// runs. So are Talos' node taint settings, which Talos keeps reapplying. A worker lacks permission for that, so the API
+// server would reject the whole Node update, including labels and annotations.
 
 const registerWithTaints = "registerWithTaints"
 
@@ -31,8 +31,9 @@ func (s *system) taints() {
 	}
 }
 
-// addPermanentTaints registers the Always taints. A running node keeps those that it registers with, and gets no others, because Cluster
-// API sets them on its Node. The edit follows the patches, because the API server rejects a Node that has a taint twice.
+// addPermanentTaints registers the Always taints. A running node keeps those that it registers with, and gets no
+// others, because Cluster API sets them on its Node. The edit follows the patches, because the API server rejects a
+// Node that has a taint twice.
 func (r *render) addPermanentTaints() {
 	taints := r.in.Machine.workerTaints(clusterv1.MachineTaintPropagationAlways)
 
@@ -71,7 +72,8 @@ func addMissingTaints(merged *merge.Config, taints []clusterv1.MachineTaint, obs
 	return merged.Apply(patch, observer)
 }
 
-// workerTaints returns a worker's taints with a propagation. They are a set by key and effect, whose order must not change a config.
+// workerTaints returns a worker's taints with a propagation. They are a set by key and effect, whose order must not
+// change a config.
 func (m Machine) workerTaints(propagation clusterv1.MachineTaintPropagation) []clusterv1.MachineTaint {
 	if m.ControlPlane {
 		return nil

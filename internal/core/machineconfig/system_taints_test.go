@@ -27,18 +27,20 @@ func TestARunningWorkerRegistersOnlyThePermanentTaintsThatItHadAndStillHas(t *te
 	t.Parallel()
 
 	for _, contract := range []string{"v1.12", "v1.14"} {
-		plain := input(t, contract, false)
+		t.Run(contract, func(t *testing.T) {
+			plain := input(t, contract, false)
 
-		for name, tc := range map[string]struct{ running, specified, want []string }{
-			"booted by an earlier release": {specified: []string{"gpu"}},
-			"unchanged":                    {running: []string{"gpu", "ssd"}, specified: []string{"ssd", "gpu"}, want: []string{"gpu", "ssd"}},
-			"added":                        {running: []string{"gpu"}, specified: []string{"gpu", "ssd"}, want: []string{"gpu"}},
-			"removed":                      {running: []string{"gpu", "ssd"}, specified: []string{"ssd"}, want: []string{"ssd"}},
-			"last one removed":             {running: []string{"gpu"}},
-		} {
-			got := mustRender(t, onNode(t, tainted(plain, tc.specified...), tainted(plain, tc.running...)))
-			NewWithT(t).Expect(got.Hash).To(Equal(mustRender(t, tainted(plain, tc.want...)).Hash), "%s on %s", name, contract)
-		}
+			for name, tc := range map[string]struct{ running, specified, want []string }{
+				"booted by an earlier release": {specified: []string{"gpu"}},
+				"unchanged":                    {running: []string{"gpu", "ssd"}, specified: []string{"ssd", "gpu"}, want: []string{"gpu", "ssd"}},
+				"added":                        {running: []string{"gpu"}, specified: []string{"gpu", "ssd"}, want: []string{"gpu"}},
+				"removed":                      {running: []string{"gpu", "ssd"}, specified: []string{"ssd"}, want: []string{"ssd"}},
+				"last one removed":             {running: []string{"gpu"}},
+			} {
+				got := mustRender(t, onNode(t, tainted(plain, tc.specified...), tainted(plain, tc.running...)))
+				NewWithT(t).Expect(got.Hash).To(Equal(mustRender(t, tainted(plain, tc.want...)).Hash), "%s on %s", name, contract)
+			}
+		})
 	}
 }
 
@@ -54,12 +56,15 @@ func TestPermanentTaintsJoinThoseOfAPatchWithoutRepeatingThem(t *testing.T) {
 		"document":                       {"v1.14", "documents: [{kind: KubeletConfig, kubeletConfig: {config: " + own + "}}]"},
 		"legacy instead of the document": {"v1.14", legacy + ", deletions: [{kind: KubeletConfig}]"},
 	} {
-		g, patched := NewWithT(t), withPatch(t, input(t, tc.contract, false), "", tc.spec)
-		in := tainted(patched, "gpu", "ssd")
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			patched := withPatch(t, input(t, tc.contract, false), "", tc.spec)
+			in := tainted(patched, "gpu", "ssd")
 
-		config := string(mustRender(t, in).Bytes)
-		g.Expect(strings.Count(config, "key: gpu\n")).To(Equal(1), name)
-		g.Expect(strings.Count(config, "key: ssd\n")).To(Equal(1), name)
-		g.Expect(mustRender(t, onNode(t, in, patched)).Hash).To(Equal(mustRender(t, patched).Hash), "%s: a running node", name)
+			config := string(mustRender(t, in).Bytes)
+			g.Expect(strings.Count(config, "key: gpu\n")).To(Equal(1), name)
+			g.Expect(strings.Count(config, "key: ssd\n")).To(Equal(1), name)
+			g.Expect(mustRender(t, onNode(t, in, patched)).Hash).To(Equal(mustRender(t, patched).Hash), "%s: a running node", name)
+		})
 	}
 }

@@ -31,8 +31,8 @@ func (o on) modern() bool { return o.contract.AtLeast(14) }
 type setting struct {
 	change func(*testing.T, *machineconfig.Input)
 
-	// see reads the setting's value from a rendered config. For a given config contract and machine role, want returns the expected value,
-	// and effective reports whether that value differs from the one rendered without the setting.
+	// see reads the setting's value from a rendered config. For a given config contract and machine role, want returns the
+	// expected value, and effective reports whether that value differs from the one rendered without the setting.
 	see       func(rendered, on) any
 	want      func(on) any
 	effective func(on) bool
@@ -42,8 +42,8 @@ func everywhere(on) bool        { return true }
 func onControlPlanes(o on) bool { return o.controlPlane }
 func onWorkers(o on) bool       { return !o.controlPlane }
 
-// whereManifestsAre reports whether a machine config for the contract and role includes the pod network settings. Control-plane configs
-// always do, and worker configs do only before contract 1.14.
+// whereManifestsAre reports whether a machine config for the contract and role includes the pod network settings.
+// Control-plane configs always do, and worker configs do only before contract 1.14.
 func whereManifestsAre(o on) bool { return o.controlPlane || !o.modern() }
 
 func fixed(value any) func(on) any   { return func(on) any { return value } }

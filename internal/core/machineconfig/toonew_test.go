@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A patch is rejected if it uses a value that the machine's Talos version does not support, even if that version knows the kind and field.
+// A patch is rejected if it uses a value that the machine's Talos version does not support, even if that version knows
+// the kind and field.
 func TestValuesTooNewForTalosAreRejected(t *testing.T) {
 	t.Parallel()
 

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Setting the same value both in a dedicated document kind and in the legacy v1alpha1 document is reported as a conflict, because Talos
-// would combine the two on the node. The two come from a cluster-wide patch and a pool's patch.
+// Setting the same value both in a dedicated document kind and in the legacy v1alpha1 document is reported as a
+// conflict, because Talos would combine the two on the node. The two come from a cluster-wide patch and a pool's patch.
 func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 	t.Parallel()
 
@@ -88,8 +88,8 @@ func TestConflictingModernAndLegacyFormsAreReported(t *testing.T) {
 	}
 }
 
-// An object that sets a value in both the legacy and the new form is named once. Documents generated from the cluster's settings are named
-// too.
+// An object that sets a value in both the legacy and the new form is named once. Documents generated from the cluster's
+// settings are named too.
 func TestLegacyAndModernFormConflictWarningNamesEachSourceOnce(t *testing.T) {
 	t.Parallel()
 

@@ -20,7 +20,8 @@ func atVersion(in machineconfig.Input, kubernetes string) machineconfig.Input {
 // besidePeer returns the input of a new machine in a cluster where another machine runs the patch of withPatch.
 func besidePeer(in, peer machineconfig.Input) machineconfig.Input {
 	peer.Machine.Name = "peer"
-	in.FirstInstall, in.Joined = true, []machineconfig.Peer{{Machine: peer.Machine, TalosConfig: peer.TalosConfig}}
+	in.FirstInstall = true
+	in.Joined = []machineconfig.Peer{{Machine: peer.Machine, TalosConfig: peer.TalosConfig}}
 	in.InUse = map[machineconfig.ObjectKey]bool{{Kind: "TalosConfigPatch", Name: "harm"}: true}
 
 	return in
@@ -50,9 +51,11 @@ func TestAnUpgradeIsRejectedIfItBreaksASettingThatNodesRun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 
-			g, plain := NewWithT(t), input(t, tc.contract, true)
+			g := NewWithT(t)
+			plain := input(t, tc.contract, true)
 			before := atVersion(withPatch(t, plain, "", tc.spec), "v1.34.3")
-			after, allowed := atVersion(before, "v1.35.4"), atVersion(withPatch(t, plain, tc.rule, tc.spec), "v1.35.4")
+			after := atVersion(before, "v1.35.4")
+			allowed := atVersion(withPatch(t, plain, tc.rule, tc.spec), "v1.35.4")
 			rejected := MatchError(And(ContainSubstring("TalosConfigPatch harm"), ContainSubstring(tc.message), ofRule(tc.rule)))
 			warned := HaveField("Warnings", ContainElement(ofRule(tc.rule)))
 
@@ -81,13 +84,15 @@ func TestRemovedSettingsCountOnlyForTheComponentThatLostThem(t *testing.T) {
 		"disabled component":  {spec: legacySpec("cluster: {proxy: {disabled: true, extraArgs: {feature-gates: [KMSv2=true]}}}")},
 		"gate that is new":    {spec: apiServerFlags("feature-gates: [UserNamespacesHostNetworkSupport=true]")},
 	} {
-		in := atVersion(withPatch(t, input(t, "v1.13", !tc.worker), "", tc.spec), "v1.35.4")
-		in.Proposed = true
+		t.Run(name, func(t *testing.T) {
+			in := atVersion(withPatch(t, input(t, "v1.13", !tc.worker), "", tc.spec), "v1.35.4")
+			in.Proposed = true
 
-		if _, err := machineconfig.Render(in); tc.found {
-			NewWithT(t).Expect(err).To(MatchError(ofRule("removed-setting")), name)
-		} else {
-			NewWithT(t).Expect(err).NotTo(HaveOccurred(), name)
-		}
+			if _, err := machineconfig.Render(in); tc.found {
+				NewWithT(t).Expect(err).To(MatchError(ofRule("removed-setting")), name)
+			} else {
+				NewWithT(t).Expect(err).NotTo(HaveOccurred(), name)
+			}
+		})
 	}
 }

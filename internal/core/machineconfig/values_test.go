@@ -24,7 +24,8 @@ const (
 	agentImage = "image: registry.example.com/agent:1.2.3"
 )
 
-// wrongValues are values that machinery accepts but a node cannot use. They are cases of TestPatchesThatAreInvalidAloneAreRejected.
+// wrongValues are values that machinery accepts but a node cannot use. They are cases of
+// TestPatchesThatAreInvalidAloneAreRejected.
 var wrongValues = map[string]struct{ contract, document, want string }{
 	"bond with a long name":    {"v1.14", document("BondConfig", "name: bond-of-the-storage, links: [eth0], bondMode: active-backup"), "BondConfig/bond-of-the-storage: /name: is not a valid link name"},
 	"VLAN with a slash":        {"v1.13", document("VLANConfig", "name: eth0/5, vlanID: 5, parent: eth0"), "VLANConfig/eth0/5: /name: is not a valid link name"},
@@ -84,7 +85,8 @@ var wrongValues = map[string]struct{ contract, document, want string }{
 	"kubelet's directory":                        {"v1.14", document("KubeletConfig", "extraArgs: {root-dir: /var/kubelet}"), "KubeletConfig: /extraArgs/root-dir: is managed by Talos"},
 }
 
-// wrongLegacy are unusable values and invalid names in the legacy document. They are cases of TestPatchesThatAreInvalidAloneAreRejected.
+// wrongLegacy are unusable values and invalid names in the legacy document. They are cases of
+// TestPatchesThatAreInvalidAloneAreRejected.
 var wrongLegacy = map[string]struct{ contract, document, want string }{
 	"link by a sentence":     {"v1.14", document("DHCPv4Config", "name: the first one"), "DHCPv4Config/the first one: /name: is not a valid link name"},
 	"member by a path":       {"v1.14", document("BridgeConfig", "name: br0, links: [/dev/eth0]"), "BridgeConfig/br0: /links/0: is not a valid link name"},

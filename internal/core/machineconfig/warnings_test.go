@@ -66,9 +66,11 @@ func TestSuspiciousValuesOnlyWarn(t *testing.T) {
 	for name, tc := range suspiciousValues {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			g, in := NewWithT(t), input(t, tc.contract, true)
+			g := NewWithT(t)
+			in := input(t, tc.contract, true)
 
-			in.Strict, in.Patches = true, []*machineconfig.Patch{talosPatch(t, "bad", bootstrapv1.PatchLayerCluster, tc.document)}
+			in.Strict = true
+			in.Patches = []*machineconfig.Patch{talosPatch(t, "bad", bootstrapv1.PatchLayerCluster, tc.document)}
 			g.Expect(in.Patches[0].Check()).To(Succeed())
 			g.Expect(renderWarnings(t, in)).To(And(HavePrefix(bad+"spec.documents[0]: "+tc.want), Not(ContainSubstring("hunter2"))))
 		})

@@ -29,8 +29,8 @@ func Queued(format string, args ...any) Blocker {
 	return Blocked(controlplanev1.OperationQueuedReason, format, args...)
 }
 
-// RepairHint tells the user how to repair a node that has not become ready after a boot. It never advises deleting the Machine, which may
-// have the last copy of etcd or of a volume.
+// RepairHint tells the user how to repair a node that has not become ready after a boot. It never advises deleting the
+// Machine, which may have the last copy of etcd or of a volume.
 func RepairHint(machine string) string {
 	return "Correct its config, or remove the cause and run " + prose.Command("reboot", machine)
 }

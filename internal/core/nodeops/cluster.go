@@ -31,7 +31,8 @@ type Cluster struct {
 	Timing Timing
 	Vitals Vitals
 
-	// Revision identifies the inputs of the whole cluster. Insist is a revision that the user wants kept even if it does harm, or empty.
+	// Revision identifies the inputs of the whole cluster. Insist is a revision that the user wants kept even if it does
+	// harm, or empty.
 	Revision, Insist Revision
 }
 
@@ -66,7 +67,8 @@ type Machine struct {
 	// OtherCA is true if the node's certificate is not from a CA of the cluster.
 	OtherCA bool
 
-	// IsEndpoint is true if the control-plane endpoint is the node's own address. HoldsVIP is true if its work would move a virtual IP.
+	// IsEndpoint is true if the control-plane endpoint is the node's own address. HoldsVIP is true if its work would move
+	// a virtual IP.
 	IsEndpoint, HoldsVIP bool
 
 	// RunsManager is true if the manager's own Pod runs on the node.
@@ -111,7 +113,8 @@ func (m *Machine) NeedsSnapshot() bool {
 	return m.ControlPlane && (m.Work().Kind == KindUpgrade || m.Work().Component != "")
 }
 
-// Busy reports whether a running operation is changing or checking the node. The rollout watch then leaves the node's health to that operation.
+// Busy reports whether a running operation is changing or checking the node. The rollout watch then leaves the node's
+// health to that operation.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
 	checksPassed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
@@ -120,8 +123,9 @@ func (m *Machine) Busy() bool {
 	return m.State.Running() && !checksPassed && !changeUndone && !record.Stuck
 }
 
-// SoleControlPlane returns the control-plane Machine if the cluster has exactly one, and otherwise nil. While that Machine reboots, workers lose the
-// Kubernetes API, and Ichor cannot reach the workers that it connects to through that node's apid.
+// SoleControlPlane returns the control-plane Machine if the cluster has exactly one, and otherwise nil. While that
+// Machine reboots, workers lose the Kubernetes API, and Ichor cannot reach the workers that it connects to through that
+// node's apid.
 func (c *Cluster) SoleControlPlane() *Machine {
 	var sole *Machine
 
@@ -143,8 +147,8 @@ type Vitals struct {
 	// Endpoint is why the control-plane endpoint does not serve, or empty.
 	Endpoint string
 
-	// NoResponse is true if the manager runs outside the cluster, and has lately reached neither the endpoint nor any node. Its own network
-	// may be down, and it could take nothing back anyway.
+	// NoResponse is true if the manager runs outside the cluster, and has lately reached neither the endpoint nor any
+	// node. Its own network may be down, and it could take nothing back anyway.
 	NoResponse bool
 
 	// Etcd and APIServers are set only if rolloutwatch.NeedsControlPlane holds.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodeops holds what all decisions about in-place operations share: the Work that a node needs, the Record and History on its
-// Machine, and the Settings. The operations are Talos upgrades, config changes, Kubernetes upgrades and requested reboots.
+// Package nodeops holds what all decisions about in-place operations share: the Work that a node needs, the Record and
+// History on its Machine, and the Settings. The operations are Talos upgrades, config changes, Kubernetes upgrades and
+// requested reboots.
 //
 // docs/config-change.md defines the terms. The packages below this one decide, in this order:
 //

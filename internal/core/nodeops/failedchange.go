@@ -14,8 +14,8 @@ type FailedChange struct {
 	// Target is the image of an upgrade.
 	Target System `json:"target,omitzero"`
 
-	// Goals are those of all Machines for the failure's kind of work, when the change was last known to be desired. Revision is the
-	// cluster's at that time. A Machine with another goal has had an edit since.
+	// Goals are those of all Machines for the failure's kind of work, when the change was last known to be desired.
+	// Revision is the cluster's at that time. A Machine with another goal has had an edit since.
 	Goals    []Goal   `json:"goals"`
 	Revision Revision `json:"revision"`
 

@@ -6,7 +6,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Failure records failed work. It stops all work of its Kind in the cluster for as long as the user desires the state that Goal identifies.
+// Failure records failed work. It stops all work of its Kind in the cluster for as long as the user desires the state
+// that Goal identifies.
 type Failure struct {
 	Kind    Kind   `json:"kind"`
 	Goal    Goal   `json:"goal"`
@@ -48,7 +49,8 @@ func (f Failure) RetryAdvice(node string) string {
 	return prose.JoinNonEmpty(". ", prose.Command("retry", node), f.ImageAdvice())
 }
 
-// ImageAdvice tells the user how to replace a faulty image on a node that cannot pull it again. It returns "" for any other failure.
+// ImageAdvice tells the user how to replace a faulty image on a node that cannot pull it again. It returns "" for any
+// other failure.
 func (f Failure) ImageAdvice() string {
 	if !f.PulledImages() || !f.KeepsImages {
 		return ""

@@ -22,17 +22,20 @@ const (
 type HookRecord struct {
 	Started time.Time `json:"started"`
 
-	// Kind is the kind of the work when the first hook started. Both Jobs get it, even if urgent work replaces that work between them.
+	// Kind is the kind of the work when the first hook started. Both Jobs get it, even if urgent work replaces that work
+	// between them.
 	Kind Kind `json:"kind"`
 
 	BeforeDrain controlplanev1.CronJobReference `json:"beforeDrain,omitzero"`
 	AfterReboot controlplanev1.CronJobReference `json:"afterReboot,omitzero"`
 }
 
-// Open reports whether the operation is between its hooks: Started is set before the first Job, and cleared once the after-reboot hook has succeeded.
+// Open reports whether the operation is between its hooks: Started is set before the first Job, and cleared once the
+// after-reboot hook has succeeded.
 func (h HookRecord) Open() bool { return !h.Started.IsZero() }
 
-// Template returns the reference to the CronJob from which a hook's Job is created. It is undefined if the user has not set that hook.
+// Template returns the reference to the CronJob from which a hook's Job is created. It is undefined if the user has not
+// set that hook.
 func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
 	if hook == HookBeforeDrain {
 		return h.BeforeDrain
@@ -41,7 +44,8 @@ func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
 	return h.AfterReboot
 }
 
-// JobName returns the name of a hook's Job. It includes the Machine and the start time, because an operation ID alone is not unique.
+// JobName returns the name of a hook's Job. It includes the Machine and the start time, because an operation ID alone
+// is not unique.
 func (r *Record) JobName(machine string, hook Hook) string {
 	return "ichor-" + string(hook) + "-" + Digest(machine, r.ID, strconv.FormatInt(r.Hooks.Started.UnixMilli(), 10))
 }

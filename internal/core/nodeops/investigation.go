@@ -21,8 +21,8 @@ const (
 	InvestigationRepeated InvestigationPhase = "Repeated"
 )
 
-// Investigation tests whether a config change has caused a symptom: the node undoes the change, and then applies it again. That is
-// needed for applications and interruptible nodes, which also fail by themselves.
+// Investigation tests whether a config change has caused a symptom: the node undoes the change, and then applies it
+// again. That is needed for applications and interruptible nodes, which also fail by themselves.
 type Investigation struct {
 	Phase   InvestigationPhase `json:"phase"`
 	Problem string             `json:"problem"`

@@ -25,8 +25,8 @@ type ObjectRef struct {
 	Name       string `json:"name"`
 }
 
-// ManifestSync is what the cluster still needs to match the manifests of a node's config. It outlives the operation that changed the config,
-// because no later comparison of configs would find it.
+// ManifestSync is what the cluster still needs to match the manifests of a node's config. It outlives the operation
+// that changed the config, because no later comparison of configs would find it.
 type ManifestSync struct {
 	// Since is when the config last changed.
 	Since time.Time `json:"since"`
@@ -38,7 +38,8 @@ type ManifestSync struct {
 	// Before describes the ExtraManifests before the change. Its objects may be pruned.
 	Before ManifestState `json:"before,omitzero"`
 
-	// ToRevert are the objects of an undone change, and Introduced is when that change began. See RevertedObjects for what happens to them.
+	// ToRevert are the objects of an undone change, and Introduced is when that change began. See RevertedObjects for what
+	// happens to them.
 	ToRevert   []ObjectRef `json:"withdrawn,omitempty"`
 	Introduced time.Time   `json:"introduced,omitzero"`
 
@@ -65,8 +66,9 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	return m
 }
 
-// downloadsBefore merges the digests that two syncs recorded before their changes. A manifest that only the earlier sync has to apply keeps the older
-// digest. With the newer one, it would look unchanged, and be skipped like a failed download.
+// downloadsBefore merges the digests that two syncs recorded before their changes. A manifest that only the earlier
+// sync has to apply keeps the older digest. With the newer one, it would look unchanged, and be skipped like a failed
+// download.
 func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 	downloads := maps.Clone(m.Before.Downloads)
 
@@ -116,7 +118,8 @@ type ManifestTrial struct {
 	RevertedObjects RevertedObjects `json:"withdrawal,omitzero"`
 }
 
-// Explains reports whether the change may be why a Machine is unhealthy: it has changed manifests, and the Machine was healthy before.
+// Explains reports whether the change may be why a Machine is unhealthy: it has changed manifests, and the Machine was
+// healthy before.
 func (t ManifestTrial) Explains(machine string) bool {
 	return !t.Since.IsZero() && !slices.Contains(t.Unhealthy, machine)
 }

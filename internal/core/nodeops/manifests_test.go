@@ -35,7 +35,8 @@ func TestManifestSyncIncludesWhatAnEarlierOneHasLeftPending(t *testing.T) {
 }
 
 func TestManifestChangeIsBlamedOnlyForMachinesThatWereHealthyBeforeIt(t *testing.T) {
-	g, trial := NewWithT(t), nodeops.ManifestTrial{Since: time.Unix(1, 0), Unhealthy: []string{"w1"}}
+	g := NewWithT(t)
+	trial := nodeops.ManifestTrial{Since: time.Unix(1, 0), Unhealthy: []string{"w1"}}
 
 	g.Expect(trial.Explains("w2")).To(BeTrue(), "it was healthy before the change")
 	g.Expect(trial.Explains("w1")).To(BeFalse(), "it was unhealthy already")

@@ -36,13 +36,15 @@ type Record struct {
 	// EtcdWritten is true once etcd was seen to have written its data since the node booted the new Talos version.
 	EtcdWritten bool `json:"etcdWritten,omitempty"`
 
-	// FallbackDropped is true once Talos' automatic fallback to the previous image is off, because the older etcd may not read the data.
+	// FallbackDropped is true once Talos' automatic fallback to the previous image is off, because the older etcd may not
+	// read the data.
 	FallbackDropped bool `json:"fallbackDropped,omitempty"`
 
 	// FallbackKept is set if the last attempt to turn that fallback off has failed.
 	FallbackKept FallbackKept `json:"fallbackKept,omitzero"`
 
-	// Aborted is true if the user has aborted the operation. Cleanup is true if the record is all that remains of one that has ended.
+	// Aborted is true if the user has aborted the operation. Cleanup is true if the record is all that remains of one that
+	// has ended.
 	Aborted bool `json:"aborted,omitempty"`
 	Cleanup bool `json:"cleanup,omitempty"`
 
@@ -79,7 +81,8 @@ type Record struct {
 	// Verified is true once the node has proved healthy with the change.
 	Verified bool `json:"verified,omitempty"`
 
-	// Passed is true once the change has passed the node's own checks. Only then do the canary and the wait for the Workloads follow.
+	// Passed is true once the change has passed the node's own checks. Only then do the canary and the wait for the
+	// Workloads follow.
 	Passed    bool         `json:"passed,omitempty"`
 	Canary    CanaryRecord `json:"canary,omitzero"`
 	Workloads []Workload   `json:"workloads,omitempty"`
@@ -100,7 +103,8 @@ type Record struct {
 	Hooks HookRecord `json:"hooks,omitzero"`
 }
 
-// WaitsUntil returns the deadline of the step, which Longhorn's progress extends. It is zero if the step has no timeout or is stuck.
+// WaitsUntil returns the deadline of the step, which Longhorn's progress extends. It is zero if the step has no timeout
+// or is stuck.
 func (r *Record) WaitsUntil() time.Time {
 	if r.Timeout <= 0 || r.Stuck {
 		return time.Time{}
@@ -110,7 +114,7 @@ func (r *Record) WaitsUntil() time.Time {
 }
 
 // Cordons reports whether the operation cordons the Node, or has replaced one that did.
-func (r *Record) Cordons() bool { return r.Cordoned || r.Work.Reboots() && !r.Work.Urgent() }
+func (r *Record) Cordons() bool { return r.Cordoned || (r.Work.Reboots() && !r.Work.Urgent()) }
 
 // AwaitsReadiness reports whether the step waits for a node that the operation has drained and rebooted.
 func (r *Record) AwaitsReadiness() bool {
@@ -118,7 +122,7 @@ func (r *Record) AwaitsReadiness() bool {
 }
 
 // Final reports whether the work must never be undone, because the config before it is the harmful one.
-func (r *Record) Final() bool { return r.Work.TakesBack() || r.Trial != nil && r.Trial.Final }
+func (r *Record) Final() bool { return r.Work.TakesBack() || (r.Trial != nil && r.Trial.Final) }
 
 // Harm is a problem that a config change has caused.
 type Harm struct {
@@ -137,7 +141,8 @@ func HarmOf(check health.Check) Harm {
 	return Harm{Problem: prose.Shorten(check.Problem), Severity: check.Severity, Check: check.Name, Probe: check.Probe}
 }
 
-// Explains reports whether a failed probe is likely an effect of h: h came from another probe, which failed first and at least as badly.
+// Explains reports whether a failed probe is likely an effect of h: h came from another probe, which failed first and
+// at least as badly.
 func (h Harm) Explains(problem health.Check) bool {
 	return h.Probe && problem.Probe && problem.Name != h.Check && problem.Severity <= h.Severity
 }

@@ -4,6 +4,7 @@ package nodeops_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"testing"
 
@@ -16,13 +17,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// The config hash is recorded as soon as the node may run the new config. That config then does not count as drift, even if the change is
-// later reverted.
+// The config hash is recorded as soon as the node may run the new config. That config then does not count as drift,
+// even if the change is later reverted.
 func TestConfigHashIsRecordedAsAppliedAtTheTryAndRebootSteps(t *testing.T) {
 	for step, want := range map[nodeops.Step]nodeops.ConfigHash{nodeops.StepApply: "", nodeops.StepDrain: "", nodeops.StepTry: "hash", nodeops.StepReboot: "hash"} {
-		state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
+		t.Run(fmt.Sprint(step), func(t *testing.T) {
+			state := nodeops.State{Record: nodeops.Record{Work: nodeops.Work{ConfigHash: "hash"}}}
 
-		check.EqualIn(t, string(step), want, state.At(step, nodeopstest.Now).History.Applied)
+			check.EqualIn(t, string(step), want, state.At(step, nodeopstest.Now).History.Applied)
+		})
 	}
 }
 
@@ -53,10 +56,12 @@ func TestRevertedFlagOfEarlierReleasesTurnsVerifyIntoRecover(t *testing.T) {
 		`{"step": "Restore", "reverted": true}`: nodeops.StepRestore,
 		`{"step": "Verify"}`:                    nodeops.StepVerify,
 	} {
-		var record nodeops.Record
+		t.Run(stored, func(t *testing.T) {
+			var record nodeops.Record
 
-		check.NoError(t, json.Unmarshal([]byte(stored), &record))
-		check.EqualIn(t, stored, want, record.Step)
+			check.NoError(t, json.Unmarshal([]byte(stored), &record))
+			check.EqualIn(t, stored, want, record.Step)
+		})
 	}
 }
 
@@ -72,12 +77,15 @@ func TestNodeIsCordonedForARebootThatIsNotUrgentOrIfItInheritsACordon(t *testing
 		"an urgent reboot":          {record: nodeops.Record{Work: urgent}, cordons: false},
 		"it has inherited a cordon": {record: nodeops.Record{Work: urgent, Cordoned: true}, cordons: true},
 	} {
-		check.EqualIn(t, name, test.cordons, test.record.Cordons())
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.cordons, test.record.Cordons())
+		})
 	}
 }
 
 func TestFailedProbeExplainsLaterProbesThatAreNoWorse(t *testing.T) {
-	resolver, pull := health.Check{Name: health.ProbeResolver, Probe: true}, health.Check{Name: health.ProbeImagePull, Probe: true}
+	resolver := health.Check{Name: health.ProbeResolver, Probe: true}
+	pull := health.Check{Name: health.ProbeImagePull, Probe: true}
 	kubelet := health.Check{Name: health.CheckKubelet}
 
 	for name, test := range map[string]struct {
@@ -90,13 +98,16 @@ func TestFailedProbeExplainsLaterProbesThatAreNoWorse(t *testing.T) {
 		"a service fails later":  {first: resolver, later: kubelet, explains: false},
 		"a service failed first": {first: kubelet, later: pull, explains: false},
 	} {
-		check.EqualIn(t, name, test.explains, nodeops.HarmOf(test.first).Explains(test.later))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.explains, nodeops.HarmOf(test.first).Explains(test.later))
+		})
 	}
 }
 
 func TestEachHookHasItsOwnTemplate(t *testing.T) {
 	hooks := nodeops.HookRecord{}
-	hooks.BeforeDrain.Name, hooks.AfterReboot.Name = "before", "after"
+	hooks.BeforeDrain.Name = "before"
+	hooks.AfterReboot.Name = "after"
 
 	check.Equal(t, "before", hooks.Template(nodeops.HookBeforeDrain).Name)
 	check.Equal(t, "after", hooks.Template(nodeops.HookAfterReboot).Name)

@@ -23,7 +23,8 @@ type RevertedObjects struct {
 
 // Including adds the result of another attempt, or of another node.
 func (w RevertedObjects) Including(other RevertedObjects) RevertedObjects {
-	w.Removed, w.Restored = union(w.Removed, other.Removed), union(w.Restored, other.Restored)
+	w.Removed = union(w.Removed, other.Removed)
+	w.Restored = union(w.Restored, other.Restored)
 	w.Left = Without(union(w.Left, other.Left), w.Removed)
 	w.Unrestored = Without(union(w.Unrestored, other.Unrestored), w.Restored)
 
@@ -61,7 +62,8 @@ func (r ObjectRef) String() string {
 	return r.Kind + " " + strings.TrimPrefix(r.Namespace+"/"+r.Name, "/")
 }
 
-// deleteCommands returns kubectl commands that delete the objects. Cluster-scoped ones come last: a PersistentVolume waits for its claim.
+// deleteCommands returns kubectl commands that delete the objects. Cluster-scoped ones come last: a PersistentVolume
+// waits for its claim.
 func deleteCommands(objects []ObjectRef) string {
 	arguments := map[string][]string{}
 

@@ -72,7 +72,8 @@ func SettingsFor(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machi
 	s.WorkloadsTimeout = time.Duration(*workloadsTimeout) * time.Second
 
 	if err != nil {
-		s.Hold, s.Replace = Blocked(controlplanev1.PlanOnlyReason, "%v", err), false
+		s.Hold = Blocked(controlplanev1.PlanOnlyReason, "%v", err)
+		s.Replace = false
 	}
 
 	if s.PoolRank < 0 {

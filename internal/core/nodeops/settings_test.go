@@ -29,13 +29,15 @@ func TestPoolInheritsTheClustersDrainSettings(t *testing.T) {
 		"only its timeout":      {pool: controlplanev1.DrainSpec{TimeoutSeconds: 3600}, timeout: time.Hour, skip: ofCluster},
 		"only its selectors":    {pool: controlplanev1.DrainSpec{SkipSelectors: ofPool}, timeout: time.Minute, skip: ofPool},
 	} {
-		tcp := &controlplanev1.TalosControlPlane{}
-		tcp.Spec.NodeOperations.Drain = controlplanev1.DrainSpec{TimeoutSeconds: 60, SkipSelectors: ofCluster}
-		tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{Name: "all", MachineSelector: &metav1.LabelSelector{}, Drain: test.pool}}
+		t.Run(name, func(t *testing.T) {
+			tcp := &controlplanev1.TalosControlPlane{}
+			tcp.Spec.NodeOperations.Drain = controlplanev1.DrainSpec{TimeoutSeconds: 60, SkipSelectors: ofCluster}
+			tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{Name: "all", MachineSelector: &metav1.LabelSelector{}, Drain: test.pool}}
 
-		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{})
-		check.EqualIn(t, name, test.timeout, got.DrainTimeout)
-		check.EqualIn(t, name, test.skip, got.SkipSelectors)
+			got := nodeops.SettingsFor(tcp, &clusterv1.Machine{})
+			check.EqualIn(t, name, test.timeout, got.DrainTimeout)
+			check.EqualIn(t, name, test.skip, got.SkipSelectors)
+		})
 	}
 }
 
@@ -60,20 +62,24 @@ func TestPlanOnlyReplaceOnDeleteAndLockLabelBlockNodeOperations(t *testing.T) {
 		"OnDelete, control plane": {change: func(o objects) { onDelete(o); o.machine.Labels[clusterv1.MachineControlPlaneLabel] = "" }, hold: "spec.rollout.strategy.type is OnDelete"},
 		"lock label":              {change: func(o objects) { o.machine.Labels[controlplanev1.LockLabel] = "" }, hold: "the Machine is locked"},
 	} {
-		tcp, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
-		tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
-		tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{Name: "all", MachineSelector: &metav1.LabelSelector{}}}
-		machine.Labels = map[string]string{}
-		test.change(objects{&tcp.Spec, &tcp.Spec.NodeOperations.Pools[0], machine})
+		t.Run(name, func(t *testing.T) {
+			tcp := &controlplanev1.TalosControlPlane{}
+			machine := &clusterv1.Machine{}
+			tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+			tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{Name: "all", MachineSelector: &metav1.LabelSelector{}}}
+			machine.Labels = map[string]string{}
+			test.change(objects{&tcp.Spec, &tcp.Spec.NodeOperations.Pools[0], machine})
 
-		cause, _, _ := strings.Cut(nodeops.SettingsFor(tcp, machine).Hold.Message, ";")
-		check.EqualIn(t, name, test.hold, cause)
+			cause, _, _ := strings.Cut(nodeops.SettingsFor(tcp, machine).Hold.Message, ";")
+			check.EqualIn(t, name, test.hold, cause)
+		})
 	}
 }
 
 func TestPoolOverridesClusterSettings(t *testing.T) {
 	inPool := map[string]string{"pool": "own"}
-	night, weekend := []controlplanev1.MaintenanceWindow{{Name: "night"}}, []controlplanev1.MaintenanceWindow{{Name: "weekend"}}
+	night := []controlplanev1.MaintenanceWindow{{Name: "night"}}
+	weekend := []controlplanev1.MaintenanceWindow{{Name: "weekend"}}
 
 	tcp := &controlplanev1.TalosControlPlane{}
 	tcp.Spec.NodeOperations.Windows = night
@@ -114,13 +120,17 @@ func TestLockOnlyDelaysConfigChangesWhilePlanOnlyAndReportNeverApplyThem(t *test
 		"PlanOnly": {spec: controlplanev1.NodeOperationsSpec{Mode: controlplanev1.PlanOnlyMode}, held: true, applies: false},
 		"Report":   {spec: controlplanev1.NodeOperationsSpec{ConfigChanges: controlplanev1.ReportConfigChanges}, held: false, applies: false},
 	} {
-		tcp, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
-		tcp.Spec.NodeOperations, machine.Labels = test.spec, test.labels
-		check.EqualIn(t, name+", not activated", false, nodeops.AppliesConfigs(tcp, machine))
+		t.Run(name, func(t *testing.T) {
+			tcp := &controlplanev1.TalosControlPlane{}
+			machine := &clusterv1.Machine{}
+			tcp.Spec.NodeOperations = test.spec
+			machine.Labels = test.labels
+			check.EqualIn(t, name+", not activated", false, nodeops.AppliesConfigs(tcp, machine))
 
-		tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
-		check.EqualIn(t, name, test.applies, nodeops.AppliesConfigs(tcp, machine))
-		check.EqualIn(t, name, test.held, nodeops.SettingsFor(tcp, machine).Hold.Blocks())
+			tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+			check.EqualIn(t, name, test.applies, nodeops.AppliesConfigs(tcp, machine))
+			check.EqualIn(t, name, test.held, nodeops.SettingsFor(tcp, machine).Hold.Blocks())
+		})
 	}
 }
 
@@ -136,7 +146,9 @@ func TestEitherHookCanBeSetAlone(t *testing.T) {
 	job := controlplanev1.CronJobReference{Namespace: "ops", Name: "job"}
 
 	for hooks, want := range map[controlplanev1.RebootHooks]bool{{}: false, {BeforeDrain: job}: true, {AfterReboot: job}: true} {
-		settings := nodeops.Settings{Hooks: hooks}
-		check.EqualIn(t, fmt.Sprint(hooks), want, settings.HasHooks())
+		t.Run(fmt.Sprint(hooks), func(t *testing.T) {
+			settings := nodeops.Settings{Hooks: hooks}
+			check.EqualIn(t, fmt.Sprint(hooks), want, settings.HasHooks())
+		})
 	}
 }

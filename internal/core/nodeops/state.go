@@ -37,11 +37,12 @@ func (s State) Failed() bool { return s.Failure != Failure{} }
 // Interrupted reports whether an operation may have left the node broken: an upgrade has failed, or cleanup is pending.
 func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.CleanupPending() }
 
-// CleanupPending reports whether an ended operation still has to uncordon its Node or run its after-reboot hook, or is doing that now.
+// CleanupPending reports whether an ended operation still has to uncordon its Node or run its after-reboot hook, or is
+// doing that now.
 func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.Cleanup }
 
 func (s State) afterRebootHookPending() bool {
-	return s.Record.Hooks.Open() || s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.Open()
+	return s.Record.Hooks.Open() || (s.History.DeferredCleanup != nil && s.History.DeferredCleanup.Hooks.Open())
 }
 
 func (s *State) fieldsByAnnotation() map[string]any {
@@ -103,10 +104,12 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// RemediationSuspended is the value that Ichor gives Cluster API's skip-remediation annotation, so that it never removes the user's own.
+// RemediationSuspended is the value that Ichor gives Cluster API's skip-remediation annotation, so that it never
+// removes the user's own.
 const RemediationSuspended = "ichor-node-operation"
 
-// Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node is back in service.
+// Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node
+// is back in service.
 func (s State) Store(annotations map[string]string) error {
 	for name, part := range s.fieldsByAnnotation() {
 		delete(annotations, name)
@@ -149,8 +152,8 @@ func (s State) Store(annotations map[string]string) error {
 	return nil
 }
 
-// OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that passed the
-// preconditions, and differs from the IDs of all earlier operations.
+// OperationID returns the ID of the lease entry for a Machine's next operation. It binds the entry to the work that
+// passed the preconditions, and differs from the IDs of all earlier operations.
 func OperationID(work Work, history History) string {
 	if work.Urgent() {
 		return "revert-" + Digest(string(work.Key), history.Last)

@@ -5,8 +5,8 @@ package nodeops
 // Step is the part of an operation that is running. Steps are stored in annotations: never rename one.
 type Step string
 
-// The steps of an operation. Install, Reboot, RebootAgain, Try and Rollback are recorded before their call, so the call may or may not
-// have reached the node.
+// The steps of an operation. Install, Reboot, RebootAgain, Try and Rollback are recorded before their call, so the call
+// may or may not have reached the node.
 const (
 	StepPull         Step = "Pull"
 	StepCanaryBefore Step = "CanaryBefore"

@@ -27,12 +27,13 @@ type Timing struct {
 	// WatchAll is true if the user has set Watch, which then also applies to changes that cannot affect pods or the cluster.
 	WatchAll bool
 
-	// Tolerance is how long the endpoint or a probe must keep failing to count as failed. Nodes and etcd members get three times as long.
+	// Tolerance is how long the endpoint or a probe must keep failing to count as failed. Nodes and etcd members get three
+	// times as long.
 	Tolerance time.Duration
 }
 
-// DefaultTiming returns the delays for real machines. The kubelet fetches static pods every 20 seconds, and an API server can take a
-// minute to stop and start.
+// DefaultTiming returns the delays for real machines. The kubelet fetches static pods every 20 seconds, and an API
+// server can take a minute to stop and start.
 func DefaultTiming() Timing {
 	return Timing{
 		Settle:         10 * time.Second,
@@ -55,7 +56,8 @@ func (t Timing) RecoveryTime(work Work) time.Duration {
 	return t.RestartTimeout
 }
 
-// WatchPeriod is how long after its last operation a change is still taken back if the cluster fails. Zero means that it is never watched.
+// WatchPeriod is how long after its last operation a change is still taken back if the cluster fails. Zero means that
+// it is never watched.
 func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 	if trial.Contained && !t.WatchAll {
 		return 0
@@ -64,7 +66,8 @@ func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 	return t.Watch
 }
 
-// WatchEnds returns when Ichor stops watching a change. For an unwatched one, it uses the newest watched change before it, or returns zero.
+// WatchEnds returns when Ichor stops watching a change. For an unwatched one, it uses the newest watched change before
+// it, or returns zero.
 func (t Timing) WatchEnds(trial *Trial) (ends time.Time) {
 	if period := t.WatchPeriod(trial); period > 0 && trial.Reversible() {
 		return trial.Time.Add(period)

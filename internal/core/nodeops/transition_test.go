@@ -22,7 +22,8 @@ func TestOnlyWorkOfTheTrialRestartsItsWatchPeriod(t *testing.T) {
 }
 
 func TestRetriesStartOverWithOtherWork(t *testing.T) {
-	a, b := nodeops.Work{Key: "a"}, nodeops.Work{Key: "b"}
+	a := nodeops.Work{Key: "a"}
+	b := nodeops.Work{Key: "b"}
 	state := nodeops.State{}.WithRetry(a).WithRetry(a)
 
 	check.Equal(t, nodeops.Retries{Key: "a", Count: 2}, state.History.Retries)
@@ -48,16 +49,20 @@ func TestWarningsWithADetailAccumulate(t *testing.T) {
 
 func TestEndedUpgradeReportsItsOutcomeAndCountsAsDoneOnlyIfVerified(t *testing.T) {
 	running := nodeops.State{Record: nodeops.Record{ID: "id", Work: nodeopstest.Upgrade}}
-	verified, postponed := running, running
-	verified.Record.Verified, postponed.History.Postponed = true, &nodeops.Postponed{}
+	verified := running
+	postponed := running
+	verified.Record.Verified = true
+	postponed.History.Postponed = &nodeops.Postponed{}
 
 	for want, state := range map[string]nodeops.State{
 		"Succeeded": verified, "Postponed": postponed, "Failed": running.WithFailure("it broke"), "Abandoned": running,
 	} {
-		ended := state.End()
+		t.Run(want, func(t *testing.T) {
+			ended := state.End()
 
-		check.Equal(t, want, ended.Outcome(nodeopstest.Upgrade))
-		check.EqualIn(t, want+" is a failure", want == "Failed", ended.Failed())
-		check.EqualIn(t, want+" counts as done", want == "Succeeded", ended.History.Upgraded == nodeopstest.Upgrade.Goal)
+			check.Equal(t, want, ended.Outcome(nodeopstest.Upgrade))
+			check.EqualIn(t, want+" is a failure", want == "Failed", ended.Failed())
+			check.EqualIn(t, want+" counts as done", want == "Succeeded", ended.History.Upgraded == nodeopstest.Upgrade.Goal)
+		})
 	}
 }

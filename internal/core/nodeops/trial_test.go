@@ -3,6 +3,7 @@
 package nodeops_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -18,7 +19,8 @@ func TestChangeCanBeTakenBackOnlyOnceAndNeverIfItIsFinal(t *testing.T) {
 }
 
 func TestChangeThatCannotHarmWorkloadsIsWatchedOnlyIfTheUserSetsThePeriod(t *testing.T) {
-	timing, contained := nodeops.Timing{Watch: time.Minute}, &nodeops.Trial{Contained: true} // a watched change can still be taken back
+	timing := nodeops.Timing{Watch: time.Minute}
+	contained := &nodeops.Trial{Contained: true} // a watched change can still be taken back
 	check.EqualIn(t, "a contained change", 0, timing.WatchPeriod(contained))
 	check.EqualIn(t, "any other change", time.Minute, timing.WatchPeriod(&nodeops.Trial{}))
 
@@ -35,29 +37,36 @@ func TestInvestigationAwaitsItsComparisonUntilTheChangeIsUndoneAndThenRepeatsOnl
 		nodeops.InvestigationUndone:     {raised: true},
 		nodeops.InvestigationRepeated:   {raised: true, repeats: true},
 	} {
-		work := &nodeops.Work{Key: "own"}
-		aboutWork, aboutNode := nodeops.Investigation{Phase: phase, Key: work.Key}, nodeops.Investigation{Phase: phase}
+		t.Run(fmt.Sprint(phase), func(t *testing.T) {
+			work := &nodeops.Work{Key: "own"}
+			aboutWork := nodeops.Investigation{Phase: phase, Key: work.Key}
+			aboutNode := nodeops.Investigation{Phase: phase}
 
-		check.EqualIn(t, string(phase), want.repeats, aboutWork.Repeats(work))
-		check.EqualIn(t, string(phase), false, aboutNode.Repeats(work))
+			check.EqualIn(t, string(phase), want.repeats, aboutWork.Repeats(work))
+			check.EqualIn(t, string(phase), false, aboutNode.Repeats(work))
 
-		for _, d := range []nodeops.Investigation{aboutWork, aboutNode} {
-			check.EqualIn(t, string(phase), want.raised, d.Started())
-			check.EqualIn(t, string(phase), want.untested, d.AwaitsComparison())
-		}
+			for _, d := range []nodeops.Investigation{aboutWork, aboutNode} {
+				check.EqualIn(t, string(phase), want.raised, d.Started())
+				check.EqualIn(t, string(phase), want.untested, d.AwaitsComparison())
+			}
+		})
 	}
 }
 
-// A provider may reclaim an interruptible node at any time. Phase Repeated is the second attempt at a change, after the node or a workload failed.
+// A provider may reclaim an interruptible node at any time. Phase Repeated is the second attempt at a change, after the
+// node or a workload failed.
 func TestLostNodeIsExcusedAsReclaimedOnlyIfItIsInterruptibleAndWasNotLostWithTheChangeBefore(t *testing.T) {
 	for phase, afterNodeFailure := range map[nodeops.InvestigationPhase]bool{
 		"": true, nodeops.InvestigationUndoing: true, nodeops.InvestigationTakingBack: true, nodeops.InvestigationUndone: true, nodeops.InvestigationRepeated: false,
 	} {
-		nodeFailed, workloadFailed := nodeops.Investigation{Phase: phase}, nodeops.Investigation{Phase: phase, Key: "key"}
+		t.Run(fmt.Sprint(phase), func(t *testing.T) {
+			nodeFailed := nodeops.Investigation{Phase: phase}
+			workloadFailed := nodeops.Investigation{Phase: phase, Key: "key"}
 
-		check.EqualIn(t, "the node in "+string(phase), afterNodeFailure, nodeops.Trial{Investigation: nodeFailed, Interruptible: true}.MayBeReclaimed())
-		check.EqualIn(t, "a workload in "+string(phase), true, nodeops.Trial{Investigation: workloadFailed, Interruptible: true}.MayBeReclaimed())
-		check.EqualIn(t, "an ordinary node", false, nodeops.Trial{Investigation: nodeFailed}.MayBeReclaimed() || nodeops.Trial{Investigation: workloadFailed}.MayBeReclaimed())
+			check.EqualIn(t, "the node in "+string(phase), afterNodeFailure, nodeops.Trial{Investigation: nodeFailed, Interruptible: true}.MayBeReclaimed())
+			check.EqualIn(t, "a workload in "+string(phase), true, nodeops.Trial{Investigation: workloadFailed, Interruptible: true}.MayBeReclaimed())
+			check.EqualIn(t, "an ordinary node", false, nodeops.Trial{Investigation: nodeFailed}.MayBeReclaimed() || nodeops.Trial{Investigation: workloadFailed}.MayBeReclaimed())
+		})
 	}
 }
 
@@ -82,8 +91,10 @@ func TestOutageIsConclusiveOnlyForAPartOfTheNodeOrItsConfigOrForAnEndedPod(t *te
 		"an unready Pod":    {workload: nodeops.Workload{Kind: nodeops.KindPod}, conclusive: false},
 		"an operator's Pod": {workload: nodeops.Workload{Kind: nodeops.KindPod, Operator: "pg"}, stalled: true, conclusive: false},
 	} {
-		check.EqualIn(t, name, test.conclusive, nodeops.Outage{Workload: test.workload, Stalled: test.stalled, Blamed: true}.Conclusive())
-		check.EqualIn(t, name+", which the operation cannot explain", false, nodeops.Outage{Workload: test.workload, Stalled: test.stalled}.Conclusive())
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.conclusive, nodeops.Outage{Workload: test.workload, Stalled: test.stalled, Blamed: true}.Conclusive())
+			check.EqualIn(t, name+", which the operation cannot explain", false, nodeops.Outage{Workload: test.workload, Stalled: test.stalled}.Conclusive())
+		})
 	}
 }
 
@@ -91,9 +102,11 @@ func TestFirstStalledOutageIsTheWorst(t *testing.T) {
 	outages := nodeops.Outages{{Cause: "a"}, {Cause: "b"}, {Cause: "c", Stalled: true}, {Cause: "d", Stalled: true}}
 
 	for count, worstOfTheFirst := range map[int]string{0: "", 1: "a", 2: "a", 3: "c", 4: "c"} {
-		worst, found := outages[:count].Worst()
-		check.Equal(t, worstOfTheFirst, worst.Cause)
-		check.Equal(t, count > 0, found)
+		t.Run(fmt.Sprint(count), func(t *testing.T) {
+			worst, found := outages[:count].Worst()
+			check.Equal(t, worstOfTheFirst, worst.Cause)
+			check.Equal(t, count > 0, found)
+		})
 	}
 }
 
@@ -102,11 +115,13 @@ func TestMachineIsBusyWhileItsOperationEvaluatesItsHealth(t *testing.T) {
 		nodeops.StepTry: true, nodeops.StepRecover: true, nodeops.StepSync: false, nodeops.StepRestore: false, nodeops.StepAfterHook: false,
 		nodeops.StepRetest: false, nodeops.StepCompare: false, nodeops.StepHeal: false, nodeops.StepCanaryAfter: false, nodeops.StepWorkloads: false,
 	} {
-		m := nodeops.Machine{State: nodeops.State{Record: nodeops.Record{ID: "id", Step: step}}}
-		check.EqualIn(t, string(step), want, m.Busy())
+		t.Run(fmt.Sprint(step), func(t *testing.T) {
+			m := nodeops.Machine{State: nodeops.State{Record: nodeops.Record{ID: "id", Step: step}}}
+			check.EqualIn(t, string(step), want, m.Busy())
 
-		m.State.Record.Stuck = true
-		check.EqualIn(t, string(step)+", stuck", false, m.Busy())
+			m.State.Record.Stuck = true
+			check.EqualIn(t, string(step)+", stuck", false, m.Busy())
+		})
 	}
 
 	check.EqualIn(t, "idle", false, new(nodeops.Machine).Busy())

@@ -74,25 +74,29 @@ const (
 	// PurposeUpdate brings the node to a new desired state.
 	PurposeUpdate Purpose = iota
 
-	// PurposeInstallerImage changes only the installer image, which no running node reads. It has no Trial, so it is never taken back.
+	// PurposeInstallerImage changes only the installer image, which no running node reads. It has no Trial, so it is never
+	// taken back.
 	PurposeInstallerImage
 
 	// PurposeRotateCA only brings the CAs to the phase of a rotation. It has no Trial either.
 	PurposeRotateCA
 
-	// PurposeRevert applies a desired config that only puts back values that the node had earlier, for example after a patch is deleted.
+	// PurposeRevert applies a desired config that only puts back values that the node had earlier, for example after a
+	// patch is deleted.
 	PurposeRevert
 
 	// PurposeTakeBack applies the last good config instead of the desired one, because the rollout of the desired one has failed.
 	PurposeTakeBack
 
-	// PurposeUrgentRevert needs only the node's Talos API. It skips the ordinary preconditions, the drain and the handover of a virtual IP.
+	// PurposeUrgentRevert needs only the node's Talos API. It skips the ordinary preconditions, the drain and the handover
+	// of a virtual IP.
 	PurposeUrgentRevert
 
 	// PurposeUrgentTakeBack is a take-back that skips the same steps as PurposeUrgentRevert.
 	PurposeUrgentTakeBack
 
-	// PurposeRepair is an update with a reboot that also skips those steps, because an operation on the node took the Kubernetes API down.
+	// PurposeRepair is an update with a reboot that also skips those steps, because an operation on the node took the
+	// Kubernetes API down.
 	PurposeRepair
 )
 
@@ -123,8 +127,8 @@ type Work struct {
 	// Formats is true if the config adds or changes a volume, which Talos may create on a disk.
 	Formats bool `json:"formats,omitempty"`
 
-	// Volumes are the IDs of the data volumes that the config adds or edits, which must become ready. CorrectsVolume is true if a volume
-	// of the node had failed before.
+	// Volumes are the IDs of the data volumes that the config adds or edits, which must become ready. CorrectsVolume is
+	// true if a volume of the node had failed before.
 	Volumes        []string `json:"volumes,omitempty"`
 	CorrectsVolume bool     `json:"correctsVolume,omitempty"`
 
@@ -138,14 +142,14 @@ type Work struct {
 	// ConfigHash is that of the config to apply.
 	ConfigHash ConfigHash `json:"configHash,omitempty"`
 
-	// Component is the first Kubernetes component to upgrade, and Along are the others. Images are those of all components that remain to
-	// be upgraded, by name.
+	// Component is the first Kubernetes component to upgrade, and Along are the others. Images are those of all components
+	// that remain to be upgraded, by name.
 	Component string            `json:"component,omitempty"`
 	Along     []string          `json:"along,omitempty"`
 	Images    map[string]string `json:"images,omitempty"`
 
-	// Introduces are the images that any other config change names for the first time. The node pulls them itself once it has the config,
-	// which may bring the mirror or the credentials for them.
+	// Introduces are the images that any other config change names for the first time. The node pulls them itself once it
+	// has the config, which may bring the mirror or the credentials for them.
 	Introduces Images `json:"introduces,omitzero"`
 
 	// Change identifies the inputs and the paths of a config change.
@@ -193,7 +197,8 @@ func (w Work) Upgraded() map[string]string {
 // Reboots reports whether the work reboots the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
 
-// RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. Only a Talos CA rotation interrupts nothing.
+// RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. Only a Talos CA rotation
+// interrupts nothing.
 func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }
 
 // Reverts reports whether the work applies a desired config that puts back earlier values, urgently or not.
@@ -209,7 +214,8 @@ func (w Work) Urgent() bool {
 	return w.Purpose == PurposeUrgentRevert || w.Purpose == PurposeUrgentTakeBack || w.Purpose == PurposeRepair
 }
 
-// CanRepair reports whether the work may be made urgent to revive a stuck node: a requested reboot, or a config update with a reboot.
+// CanRepair reports whether the work may be made urgent to revive a stuck node: a requested reboot, or a config update
+// with a reboot.
 func (w Work) CanRepair() bool {
 	update := w.Purpose == PurposeUpdate || w.Purpose == PurposeRepair
 

@@ -4,6 +4,7 @@ package nodeops_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -33,23 +34,24 @@ func TestWorkIsStoredWithTheFlagsOfEarlierReleases(t *testing.T) {
 		"target":{"version":"v"},"configHash":"h","component":"kubelet","images":{"kubelet":"k"},"change":{"revision":"r","paths":"p"},
 		"probes":["resolver"],"manifests":["m"]`
 
-	g := NewWithT(t)
-
 	for impact, impactFlags := range impacts {
-		for purpose, purposeFlags := range purposes {
-			stored := "{" + impactFlags + purposeFlags + otherFields + "}"
-			work := nodeops.Work{
-				Kind: nodeops.KindConfig, Goal: "g", Key: "k", Signature: "s", Summary: "do it", Impact: impact, Purpose: purpose, Formats: true,
-				Installer: "i", Target: nodeops.System{Version: "v"}, ConfigHash: "h", Component: "kubelet", Images: map[string]string{"kubelet": "k"},
-				Change: nodeops.Change{Revision: "r", Paths: "p"}, Probes: []string{"resolver"}, Manifests: []string{"m"},
+		t.Run(fmt.Sprint(impact), func(t *testing.T) {
+			g := NewWithT(t)
+			for purpose, purposeFlags := range purposes {
+				stored := "{" + impactFlags + purposeFlags + otherFields + "}"
+				work := nodeops.Work{
+					Kind: nodeops.KindConfig, Goal: "g", Key: "k", Signature: "s", Summary: "do it", Impact: impact, Purpose: purpose, Formats: true,
+					Installer: "i", Target: nodeops.System{Version: "v"}, ConfigHash: "h", Component: "kubelet", Images: map[string]string{"kubelet": "k"},
+					Change: nodeops.Change{Revision: "r", Paths: "p"}, Probes: []string{"resolver"}, Manifests: []string{"m"},
+				}
+
+				var read nodeops.Work
+
+				g.Expect(json.Marshal(work)).To(MatchJSON(stored))
+				g.Expect(json.Unmarshal([]byte(stored), &read)).To(Succeed())
+				g.Expect(read).To(Equal(work), stored)
 			}
-
-			var read nodeops.Work
-
-			g.Expect(json.Marshal(work)).To(MatchJSON(stored))
-			g.Expect(json.Unmarshal([]byte(stored), &read)).To(Succeed())
-			g.Expect(read).To(Equal(work), stored)
-		}
+		})
 	}
 }
 

@@ -34,10 +34,12 @@ func TestControlPlaneWorkNeedsASnapshotForUpgradesAndASyncForManifests(t *testin
 		"a new Kubernetes CA":  {work: nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA}, want: involves{KubernetesCA: true}}, // it restarts components
 		"a new Talos CA":       {work: nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeRotateCA, Impact: nodeops.ImpactLight}, want: involves{}},
 	} {
-		m := nodeops.Machine{ControlPlane: true, Assessment: nodeops.Assessment{Work: test.work}}
+		t.Run(name, func(t *testing.T) {
+			m := nodeops.Machine{ControlPlane: true, Assessment: nodeops.Assessment{Work: test.work}}
 
-		check.EqualIn(t, name+" is pending", true, m.Work().Pending())
-		check.EqualIn(t, name, test.want, involves{Snapshot: m.NeedsSnapshot(), Sync: m.Work().SyncsManifests(), KubernetesCA: m.Work().RotatesKubernetesCA()})
+			check.EqualIn(t, name+" is pending", true, m.Work().Pending())
+			check.EqualIn(t, name, test.want, involves{Snapshot: m.NeedsSnapshot(), Sync: m.Work().SyncsManifests(), KubernetesCA: m.Work().RotatesKubernetesCA()})
+		})
 	}
 }
 
@@ -47,6 +49,8 @@ func TestRecoveryTakesLongerIfAnythingRestarts(t *testing.T) {
 	for impact, want := range map[nodeops.Impact]time.Duration{
 		nodeops.ImpactLight: timing.TryTimeout, nodeops.ImpactNetwork: timing.TryTimeout, nodeops.ImpactRestart: timing.RestartTimeout, nodeops.ImpactReboot: timing.RestartTimeout,
 	} {
-		check.EqualIn(t, fmt.Sprint("impact ", impact), want, timing.RecoveryTime(nodeops.Work{Impact: impact}))
+		t.Run(fmt.Sprint(impact), func(t *testing.T) {
+			check.EqualIn(t, fmt.Sprint("impact ", impact), want, timing.RecoveryTime(nodeops.Work{Impact: impact}))
+		})
 	}
 }

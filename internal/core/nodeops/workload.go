@@ -30,7 +30,8 @@ type Workload struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 
-	// Available counts its available replicas in the cluster, and OnNode its ready pods on the node. Earlier releases stored no OnNode.
+	// Available counts its available replicas in the cluster, and OnNode its ready pods on the node. Earlier releases
+	// stored no OnNode.
 	Available int32 `json:"available"`
 	OnNode    int32 `json:"onNode,omitempty"`
 
@@ -81,7 +82,8 @@ func UnreadOutage(w Workload) Outage {
 
 func (o Outage) String() string { return o.Workload.String() + " is no longer available: " + o.Cause }
 
-// Conclusive reports whether the change is blamed for the outage at once, without undoing and repeating the change to see if it is the cause.
+// Conclusive reports whether the change is blamed for the outage at once, without undoing and repeating the change to
+// see if it is the cause.
 func (o Outage) Conclusive() bool {
 	nodeAgent := o.Kind == KindDaemonSet && o.Namespace == metav1.NamespaceSystem
 	inConfig := o.InManifests || o.Kind == KindStaticPod
@@ -121,8 +123,9 @@ func (o Outages) Known() Outages {
 // Worst returns the first outage that is stalled, or else the first one.
 func (o Outages) Worst() (worst Outage, found bool) {
 	for _, outage := range o {
-		if !found || outage.Stalled && !worst.Stalled {
-			worst, found = outage, true
+		if !found || (outage.Stalled && !worst.Stalled) {
+			worst = outage
+			found = true
 		}
 	}
 

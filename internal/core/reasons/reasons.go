@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package reasons classifies the reasons of conditions and plans, so that the controllers and the CLI agree on what each means. It is pure.
+// Package reasons classifies the reasons of conditions and plans, so that the controllers and the CLI agree on what
+// each means. It is pure.
 package reasons
 
 import corev1 "k8s.io/api/core/v1"
@@ -48,7 +49,7 @@ func Of(reason string) Row { return table[reason] }
 
 // Routine reports whether the state is part of any rollout, and not worth an event of its own.
 func (r Row) Routine() bool {
-	return r.Class == Done || r.Class == Progress || r.Expected && r.Secondary
+	return r.Class == Done || r.Class == Progress || (r.Expected && r.Secondary)
 }
 
 // EventType returns the type of an event with the reason.
@@ -60,5 +61,6 @@ func (r Row) EventType() string {
 	return corev1.EventTypeWarning
 }
 
-// Prevails reports whether a person must act even if the control plane is still working, because that work cannot remove the obstacle.
+// Prevails reports whether a person must act even if the control plane is still working, because that work cannot
+// remove the obstacle.
 func (r Row) Prevails() bool { return r.Class == NeedsUser && r.Urgency > 0 }

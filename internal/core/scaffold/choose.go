@@ -49,11 +49,13 @@ func (h *host) chooseDisks() error {
 	}
 
 	disks := slices.DeleteFunc(slices.Clone(h.Disks), func(d infrastructurev1.HostDisk) bool { return d.Use == infrastructurev1.DiskBootMedium })
-	candidates, obvious := disks, ""
+	candidates := disks
+	obvious := ""
 
 	// Talos never installs itself again, so the disk that it is on is the only choice. A USB disk may be a boot medium.
 	if i := slices.IndexFunc(disks, isSystemDisk); i >= 0 {
-		candidates, obvious = disks[i:i+1], disks[i].Path
+		candidates = disks[i : i+1]
+		obvious = disks[i].Path
 	} else if len(disks) == 1 && disks[0].Transport != "usb" {
 		obvious = disks[0].Path
 	}

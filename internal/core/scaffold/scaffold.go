@@ -22,7 +22,8 @@ import (
 type Options struct {
 	Name, Namespace string
 
-	// VIP is a virtual IP for the control plane, and Endpoint the host of a load balancer. A single control-plane host needs neither.
+	// VIP is a virtual IP for the control plane, and Endpoint the host of a load balancer. A single control-plane host
+	// needs neither.
 	VIP      netip.Addr
 	Endpoint string
 
@@ -115,8 +116,8 @@ type host struct {
 	sharedUUID bool
 }
 
-// Files returns the manifests in the order of their names, in which kubectl applies a folder. Each host follows its patches, and so is
-// never claimed without them. It also returns the disks that applying them erases.
+// Files returns the manifests in the order of their names, in which kubectl applies a folder. Each host follows its
+// patches, and so is never claimed without them. It also returns the disks that applying them erases.
 func Files(options Options, found []Host) ([]File, []Erasure, error) {
 	c := &cluster{Options: options}
 
@@ -173,7 +174,9 @@ func (c *cluster) chooseEndpoint(found []Host) error {
 // choosePlatform requires one installer image to suit all hosts.
 func (c *cluster) choosePlatform(found []Host) error {
 	first := found[0]
-	c.Platform, c.Container, c.SecureBoot = first.Platform, first.InContainer(), first.SecureBoot
+	c.Platform = first.Platform
+	c.Container = first.InContainer()
+	c.SecureBoot = first.SecureBoot
 
 	for _, h := range found {
 		if h.Platform != first.Platform || h.SecureBoot != first.SecureBoot {
@@ -203,7 +206,8 @@ func (c *cluster) chooseVersions(found []Host) error {
 		}
 	}
 
-	oldest, newest := slices.MinFunc(running, version.Talos.Compare), slices.MaxFunc(running, version.Talos.Compare)
+	oldest := slices.MinFunc(running, version.Talos.Compare)
+	newest := slices.MaxFunc(running, version.Talos.Compare)
 
 	target, err := version.ParseKnownTalos(cmp.Or(c.TalosVersion, defaultTalos(found, newest).String()))
 	if err != nil {
@@ -218,7 +222,8 @@ func (c *cluster) chooseVersions(found []Host) error {
 		return err
 	}
 
-	c.TalosVersion, c.Contract = target.String(), oldest.Contract()
+	c.TalosVersion = target.String()
+	c.Contract = oldest.Contract()
 
 	kubernetes, err := version.ParseKubernetes(cmp.Or(c.KubernetesVersion, version.DefaultKubernetes(oldest)))
 	if err == nil {
@@ -234,7 +239,8 @@ func (c *cluster) chooseVersions(found []Host) error {
 	return nil
 }
 
-// defaultTalos returns the newest good patch release, if all hosts install it anyway. A pre-release is taken for a deliberate choice.
+// defaultTalos returns the newest good patch release, if all hosts install it anyway. A pre-release is taken for a
+// deliberate choice.
 func defaultTalos(found []Host, booted version.Talos) version.Talos {
 	good := version.Recommended(booted.Minor())
 	if slices.ContainsFunc(found, keepsItsTalos) || booted.PreRelease() || good.Compare(booted) < 0 {

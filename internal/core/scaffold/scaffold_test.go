@@ -52,7 +52,8 @@ func host(disks ...disk) scaffold.Host {
 
 // outcome returns the generated manifests, or the error message.
 func outcome(options scaffold.Options, found ...scaffold.Host) string {
-	options.Name, options.Namespace = "lab", "default"
+	options.Name = "lab"
+	options.Namespace = "default"
 
 	files, _, err := scaffold.Files(options, found)
 	if err != nil {
@@ -87,7 +88,9 @@ func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
 		"installed elsewhere":      {disks{nvme, with(sata, infrastructurev1.DiskSystem)}, choice("/dev/nvme0n1"), "error: --install-disk"},
 		"a shared serial number":   {disks{nvme, {Path: "/dev/nvme0n2", Serial: "N1"}}, choice("/dev/nvme0n2"), `disk.dev_path == "/dev/nvme0n2"`},
 	} {
-		NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
+		t.Run(name, func(t *testing.T) {
+			NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
+		})
 	}
 }
 
@@ -105,7 +108,9 @@ func TestLonghornDiskIsSelectedOrTheErrorAsksForAChoice(t *testing.T) {
 		"two more disks":       {disks{installed, sata, usb}, nil, "one of /dev/sda, /dev/sdc, system"},
 		"the system disk":      {disks{installed, sata}, choice(scaffold.SystemDisk), "type: Directory"},
 	} {
-		NewWithT(t).Expect(outcome(scaffold.Options{Longhorn: true, LonghornDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
+		t.Run(name, func(t *testing.T) {
+			NewWithT(t).Expect(outcome(scaffold.Options{Longhorn: true, LonghornDisks: test.flag}, host(test.disks...))).To(ContainSubstring(test.want), name)
+		})
 	}
 }
 
@@ -118,10 +123,13 @@ func TestDiskWithoutSerialNumberIsSelectedByBusPath(t *testing.T) {
 		"a shared port": {"v1.14.1", port, port, `disk.dev_path == "/dev/vda"`},
 		"no bus":        {"v1.14.1", "/virtual", "", `disk.dev_path == "/dev/vda"`},
 	} {
-		h := host(disk{Path: "/dev/vda", Transport: "virtio"}, disk{Path: "/dev/vdb", Transport: "virtio"})
-		h.Version, h.DiskDetails = test.version, map[string]hosts.DiskDetails{"/dev/vda": {BusPath: test.busPath}, "/dev/vdb": {BusPath: test.other}}
+		t.Run(name, func(t *testing.T) {
+			h := host(disk{Path: "/dev/vda", Transport: "virtio"}, disk{Path: "/dev/vdb", Transport: "virtio"})
+			h.Version = test.version
+			h.DiskDetails = map[string]hosts.DiskDetails{"/dev/vda": {BusPath: test.busPath}, "/dev/vdb": {BusPath: test.other}}
 
-		NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: choice("/dev/vda")}, h)).To(ContainSubstring(test.want), name)
+			NewWithT(t).Expect(outcome(scaffold.Options{InstallDisks: choice("/dev/vda")}, h)).To(ContainSubstring(test.want), name)
+		})
 	}
 }
 
@@ -135,18 +143,21 @@ func TestDisksToBeErasedAreListed(t *testing.T) {
 		"free space of a GPT":          {nvme, "gpt", []string{nvme.Path}},
 		"Talos is not installed again": {with(nvme, infrastructurev1.DiskSystem), "", []string{sata.Path}},
 	} {
-		g, h := NewWithT(t), host(test.install, with(sata, infrastructurev1.DiskData), usb)
-		h.DiskDetails = map[string]hosts.DiskDetails{sata.Path: {Format: test.format}}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			h := host(test.install, with(sata, infrastructurev1.DiskData), usb)
+			h.DiskDetails = map[string]hosts.DiskDetails{sata.Path: {Format: test.format}}
 
-		_, erased, err := scaffold.Files(scaffold.Options{Longhorn: true, InstallDisks: choice(nvme.Path), LonghornDisks: choice(sata.Path)}, []scaffold.Host{h})
-		g.Expect(err).NotTo(HaveOccurred())
+			_, erased, err := scaffold.Files(scaffold.Options{Longhorn: true, InstallDisks: choice(nvme.Path), LonghornDisks: choice(sata.Path)}, []scaffold.Host{h})
+			g.Expect(err).NotTo(HaveOccurred())
 
-		var paths []string
-		for _, erasure := range erased {
-			paths = append(paths, erasure.Disk.Path)
-		}
+			var paths []string
+			for _, erasure := range erased {
+				paths = append(paths, erasure.Disk.Path)
+			}
 
-		g.Expect(paths).To(Equal(test.want), name)
+			g.Expect(paths).To(Equal(test.want), name)
+		})
 	}
 }
 
@@ -165,11 +176,13 @@ func TestUserIsAskedToChooseAmongSeveralInstallDisks(t *testing.T) {
 func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
 	drivers := &bootstrapv1.Schematic{Extensions: []string{"siderolabs/realtek-firmware"}, ExtraKernelArgs: []string{"noapic"}}
 	bootedDrivers := func(h *scaffold.Host) {
-		h.SchematicID, h.SchematicYAML = schematic.ID(drivers), string(schematic.Canonical(drivers))
+		h.SchematicID = schematic.ID(drivers)
+		h.SchematicYAML = string(schematic.Canonical(drivers))
 	}
 	bootedUnknown := func(h *scaffold.Host) { h.SchematicID = strings.Repeat("a", 64) }
 	bootedBoolean := func(h *scaffold.Host) {
-		h.SchematicID, h.SchematicYAML = strings.Repeat("b", 64), "overlay: {name: orangepi-5, image: siderolabs/sbc-rockchip, options: {spi_boot: true}}"
+		h.SchematicID = strings.Repeat("b", 64)
+		h.SchematicYAML = "overlay: {name: orangepi-5, image: siderolabs/sbc-rockchip, options: {spi_boot: true}}"
 	}
 	bootedOwnImage := func(h *scaffold.Host) { h.Extensions = []string{"zfs"} }
 	uuid := func(value string) func(*scaffold.Host) { return func(h *scaffold.Host) { h.SystemUUID = value } }
@@ -216,19 +229,22 @@ func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
 		"an unknown schematic extended": {options: options{Longhorn: true}, both: bootedUnknown, want: "list all extensions with --extension"},
 		"reported text stays text":      {both: func(h *scaffold.Host) { h.Platform = "x\n---\nkind: Pod" }, want: `platform: "x\n---\nkind: Pod"`},
 	} {
-		controlPlane, worker := host(nvme), host(nvme)
-		worker.Address, worker.ControlPlane = "192.0.2.21", false
+		t.Run(name, func(t *testing.T) {
+			controlPlane, worker := host(nvme), host(nvme)
+			worker.Address = "192.0.2.21"
+			worker.ControlPlane = false
 
-		if test.first != nil {
-			test.first(&controlPlane)
-		}
+			if test.first != nil {
+				test.first(&controlPlane)
+			}
 
-		if test.both != nil {
-			test.both(&controlPlane)
-			test.both(&worker)
-		}
+			if test.both != nil {
+				test.both(&controlPlane)
+				test.both(&worker)
+			}
 
-		NewWithT(t).Expect(outcome(test.options, controlPlane, worker)).To(ContainSubstring(test.want), name)
+			NewWithT(t).Expect(outcome(test.options, controlPlane, worker)).To(ContainSubstring(test.want), name)
+		})
 	}
 }
 
@@ -240,24 +256,32 @@ func TestSubnetsAvoidTheNetworksOfTheHosts(t *testing.T) {
 		"a wide network":         {"10.0.0.11", "10.0.0.11/8", "172.28.0.0/16 172.29.0.0/16"},
 		"IPv6":                   {"2001:db8::11", "2001:db8::11/64", "fc00:db8:10::/56 fc00:db8:20::/112"},
 	} {
-		h := host(nvme)
-		h.Address, h.Links[1].Addresses = test.address, []string{test.link}
-		pods, services, _ := strings.Cut(test.want, " ")
+		t.Run(name, func(t *testing.T) {
+			h := host(nvme)
+			h.Address = test.address
+			h.Links[1].Addresses = []string{test.link}
+			pods, services, _ := strings.Cut(test.want, " ")
 
-		NewWithT(t).Expect(outcome(scaffold.Options{}, h)).
-			To(ContainSubstring("pods:\n      cidrBlocks: [%q]\n    services:\n      cidrBlocks: [%q]", pods, services), name)
+			NewWithT(t).Expect(outcome(scaffold.Options{}, h)).
+				To(ContainSubstring("pods:\n      cidrBlocks: [%q]\n    services:\n      cidrBlocks: [%q]", pods, services), name)
+		})
 	}
 
 	worker := host(nvme)
-	worker.Address, worker.ControlPlane = "2001:db8::21", false
+	worker.Address = "2001:db8::21"
+	worker.ControlPlane = false
 
 	NewWithT(t).Expect(outcome(scaffold.Options{}, host(nvme), worker)).To(ContainSubstring("differ in their IP family"))
 }
 
 func TestSystemUUIDSharedByTwoHostsIsWarnedAboutAndLeftOutOfManifests(t *testing.T) {
-	g, first, second := NewWithT(t), host(nvme), host(nvme)
-	first.SystemUUID, second.SystemUUID = unique, placeholder
-	second.Address, second.ControlPlane = "192.0.2.21", false
+	g := NewWithT(t)
+	first := host(nvme)
+	second := host(nvme)
+	first.SystemUUID = unique
+	second.SystemUUID = placeholder
+	second.Address = "192.0.2.21"
+	second.ControlPlane = false
 
 	g.Expect(scaffold.Warning([]scaffold.Host{first, second})).To(BeEmpty())
 	g.Expect(outcome(scaffold.Options{}, first, second)).To(ContainSubstring(unique))
@@ -280,19 +304,26 @@ func TestHostHasOwnObjectsOnlyForWhatValuesCannotExpress(t *testing.T) {
 		"different fields":       {"v1.13.9", disks{sata}, []string{"TalosConfigPatch"}, "name: lab-longhorn"},
 		"a disk for Longhorn":    {"v1.14.1", disks{with(nvme, infrastructurev1.DiskSystem), sata}, []string{"TalosStorage"}, "hostname: $(host.name)"},
 	} {
-		g, controlPlane, worker := NewWithT(t), host(nvme), host(test.worker...)
-		controlPlane.Version, worker.Version, worker.Address, worker.ControlPlane = test.version, test.version, "192.0.2.21", false
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			controlPlane := host(nvme)
+			worker := host(test.worker...)
+			controlPlane.Version = test.version
+			worker.Version = test.version
+			worker.Address = "192.0.2.21"
+			worker.ControlPlane = false
 
-		files, _, err := scaffold.Files(scaffold.Options{Name: "lab", Longhorn: true}, []scaffold.Host{controlPlane, worker})
-		g.Expect(err).NotTo(HaveOccurred())
+			files, _, err := scaffold.Files(scaffold.Options{Name: "lab", Longhorn: true}, []scaffold.Host{controlPlane, worker})
+			g.Expect(err).NotTo(HaveOccurred())
 
-		var kinds []string
-		for _, match := range regexp.MustCompile(`(?m)^kind: (.*)`).FindAllStringSubmatch(string(files[2].Content), -1) {
-			kinds = append(kinds, match[1])
-		}
+			var kinds []string
+			for _, match := range regexp.MustCompile(`(?m)^kind: (.*)`).FindAllStringSubmatch(string(files[2].Content), -1) {
+				kinds = append(kinds, match[1])
+			}
 
-		g.Expect(kinds).To(Equal(append(test.own, "TalosHost")), name)
-		g.Expect(string(files[0].Content)).To(ContainSubstring(test.shared), name)
-		g.Expect(strings.Contains(string(files[0].Content), "TalosStorage")).To(Equal(!slices.Contains(kinds, "TalosStorage")), name)
+			g.Expect(kinds).To(Equal(append(test.own, "TalosHost")), name)
+			g.Expect(string(files[0].Content)).To(ContainSubstring(test.shared), name)
+			g.Expect(strings.Contains(string(files[0].Content), "TalosStorage")).To(Equal(!slices.Contains(kinds, "TalosStorage")), name)
+		})
 	}
 }

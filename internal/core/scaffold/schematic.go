@@ -52,8 +52,8 @@ func (c *cluster) chooseSchematic(found []Host) error {
 	return nil
 }
 
-// checkImages rejects hosts that one installer cannot serve: --extension replaces only the extensions of a schematic, and an image without
-// a schematic does not tell the installer about its own.
+// checkImages rejects hosts that one installer cannot serve: --extension replaces only the extensions of a schematic,
+// and an image without a schematic does not tell the installer about its own.
 func (c *cluster) checkImages(found []Host) error {
 	withoutExtensions := func(h Host) string {
 		parsed, _ := schematic.Parse(h.SchematicID, h.SchematicYAML)

@@ -15,8 +15,8 @@ var (
 	serviceSubnets = []string{"10.96.0.0/12", "172.29.0.0/16", "198.19.0.0/16", "fc00:db8:20::/112", "fd00:10:96::/112"}
 )
 
-// chooseSubnets avoids every network of the hosts, because Talos gives an address inside a pod or service subnet neither to etcd nor to
-// the kubelet. The kubelet also needs a service subnet of its address' family.
+// chooseSubnets avoids every network of the hosts, because Talos gives an address inside a pod or service subnet
+// neither to etcd nor to the kubelet. The kubelet also needs a service subnet of its address' family.
 func (c *cluster) chooseSubnets(found []Host) error {
 	first := netip.MustParseAddr(found[0].Address)
 	used := appendNetwork(nil, c.Endpoint)

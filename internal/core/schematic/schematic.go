@@ -41,7 +41,9 @@ func Canonical(schematic *bootstrapv1.Schematic) []byte {
 func encode[Option any](schematic *bootstrapv1.Schematic, options map[string]Option) []byte {
 	var d document[Option]
 
-	d.Overlay.Image, d.Overlay.Name, d.Overlay.Options = schematic.Overlay.Image, schematic.Overlay.Name, options
+	d.Overlay.Image = schematic.Overlay.Image
+	d.Overlay.Name = schematic.Overlay.Name
+	d.Overlay.Options = options
 	d.Customization.ExtraKernelArgs = schematic.ExtraKernelArgs
 	d.Customization.SystemExtensions.OfficialExtensions = schematic.Extensions
 
@@ -60,8 +62,8 @@ func digest(canonical []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Parse returns the schematic that has the ID, from the YAML that a node reports. It returns false if that has fields that Schematic
-// lacks.
+// Parse returns the schematic that has the ID, from the YAML that a node reports. It returns false if that has fields
+// that Schematic lacks.
 func Parse(id, content string) (bootstrapv1.Schematic, bool) {
 	if yamlsyntax.CheckAliases([]byte(content)) != nil {
 		return bootstrapv1.Schematic{}, false
@@ -78,8 +80,8 @@ func Parse(id, content string) (bootstrapv1.Schematic, bool) {
 	return parsed, err == nil && ID(&parsed) == id
 }
 
-// QuotedOptions returns a warning for each overlay option that looks like a boolean, by field path. Options are always strings, and an
-// installer that decodes one as a boolean rejects a string.
+// QuotedOptions returns a warning for each overlay option that looks like a boolean, by field path. Options are always
+// strings, and an installer that decodes one as a boolean rejects a string.
 func QuotedOptions(spec *bootstrapv1.TalosSpec) map[string]string {
 	warnings := map[string]string{}
 

@@ -18,7 +18,9 @@ func TestSchematicIDMatchesTheImageFactory(t *testing.T) {
 		"613e1592b2da41ae5e265e8789429f22e121aab91cb4deb6bc3c0b6262961245": {Extensions: []string{"siderolabs/iscsi-tools", "siderolabs/util-linux-tools"}},
 		"ee21ef4a5ef808a9b7484cc0dda0f25075021691c8c09a276591eedb638ea1f9": {Overlay: bootstrapv1.SchematicOverlay{Image: "siderolabs/sbc-raspberrypi", Name: "rpi_generic"}},
 	} {
-		check.EqualIn(t, string(schematic.Canonical(&content)), want, schematic.ID(&content))
+		t.Run(want, func(t *testing.T) {
+			check.EqualIn(t, string(schematic.Canonical(&content)), want, schematic.ID(&content))
+		})
 	}
 }
 

@@ -30,8 +30,8 @@ func (e *MismatchError) Error() string {
 		e.Secret, e.Key, e.What)
 }
 
-// Adopt returns a copy of bundle with the CAs and service account key from user-supplied Secrets (see AuthorityNames). Use
-// it only before the bundle is stored. A stored bundle never changes; compare it with CheckSupplied.
+// Adopt returns a copy of bundle with the CAs and service account key from user-supplied Secrets (see AuthorityNames).
+// Use it only before the bundle is stored. A stored bundle never changes; compare it with CheckSupplied.
 //
 // Errors name the Secret and key. Adopt rejects missing or mismatched keys, and expired or non-CA certificates.
 func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle, error) {
@@ -69,8 +69,8 @@ func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle,
 }
 
 // CheckSupplied compares the Secrets in AuthorityNames with the bundle and ignores all others. A difference is a
-// *MismatchError, because kubeconfigs would be signed by an untrusted CA. Formatting differences, such as a final newline,
-// are ignored.
+// *MismatchError, because kubeconfigs would be signed by an untrusted CA. Formatting differences, such as a final
+// newline, are ignored.
 func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
 	if bundle.Certs == nil {
 		return errors.New("secrets bundle: certs is missing")
@@ -89,8 +89,8 @@ func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) e
 	return errors.Join(errs...)
 }
 
-// CheckTalosAuthority returns a *MismatchError if the talosconfig's CA differs from the bundle's. It ignores an unreadable
-// talosconfig.
+// CheckTalosAuthority returns a *MismatchError if the talosconfig's CA differs from the bundle's. It ignores an
+// unreadable talosconfig.
 func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Secret) error {
 	ours, err := talosCertificate(bundle)
 	if err != nil {
@@ -109,8 +109,8 @@ func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Sec
 	return nil
 }
 
-// CheckSameBundle compares the bundle of a user's Secret, to which a TalosClusterConfig refers, with the cluster's. A difference is a
-// *MismatchError.
+// CheckSameBundle compares the bundle of a user's Secret, to which a TalosClusterConfig refers, with the cluster's. A
+// difference is a *MismatchError.
 func CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error {
 	want, err := Encode(bundle)
 	if err != nil {
@@ -204,7 +204,8 @@ func compareAuthority(object *corev1.Secret, own *x509.PEMEncodedCertificateAndK
 		}
 
 		if !samePublicKey(ours.PublicKey, key.Public()) {
-			mismatch.Key, mismatch.What = corev1.TLSPrivateKeyKey, "the key of the certificate authority"
+			mismatch.Key = corev1.TLSPrivateKeyKey
+			mismatch.What = "the key of the certificate authority"
 
 			return mismatch
 		}

@@ -218,7 +218,8 @@ secrets bundle: certs is missing`
 	}{
 		"complete": {change: func(*testing.T, *secrets.Bundle) {}},
 		"AES-CBC only": {change: func(_ *testing.T, b *secrets.Bundle) {
-			b.Secrets.AESCBCEncryptionSecret, b.Secrets.SecretboxEncryptionSecret = b.Secrets.SecretboxEncryptionSecret, ""
+			b.Secrets.AESCBCEncryptionSecret = b.Secrets.SecretboxEncryptionSecret
+			b.Secrets.SecretboxEncryptionSecret = ""
 		}},
 		"both encryption keys": {change: func(_ *testing.T, b *secrets.Bundle) {
 			b.Secrets.AESCBCEncryptionSecret = b.Secrets.SecretboxEncryptionSecret

@@ -37,7 +37,8 @@ func RotatableCAs() []CA { return []CA{TalosCA, KubernetesCA} }
 
 func (c CA) String() string { return cmp.Or(string(c), "Talos") + " CA" }
 
-// Annotations returns the annotation of the TalosControlPlane that requests a rotation, and that of the bundle Secret that reports its end.
+// Annotations returns the annotation of the TalosControlPlane that requests a rotation, and that of the bundle Secret
+// that reports its end.
 func (c CA) Annotations() Rotation {
 	if c == KubernetesCA {
 		return Rotation{Ask: controlplanev1.RotateKubernetesCAAnnotation, Answered: controlplanev1.RotatedKubernetesCAAnnotation}
@@ -71,8 +72,8 @@ const (
 
 // CARotation is the state of the last rotation of one of a cluster's CAs. The zero value means that there has been none.
 //
-// In every phase, the bundle has the CA that issues: nodes and clients sign with it, and also trust Accepted. A client therefore reaches
-// the nodes of its own phase, and those of the phases before and after it.
+// In every phase, the bundle has the CA that issues: nodes and clients sign with it, and also trust Accepted. A client
+// therefore reaches the nodes of its own phase, and those of the phases before and after it.
 type CARotation struct {
 	CA CA `json:"ca,omitempty"`
 
@@ -91,7 +92,8 @@ type CARotation struct {
 	Accepted []byte `json:"accepted,omitempty"`
 	NewKey   []byte `json:"newKey,omitempty"`
 
-	// FormerKubernetesCAs are the PEM certificates of the replaced Kubernetes CAs, which identify the cluster's older etcd snapshots.
+	// FormerKubernetesCAs are the PEM certificates of the replaced Kubernetes CAs, which identify the cluster's older etcd
+	// snapshots.
 	FormerKubernetesCAs [][]byte `json:"formerKubernetesCAs,omitempty"`
 
 	// Switched is the time since which new pods get the new Kubernetes CA. StalePods names those that were still older at CADrop.
@@ -184,8 +186,8 @@ type CAStep struct {
 	StalePods string
 }
 
-// AdvanceCARotation returns a copy of a bundle Secret after the next step of its rotation. Each step begins a phase, except for the one
-// that records Switched.
+// AdvanceCARotation returns a copy of a bundle Secret after the next step of its rotation. Each step begins a phase,
+// except for the one that records Switched.
 func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1.Secret, error) {
 	rotation, err := CARotationOf(object)
 	if err != nil {
@@ -206,7 +208,9 @@ func AdvanceCARotation(object *corev1.Secret, step CAStep, clock Clock) (*corev1
 	case rotation.AwaitsSwitch():
 		rotation.Switched = clock.Now().UTC().Truncate(time.Second)
 	case rotation.Phase == CAIssue:
-		rotation.Phase, rotation.Accepted, rotation.StalePods = CADrop, nil, step.StalePods
+		rotation.Phase = CADrop
+		rotation.Accepted = nil
+		rotation.StalePods = step.StalePods
 	case rotation.Phase == CADrop:
 		rotation.Phase = ""
 		metav1.SetMetaDataAnnotation(&next.ObjectMeta, rotation.CA.Annotations().Answered, rotation.RequestFor(rotation.CA))
@@ -228,7 +232,8 @@ func (r *CARotation) start(step CAStep, now time.Time) (err error) {
 	var ca *x509.CertificateAuthority
 
 	if step.CA == KubernetesCA {
-		r.KubernetesRequest, r.Switched = step.Request, time.Time{}
+		r.KubernetesRequest = step.Request
+		r.Switched = time.Time{}
 		ca, err = machinerysecrets.NewKubernetesCA(now.Add(-clockSkew), nil)
 	} else {
 		r.Request = step.Request
@@ -239,8 +244,12 @@ func (r *CARotation) start(step CAStep, now time.Time) (err error) {
 		return fmt.Errorf("failed to generate a %s", step.CA)
 	}
 
-	r.CA, r.Phase, r.StalePods = step.CA, CAAccept, ""
-	r.New, r.Accepted, r.NewKey = Fingerprints(ca.CrtPEM)[0], ca.CrtPEM, ca.KeyPEM
+	r.CA = step.CA
+	r.Phase = CAAccept
+	r.StalePods = ""
+	r.New = Fingerprints(ca.CrtPEM)[0]
+	r.Accepted = ca.CrtPEM
+	r.NewKey = ca.KeyPEM
 
 	return nil
 }
@@ -251,7 +260,9 @@ func (r *CARotation) swap(bundle *Bundle) {
 	old := (*issuing).Crt
 	*issuing = &x509.PEMEncodedCertificateAndKey{Crt: r.Accepted, Key: r.NewKey}
 
-	r.Phase, r.Accepted, r.NewKey = CAIssue, old, nil
+	r.Phase = CAIssue
+	r.Accepted = old
+	r.NewKey = nil
 	r.Replaced = append(r.Replaced, Fingerprints(old)[0])
 
 	if r.CA == KubernetesCA {
@@ -285,7 +296,8 @@ func (r CARotation) HasReplaced(fingerprints []string) bool {
 // Fingerprints identifies the certificates in PEM data. It skips anything else.
 func Fingerprints(data []byte) []string { return xslices.Map(parseCertificates(data), fingerprint) }
 
-// IssuerOf returns the fingerprint of the CA that has signed a certificate, or "" if it is none of the given ones. Both are PEM data.
+// IssuerOf returns the fingerprint of the CA that has signed a certificate, or "" if it is none of the given ones. Both
+// are PEM data.
 func IssuerOf(certificate, cas []byte) string {
 	signed, err := parseCertificate(certificate)
 	if err != nil {

@@ -32,9 +32,9 @@ const (
 // StateKeyName is the name of the Secret in the secrets file of a cluster that up manages.
 func StateKeyName(cluster string) string { return cluster + "-state-key" }
 
-// NextKubernetesCA returns the CA with which an earlier release has replaced the one with a PEM certificate, in a cluster that up manages.
-// Its private key derives from the state key and the old public key. It only keeps the secrets files of such clusters working: a rotation
-// now generates a random key, which the old file does not reveal.
+// NextKubernetesCA returns the CA with which an earlier release has replaced the one with a PEM certificate, in a
+// cluster that up manages. Its private key derives from the state key and the old public key. It only keeps the secrets
+// files of such clusters working: a rotation now generates a random key, which the old file does not reveal.
 func NextKubernetesCA(current, stateKey []byte, now time.Time) (*x509.CertificateAuthority, error) {
 	random, err := machinerysecrets.NewKubernetesCA(now.Add(-clockSkew), nil)
 	if err != nil {
@@ -61,7 +61,8 @@ func NextKubernetesCA(current, stateKey []byte, now time.Time) (*x509.Certificat
 
 // withKey returns a self-signed CA that differs from a template only in its key.
 func withKey(template stdx509.Certificate, key *ecdsa.PrivateKey) (*x509.CertificateAuthority, error) {
-	template.PublicKey, template.SubjectKeyId = key.Public(), nil
+	template.PublicKey = key.Public()
+	template.SubjectKeyId = nil
 
 	certificate, err := stdx509.CreateCertificate(rand.Reader, &template, &template, key.Public(), key)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ReviewTalosconfig is like the function of that name, and also renews a talosconfig that does not trust the CAs of the current phase.
+// ReviewTalosconfig is like the function of that name, and also renews a talosconfig that does not trust the CAs of the
+// current phase.
 func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
 	review := ReviewTalosconfig(object, cluster, bundle, now)
 	if review.Renew || review.Foreign || !r.Started() {

@@ -18,8 +18,8 @@ import (
 // tokenPattern is the bootstrap token format that Kubernetes requires.
 var tokenPattern = regexp.MustCompile(`^[a-z0-9]{6}\.[a-z0-9]{16}$`)
 
-// Check verifies that the bundle is complete for a control-plane config of the given contract, that each certificate is a
-// CA, and that keys match their certificates. The error names every missing or invalid field.
+// Check verifies that the bundle is complete for a control-plane config of the given contract, that each certificate is
+// a CA, and that keys match their certificates. The error names every missing or invalid field.
 func Check(bundle *Bundle, contract version.Contract) error {
 	if bundle == nil {
 		return errors.New("secrets bundle: is missing")

@@ -44,14 +44,15 @@ var (
 	}}
 )
 
-// Decode parses a bundle in the YAML format of `talosctl gen secrets` and the existing providers. clock dates certificates
-// issued from it. Unknown fields are rejected, so that none is lost. Errors name the field and line, never the value. Use
-// Check to verify completeness.
+// Decode parses a bundle in the YAML format of `talosctl gen secrets` and the existing providers. clock dates
+// certificates issued from it. Unknown fields are rejected, so that none is lost. Errors name the field and line, never
+// the value. Use Check to verify completeness.
 func Decode(data []byte, clock Clock) (bundle *Bundle, err error) {
 	// The parser has panicked on malformed input before, and its message may quote the input.
 	defer func() {
 		if recover() != nil {
-			bundle, err = nil, errors.New("secrets bundle: not YAML")
+			bundle = nil
+			err = errors.New("secrets bundle: not YAML")
 		}
 	}()
 
@@ -105,8 +106,8 @@ func onlyDocument(data []byte) (*yaml.Node, error) {
 	return root, nil
 }
 
-// checkForm rejects unknown and duplicate fields and removes obsolete ones. It does not name unknown fields, which may be
-// secrets in a mangled bundle.
+// checkForm rejects unknown and duplicate fields and removes obsolete ones. It does not name unknown fields, which may
+// be secrets in a mangled bundle.
 func checkForm(node *yaml.Node, form field, at string) error {
 	kept := []*yaml.Node{}
 	seen := map[string]bool{}

@@ -26,11 +26,12 @@ const (
 	// TalosconfigKey is the key of the client configuration in its Secret.
 	TalosconfigKey = "talosconfig"
 
-	// PreviousTalosconfigKey keeps the last talosconfig of another CA. It is the only one that works if an outdated bundle was restored.
+	// PreviousTalosconfigKey keeps the last talosconfig of another CA. It is the only one that works if an outdated bundle
+	// was restored.
 	PreviousTalosconfigKey = "previous"
 
-	// ConfigContractAnnotation holds the cluster's contract on the bundle Secret, and a machine's on its data Secret. Unlike
-	// status, it survives a move.
+	// ConfigContractAnnotation holds the cluster's contract on the bundle Secret, and a machine's on its data Secret.
+	// Unlike status, it survives a move.
 	ConfigContractAnnotation = bootstrapv1.ConfigContractAnnotation
 
 	// RotateAnnotation on the talosconfig Secret asks for a new client certificate.
@@ -54,7 +55,8 @@ const (
 	publicKeyType = "PUBLIC KEY"
 )
 
-// authorities maps Cluster API's CA Secrets to bundle fields. Its package util/secret has these names too, but imports all of client-go.
+// authorities maps Cluster API's CA Secrets to bundle fields. Its package util/secret has these names too, but imports
+// all of client-go.
 var authorities = []struct {
 	suffix string
 	pair   func(*Bundle) **x509.PEMEncodedCertificateAndKey
@@ -70,8 +72,8 @@ func BundleName(cluster string) string { return cluster + bundleSuffix }
 // TalosconfigName is the name of the Secret with a cluster's client configuration for the Talos API.
 func TalosconfigName(cluster string) string { return cluster + talosconfigSuffix }
 
-// AuthorityNames returns <cluster>-ca, -etcd, -proxy and -sa, in the order of AuthoritySecrets. Users may create any of them
-// in advance; see Adopt.
+// AuthorityNames returns <cluster>-ca, -etcd, -proxy and -sa, in the order of AuthoritySecrets. Users may create any of
+// them in advance; see Adopt.
 func AuthorityNames(cluster string) []string {
 	names := make([]string, 0, len(authorities)+1)
 	for _, authority := range authorities {
@@ -81,8 +83,8 @@ func AuthorityNames(cluster string) []string {
 	return append(names, cluster+serviceAccountSuffix)
 }
 
-// OwnNames are the names of all Secrets of a cluster: the bundle, the certificate authorities and keys that Cluster API names, and the
-// client configurations for Talos and Kubernetes.
+// OwnNames are the names of all Secrets of a cluster: the bundle, the certificate authorities and keys that Cluster API
+// names, and the client configurations for Talos and Kubernetes.
 func OwnNames(cluster string) []string {
 	return append(AuthorityNames(cluster), BundleName(cluster), TalosconfigName(cluster), cluster+"-kubeconfig")
 }
@@ -112,8 +114,8 @@ func cutAnySuffix(name string, suffixes []string) (string, bool) {
 	return "", false
 }
 
-// MachineOf names the bootstrap config of any provider whose data the Secret holds, such as "TalosConfig w-1", or returns
-// "".
+// MachineOf names the bootstrap config of any provider whose data the Secret holds, such as "TalosConfig w-1", or
+// returns "".
 func MachineOf(object *corev1.Secret) string {
 	controller := metav1.GetControllerOf(object)
 	if controller == nil || controller.Name != object.Name || !strings.HasPrefix(controller.APIVersion, "bootstrap.") {
@@ -129,7 +131,7 @@ func IsOwn(object *corev1.Secret) bool {
 	// The Secret from the secrets file of up has neither a type nor an owner.
 	_, hasStateKey := object.Data[StateKeyEntry]
 
-	if object.Type == clusterv1.ClusterSecretType || hasStateKey && strings.HasSuffix(object.Name, StateKeyName("")) {
+	if object.Type == clusterv1.ClusterSecretType || (hasStateKey && strings.HasSuffix(object.Name, StateKeyName(""))) {
 		return true
 	}
 
@@ -141,12 +143,12 @@ func IsOwn(object *corev1.Secret) bool {
 	return slices.ContainsFunc(object.OwnerReferences, func(owner metav1.OwnerReference) bool {
 		group, _, _ := strings.Cut(owner.APIVersion, "/")
 
-		return group == bootstrapv1.GroupVersion.Group || labelled && strings.HasSuffix(group, clusterv1.GroupVersion.Group)
+		return group == bootstrapv1.GroupVersion.Group || (labelled && strings.HasSuffix(group, clusterv1.GroupVersion.Group))
 	})
 }
 
-// BundleSecret builds the <cluster>-talos Secret and pins the contract unless it is zero. Create it, and use the existing
-// Secret on a conflict: the first write wins.
+// BundleSecret builds the <cluster>-talos Secret and pins the contract unless it is zero. Create it, and use the
+// existing Secret on a conflict: the first write wins.
 func BundleSecret(cluster *clusterv1.Cluster, bundle *Bundle, pinned version.Contract) (*corev1.Secret, error) {
 	data, err := Encode(bundle)
 	if err != nil {
@@ -161,8 +163,8 @@ func BundleSecret(cluster *clusterv1.Cluster, bundle *Bundle, pinned version.Con
 	return object, nil
 }
 
-// FromSecret reads the bundle and the pinned config contract from a bundle Secret. The contract is unset if none is pinned, as on the
-// Secrets of the existing providers. The error names Secret and key.
+// FromSecret reads the bundle and the pinned config contract from a bundle Secret. The contract is unset if none is
+// pinned, as on the Secrets of the existing providers. The error names Secret and key.
 func FromSecret(object *corev1.Secret, clock Clock) (*Bundle, version.Contract, error) {
 	data := object.Data[BundleKey]
 	if len(data) == 0 {
@@ -187,8 +189,8 @@ func FromSecret(object *corev1.Secret, clock Clock) (*Bundle, version.Contract, 
 	return bundle, pinned, nil
 }
 
-// AuthoritySecrets builds <cluster>-ca, -etcd, -proxy and -sa, in that order and in Cluster API's format: a certificate and
-// key, or for -sa a key pair. Cluster API signs kubeconfigs with -ca. The bundle must have passed Check.
+// AuthoritySecrets builds <cluster>-ca, -etcd, -proxy and -sa, in that order and in Cluster API's format: a certificate
+// and key, or for -sa a key pair. Cluster API signs kubeconfigs with -ca. The bundle must have passed Check.
 func AuthoritySecrets(cluster *clusterv1.Cluster, bundle *Bundle) ([]*corev1.Secret, error) {
 	objects := make([]*corev1.Secret, 0, len(authorities)+1)
 
@@ -218,8 +220,8 @@ func TalosconfigSecret(cluster *clusterv1.Cluster, talosconfig []byte) (*corev1.
 	return object, SetTalosconfig(object, cluster.Name, talosconfig)
 }
 
-// clusterSecret builds a Secret that the Cluster owns, so that it is moved and deleted with it. Cluster API's caches select
-// by the label.
+// clusterSecret builds a Secret that the Cluster owns, so that it is moved and deleted with it. Cluster API's caches
+// select by the label.
 func clusterSecret(cluster *clusterv1.Cluster, name string, data map[string][]byte) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{

@@ -20,7 +20,8 @@ const (
 	moveLabel = "clusterctl.cluster.x-k8s.io/move"
 )
 
-// LastingNames returns the Secrets that can outlive a Cluster: a restore needs the bundle, and the reset of a host the talosconfig.
+// LastingNames returns the Secrets that can outlive a Cluster: a restore needs the bundle, and the reset of a host the
+// talosconfig.
 func LastingNames(cluster string) []string {
 	return []string{BundleName(cluster), TalosconfigName(cluster)}
 }

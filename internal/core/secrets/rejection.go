@@ -10,9 +10,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// IsRefusal reports whether a write was rejected permanently, by a quota, admission policy, webhook or validation rule. A
-// webhook denial defaults to code 400 without a reason but may use any code, so every 4xx status counts except the transient
-// ones in passing.
+// IsRefusal reports whether a write was rejected permanently, by a quota, admission policy, webhook or validation rule.
+// A webhook denial defaults to code 400 without a reason but may use any code, so every 4xx status counts except the
+// transient ones in passing.
 func IsRefusal(err error) bool {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
@@ -41,8 +41,8 @@ var passing = map[int32]bool{
 	429: true, // Too Many Requests
 }
 
-// AnswerOf returns an error's Kubernetes status reason or code. The result is stable and free of Secret data, so it can be
-// used in a condition.
+// AnswerOf returns an error's Kubernetes status reason or code. The result is stable and free of Secret data, so it can
+// be used in a condition.
 func AnswerOf(err error) string {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {
@@ -59,9 +59,9 @@ func AnswerOf(err error) string {
 // withheld replaces a redacted message.
 const withheld = "the response text is omitted because it may quote the Secret"
 
-// RedactAPIError redacts the error of a request that contained a Secret. Admission policies and webhooks may quote any part of
-// it in any encoding, so the whole message is dropped. The reason and code are kept for the apierrors helpers. Connection
-// errors contain no Secret data and are returned unchanged.
+// RedactAPIError redacts the error of a request that contained a Secret. Admission policies and webhooks may quote any
+// part of it in any encoding, so the whole message is dropped. The reason and code are kept for the apierrors helpers.
+// Connection errors contain no Secret data and are returned unchanged.
 func RedactAPIError(err error) error {
 	if err == nil {
 		return nil

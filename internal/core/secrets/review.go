@@ -33,11 +33,11 @@ type Review struct {
 	Next time.Time
 }
 
-// ReviewTalosconfig reports whether a talosconfig must be reissued: it is empty, rotation is requested, its CA differs from
-// the bundle's, or its client certificate is not valid yet or past half its lifetime.
+// ReviewTalosconfig reports whether a talosconfig must be reissued: it is empty, rotation is requested, its CA differs
+// from the bundle's, or its client certificate is not valid yet or past half its lifetime.
 //
-// A talosconfig other than the last issued one is user-managed. It is still renewed if it has an admin certificate from the
-// bundle's CA, like those from other Talos providers and talosctl. Otherwise it is Foreign.
+// A talosconfig other than the last issued one is user-managed. It is still renewed if it has an admin certificate from
+// the bundle's CA, like those from other Talos providers and talosctl. Otherwise it is Foreign.
 func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
 	ours, err := talosCertificate(bundle)
 	if err != nil {
@@ -77,7 +77,8 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 	return Review{Renew: true, Reason: "its client certificate is past half its lifetime"}
 }
 
-// clientCertificate returns the certificate of a talosconfig, whether it is the one that was issued last, and what is wrong with it.
+// clientCertificate returns the certificate of a talosconfig, whether it is the one that was issued last, and what is
+// wrong with it.
 func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Certificate) (certificate *stdx509.Certificate, issued bool, reason string) {
 	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil {
@@ -131,16 +132,18 @@ func SetTalosconfig(object *corev1.Secret, cluster string, talosconfig []byte) e
 	return nil
 }
 
-// GiveEndpoints updates the endpoints of an Ichor-issued talosconfig and reports whether anything changed. It preserves the
-// key and user-edited endpoints.
+// GiveEndpoints updates the endpoints of an Ichor-issued talosconfig and reports whether anything changed. It preserves
+// the key and user-edited endpoints.
 func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (bool, error) {
 	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil || object.Annotations[IssuedCertificateAnnotation] != fingerprint(opened.certificate) {
 		return false, nil //nolint:nilerr // user-managed; ReviewTalosconfig reports it
 	}
 
-	given, has, wanted := object.Annotations[GivenEndpointsAnnotation], strings.Join(opened.context.Endpoints, ","), strings.Join(endpoints, ",")
-	if has == wanted && given == wanted || has != "" && has != given && has != wanted {
+	given := object.Annotations[GivenEndpointsAnnotation]
+	has := strings.Join(opened.context.Endpoints, ",")
+	wanted := strings.Join(endpoints, ",")
+	if (has == wanted && given == wanted) || (has != "" && has != given && has != wanted) {
 		return false, nil
 	}
 

@@ -168,7 +168,8 @@ func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 		name string
 	}{
 		"endpoints and nodes": {name: "c", edit: func(c *clientconfig.Config) {
-			c.Contexts["c"].Endpoints, c.Contexts["c"].Nodes = []string{"talos.example.com"}, []string{"192.0.2.7"}
+			c.Contexts["c"].Endpoints = []string{"talos.example.com"}
+			c.Contexts["c"].Nodes = []string{"192.0.2.7"}
 		}},
 		"another context, which is current": {name: "c", edit: func(c *clientconfig.Config) {
 			c.Contexts["other"] = &clientconfig.Context{Endpoints: []string{"192.0.2.9"}, CA: "b3RoZXI=", Crt: "b3RoZXI=", Key: "b3RoZXI="}
@@ -188,13 +189,17 @@ func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 			check.NoError(t, err)
 
 			// The renewed talosconfig differs only in the certificate and its key.
-			want := edited(t, before, func(c *clientconfig.Config) { c.Contexts[tc.name].Crt, c.Contexts[tc.name].Key = "", "" })
+			want := edited(t, before, func(c *clientconfig.Config) {
+				c.Contexts[tc.name].Crt = ""
+				c.Contexts[tc.name].Key = ""
+			})
 
 			var key string
 
 			got := edited(t, after, func(c *clientconfig.Config) {
 				key = c.Contexts[tc.name].Key
-				c.Contexts[tc.name].Crt, c.Contexts[tc.name].Key = "", ""
+				c.Contexts[tc.name].Crt = ""
+				c.Contexts[tc.name].Key = ""
 			})
 			check.Equal(t, string(want), string(got))
 
@@ -238,8 +243,8 @@ func TestTalosconfigCanBeIssuedByAnRSACA(t *testing.T) {
 	check.Equal(t, secrets.Review{Next: birth.Add(year / 2)}, review)
 }
 
-// Each value of the rotate annotation triggers one rotation, and is then copied to the rotated annotation. Removing the rotate annotation
-// clears that record, so the same value can request another rotation.
+// Each value of the rotate annotation triggers one rotation, and is then copied to the rotated annotation. Removing the
+// rotate annotation clears that record, so the same value can request another rotation.
 func TestRotationRequestIsFulfilledOnce(t *testing.T) {
 	t.Parallel()
 

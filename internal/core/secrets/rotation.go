@@ -4,8 +4,8 @@ package secrets
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// Rotation names the annotations for regenerating a Secret. The user sets Ask to any value, and Answered records the last
-// fulfilled value. Each new value triggers one rotation.
+// Rotation names the annotations for regenerating a Secret. The user sets Ask to any value, and Answered records the
+// last fulfilled value. Each new value triggers one rotation.
 type Rotation struct{ Ask, Answered string }
 
 // Asked reports whether a request is pending.
@@ -19,8 +19,8 @@ func (r Rotation) Asked(object metav1.Object) bool {
 // Reason returns the message for a requested rotation.
 func (r Rotation) Reason() string { return "the annotation " + r.Ask + " requests a rotation" }
 
-// Settle marks a request as fulfilled, or clears the record of a removed request so that its value can be reused. It reports
-// whether anything changed.
+// Settle marks a request as fulfilled, or clears the record of a removed request so that its value can be reused. It
+// reports whether anything changed.
 func (r Rotation) Settle(object metav1.Object) bool {
 	annotations := object.GetAnnotations()
 	asked, found := annotations[r.Ask]

@@ -21,8 +21,8 @@ import (
 // clockSkew backdates client certificates for nodes with slow clocks, but never to before their CA is valid.
 const clockSkew = 5 * time.Minute
 
-// Talosconfig generates a talosconfig with an admin certificate that is valid for ttl. Its only context is named after the
-// cluster. If endpoints is empty, users must pass them to talosctl.
+// Talosconfig generates a talosconfig with an admin certificate that is valid for ttl. Its only context is named after
+// the cluster. If endpoints is empty, users must pass them to talosctl.
 func Talosconfig(bundle *Bundle, cluster string, endpoints []string, ttl time.Duration, now time.Time) ([]byte, error) {
 	authority, client, err := administrator(bundle, cluster, ttl, now)
 	if err != nil {
@@ -32,8 +32,8 @@ func Talosconfig(bundle *Bundle, cluster string, endpoints []string, ttl time.Du
 	return encodeTalosconfig(clientconfig.NewConfig(cluster, endpoints, authority.Crt, client), cluster)
 }
 
-// RenewTalosconfig replaces the CA and admin credentials of the cluster's context, and preserves its other fields and all
-// other contexts. An unreadable previous talosconfig is discarded.
+// RenewTalosconfig replaces the CA and admin credentials of the cluster's context, and preserves its other fields and
+// all other contexts. An unreadable previous talosconfig is discarded.
 func RenewTalosconfig(previous []byte, bundle *Bundle, cluster string, ttl time.Duration, now time.Time) ([]byte, error) {
 	authority, client, err := administrator(bundle, cluster, ttl, now)
 	if err != nil {
@@ -47,8 +47,11 @@ func RenewTalosconfig(previous []byte, bundle *Bundle, cluster string, ttl time.
 		return encodeTalosconfig(made, cluster)
 	}
 
-	own, fresh := kept.Contexts[name], made.Contexts[cluster]
-	own.CA, own.Crt, own.Key = fresh.CA, fresh.Crt, fresh.Key
+	own := kept.Contexts[name]
+	fresh := made.Contexts[cluster]
+	own.CA = fresh.CA
+	own.Crt = fresh.Crt
+	own.Key = fresh.Key
 
 	return encodeTalosconfig(kept, cluster)
 }
@@ -62,8 +65,8 @@ func encodeTalosconfig(config *clientconfig.Config, cluster string) ([]byte, err
 	return data, nil
 }
 
-// ClientCertificate issues a Talos API certificate with the given roles. It expires after ttl, or with the CA if that is
-// earlier.
+// ClientCertificate issues a Talos API certificate with the given roles. It expires after ttl, or with the CA if that
+// is earlier.
 func ClientCertificate(bundle *Bundle, cluster string, roles role.Set, ttl time.Duration, now time.Time) (*x509.PEMEncodedCertificateAndKey, error) {
 	_, client, err := issueClient(bundle, roles, ttl, now)
 	if err != nil {
@@ -139,7 +142,8 @@ func readTalosconfig(talosconfig []byte, cluster string) (parsed *clientconfig.C
 	// The parser has panicked on malformed input before.
 	defer func() {
 		if recover() != nil {
-			parsed, err = nil, errUnusable
+			parsed = nil
+			err = errUnusable
 		}
 	}()
 

@@ -77,8 +77,8 @@ func TestTalosconfigHasOneContextForTheCluster(t *testing.T) {
 	check.Equal(t, []string{"2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z", "os:admin"}, got)
 }
 
-// A talosconfig's client certificate is backdated by a few minutes, but never to before its CA became valid, because it would not be
-// trusted then.
+// A talosconfig's client certificate is backdated by a few minutes, but never to before its CA became valid, because it
+// would not be trusted then.
 func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 	t.Parallel()
 
@@ -92,12 +92,14 @@ func TestTalosconfigIsNotValidBeforeItsCA(t *testing.T) {
 		"right after":            {birth.Add(time.Minute), "2026-03-01T12:00:00Z", "2027-03-01T12:01:00Z"},
 		"a clock that is behind": {birth.AddDate(-2, 0, 0), "2026-03-01T12:00:00Z", "2027-03-01T12:00:00Z"},
 	} {
-		data, err := secrets.Talosconfig(bundle, "c", nil, year, test.now)
-		check.NoError(t, err)
+		t.Run(name, func(t *testing.T) {
+			data, err := secrets.Talosconfig(bundle, "c", nil, year, test.now)
+			check.NoError(t, err)
 
-		certificate := certificateOf(t, data)
-		got := []string{certificate.NotBefore.Format(time.RFC3339), certificate.NotAfter.Format(time.RFC3339)}
-		check.EqualIn(t, name, []string{test.begin, test.end}, got)
+			certificate := certificateOf(t, data)
+			got := []string{certificate.NotBefore.Format(time.RFC3339), certificate.NotAfter.Format(time.RFC3339)}
+			check.EqualIn(t, name, []string{test.begin, test.end}, got)
+		})
 	}
 }
 

@@ -41,8 +41,8 @@ type longhornDisk struct {
 	Tags              []string `json:"tags,omitempty"`
 }
 
-// CheckDisksConfig validates a LonghornDisksConfigAnnotation value as far as possible without the node. Longhorn ignores an
-// invalid annotation entirely and only logs the error. Errors identify a disk by its index.
+// CheckDisksConfig validates a LonghornDisksConfigAnnotation value as far as possible without the node. Longhorn
+// ignores an invalid annotation entirely and only logs the error. Errors identify a disk by its index.
 func CheckDisksConfig(value string) error {
 	var disks []longhornDisk
 
@@ -53,7 +53,9 @@ func CheckDisksConfig(value string) error {
 
 	var errs []error
 
-	names, paths, volumes := map[string]int{}, map[string]int{}, map[string]int{}
+	names := map[string]int{}
+	paths := map[string]int{}
+	volumes := map[string]int{}
 
 	for i, disk := range disks {
 		errs = append(errs, checkDisk(i, disk))
@@ -83,8 +85,8 @@ func DiskPaths(value string) []string {
 	return paths
 }
 
-// UnknownDiskFields returns a message for each unknown field in a LonghornDisksConfigAnnotation value. Longhorn ignores such
-// fields, so a typo silently misconfigures the disk.
+// UnknownDiskFields returns a message for each unknown field in a LonghornDisksConfigAnnotation value. Longhorn ignores
+// such fields, so a typo silently misconfigures the disk.
 func UnknownDiskFields(value string) []string {
 	var disks []map[string]json.RawMessage
 

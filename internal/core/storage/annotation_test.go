@@ -83,6 +83,8 @@ func TestUnknownDiskFieldsAreListed(t *testing.T) {
 			},
 		},
 	} {
-		check.EqualIn(t, name, test.want, storage.UnknownDiskFields(test.value))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, storage.UnknownDiskFields(test.value))
+		})
 	}
 }

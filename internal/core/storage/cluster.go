@@ -28,7 +28,8 @@ func (c Cluster) With(others Systems, source Source) Cluster {
 
 	if c.Longhorn == nil && len(others) > 0 {
 		nodes, err := source.Nodes()
-		c.Nodes, c.NodesKnown = nodes, err == nil
+		c.Nodes = nodes
+		c.NodesKnown = err == nil
 	}
 
 	return c

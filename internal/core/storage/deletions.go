@@ -24,8 +24,8 @@ const addWorkerAdvice = "A free host does not count as a node, and nothing repla
 type Deletion struct {
 	Machine string
 
-	// Request has no Node if none of the state's Nodes matches any identity of the Machine. Request.Drained is true once the pre-drain
-	// hook is removed.
+	// Request has no Node if none of the state's Nodes matches any identity of the Machine. Request.Drained is true once
+	// the pre-drain hook is removed.
 	Request Request
 
 	// MayHaveNode is true if the Machine may have started a kubelet. Only a readable state then shows that it has no Node.
@@ -75,8 +75,8 @@ type Step struct {
 	// Acquire is true if the Machine must hold a lease entry before the action.
 	Acquire bool
 
-	// NeedsFreshState is true if the step starts or undoes an evacuation or removes a hook, and was decided from a cached state. Plan
-	// again with a fresh one.
+	// NeedsFreshState is true if the step starts or undoes an evacuation or removes a hook, and was decided from a cached
+	// state. Plan again with a fresh one.
 	NeedsFreshState bool
 
 	// SkipInstanceManagers is true if the drain may proceed but Longhorn will not release the node's instance manager pods.
@@ -89,8 +89,8 @@ type Step struct {
 	Progress [2]int
 }
 
-// PlanDeletions returns one step for each deletion. Deletions get the lease in the order given, and a blocked one lets later ones pass.
-// Holders are keyed by Machine name.
+// PlanDeletions returns one step for each deletion. Deletions get the lease in the order given, and a blocked one lets
+// later ones pass. Holders are keyed by Machine name.
 func (c Cluster) PlanDeletions(deletions []Deletion, holders map[string]Holder) []Step {
 	q := &deletionQueue{Cluster: c, holders: map[string]Holder{}}
 	maps.Copy(q.holders, holders)
@@ -262,8 +262,8 @@ func (q *deletionQueue) proceed(d Deletion, verdict Verdict) Step {
 	return step
 }
 
-// Hold returns the StorageEvacuated condition of a deleted Machine that storage holds, or nil. The condition alone does not show that,
-// because it keeps its last value once the hooks are removed by hand, or the checks are turned off.
+// Hold returns the StorageEvacuated condition of a deleted Machine that storage holds, or nil. The condition alone does
+// not show that, because it keeps its last value once the hooks are removed by hand, or the checks are turned off.
 func Hold(machine *clusterv1.Machine) *metav1.Condition {
 	c := meta.FindStatusCondition(machine.Status.Conditions, controlplanev1.MachineStorageEvacuatedCondition)
 	if c == nil || c.Status == metav1.ConditionTrue || !metav1.HasAnnotation(machine.ObjectMeta, controlplanev1.StoragePreTerminateHookAnnotation) {

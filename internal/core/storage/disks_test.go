@@ -28,26 +28,34 @@ func TestInvalidAdditionalDisksAndGrowthAreRejected(t *testing.T) {
 		"a directory": {func(s *spec) {
 			s.AdditionalDisks[0].Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDirectory}
 		}, second + "volume.type"},
-		"a tag":               {func(s *spec) { s.AdditionalDisks[0].DiskTags = []string{"a b"} }, second + "diskTags[0]"},
-		"a reservation":       {func(s *spec) { s.AdditionalDisks[0].StorageReserved = quantity("1Ti") }, second + "storageReserved"},
-		"beside Existing":     {func(s *spec) { s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeExisting} }, "spec.volume.type"},
-		"growth to a share":   {func(s *spec) { s.Volume.Grow, s.Volume.MaxSize = bootstrapv1.Enabled, "95%" }, "spec.volume.maxSize"},
-		"growth of a V2 disk": {func(s *spec) { s.Volume.Grow, s.Preset = bootstrapv1.Enabled, bootstrapv1.StoragePresetLonghornV2 }, "spec.volume.grow"},
+		"a tag":           {func(s *spec) { s.AdditionalDisks[0].DiskTags = []string{"a b"} }, second + "diskTags[0]"},
+		"a reservation":   {func(s *spec) { s.AdditionalDisks[0].StorageReserved = quantity("1Ti") }, second + "storageReserved"},
+		"beside Existing": {func(s *spec) { s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeExisting} }, "spec.volume.type"},
+		"growth to a share": {func(s *spec) {
+			s.Volume.Grow = bootstrapv1.Enabled
+			s.Volume.MaxSize = "95%"
+		}, "spec.volume.maxSize"},
+		"growth of a V2 disk": {func(s *spec) {
+			s.Volume.Grow = bootstrapv1.Enabled
+			s.Preset = bootstrapv1.StoragePresetLonghornV2
+		}, "spec.volume.grow"},
 		"growth of a directory": {func(s *spec) {
 			s.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumeDirectory, Grow: bootstrapv1.Enabled}
 		}, "spec.volume.grow"},
 	} {
-		volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: "100GiB"}
-		s := spec{Preset: bootstrapv1.StoragePresetLonghornV1, Volume: volume, AdditionalDisks: []bootstrapv1.StorageDisk{{Name: "b", Volume: volume}}}
-		test.change(&s)
+		t.Run(name, func(t *testing.T) {
+			volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: "100GiB"}
+			s := spec{Preset: bootstrapv1.StoragePresetLonghornV1, Volume: volume, AdditionalDisks: []bootstrapv1.StorageDisk{{Name: "b", Volume: volume}}}
+			test.change(&s)
 
-		_, err := storage.Prepare(object(s), version.Newest())
+			_, err := storage.Prepare(object(s), version.Newest())
 
-		var fields []string
-		for _, each := range storage.Errors(err) {
-			fields = append(fields, each.Field)
-		}
+			var fields []string
+			for _, each := range storage.Errors(err) {
+				fields = append(fields, each.Field)
+			}
 
-		check.EqualIn(t, name, test.field, strings.Join(fields, " "))
+			check.EqualIn(t, name, test.field, strings.Join(fields, " "))
+		})
 	}
 }

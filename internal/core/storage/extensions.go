@@ -16,8 +16,8 @@ import (
 // Extensions returns the official system extensions that Longhorn needs.
 func Extensions() []string { return []string{"siderolabs/iscsi-tools", "siderolabs/util-linux-tools"} }
 
-// ExtensionsProblem names the system extensions that Longhorn needs and the node lacks, or returns "". Talos publishes the installed
-// extensions as Node labels.
+// ExtensionsProblem names the system extensions that Longhorn needs and the node lacks, or returns "". Talos publishes
+// the installed extensions as Node labels.
 func ExtensionsProblem(node *corev1.Node) string {
 	return missingExtensions(func(name string) bool {
 		_, found := node.Labels[constants.K8sExtensionPrefix+path.Base(name)]

@@ -19,11 +19,13 @@ func TestMissingTalosExtensionsThatLonghornNeedsAreReported(t *testing.T) {
 		"util-linux-tools":             "add siderolabs/iscsi-tools to the Talos schematic",
 		"":                             "add siderolabs/iscsi-tools and siderolabs/util-linux-tools to the Talos schematic",
 	} {
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{}}}
-		for name := range strings.FieldsSeq(installed) {
-			node.Labels["extensions.talos.dev/"+name] = "v1"
-		}
+		t.Run(installed, func(t *testing.T) {
+			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{}}}
+			for name := range strings.FieldsSeq(installed) {
+				node.Labels["extensions.talos.dev/"+name] = "v1"
+			}
 
-		check.EqualIn(t, installed, want, storage.ExtensionsProblem(node))
+			check.EqualIn(t, installed, want, storage.ExtensionsProblem(node))
+		})
 	}
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Preparation is the node configuration generated from a TalosStorage. It is rendered in the system layer, so any patch can
-// override it.
+// Preparation is the node configuration generated from a TalosStorage. It is rendered in the system layer, so any patch
+// can override it.
 type Preparation struct {
 	// Documents configure the volume and any required kernel settings, in the contract's format.
 	Documents []config.Document
@@ -28,8 +28,8 @@ type Preparation struct {
 	Warnings []string
 }
 
-// Prepare returns the node configuration for a TalosStorage's preset and the given contract. It is deterministic. The error
-// wraps an Error for each spec field that Talos would reject or Longhorn would silently ignore.
+// Prepare returns the node configuration for a TalosStorage's preset and the given contract. It is deterministic. The
+// error wraps an Error for each spec field that Talos would reject or Longhorn would silently ignore.
 func Prepare(storage *bootstrapv1.TalosStorage, contract version.Contract) (Preparation, error) {
 	if contract.IsZero() {
 		return Preparation{}, errors.New("the config contract must be known to prepare storage")

@@ -123,7 +123,8 @@ func encode(t *testing.T, preparation storage.Preparation) []byte {
 	return data
 }
 
-// The documents generated from a TalosStorage are decoded strictly, merged into a full config and validated, for both machine types.
+// The documents generated from a TalosStorage are decoded strictly, merged into a full config and validated, for both
+// machine types.
 func TestTalosAcceptsTheGeneratedStorageConfig(t *testing.T) {
 	t.Parallel()
 
@@ -185,13 +186,15 @@ func TestGeneratedLonghornAnnotationsAreValid(t *testing.T) {
 	t.Parallel()
 
 	for name, spec := range prepared {
-		preparation := mustPrepare(t, spec, version.Newest())
+		t.Run(name, func(t *testing.T) {
+			preparation := mustPrepare(t, spec, version.Newest())
 
-		check.NoError(t, storage.CheckDisksConfig(preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation]), name)
+			check.NoError(t, storage.CheckDisksConfig(preparation.NodeAnnotations[storage.LonghornDisksConfigAnnotation]), name)
 
-		if tags, found := preparation.NodeAnnotations[storage.LonghornNodeTagsAnnotation]; found {
-			check.NoError(t, storage.CheckNodeTags(tags), name)
-		}
+			if tags, found := preparation.NodeAnnotations[storage.LonghornNodeTagsAnnotation]; found {
+				check.NoError(t, storage.CheckNodeTags(tags), name)
+			}
+		})
 	}
 }
 
@@ -201,7 +204,8 @@ func TestStorageConfigDoesNotDependOnTheOrderOfTags(t *testing.T) {
 
 	spec := prepared["v1-directory"]
 	reordered := spec
-	reordered.NodeTags, reordered.DiskTags = slices.Clone(spec.NodeTags), slices.Clone(spec.DiskTags)
+	reordered.NodeTags = slices.Clone(spec.NodeTags)
+	reordered.DiskTags = slices.Clone(spec.DiskTags)
 	slices.Reverse(reordered.NodeTags)
 	slices.Reverse(reordered.DiskTags)
 
@@ -290,7 +294,10 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 		"share above 100%":        {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MaxSize = "101%" }), want: []string{`spec.volume.maxSize: "101%"`}},
 		"share as minSize":        {spec: partition(func(v *bootstrapv1.StorageVolume) { v.MinSize = "10%" }), want: []string{`spec.volume.minSize: "10%"`}},
 		"minSize above maxSize": {
-			spec: partition(func(v *bootstrapv1.StorageVolume) { v.MinSize, v.MaxSize = "20GiB", "10GiB" }),
+			spec: partition(func(v *bootstrapv1.StorageVolume) {
+				v.MinSize = "20GiB"
+				v.MaxSize = "10GiB"
+			}),
 			want: []string{"spec.volume.minSize: 20GiB is more than maxSize 10GiB"},
 		},
 		"unknown file system":  {spec: partition(func(v *bootstrapv1.StorageVolume) { v.Filesystem = "zfs" }), want: []string{"spec.volume.filesystem"}},
@@ -304,19 +311,27 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 		"endpoint without KMS": {spec: keys(bootstrapv1.StorageEncryptionKey{Slot: new(int32(0)), Source: "TPM", KMSEndpoint: "https://kms"}), want: []string{"spec.volume.encryption.keys[0].kmsEndpoint: must not be set with source TPM"}},
 		"directory with everything else": {
 			spec: partition(func(v *bootstrapv1.StorageVolume) {
-				v.Type, v.MinSize, v.MaxSize, v.Filesystem = bootstrapv1.StorageVolumeDirectory, "1GiB", "2GiB", "xfs"
+				v.Type = bootstrapv1.StorageVolumeDirectory
+				v.MinSize = "1GiB"
+				v.MaxSize = "2GiB"
+				v.Filesystem = "xfs"
 				v.Encryption.Keys = []bootstrapv1.StorageEncryptionKey{{Slot: new(int32(0)), Source: nodeID}}
 			}),
 			want: []string{"spec.volume.diskSelector", "spec.volume.minSize", "spec.volume.maxSize", "spec.volume.filesystem", "spec.volume.encryption", "type Directory"},
 		},
 		"disk with sizes": {
 			spec: partition(func(v *bootstrapv1.StorageVolume) {
-				v.Type, v.MinSize, v.MaxSize = bootstrapv1.StorageVolumeDisk, "1GiB", "50%"
+				v.Type = bootstrapv1.StorageVolumeDisk
+				v.MinSize = "1GiB"
+				v.MaxSize = "50%"
 			}),
 			want: []string{"spec.volume.minSize: must not be set with type Disk", "spec.volume.maxSize: must not be set with type Disk"},
 		},
 		"disk without selector": {
-			spec: partition(func(v *bootstrapv1.StorageVolume) { v.Type, v.DiskSelector = bootstrapv1.StorageVolumeDisk, "" }),
+			spec: partition(func(v *bootstrapv1.StorageVolume) {
+				v.Type = bootstrapv1.StorageVolumeDisk
+				v.DiskSelector = ""
+			}),
 			want: []string{"spec.volume.diskSelector: must be set with type Disk"},
 		},
 		"v2 without volume":     {spec: bootstrapv1.TalosStorageSpec{Preset: bootstrapv1.StoragePresetLonghornV2}, want: []string{"spec.volume.type: must be Partition with preset longhorn-v2"}},
@@ -339,7 +354,10 @@ func TestInvalidTalosStorageSpecsAreRejected(t *testing.T) {
 			return s
 		}(), want: []string{"spec.storageReserved: 10Gi is not less than spec.volume.maxSize"}},
 		"errors are reported together": {spec: func() bootstrapv1.TalosStorageSpec {
-			s := partition(func(v *bootstrapv1.StorageVolume) { v.DiskSelector, v.MinSize = "", "x" })
+			s := partition(func(v *bootstrapv1.StorageVolume) {
+				v.DiskSelector = ""
+				v.MinSize = "x"
+			})
 			s.DiskTags = []string{"a b"}
 			return s
 		}(), want: []string{"spec.volume.diskSelector", "spec.volume.minSize", "spec.diskTags[0]"}},

@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	// LonghornCreateDiskLabel on a Node makes Longhorn create its disks, where Longhorn's setting create-default-disk-labeled-nodes is
-	// true. Source: Longhorn's documentation, "Configuring defaults for nodes and disks".
+	// LonghornCreateDiskLabel on a Node makes Longhorn create its disks, where Longhorn's setting
+	// create-default-disk-labeled-nodes is true. Source: Longhorn's documentation, "Configuring defaults for nodes and
+	// disks".
 	LonghornCreateDiskLabel = "node.longhorn.io/create-default-disk"
 
 	// LonghornDisksConfigAnnotation on a Node lists the disks that Longhorn creates, as JSON. Longhorn reads it once.
@@ -44,13 +45,13 @@ const (
 
 	hugePagesSysctl = "vm.nr_hugepages"
 
-	// hugePages is the number of 2 MiB pages (2 GiB) that the V2 engine requires. Source: Longhorn's documentation, "V2 data
-	// engine".
+	// hugePages is the number of 2 MiB pages (2 GiB) that the V2 engine requires. Source: Longhorn's documentation, "V2
+	// data engine".
 	hugePages = "1024"
 )
 
-// longhornV2Modules lists the kernel modules that the V2 engine requires: NVMe over TCP, the userspace disk drivers, and the
-// userspace block device. Source: Longhorn's documentation, "Talos Linux support".
+// longhornV2Modules lists the kernel modules that the V2 engine requires: NVMe over TCP, the userspace disk drivers,
+// and the userspace block device. Source: Longhorn's documentation, "Talos Linux support".
 var longhornV2Modules = []string{"nvme_tcp", "vfio_pci", "uio_pci_generic", "ublk_drv"}
 
 // longhorn prepares the volume of each disk, and the label and annotations by which Longhorn finds them.
@@ -95,8 +96,9 @@ func longhorn(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Pr
 
 // addVolume adds the volume under a disk. The fields of its errors are relative to the disk's settings.
 //
-// Longhorn's pods reach /var/mnt through the host namespace, so no kubelet mount is needed. Such mounts can hide the volume or accumulate
-// until the disk is full (talos#13053, talos#13069). Longhorn runs its engine from /var/lib/longhorn, so the volume may be noexec.
+// Longhorn's pods reach /var/mnt through the host namespace, so no kubelet mount is needed. Such mounts can hide the
+// volume or accumulate until the disk is full (talos#13053, talos#13069). Longhorn runs its engine from
+// /var/lib/longhorn, so the volume may be noexec.
 func (p *Preparation) addVolume(disk Disk) error {
 	document, limits, volumeErr := volumeOf(disk)
 	if err := errors.Join(volumeErr, checkDiskSettings(disk)); err != nil {
@@ -104,7 +106,8 @@ func (p *Preparation) addVolume(disk Disk) error {
 	}
 
 	warnings, err := checkReserved(disk, limits)
-	p.Documents, p.Warnings = append(p.Documents, document), append(p.Warnings, warnings...)
+	p.Documents = append(p.Documents, document)
+	p.Warnings = append(p.Warnings, warnings...)
 
 	return err
 }

@@ -25,7 +25,8 @@ func TestAnnotationListsOnlyTheBlockDisksThatLonghornAccepts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := NewWithT(t)
-			test.spec.Preset, test.spec.Volume = bootstrapv1.StoragePresetLonghornV2, volume
+			test.spec.Preset = bootstrapv1.StoragePresetLonghornV2
+			test.spec.Volume = volume
 
 			prepared, err := storage.Prepare(object(test.spec), version.Newest())
 			g.Expect(err).NotTo(HaveOccurred())
@@ -37,7 +38,8 @@ func TestAnnotationListsOnlyTheBlockDisksThatLonghornAccepts(t *testing.T) {
 func TestDisksWithOneSelectorWarnIfTheyLeaveRoomForEachOther(t *testing.T) {
 	for maxSize, warnings := range map[string]int{"": 0, "100%": 0, "90%": 2} {
 		t.Run(maxSize, func(t *testing.T) {
-			g, volume := NewWithT(t), bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: maxSize}
+			g := NewWithT(t)
+			volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme, MaxSize: maxSize}
 
 			prepared, err := storage.Prepare(object(bootstrapv1.TalosStorageSpec{
 				Preset: bootstrapv1.StoragePresetLonghornV1, Volume: volume, AdditionalDisks: []bootstrapv1.StorageDisk{{Name: "b", Volume: volume}},

@@ -13,12 +13,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/targeting"
 )
 
-// Select returns the element of storages that governs a machine, or nil. It picks the first by name that is in the Cluster's
-// namespace, targets the Cluster and matches machineLabels. The labels are those of the Machine, or of a MachinePool's
-// machine template.
+// Select returns the element of storages that governs a machine, or nil. It picks the first by name that is in the
+// Cluster's namespace, targets the Cluster and matches machineLabels. The labels are those of the Machine, or of a
+// MachinePool's machine template.
 //
-// It is the only implementation of the rule. Rendering, evacuation and status all call it with the same labels, so that a node cannot be
-// prepared by one TalosStorage and protected by another.
+// It is the only implementation of the rule. Rendering, evacuation and status all call it with the same labels, so that
+// a node cannot be prepared by one TalosStorage and protected by another.
 //
 // It returns an Error if a TalosStorage with an invalid selector could be the first match.
 func Select(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage, machineLabels map[string]string) (*bootstrapv1.TalosStorage, error) {
@@ -68,8 +68,8 @@ func governs(storage *bootstrapv1.TalosStorage, cluster *clusterv1.Cluster, mach
 	return matches, nil
 }
 
-// selectorError converts a targeting error to an Error, removing the selector name from the message. An error that wraps
-// nothing concerns conflicting fields and already names them.
+// selectorError converts a targeting error to an Error, removing the selector name from the message. An error that
+// wraps nothing concerns conflicting fields and already names them.
 func selectorError(field string, err error) error {
 	if inner := errors.Unwrap(err); inner != nil {
 		return &Error{Field: field, Err: inner}

@@ -202,8 +202,8 @@ func (v Verdict) Blocking() []VolumeVerdict {
 	})
 }
 
-// Message explains the verdict and names up to five volumes, first those that need the user. It contains no times, and progress is
-// rounded to 10%.
+// Message explains the verdict and names up to five volumes, first those that need the user. It contains no times, and
+// progress is rounded to 10%.
 func (v Verdict) Message() string {
 	if v.OK() || len(v.Blocking()) == 0 {
 		return cmp.Or(v.Detail, "No volume blocks node "+v.Node)

@@ -60,7 +60,8 @@ func userVolume(name string, volume bootstrapv1.StorageVolume) (*block.UserVolum
 
 	if volume.Type == bootstrapv1.StorageVolumeDisk {
 		errs = append(errs, set(document.VolumeType, "disk"), checkWholeDiskFields(volume))
-		volume.MinSize, volume.MaxSize = "", ""
+		volume.MinSize = ""
+		volume.MaxSize = ""
 	} else {
 		errs = append(errs, set(document.VolumeType, "partition"))
 		volume.MaxSize = cmp.Or(volume.MaxSize, wholeDisk)
@@ -155,7 +156,8 @@ func setGrowth(spec *block.ProvisioningSpec, volume bootstrapv1.StorageVolume) e
 
 // checkSizes rejects sizes that parse but are invalid for a partition.
 func checkSizes(volume bootstrapv1.StorageVolume, spec block.ProvisioningSpec) error {
-	least, most := spec.ProvisioningMinSize, spec.ProvisioningMaxSize
+	least := spec.ProvisioningMinSize
+	most := spec.ProvisioningMaxSize
 	share, relative := most.RelativeValue()
 	greatest := most.Value()
 
@@ -244,8 +246,8 @@ func validKMSEndpoint(address string) bool {
 	return knownScheme && endpoint.Host != "" && !mayHoldCredentials
 }
 
-// checkDirectoryFields rejects fields that do not apply to a directory. Talos also rejects them, but its error refers to a
-// generated document.
+// checkDirectoryFields rejects fields that do not apply to a directory. Talos also rejects them, but its error refers
+// to a generated document.
 func checkDirectoryFields(volume bootstrapv1.StorageVolume) error {
 	var errs []error
 

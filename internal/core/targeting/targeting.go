@@ -14,8 +14,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Cluster reports whether an object in objectNamespace targets the cluster. Only Clusters in the same namespace match, and
-// an empty clusterSelector matches all of them. Without clusterName or clusterSelector, nothing matches; such a
+// Cluster reports whether an object in objectNamespace targets the cluster. Only Clusters in the same namespace match,
+// and an empty clusterSelector matches all of them. Without clusterName or clusterSelector, nothing matches; such a
 // TalosConfigPatch applies only by reference.
 //
 // Invalid targeting returns an error that names the field. It never matches, so that it cannot affect any node.
@@ -40,9 +40,9 @@ func Matches(target bootstrapv1.ClusterTargeting, objectNamespace string, cluste
 	return matches
 }
 
-// Machine reports whether an object targets a machine with these labels, assuming that it targets the machine's Cluster. The
-// labels are those of the Machine, or of a MachinePool's machine template. A nil or empty machineSelector matches every
-// machine.
+// Machine reports whether an object targets a machine with these labels, assuming that it targets the machine's
+// Cluster. The labels are those of the Machine, or of a MachinePool's machine template. A nil or empty machineSelector
+// matches every machine.
 //
 // An invalid selector never matches and returns an error that names the field.
 func Machine(target bootstrapv1.MachineTargeting, machineLabels map[string]string) (bool, error) {

@@ -16,8 +16,8 @@ func ChangeOfTemplate() field.ErrorList {
 	return field.ErrorList{field.Forbidden(field.NewPath("spec"), "templates are immutable: create a new template and reference it instead")}
 }
 
-// ChangeOfRenderedConfig rejects the changes to a TalosConfig that cannot take effect on its running machine. pinned is the machine's
-// config contract.
+// ChangeOfRenderedConfig rejects the changes to a TalosConfig that cannot take effect on its running machine. pinned is
+// the machine's config contract.
 func ChangeOfRenderedConfig(was, is bootstrapv1.TalosConfigSpec, pinned string) field.ErrorList {
 	var errs field.ErrorList
 

@@ -15,15 +15,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 
-// Allocation limits for validating a worst-case patch, equal to a few tenths of a second of work. Unlike time, they do not depend on the
-// host.
+// Allocation limits for validating a worst-case patch, equal to a few tenths of a second of work. Unlike time, they do
+// not depend on the host.
 const (
 	maxHostileBytes = allocationFactor * 120 << 20
 	maxHostileCount = 1_200_000
 )
 
-// Validating a worst-case patch allocates a bounded amount of memory, because validation checks sizes and counts first and stops after a
-// limited number of errors.
+// Validating a worst-case patch allocates a bounded amount of memory, because validation checks sizes and counts first
+// and stops after a limited number of errors.
 func TestValidatingAHostilePatchStaysWithinAllocationLimits(t *testing.T) {
 	specs := hostile.Specs()
 
@@ -42,7 +42,8 @@ func TestValidatingAHostilePatchStaysWithinAllocationLimits(t *testing.T) {
 
 			runtime.ReadMemStats(&after)
 
-			count, bytes := after.Mallocs-before.Mallocs, after.TotalAlloc-before.TotalAlloc
+			count := after.Mallocs - before.Mallocs
+			bytes := after.TotalAlloc - before.TotalAlloc
 			t.Logf("%d faults, %d objects, %d MiB, %v", len(report.Faults), count, bytes>>20, took.Round(time.Millisecond))
 
 			if bytes > maxHostileBytes || count > maxHostileCount {

@@ -25,21 +25,23 @@ func TestInvalidTaintsAreRejected(t *testing.T) {
 		"node.cluster.x-k8s.io/uninitialized":     "is managed by Cluster API",
 		"node.cluster.x-k8s.io/outdated-revision": "is managed by Cluster API",
 	} {
-		object := &controlplanev1.TalosControlPlane{}
-		object.Spec.MachineTemplate.Spec.Taints = []clusterv1.MachineTaint{
-			{Key: key, Effect: corev1.TaintEffectNoSchedule, Propagation: clusterv1.MachineTaintPropagationAlways},
-		}
-
-		var got string
-
-		for _, text := range faultsOf(validation.TalosControlPlane(object)) {
-			if strings.HasPrefix(text, "spec.machineTemplate.spec.taints[0].key: ") {
-				got = text
+		t.Run(key, func(t *testing.T) {
+			object := &controlplanev1.TalosControlPlane{}
+			object.Spec.MachineTemplate.Spec.Taints = []clusterv1.MachineTaint{
+				{Key: key, Effect: corev1.TaintEffectNoSchedule, Propagation: clusterv1.MachineTaintPropagationAlways},
 			}
-		}
 
-		if want == "" && got != "" || !strings.Contains(got, want) {
-			t.Errorf("%s: got %q, want %q", key, got, want)
-		}
+			var got string
+
+			for _, text := range faultsOf(validation.TalosControlPlane(object)) {
+				if strings.HasPrefix(text, "spec.machineTemplate.spec.taints[0].key: ") {
+					got = text
+				}
+			}
+
+			if (want == "" && got != "") || !strings.Contains(got, want) {
+				t.Errorf("%s: got %q, want %q", key, got, want)
+			}
+		})
 	}
 }

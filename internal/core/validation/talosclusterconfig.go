@@ -80,7 +80,8 @@ func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	}
 }
 
-// bootVersion warns if new Machines could not be upgraded to the desired version. That must not block the upgrade of existing ones.
+// bootVersion warns if new Machines could not be upgraded to the desired version. That must not block the upgrade of
+// existing ones.
 func (r *Report) bootVersion(path *field.Path, bootVersion, desired string, spec *bootstrapv1.TalosSpec) {
 	boot := r.talosVersion(path, bootVersion, spec)
 
@@ -165,7 +166,8 @@ func (r *Report) talosAPI(path *field.Path, spec *bootstrapv1.TalosAPISpec) {
 func isHostPort(text string) bool {
 	host, port, err := net.SplitHostPort(text)
 	if err != nil {
-		host, port = strings.TrimSuffix(strings.TrimPrefix(text, "["), "]"), "443"
+		host = strings.TrimSuffix(strings.TrimPrefix(text, "["), "]")
+		port = "443"
 	}
 
 	number, err := strconv.ParseUint(port, 10, 16)
@@ -173,8 +175,8 @@ func isHostPort(text string) bool {
 	return err == nil && number > 0 && rules.IsHost(host)
 }
 
-// NotCreatable returns the reason why an existing TalosClusterConfig would be rejected if recreated, or "". Schema rules
-// exempt values that were stored before the rule was added.
+// NotCreatable returns the reason why an existing TalosClusterConfig would be rejected if recreated, or "". Schema
+// rules exempt values that were stored before the rule was added.
 func NotCreatable(object *bootstrapv1.TalosClusterConfig) string {
 	if object.Spec.SecretsRef == nil || object.Spec.ClusterName != "" {
 		return ""

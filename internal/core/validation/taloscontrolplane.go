@@ -55,8 +55,8 @@ func TalosControlPlaneTemplate(object *controlplanev1.TalosControlPlaneTemplate)
 	return report.done()
 }
 
-// kubernetes rejects a version that no Talos release compatible with the contract supports. The actual Talos version is set
-// in another object and may be newer than the contract.
+// kubernetes rejects a version that no Talos release compatible with the contract supports. The actual Talos version is
+// set in another object and may be newer than the contract.
 func (r *Report) kubernetes(path *field.Path, text, format string) {
 	kubernetes, err := version.ParseKubernetes(text)
 	if err != nil {

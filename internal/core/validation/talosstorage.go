@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// TalosStorage validates a TalosStorage. The contract of its machines is unknown, so it reports only errors that occur with
-// every supported contract.
+// TalosStorage validates a TalosStorage. The contract of its machines is unknown, so it reports only errors that occur
+// with every supported contract.
 func TalosStorage(object *bootstrapv1.TalosStorage) Report {
 	report := &Report{}
 	report.clusterTargets(object.Spec.ClusterTargeting)

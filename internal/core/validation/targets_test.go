@@ -11,7 +11,8 @@ import (
 )
 
 func TestOversizedSelectorIsRejectedWithoutValidatingItsEntries(t *testing.T) {
-	labels, values := make([]string, 65), make([]string, 257)
+	labels := make([]string, 65)
+	values := make([]string, 257)
 	for i := range labels {
 		labels[i] = fmt.Sprintf("l%d: a b", i)
 	}

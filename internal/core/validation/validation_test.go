@@ -71,8 +71,8 @@ func checkPrefixes(t *testing.T, want, got []string) {
 	check.Equal(t, want, got)
 }
 
-// Validation reports every error in an object, in order and with its field path. The expected messages are worded as users see them from
-// the API server.
+// Validation reports every error in an object, in order and with its field path. The expected messages are worded as
+// users see them from the API server.
 func TestAllErrorsAreReportedInOrderWithTheirFields(t *testing.T) {
 	t.Parallel()
 
@@ -312,7 +312,8 @@ func TestValidButLikelyMistakenSettingsCauseWarnings(t *testing.T) {
 	}
 }
 
-// A machine's Secret is named after its TalosConfig, so the names of cluster-wide Secrets are reserved, whether or not the cluster exists.
+// A machine's Secret is named after its TalosConfig, so the names of cluster-wide Secrets are reserved, whether or not
+// the cluster exists.
 func TestReservedSecretNamesAreRejected(t *testing.T) {
 	tests := map[string]struct {
 		name string

@@ -2,7 +2,8 @@
 
 package version
 
-// backportedField is a field, or a form of its value, that a patch release added to a minor older than the one in the generated tables.
+// backportedField is a field, or a form of its value, that a patch release added to a minor older than the one in the
+// generated tables.
 type backportedField struct {
 	kind, field string
 	release     Talos

@@ -23,28 +23,29 @@ const (
 	// oldestNodeMinor is the oldest supported Talos version, and therefore the oldest contract for new clusters.
 	oldestNodeMinor = 12
 
-	// newestKnownMinor is the newest Talos version that nodes may run without the user's consent. It may be newer than the newest contract.
+	// newestKnownMinor is the newest Talos version that nodes may run without the user's consent. It may be newer than the
+	// newest contract.
 	newestKnownMinor = 15
 )
 
 var (
 	contractPattern = regexp.MustCompile(`^v([0-9]{1,3})\.(0|[1-9][0-9]{0,2})$`)
 
-	// newestMinor is the minor version of the linked machinery. After a machinery upgrade, tests fail until the new contract
-	// has a row in minors and golden files.
+	// newestMinor is the minor version of the linked machinery. After a machinery upgrade, tests fail until the new
+	// contract has a row in minors and golden files.
 	newestMinor = machineryMinor(gendata.VersionTag)
 )
 
-// Contract is a Talos config format, named by the minor release that introduced it: "v1.13". The zero value is no contract.
-// Contracts are comparable with ==.
+// Contract is a Talos config format, named by the minor release that introduced it: "v1.13". The zero value is no
+// contract. Contracts are comparable with ==.
 //
 // A contract determines the format of a machine config, not the Talos version that a node runs.
 type Contract struct {
 	major, minor int
 }
 
-// ParseContract parses a contract such as "v1.13". It accepts every contract that machinery can generate, and rejects input
-// that machinery would silently reinterpret, such as "v1.99", "1.13", "v1" or "v1.13.2".
+// ParseContract parses a contract such as "v1.13". It accepts every contract that machinery can generate, and rejects
+// input that machinery would silently reinterpret, such as "v1.99", "1.13", "v1" or "v1.13.2".
 func ParseContract(s string) (Contract, error) {
 	match := contractPattern.FindStringSubmatch(s)
 	if match == nil {
@@ -63,8 +64,8 @@ func ParseContract(s string) (Contract, error) {
 	return Contract{major: major, minor: minor}, nil
 }
 
-// Supported returns the contracts available to new clusters, in order from that of the oldest supported Talos to Newest.
-// Each has golden configs.
+// Supported returns the contracts available to new clusters, in order from that of the oldest supported Talos to
+// Newest. Each has golden configs.
 func Supported() []Contract {
 	contracts := make([]Contract, 0, newestMinor-oldestNodeMinor+1)
 	for minor := oldestNodeMinor; minor <= newestMinor; minor++ {
@@ -100,8 +101,8 @@ func (c Contract) IsZero() bool {
 	return c == Contract{}
 }
 
-// Machinery converts the contract to machinery's type. It panics on the zero value instead of returning nil, which machinery
-// would silently treat as the newest contract.
+// Machinery converts the contract to machinery's type. It panics on the zero value instead of returning nil, which
+// machinery would silently treat as the newest contract.
 func (c Contract) Machinery() *config.VersionContract {
 	if c.IsZero() {
 		panic("version: the unset contract has no machinery form")
@@ -144,8 +145,8 @@ func CheckContract(contract Contract, talos Talos) error {
 	return nil
 }
 
-// machineryMinor returns the minor version in machinery's version tag. The tag is a build constant, so an unsupported one
-// means a broken build and causes a panic.
+// machineryMinor returns the minor version in machinery's version tag. The tag is a build constant, so an unsupported
+// one means a broken build and causes a panic.
 func machineryMinor(tag string) int {
 	contract, err := config.ParseContractFromVersion(tag)
 	if err != nil || contract.Major != talosMajor || contract.Minor < oldestNodeMinor {

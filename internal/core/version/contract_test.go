@@ -80,8 +80,8 @@ func TestParseContractAcceptsOnlyKnownMinors(t *testing.T) {
 	}
 }
 
-// For every config contract that ParseContract accepts, Talos machinery must generate a valid config for exactly that version, rather than
-// fall back to its own newest one.
+// For every config contract that ParseContract accepts, Talos machinery must generate a valid config for exactly that
+// version, rather than fall back to its own newest one.
 func TestMachineryGeneratesValidConfigsForEveryVersionContract(t *testing.T) {
 	t.Parallel()
 
@@ -142,7 +142,9 @@ func TestContractsAreOrderedByMinor(t *testing.T) {
 		"unset":        {version.Contract{}.IsZero(), true},
 		"v1.0 unset":   {mustContract(t, "v1.0").IsZero(), false},
 	} {
-		check.EqualIn(t, name, tc.want, tc.got)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, tc.want, tc.got)
+		})
 	}
 }
 

@@ -54,9 +54,9 @@ func Kinds() []string {
 	return slices.Sorted(maps.Keys(firstMinorOfKind))
 }
 
-// FirstSupported returns the contract of the first Talos release that supports a field, or the kind itself if pointer is
-// empty. It does not distinguish releases before the oldest supported one. It returns false for an unknown kind. An unknown
-// field yields the contract of its kind.
+// FirstSupported returns the contract of the first Talos release that supports a field, or the kind itself if pointer
+// is empty. It does not distinguish releases before the oldest supported one. It returns false for an unknown kind. An
+// unknown field yields the contract of its kind.
 func FirstSupported(kind, pointer string) (Contract, bool) {
 	minor, known := firstMinorOfKind[kind]
 	if !known {
@@ -78,20 +78,21 @@ func contains(field, pointer string) bool {
 
 	for want := range strings.SplitSeq(field, "/") {
 		have, rest, found := strings.Cut(pointer, "/")
-		if !more || want != "*" && want != have {
+		if !more || (want != "*" && want != have) {
 			return false
 		}
 
-		pointer, more = rest, found
+		pointer = rest
+		more = found
 	}
 
 	return true
 }
 
-// CheckDocument checks that a Talos release supports a document kind and the given fields. A node rejects the whole config
-// for one unknown kind or field, which the newer machinery library does not detect. Fields are JSON Pointers with numeric
-// list indexes. Passing leaves is enough, because their ancestors are also checked. The legacy document has the kind
-// "v1alpha1".
+// CheckDocument checks that a Talos release supports a document kind and the given fields. A node rejects the whole
+// config for one unknown kind or field, which the newer machinery library does not detect. Fields are JSON Pointers
+// with numeric list indexes. Passing leaves is enough, because their ancestors are also checked. The legacy document
+// has the kind "v1alpha1".
 //
 // The error wraps a *TooNewError for the kind, or one for each unsupported field, in order.
 func CheckDocument(talos Talos, kind string, fields ...string) error {

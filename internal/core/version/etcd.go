@@ -16,7 +16,8 @@ type etcdFacts struct {
 	starts           func(minor int) bool
 }
 
-// EtcdOf returns the default etcd minor version of a Talos release, such as "3.6". It returns "" for the zero value and an unknown minor.
+// EtcdOf returns the default etcd minor version of a Talos release, such as "3.6". It returns "" for the zero value and
+// an unknown minor.
 func EtcdOf(talos Talos) string { return talos.facts().etcd.version }
 
 // CheckEtcd returns an error if etcd 3.<minor> would not start with the flags that Talos sets.
@@ -41,7 +42,8 @@ func CheckEtcdUpgrade(from, to Talos) error {
 		"first upgrade the control plane to a later patch release of %s", from, next.etcdUpgrade, next.etcd.version, to, from.MinorName())
 }
 
-// oldestEtcdOf returns the etcd of the last known release up to this one. Talos does not go back to an older etcd, so that is a lower bound.
+// oldestEtcdOf returns the etcd of the last known release up to this one. Talos does not go back to an older etcd, so
+// that is a lower bound.
 func oldestEtcdOf(talos Talos) (etcd semver.Version) {
 	for _, row := range releases {
 		if tag, err := semver.ParseTolerant(row.tags.etcd); err == nil && mustTalos(row.name).Minor() == talos.Minor() && talos.Since(row.name) {

@@ -31,7 +31,9 @@ func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 		{"v1.14.1", 6, ""},
 		{"v1.14.1", 7, ""},
 	} {
-		check.Error(t, version.CheckEtcd(mustTalos(t, tc.talos), tc.minor), tc.want)
+		t.Run(tc.talos, func(t *testing.T) {
+			check.Error(t, version.CheckEtcd(mustTalos(t, tc.talos), tc.minor), tc.want)
+		})
 	}
 
 	check.NoError(t, version.CheckEtcd(version.Talos{}, 5))
@@ -41,7 +43,9 @@ func TestEtcdUpgradeIsRejectedOnlyFromATooOldPatchRelease(t *testing.T) {
 	t.Parallel()
 
 	for from, rejected := range map[string]bool{"v1.12.0": false, "v1.13.0-rc.0": true, "v1.13.0": true, "v1.13.1": false, "v1.13.99": false, "v1.14.0": false} {
-		check.EqualIn(t, from, rejected, version.CheckEtcdUpgrade(mustTalos(t, from), mustTalos(t, "v1.14.1")) != nil)
-		check.NoError(t, version.CheckEtcdUpgrade(mustTalos(t, from), mustTalos(t, "v1.13.9")))
+		t.Run(from, func(t *testing.T) {
+			check.EqualIn(t, from, rejected, version.CheckEtcdUpgrade(mustTalos(t, from), mustTalos(t, "v1.14.1")) != nil)
+			check.NoError(t, version.CheckEtcdUpgrade(mustTalos(t, from), mustTalos(t, "v1.13.9")))
+		})
 	}
 }

@@ -45,8 +45,8 @@ func ImagesOf(talos string) Images {
 	return images
 }
 
-// ImagesIn picks the default images from references such as those that talosctl image k8s-bundle prints. It compares only the names,
-// because a release may move an image to another registry.
+// ImagesIn picks the default images from references such as those that talosctl image k8s-bundle prints. It compares
+// only the names, because a release may move an image to another registry.
 func ImagesIn(references []string) Images {
 	images := Images{}
 

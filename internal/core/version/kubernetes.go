@@ -61,7 +61,8 @@ func (k Kubernetes) IsZero() bool {
 	return k.version.Major == 0
 }
 
-// Compare orders releases as Semantic Versioning does: negative if k is older than other, 0 if they are the same, positive if newer.
+// Compare orders releases as Semantic Versioning does: negative if k is older than other, 0 if they are the same,
+// positive if newer.
 func (k Kubernetes) Compare(other Kubernetes) int {
 	return k.version.Compare(other.version)
 }
@@ -78,8 +79,8 @@ func (r kubernetesRange) has(k Kubernetes) bool {
 	return r.oldest <= k.Minor() && k.Minor() <= r.newest
 }
 
-// CheckKubernetes checks that a Talos release runs a Kubernetes release. The error names both and the supported range. An unknown Talos
-// minor passes, and checks the version itself.
+// CheckKubernetes checks that a Talos release runs a Kubernetes release. The error names both and the supported range.
+// An unknown Talos minor passes, and checks the version itself.
 func CheckKubernetes(talos Talos, kubernetes Kubernetes) error {
 	if talos.IsZero() || kubernetes.IsZero() {
 		return errors.New("neither the Talos version nor the Kubernetes version may be unset")

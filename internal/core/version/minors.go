@@ -2,8 +2,9 @@
 
 package version
 
-// facts are what Ichor knows about a Talos minor, whose machinery it need not link. Each tag says where to find one, with paths in siderolabs/talos. A test
-// rejects zero values, so write an empty list or map if there is nothing to state.
+// facts are what Ichor knows about a Talos minor, whose machinery it need not link. Each tag says where to find one,
+// with paths in siderolabs/talos. A test rejects zero values, so write an empty list or map if there is nothing to
+// state.
 type facts struct {
 	kubernetes    string            `find:"DefaultKubernetesVersion in pkg/machinery/constants, at the last known tag"`
 	runs          kubernetesRange   `find:"the minimum and maximum Kubernetes version in pkg/machinery/compatibility"`

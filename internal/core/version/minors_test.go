@@ -45,7 +45,8 @@ func TestEmptyRowLacksEveryFact(t *testing.T) {
 }
 
 func TestNewestRowMatchesMachinery(t *testing.T) {
-	g, newest := NewWithT(t), Newest().Talos()
+	g := NewWithT(t)
+	newest := Newest().Talos()
 	tags := rowOf(gendata.VersionTag).tags
 
 	g.Expect(gendata.VersionTag).To(HavePrefix("%s.", Newest()))
@@ -56,7 +57,8 @@ func TestNewestRowMatchesMachinery(t *testing.T) {
 }
 
 func TestEveryMinorVersionOnTheWayHasAnIntermediateRelease(t *testing.T) {
-	g, known := NewWithT(t), Minors()
+	g := NewWithT(t)
+	known := Minors()
 	first, last := known[0], known[len(known)-1]
 
 	for minor := first.Minor() + 1; minor < last.Minor(); minor++ {
@@ -72,13 +74,17 @@ func TestBackportedFieldNeedsTheTalosPatchReleaseThatAddedIt(t *testing.T) {
 	t.Parallel()
 
 	for talos, want := range map[string]string{"v1.12.8": "needs Talos v1.12.9", "v1.12.9": "<nil>", "v1.13.3": "needs Talos v1.13.4", "v1.13.4": "<nil>"} {
-		check.Contains(t, fmt.Sprint(CheckDocument(mustTalos(talos), "OOMConfig", "/strictCgroupClassOrdering")), want)
+		t.Run(talos, func(t *testing.T) {
+			check.Contains(t, fmt.Sprint(CheckDocument(mustTalos(talos), "OOMConfig", "/strictCgroupClassOrdering")), want)
+		})
 	}
 
 	for talos, want := range map[string]bool{"v1.13.5": false, "v1.13.6": true} {
-		if err := CheckDocument(mustTalos(talos), "v1alpha1", "/machine/kubelet/extraArgs/v/1"); (err == nil) != want {
-			t.Errorf("list of arguments on %s: got %v", talos, err)
-		}
+		t.Run(talos, func(t *testing.T) {
+			if err := CheckDocument(mustTalos(talos), "v1alpha1", "/machine/kubelet/extraArgs/v/1"); (err == nil) != want {
+				t.Errorf("list of arguments on %s: got %v", talos, err)
+			}
+		})
 	}
 }
 
@@ -129,7 +135,8 @@ func TestNodeMayBeNewerThanEveryContract(t *testing.T) {
 }
 
 func TestOnlyTheNextMinorCanBeAllowedAndNothingIsAssumedAboutIt(t *testing.T) {
-	g, next := NewWithT(t), NextMinor()+".0"
+	g := NewWithT(t)
+	next := NextMinor() + ".0"
 	afterNext := firstOf(newestKnownMinor + 2)
 
 	g.Expect(ParseAllowedTalos(next, "")).Error().To(MatchError(HaveSuffix("allowUnknownMinor of the TalosClusterConfig to " + NextMinor())))

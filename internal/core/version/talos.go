@@ -80,7 +80,8 @@ func errUnknown(s string) error {
 	return fmt.Errorf("talos version %q: not known to this release, which knows Talos %s to %s", s, Minors()[0].MinorName(), NewestKnown())
 }
 
-// TooNew reports whether a version is a release of a minor that this build does not know. allowedMinor exempts NextMinor if it names that.
+// TooNew reports whether a version is a release of a minor that this build does not know. allowedMinor exempts
+// NextMinor if it names that.
 func TooNew(s, allowedMinor string) bool {
 	newest := uint64(newestKnownMinor)
 	if allowedMinor == NextMinor() {
@@ -89,7 +90,7 @@ func TooNew(s, allowedMinor string) bool {
 
 	parsed, err := parseRelease(s)
 
-	return err == nil && (parsed.Major == talosMajor && parsed.Minor > newest || parsed.Major > talosMajor)
+	return err == nil && ((parsed.Major == talosMajor && parsed.Minor > newest) || parsed.Major > talosMajor)
 }
 
 // TooNewRemedy returns how to use a version that is TooNew.
@@ -108,8 +109,8 @@ func PredatesContract(s string, contract Contract) bool {
 	return err == nil && parsed.Major == talosMajor && contract.AtLeast(int(parsed.Minor)+1) //nolint:gosec // A minor version is small.
 }
 
-// Contract returns the newest contract that the release can read and that this build can generate. For a release that is newer than
-// the linked machinery, that is not the contract of its own minor version.
+// Contract returns the newest contract that the release can read and that this build can generate. For a release that
+// is newer than the linked machinery, that is not the contract of its own minor version.
 func (t Talos) Contract() Contract {
 	if t.IsZero() {
 		return Contract{}
@@ -135,7 +136,8 @@ func (t Talos) IsZero() bool {
 	return t.version.Major == 0
 }
 
-// Compare orders releases as Semantic Versioning does: negative if t is older than other, 0 if they are the same, positive if newer.
+// Compare orders releases as Semantic Versioning does: negative if t is older than other, 0 if they are the same,
+// positive if newer.
 func (t Talos) Compare(other Talos) int {
 	return t.version.Compare(other.version)
 }
@@ -154,7 +156,8 @@ func (t Talos) PreRelease() bool { return len(t.version.Pre) > 0 }
 // UnknownMinor reports whether the release is newer than NewestKnown, so that Ichor has no facts about it.
 func (t Talos) UnknownMinor() bool { return t.Minor() > newestKnownMinor }
 
-// Since reports whether the release has a change that came with the release first, and with some backports to older minor versions.
+// Since reports whether the release has a change that came with the release first, and with some backports to older
+// minor versions.
 func (t Talos) Since(first string, backports ...string) bool {
 	for _, name := range backports {
 		if backport := mustTalos(name); backport.Minor() == t.Minor() {

@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// valueRule records when Talos started accepting certain values of an existing field. An older node rejects the whole config for one.
+// valueRule records when Talos started accepting certain values of an existing field. An older node rejects the whole
+// config for one.
 type valueRule struct {
 	// field is a JSON Pointer into documents of the kind.
 	kind, field string
@@ -31,7 +32,8 @@ func oneOf(values ...string) func(string) bool {
 	return func(value string) bool { return slices.Contains(values, value) }
 }
 
-// valueRules returns sorted rules for the generated enum constants, which Talos parses case-insensitively, and then those of minors.
+// valueRules returns sorted rules for the generated enum constants, which Talos parses case-insensitively, and then
+// those of minors.
 func valueRules(kind string) []valueRule {
 	fields := firstMinorOfValue[kind]
 
@@ -58,8 +60,8 @@ func valueRules(kind string) []valueRule {
 	return rules
 }
 
-// CheckValues checks that a Talos release accepts the values in a document that passed CheckDocument. valueOf returns the
-// encoded value at a JSON Pointer, or false if the field is unset.
+// CheckValues checks that a Talos release accepts the values in a document that passed CheckDocument. valueOf returns
+// the encoded value at a JSON Pointer, or false if the field is unset.
 //
 // The error holds a *TooNewError for each field with a value that is too new, in order.
 func CheckValues(talos Talos, kind string, valueOf func(pointer string) (string, bool)) error {

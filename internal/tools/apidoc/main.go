@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command apidoc generates docs/api.md from the CRDs, and docs/annotations.md from the API packages. Run it from the repository root.
+// Command apidoc generates docs/api.md from the CRDs, and docs/annotations.md from the API packages. Run it from the
+// repository root.
 package main
 
 import (
@@ -103,9 +104,13 @@ func writeFields(out *strings.Builder, kind, prefix string, object *schema) {
 	for _, name := range slices.Sorted(maps.Keys(object.Properties)) {
 		field := object.Properties[name]
 
-		element, path, list := &field, prefix+name, ""
+		element := &field
+		path := prefix + name
+		list := ""
 		if field.Items != nil {
-			element, path, list = field.Items.Schema, path+"[]", "list of "
+			element = field.Items.Schema
+			path = path + "[]"
+			list = "list of "
 		}
 
 		fieldType := cmp.Or(repeated[kind+" "+path], typeName(name, element))

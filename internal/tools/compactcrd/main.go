@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command compactcrd shrinks the CRD of TalosConfigPatch that controller-gen has just written. It keeps the removed descriptions in a file
-// for the CLI. Run it from the repository root.
+// Command compactcrd shrinks the CRD of TalosConfigPatch that controller-gen has just written. It keeps the removed
+// descriptions in a file for the CLI. Run it from the repository root.
 package main
 
 import (

@@ -106,8 +106,8 @@ func resolve(root fs.FS, from, target string) error {
 	return nil
 }
 
-// anchors returns each heading's URL fragment as common Markdown hosts generate it: lowercase, with hyphens for spaces, no
-// punctuation, and "-1", "-2", ... appended to duplicates.
+// anchors returns each heading's URL fragment as common Markdown hosts generate it: lowercase, with hyphens for spaces,
+// no punctuation, and "-1", "-2", ... appended to duplicates.
 func anchors(lines []string) []string {
 	var all []string
 	seen := map[string]int{}

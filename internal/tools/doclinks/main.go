@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command doclinks checks that Markdown links in a directory tree point to existing files, directories and headings. It does
-// not fetch external URLs. make verify-docs runs it from the repository root.
+// Command doclinks checks that Markdown links in a directory tree point to existing files, directories and headings. It
+// does not fetch external URLs. make verify-docs runs it from the repository root.
 package main
 
 import (

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command featuregates writes the table of removed and locked Kubernetes feature gates. `make update-feature-gates` runs it. It downloads
-// the oldest and the newest release of each minor version, because a patch release can add a gate.
+// Command featuregates writes the table of removed and locked Kubernetes feature gates. `make update-feature-gates`
+// runs it. It downloads the oldest and the newest release of each minor version, because a patch release can add a
+// gate.
 package main
 
 import (
@@ -70,7 +71,8 @@ func run() error {
 			each.releases = append(each.releases, release)
 		}
 
-		minors, sources = append(minors, each), append(sources, versions...)
+		minors = append(minors, each)
+		sources = append(sources, versions...)
 	}
 
 	if len(minors) == 0 {
@@ -155,7 +157,8 @@ func history(minors []minor, name string) []string {
 // goJSON runs the go command in a directory and decodes its output.
 func goJSON(dir string, result any, args ...string) error {
 	command := exec.Command("go", args...)
-	command.Dir, command.Stderr = dir, os.Stderr
+	command.Dir = dir
+	command.Stderr = os.Stderr
 
 	out, err := command.Output()
 	if err != nil {

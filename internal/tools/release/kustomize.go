@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
-// Kustomize returns the output of kustomize build for a directory under root. It uses the library, which the CLI needs anyway, because
-// the kustomize command takes minutes to compile.
+// Kustomize returns the output of kustomize build for a directory under root. It uses the library, which the CLI needs
+// anyway, because the kustomize command takes minutes to compile.
 func Kustomize(ctx context.Context, root, directory string) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

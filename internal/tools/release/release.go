@@ -92,8 +92,8 @@ func (o Options) published() []Entry {
 	return entries
 }
 
-// WriteRepository writes a clusterctl repository, with a directory per provider and version, and a configuration that points
-// to it. Other versions in the output directory are kept.
+// WriteRepository writes a clusterctl repository, with a directory per provider and version, and a configuration that
+// points to it. Other versions in the output directory are kept.
 func WriteRepository(ctx context.Context, o Options) error {
 	output, err := filepath.Abs(o.Output)
 	if err != nil {

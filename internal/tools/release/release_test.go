@@ -52,8 +52,8 @@ func TestReleaseRequiresARegistry(t *testing.T) {
 	}
 }
 
-// The release's manifests name the manager images, and its checksum file covers its files. The test also checks that adding a release to a
-// clusterctl repository keeps the versions already in it.
+// The release's manifests name the manager images, and its checksum file covers its files. The test also checks that
+// adding a release to a clusterctl repository keeps the versions already in it.
 func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 	output := t.TempDir()
 	options := Options{Root: root, Version: "v0.1.0", Registry: "registry.example.com/ichor", Output: filepath.Join(output, "release")}
@@ -64,10 +64,12 @@ func TestReleaseFilesHaveImagesAndChecksums(t *testing.T) {
 		"bootstrap-components.yaml": "ichor-bootstrap-manager", "control-plane-components.yaml": "ichor-controlplane-manager",
 		"infrastructure-components.yaml": "ichor-infrastructure-manager",
 	} {
-		components := read(t, options.Output, file)
-		if !strings.Contains(components, "image: registry.example.com/ichor/"+image+":v0.1.0\n") || strings.Contains(components, "controller:latest") {
-			t.Errorf("%s does not have the image of the release", file)
-		}
+		t.Run(file, func(t *testing.T) {
+			components := read(t, options.Output, file)
+			if !strings.Contains(components, "image: registry.example.com/ichor/"+image+":v0.1.0\n") || strings.Contains(components, "controller:latest") {
+				t.Errorf("%s does not have the image of the release", file)
+			}
+		})
 	}
 
 	for _, template := range []string{

@@ -130,8 +130,8 @@ func (a assessor) readNode(ctx context.Context, now time.Time) (nodeops.Node, er
 	return a.scope.Talos.Probe(ctx, a.machine.Name)
 }
 
-// keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing without
-// a current assessment. It also stores that poll, so that the next reconcile need not read the node again.
+// keepFinalPoll reassesses the node from the poll that ended its operation, because the scheduler starts nothing
+// without a current assessment. It also stores that poll, so that the next reconcile need not read the node again.
 func (a assessor) keepFinalPoll(ctx context.Context, final poll) poll {
 	expired := a.scope.Clock.Since(final.began) >= finalPollLifetime
 	if expired || final.Unreachable != "" || !a.machine.DeletionTimestamp.IsZero() {
@@ -291,8 +291,9 @@ func (a assessor) subject(
 	return subject, seen.Generations, nil
 }
 
-// ownKubernetesVersion returns the Kubernetes version to render for: the Machine's, or for a worker on an upgrade path, the version that the path
-// allows now. It reads the running versions from the node, because clusterctl move drops the Machine's status.
+// ownKubernetesVersion returns the Kubernetes version to render for: the Machine's, or for a worker on an upgrade path,
+// the version that the path allows now. It reads the running versions from the node, because clusterctl move drops the
+// Machine's status.
 func (a assessor) ownKubernetesVersion(node nodeops.Node) string {
 	specified := upgradepath.KubernetesOf(a.scope.TCP, a.machine)
 	if a.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(a.machine) {
@@ -316,8 +317,8 @@ func controlPlaneSpec(s *scope.Scope, machine *clusterv1.Machine) *controlplanev
 	return s.Path.ControlPlaneSpec(&s.TCP.Spec, machine.Spec.Version)
 }
 
-// findAddresses gives the scheduler the addresses that Cluster API has not copied to a Machine yet. Ichor needs them to change the config of a
-// Machine without a Node, because that config may be why the node has not joined.
+// findAddresses gives the scheduler the addresses that Cluster API has not copied to a Machine yet. Ichor needs them to
+// change the config of a Machine without a Node, because that config may be why the node has not joined.
 func findAddresses(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine) {
 	if len(machine.Status.Addresses) > 0 || machine.Spec.Bootstrap.DataSecretName == nil {
 		return
@@ -356,7 +357,8 @@ func inspectUnjoined(ctx context.Context, s *scope.Scope, stored storedOperation
 	return s.Talos.Inspect(ctx, name).ServiceError()
 }
 
-// lookUpNode searches the workload cluster for the Machine's Node, and returns its name. It returns "" if it finds none or cannot search.
+// lookUpNode searches the workload cluster for the Machine's Node, and returns its name. It returns "" if it finds none
+// or cannot search.
 func lookUpNode(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine) string {
 	nodes, err := s.WorkloadNodes(ctx)
 	if err != nil {

@@ -308,8 +308,8 @@ func (a *actor) reboot(ctx context.Context, work *nodeops.Work, once talos.Once)
 	return a.scope.Talos.Reboot(ctx, a.store.machine.Name, options, once)
 }
 
-// forwardLeadership moves etcd leadership off the node, to spare etcd an election. A failure is only logged, because the
-// others have a quorum.
+// forwardLeadership moves etcd leadership off the node, to spare etcd an election. A failure is only logged, because
+// the others have a quorum.
 func (a *actor) forwardLeadership(ctx context.Context) {
 	members := a.seen.safety.Etcd
 

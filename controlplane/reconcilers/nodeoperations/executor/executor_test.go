@@ -67,13 +67,15 @@ func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 		"other stored config": {Given: func(f *scopetest.Fixture) { f.Facts.Node.Persistent = []byte("other") }, Want: "new"},
 	}.Check(t, scopetest.All(scopetest.At(nodeops.StepTry, scopetest.LightWork), func(f *scopetest.Fixture) {
 		f.Facts.Node.Active, f.Facts.Node.Persistent = []byte("new"), []byte("old") // the change from "old" to "new" is in try mode
-		f.Facts.State.Record.Work.ConfigHash, f.Facts.State.Record.Before.ConfigHash = nodeops.Hash(f.Facts.Node.Active), nodeops.Hash(f.Facts.Node.Persistent)
+		f.Facts.State.Record.Work.ConfigHash = nodeops.Hash(f.Facts.Node.Active)
+		f.Facts.State.Record.Before.ConfigHash = nodeops.Hash(f.Facts.Node.Persistent)
 	}), func(f *scopetest.Fixture) (assessedConfig string) {
 		return string(withoutLightTrial(f.Facts.Node, &f.Facts.State.Record).Active)
 	})
 }
 
-// The annotation lists the objects from which the running config was rendered. A take-back restores the list from before the failed change.
+// The annotation lists the objects from which the running config was rendered. A take-back restores the list from
+// before the failed change.
 func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	const noInputs = "[]"
 
@@ -134,7 +136,8 @@ func TestUpgradePathHoldsOnlyAWorkerBelowTheKubernetesVersionOfItsMachine(t *tes
 		"control plane":  {Given: scopetest.All(onPath, scopetest.OnControlPlane), Want: "v1.36.1"},
 		"without a path": {Want: "v1.36.1"},
 	}.Check(t, func(f *scopetest.Fixture) {
-		f.Machine.Spec.Version, f.Facts.Node.Version = "v1.36.1", "v1.14.1"
+		f.Machine.Spec.Version = "v1.36.1"
+		f.Facts.Node.Version = "v1.14.1"
 		f.Facts.Node.Active = []byte("version: v1alpha1\nmachine: {kubelet: {image: 'ghcr.io/siderolabs/kubelet:v1.35.4'}}")
 	}, func(f *scopetest.Fixture) string { return assessorOf(f).ownKubernetesVersion(f.Facts.Node) })
 }
@@ -161,7 +164,8 @@ func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 }
 
 func TestEarlierConfigsOfANodeAreKeptUpToASizeLimit(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
+	g := NewWithT(t)
+	f := scopetest.New()
 	large := bytes.Repeat([]byte("x"), maxKeptBytes-1)
 
 	for _, config := range [][]byte{[]byte("a"), large, []byte("b")} {
@@ -272,10 +276,12 @@ func TestMachineGetsTheVersionOfTheControlPlaneThatOwnsItOnceItsNodeIsInSync(t *
 	})
 }
 
-// A Secret keeps the configs that a node ran before its last changes. A take-back returns to one of them after a rollout has failed.
+// A Secret keeps the configs that a node ran before its last changes. A take-back returns to one of them after a
+// rollout has failed.
 func TestKeptConfigsAreFetchedOnlyForANodeThatIsToGetAnotherConfig(t *testing.T) {
 	takeBackOrdered := func(f *scopetest.Fixture) {
-		f.Facts.Verdict.FailedRollouts, f.Facts.Orders.TakeBack = map[string]bool{"rollout": true}, true
+		f.Facts.Verdict.FailedRollouts = map[string]bool{"rollout": true}
+		f.Facts.Orders.TakeBack = true
 	}
 
 	scopetest.Variants[bool]{
@@ -286,8 +292,11 @@ func TestKeptConfigsAreFetchedOnlyForANodeThatIsToGetAnotherConfig(t *testing.T)
 		scopetest.ConnectToRefusingNodes(t, f) // only for the secrets bundle
 
 		// With these inputs, an assessment succeeds.
-		f.Facts.Node.Version, f.Facts.Node.Active = "v1.14.0", []byte("version: v1alpha1\n")
-		f.Config.Name, f.Config.Status.ConfigContract, f.Machine.Spec.Bootstrap.ConfigRef.Name = "w1", "v1.14", "w1"
+		f.Facts.Node.Version = "v1.14.0"
+		f.Facts.Node.Active = []byte("version: v1alpha1\n")
+		f.Config.Name = "w1"
+		f.Config.Status.ConfigContract = "v1.14"
+		f.Machine.Spec.Bootstrap.ConfigRef.Name = "w1"
 		scopetest.Must(f.Client.Create(t.Context(), f.Config))
 
 		_, result, err := assessorOf(f).assess(t.Context(), f.Facts.Node)
@@ -318,7 +327,8 @@ func TestIchorsCordonWithoutAnOperationIsLiftedUnlessTheMachineIsDeleted(t *test
 	})
 }
 
-// A light change interrupts nothing, and is proven once another node is healthy with it. An inspection reads more than the regular poll.
+// A light change interrupts nothing, and is proven once another node is healthy with it. An inspection reads more than
+// the regular poll.
 func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *testing.T) {
 	notReady := func(f *scopetest.Fixture) { f.Facts.Node.NotReady = "not ready" }
 	wasReady := func(f *scopetest.Fixture) { f.Facts.State.Record.Before.Ready = true }
@@ -350,7 +360,8 @@ func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T
 }
 
 func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
+	g := NewWithT(t)
+	f := scopetest.New()
 	f.RunsOutside = true
 	scopetest.ConnectToRefusingNodes(t, f, f.Machine) // at a loopback address, to which there is a route
 
@@ -360,13 +371,15 @@ func TestUnreachableNodeAloneDoesNotMeanThatTheManagerHasNoRoute(t *testing.T) {
 }
 
 func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
+	g := NewWithT(t)
+	f := scopetest.New()
 
 	// There is no ClusterCache, so any request to the workload cluster would panic.
 	f.Facts.Settings.Canary.Image = "image"
 	g.Expect(observerOf(f).withStep(t.Context(), observationOf(f), noRemoteReads).facts.Canary).To(BeZero())
 
-	f.Facts.Settings.Canary.Image, f.Facts.Disruption.NeverServed = "", true // no canary, and a cluster that has never served
+	f.Facts.Settings.Canary.Image = ""
+	f.Facts.Disruption.NeverServed = true // no canary, and a cluster that has never served
 	seen := observerOf(f).withStep(t.Context(), observationOf(f), steps.ReadsDrain|steps.ReadsCanary|steps.ReadsWorkloads)
 
 	g.Expect(seen.facts).To(And(HaveField("DrainWaitsFor", ""), HaveField("Canary", BeZero())))

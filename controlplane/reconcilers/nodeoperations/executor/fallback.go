@@ -10,8 +10,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// dropFallback keeps Talos from going back to the previous image. Where Talos denies that, it installs the running image again, which overwrites the
-// previous one, so that both boot entries read etcd's data. A repeated install does no harm here, so nothing is stored before the call.
+// dropFallback keeps Talos from going back to the previous image. Where Talos denies that, it installs the running
+// image again, which overwrites the previous one, so that both boot entries read etcd's data. A repeated install does
+// no harm here, so nothing is stored before the call.
 func dropFallback(ctx context.Context, nodes *talos.Nodes, machine string, work *nodeops.Work, bootID string) error {
 	err := nodes.DropFallback(ctx, machine)
 

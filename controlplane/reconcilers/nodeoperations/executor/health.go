@@ -74,7 +74,8 @@ func readHealth(
 	return slices.Concat(checks, kubernetes.Checks(facts.Node.BootID, node.WantedPods, work.Upgraded()), probed)
 }
 
-// withAPIServerCrash replaces the API server's check if the container runtime shows it crashing. Its pod's status may be stale by then.
+// withAPIServerCrash replaces the API server's check if the container runtime shows it crashing. Its pod's status may
+// be stale by then.
 func withAPIServerCrash(ctx context.Context, nodes *talos.Nodes, machine string, checks health.Checks) health.Checks {
 	i := slices.IndexFunc(checks, func(check health.Check) bool { return check.Name == health.CheckAPIServer })
 	if i < 0 || checks[i].Severity == health.Crashing {
@@ -97,7 +98,8 @@ func etcdCheck(members etcd.Cluster, machine string) health.Check {
 	return check
 }
 
-// readKubernetes reads the Node and its mirror pods through the control-plane endpoint, so that a change that breaks the endpoint does not pass.
+// readKubernetes reads the Node and its mirror pods through the control-plane endpoint, so that a change that breaks
+// the endpoint does not pass.
 func readKubernetes(ctx context.Context, s *scope.Scope, node string, staticPods []string) health.Kubernetes {
 	ctx, cancel := context.WithTimeout(ctx, scope.KubernetesTimeout)
 	defer cancel()
@@ -122,7 +124,8 @@ func readKubernetes(ctx context.Context, s *scope.Scope, node string, staticPods
 	return found
 }
 
-// holdsVIP reports whether the node holds a virtual IP that another node can take. It is true after an error, because a needless move is harmless.
+// holdsVIP reports whether the node holds a virtual IP that another node can take. It is true after an error, because a
+// needless move is harmless.
 func holdsVIP(ctx context.Context, nodes *talos.Nodes, machine string, facts steps.Operation) bool {
 	if !facts.Disruption.ControlPlane || !facts.State.Record.Work.InterruptsAPIServer() || facts.Unreachable != "" {
 		return false
@@ -168,8 +171,9 @@ func readEtcdVersions(ctx context.Context, nodes *talos.Nodes, machine string, c
 	return facts
 }
 
-// connectToEndpoint returns a client for the workload cluster. While the Kubernetes CA is rotated, it avoids the ClusterCache, which keeps an
-// outdated kubeconfig for 50 seconds. Those failures would count against the node that is being checked.
+// connectToEndpoint returns a client for the workload cluster. While the Kubernetes CA is rotated, it avoids the
+// ClusterCache, which keeps an outdated kubeconfig for 50 seconds. Those failures would count against the node that is
+// being checked.
 func connectToEndpoint(ctx context.Context, s *scope.Scope) (client.Client, error) {
 	if s.CARotation.Rotates(secrets.KubernetesCA) {
 		return workload.ConnectDirectly(ctx, s.Client, s.Key)

@@ -77,7 +77,8 @@ func configsIn(secret *corev1.Secret) [][]byte {
 	return configs
 }
 
-// saveLastGoodConfig stores the active config as the last good one. Up to three earlier ones stay in the Secret, as far as they fit.
+// saveLastGoodConfig stores the active config as the last good one. Up to three earlier ones stay in the Secret, as far
+// as they fit.
 func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machine, active []byte, watched []nodeops.Trial) error {
 	stored, err := k.readSecret(ctx, nodeops.KeptSecretName(machine.Name))
 	if err != nil {
@@ -92,7 +93,8 @@ func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machi
 	earlier := slices.DeleteFunc(configsIn(stored), func(config []byte) bool { return bytes.Equal(config, active) })
 	size := len(active)
 
-	// A config must stay if a change that is still watched would be taken back to it. The loop drops the oldest of the other configs.
+	// A config must stay if a change that is still watched would be taken back to it. The loop drops the oldest of the
+	// other configs.
 	needed := func(config []byte) bool {
 		return slices.ContainsFunc(watched, func(t nodeops.Trial) bool { return t.Previous == nodeops.Hash(config) })
 	}
@@ -141,11 +143,13 @@ func (k keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map
 const (
 	overwrittenKey = "objects.json.gz"
 
-	// overwrittenLifetime is how long a backup is kept. It is longer than the time in which any rollout to the control plane is taken back.
+	// overwrittenLifetime is how long a backup is kept. It is longer than the time in which any rollout to the control
+	// plane is taken back.
 	overwrittenLifetime = 24 * time.Hour
 )
 
-// readOverwritten returns the cluster's Secret with the previous values of objects that manifests have overwritten, and its content.
+// readOverwritten returns the cluster's Secret with the previous values of objects that manifests have overwritten, and
+// its content.
 func (k keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored []workload.Overwritten, _ error) {
 	secret, err := k.readSecret(ctx, k.cluster.Name+"-overwritten-objects")
 	if err != nil || len(secret.Data) == 0 {
@@ -160,8 +164,8 @@ func (k keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored [
 	return secret, stored, nil
 }
 
-// keepOverwritten backs up the existing objects that new manifests are about to overwrite, for a take-back. The first backup of a rollout stays,
-// because later attempts and nodes find the objects already changed.
+// keepOverwritten backs up the existing objects that new manifests are about to overwrite, for a take-back. The first
+// backup of a rollout stays, because later attempts and nodes find the objects already changed.
 func (k keeper) keepOverwritten(ctx context.Context, found []workload.Overwritten, rollout string, now time.Time) error {
 	secret, stored, err := k.readOverwritten(ctx)
 	if err != nil {

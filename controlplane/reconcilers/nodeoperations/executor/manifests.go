@@ -39,7 +39,8 @@ type manifestContent struct {
 	// sources[i] is the manifest that objects[i] comes from.
 	sources []configchange.Manifest
 
-	// downloads holds a digest for each manifest that Talos has downloaded. missing lists the manifests with a URL that have no objects.
+	// downloads holds a digest for each manifest that Talos has downloaded. missing lists the manifests with a URL that
+	// have no objects.
 	downloads map[string]string
 	missing   []configchange.Manifest
 
@@ -67,8 +68,8 @@ type manifestReader struct {
 	polled  steps.Poll
 }
 
-// read reads the selected manifests of the node's active config. Inline ones come from the config itself, because Talos updates
-// its resources only after all downloads.
+// read reads the selected manifests of the node's active config. Inline ones come from the config itself, because Talos
+// updates its resources only after all downloads.
 func (r manifestReader) read(ctx context.Context, selects func(configchange.Manifest) bool) (manifestContent, error) {
 	content := manifestContent{downloads: map[string]string{}, address: r.polled.Node.Address}
 
@@ -214,7 +215,8 @@ func (m manifestContent) mayBeStale(manifest configchange.Manifest, sync *nodeop
 	return manifest.URL != "" && m.downloads[manifest.Name] == sync.Before.Downloads[manifest.Name]
 }
 
-// applyExtraManifests applies the inline and extra manifests that the sync names. As in Talos, an object belongs to the first manifest that has it.
+// applyExtraManifests applies the inline and extra manifests that the sync names. As in Talos, an object belongs to the
+// first manifest that has it.
 func (m manifestSyncer) applyExtraManifests(ctx context.Context, own []map[string]any, extra manifestContent) error {
 	var (
 		changed  []map[string]any
@@ -266,7 +268,8 @@ func (m manifestSyncer) backUp(ctx context.Context, objects []map[string]any) er
 	return keeperOf(m.scope).keepOverwritten(ctx, found, trial.Rollout, m.now)
 }
 
-// revertObjects reverts the objects that an undone change created or overwrote. That needs sync.Introduced, which older releases did not store.
+// revertObjects reverts the objects that an undone change created or overwrote. That needs sync.Introduced, which older
+// releases did not store.
 func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.ObjectRef) (reverted nodeops.RevertedObjects, err error) {
 	if m.sync.Introduced.IsZero() || len(m.sync.ToRevert) == 0 {
 		return reverted, nil
@@ -285,7 +288,8 @@ func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.Obj
 	return reverted, err
 }
 
-// pruneObjects deletes the objects that have left the manifests, if the user has enabled that and the content of every manifest is known.
+// pruneObjects deletes the objects that have left the manifests, if the user has enabled that and the content of every
+// manifest is known.
 func (m manifestSyncer) pruneObjects(ctx context.Context, current []nodeops.ObjectRef, extra manifestContent) error {
 	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, &m.sync) })
 	enabled := ptr.Deref(m.scope.TCP.Spec.NodeOperations.PruneManifests, false)

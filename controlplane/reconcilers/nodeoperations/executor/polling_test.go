@@ -84,7 +84,10 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 		"unreachable":             {Given: scopetest.Unreachable, Want: false},
 		"deleted":                 {Given: scopetest.Deleted, Want: false},
 		"the poll has expired":    {Given: func(*scopetest.Fixture) { polled = scopetest.Now.Add(-finalPollLifetime) }, Want: false},
-	}.Check(t, func(f *scopetest.Fixture) { f.Facts.State.History.Last, polled = scopetest.LastID, scopetest.Now }, func(f *scopetest.Fixture) (reused bool) {
+	}.Check(t, func(f *scopetest.Fixture) {
+		f.Facts.State.History.Last = scopetest.LastID
+		polled = scopetest.Now
+	}, func(f *scopetest.Fixture) (reused bool) {
 		scopetest.ConnectToRefusingNodes(t, f)
 
 		assessorOf(f).keepFinalPoll(t.Context(), poll{Poll: f.Facts.Poll, began: polled})
@@ -112,7 +115,8 @@ func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *test
 	}.Check(t, func(f *scopetest.Fixture) {
 		scopetest.At(nodeops.StepTry, scopetest.LightWork)(f)
 
-		cached, f.Cluster.Spec.Paused = f.Cluster.DeepCopy(), new(true) // only the live Cluster is paused
+		cached = f.Cluster.DeepCopy()
+		f.Cluster.Spec.Paused = new(true) // only the live Cluster is paused
 		scopetest.Must(errors.Join(f.Client.Create(t.Context(), f.Cluster), f.Client.Create(t.Context(), f.TCP), f.Client.Create(t.Context(), f.Machine)))
 
 		f.Client = interceptor.NewClient(f.Client.(client.WithWatch), interceptor.Funcs{
@@ -132,7 +136,8 @@ func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *test
 }
 
 func TestOnlyAFailedCallToTheNodeDelaysTheNextAttempt(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
+	g := NewWithT(t)
+	f := scopetest.New()
 	scopetest.All(scopetest.Disconnected, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart))(f)
 	scopetest.ConnectToRefusingNodes(t, f, f.Machine)
 	scopetest.Must(f.Client.Create(t.Context(), f.Machine))

@@ -17,7 +17,9 @@ import (
 func TestLossOfTheRouteToANodeIsDetected(t *testing.T) {
 	const offlineVariable = "ICHOR_TEST_OFFLINE"
 
-	g, machine, offline := NewWithT(t), &clusterv1.Machine{}, os.Getenv(offlineVariable) != ""
+	g := NewWithT(t)
+	machine := &clusterv1.Machine{}
+	offline := os.Getenv(offlineVariable) != ""
 
 	machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "node"}}
 	g.Expect(hasNoRoute(machine)).To(BeFalse(), "a name says nothing about routes")

@@ -37,8 +37,8 @@ func newStateStore(s *scope.Scope, stored storedOperation) *stateStore { return 
 // saveAttempts bounds the retries after unrelated writes to the Machine.
 const saveAttempts = 5
 
-// save writes next to the Machine, and retries after unrelated writes. It returns the conflict if the spec or the stored
-// state has changed.
+// save writes next to the Machine, and retries after unrelated writes. It returns the conflict if the spec or the
+// stored state has changed.
 func (s *stateStore) save(ctx context.Context, seen observation, next nodeops.State) error {
 	for attempt := 1; ; attempt++ {
 		err := s.write(ctx, seen, next)
@@ -90,8 +90,9 @@ func (s *stateStore) once(seen observation, next nodeops.State) talos.Once {
 	}}
 }
 
-// claim stores the state that precedes a call to the node. It fails if the Cluster is paused, because clusterctl move then copies the Machines. It
-// reads the pause live, except for work that interrupts nothing on an unchanged worker: the scheduler has just checked.
+// claim stores the state that precedes a call to the node. It fails if the Cluster is paused, because clusterctl move
+// then copies the Machines. It reads the pause live, except for work that interrupts nothing on an unchanged worker:
+// the scheduler has just checked.
 func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.State) error {
 	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(s.machine)
 
@@ -112,7 +113,8 @@ func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.S
 	return s.save(ctx, seen, next)
 }
 
-// refresh rereads the Machine after a write conflict. It reports whether its spec and state are unchanged, so that the write can be retried.
+// refresh rereads the Machine after a write conflict. It reports whether its spec and state are unchanged, so that the
+// write can be retried.
 func (s *stateStore) refresh(ctx context.Context) bool {
 	live := &clusterv1.Machine{}
 	if err := s.scope.APIReader.Get(ctx, client.ObjectKeyFromObject(s.machine), live); err != nil {
@@ -167,8 +169,8 @@ func annotateConfig(annotations map[string]string, tcp *controlplanev1.TalosCont
 	return nil
 }
 
-// annotateVolumes records the volumes that are not ready, for the status of TalosStorages. It also removes the user's consent to overwrite disks once
-// that has been used, because a device path may name another disk after the next boot.
+// annotateVolumes records the volumes that are not ready, for the status of TalosStorages. It also removes the user's
+// consent to overwrite disks once that has been used, because a device path may name another disk after the next boot.
 func annotateVolumes(annotations map[string]string, polled poll, before, next nodeops.State) error {
 	if next.Running() || polled.Node.Active == nil {
 		return nil
@@ -195,8 +197,9 @@ func annotateVolumes(annotations map[string]string, polled poll, before, next no
 	return err
 }
 
-// annotateNextVersion annotates a control-plane Machine with the Kubernetes version that it is being upgraded to on an upgrade path, and removes the
-// annotation afterwards. Nothing else on the Machine shows that version until its last component is upgraded.
+// annotateNextVersion annotates a control-plane Machine with the Kubernetes version that it is being upgraded to on an
+// upgrade path, and removes the annotation afterwards. Nothing else on the Machine shows that version until its last
+// component is upgraded.
 func annotateNextVersion(s *scope.Scope, machine *clusterv1.Machine, polled poll, next nodeops.State) {
 	onPath := s.TCP.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(machine)
 	_, recorded := machine.Annotations[controlplanev1.KubernetesHopAnnotation]

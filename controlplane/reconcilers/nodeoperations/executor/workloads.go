@@ -89,7 +89,8 @@ func (r workloadReader) affected(ctx context.Context) ([]nodeops.Workload, error
 		return nil, err
 	}
 
-	// Talos' own manifests are applied with every Kubernetes upgrade, so their workloads are never really new. Those marked New are left out.
+	// Talos' own manifests are applied with every Kubernetes upgrade, so their workloads are never really new. Those
+	// marked New are left out.
 	ofTalos, ownErr := availability.InManifests(ctx, objects, r.now)
 	ofUser, extraErr := availability.InManifests(ctx, extra.objects, r.state.History.Trial.Manifests.Since)
 

@@ -43,7 +43,8 @@ func gatesOpenAt(tcp *controlplanev1.TalosControlPlane) time.Time {
 	return recorded
 }
 
-// readGates evaluates the gates. It stores when they were open, so that a gate that closes later can be traced to a config change.
+// readGates evaluates the gates. It stores when they were open, so that a gate that closes later can be traced to a
+// config change.
 func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	v.Checks.Gates = checkGates(ctx, s.Scope, v.Spec.Gates)
 
@@ -55,8 +56,8 @@ func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	return s.AnnotateTCP(ctx, controlplanev1.GatesOpenAnnotation, v.Now.UTC().Format(time.RFC3339Nano))
 }
 
-// holdDeletions keeps a pre-drain deletion hook on all Machines while any gate holds deletions. It releases deleted Machines one at a time, so
-// that the gates reflect one removal before the next.
+// holdDeletions keeps a pre-drain deletion hook on all Machines while any gate holds deletions. It releases deleted
+// Machines one at a time, so that the gates reflect one removal before the next.
 func holdDeletions(ctx context.Context, s *scope.Scope, v *clusterView) error {
 	gates := slices.DeleteFunc(slices.Clone(v.Spec.Gates), func(g controlplanev1.Gate) bool { return g.Deletions != controlplanev1.HoldDeletions })
 	wanted := len(gates) > 0 && !s.Deleting()
@@ -78,7 +79,8 @@ func holdDeletions(ctx context.Context, s *scope.Scope, v *clusterView) error {
 	return releaseDeletion(ctx, s, v, gates, waiting)
 }
 
-// DeletionBlocker returns what a deleted Machine waits for. It prefers the storage's reason, because Cluster API only names the hook.
+// DeletionBlocker returns what a deleted Machine waits for. It prefers the storage's reason, because Cluster API only
+// names the hook.
 func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	if m.DeletionTimestamp.IsZero() {
 		return nodeops.Blocker{}
@@ -155,7 +157,8 @@ func setDeletionHook(ctx context.Context, c client.Client, machine *clusterv1.Ma
 	return client.IgnoreNotFound(c.Patch(ctx, changed, objects.IfUnchanged(machine)))
 }
 
-// dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs. In a Cluster that is being deleted, nothing runs those.
+// dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs. In a Cluster that is being deleted,
+// nothing runs those.
 func dropAfterRebootHooks(ctx context.Context, c client.Client, machines []clusterv1.Machine) error {
 	for i := range machines {
 		if err := setDeletionHook(ctx, c, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {

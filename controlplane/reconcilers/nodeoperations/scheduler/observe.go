@@ -74,7 +74,8 @@ func (v *clusterView) admit() (admissions []schedule.Admission) {
 
 func (s *pass) observeCluster(ctx context.Context) (_ *clusterView, err error) {
 	v := &clusterView{objects: map[string]*clusterv1.Machine{}}
-	v.Now, v.Spec = s.Clock.Now(), s.TCP.Spec.NodeOperations
+	v.Now = s.Clock.Now()
+	v.Spec = s.TCP.Spec.NodeOperations
 
 	v.lease, err = disruption.Read(ctx, s.Client, s.Cluster)
 	if err != nil {
@@ -176,7 +177,8 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled scope.Result, node *c
 	unavailableInKubernetes := !v.Disconnected && !available
 
 	m.Unavailable = unavailableInTalos || unavailableInKubernetes
-	m.Unhealthy, m.KubeletCertificateExpires = polled.Unhealthy, polled.KubeletCertificateExpires
+	m.Unhealthy = polled.Unhealthy
+	m.KubeletCertificateExpires = polled.KubeletCertificateExpires
 	m.OtherCA = polled.OtherCA
 
 	if node != nil {
@@ -186,7 +188,8 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled scope.Result, node *c
 	}
 }
 
-// locateManager finds out on which node the manager's own Pod runs, if any. It does that only once, because a Pod never changes its node.
+// locateManager finds out on which node the manager's own Pod runs, if any. It does that only once, because a Pod never
+// changes its node.
 func (s *pass) locateManager(ctx context.Context, v *clusterView) {
 	if s.Pod.UID != "" && s.own.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
 		if node, err := s.ReadManagerNode(ctx); err == nil {
@@ -204,7 +207,8 @@ func (v *clusterView) markManager(node string) {
 	}
 }
 
-// machineOf converts a Machine and its last assessment. It also notes in the view whether its lease entry can be released, or its assessment is stale.
+// machineOf converts a Machine and its last assessment. It also notes in the view whether its lease entry can be
+// released, or its assessment is stale.
 func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.Result) nodeops.Machine {
 	state, err := s.Memory.StateOf(object)
 	v.problem = cmp.Or(v.problem, err)
@@ -244,7 +248,8 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 	return m
 }
 
-// controlPlaneChanging reports whether control-plane Machines are being added, removed or replaced, or the spec has yet to be reconciled.
+// controlPlaneChanging reports whether control-plane Machines are being added, removed or replaced, or the spec has yet
+// to be reconciled.
 func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) bool {
 	replaces := controlplane.StrategyOf(&tcp.Spec) == controlplanev1.RollingUpdateRollout
 	count := int32(0)
@@ -254,7 +259,7 @@ func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clus
 			waitsForUpgradePath := conditions.GetReason(m, clusterv1.MachineUpToDateCondition) == controlplanev1.MachineWaitingForUpgradePathReason
 			outdated := conditions.IsFalse(m, clusterv1.MachineUpToDateCondition) && !waitsForUpgradePath
 
-			if !m.DeletionTimestamp.IsZero() || replaces && outdated {
+			if !m.DeletionTimestamp.IsZero() || (replaces && outdated) {
 				return true
 			}
 
@@ -265,7 +270,8 @@ func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clus
 	return count != ptr.Deref(tcp.Spec.Replicas, 1) || tcp.Status.ObservedGeneration != tcp.Generation
 }
 
-// checkSkew applies the version skew policy: to a new API server and all kubelets, or to a worker's new kubelet and the oldest API server.
+// checkSkew applies the version skew policy: to a new API server and all kubelets, or to a worker's new kubelet and the
+// oldest API server.
 func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
 	apiServer := s.ControlPlaneVersion()
 	versions := slices.Sorted(maps.Keys(kubelets))
@@ -290,7 +296,8 @@ func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) n
 	return nodeops.Blocker{}
 }
 
-// assessmentWithoutNode limits the assessment of a Machine without a Node to config changes. It must join before it is upgraded or rebooted on request.
+// assessmentWithoutNode limits the assessment of a Machine without a Node to config changes. It must join before it is
+// upgraded or rebooted on request.
 func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	waiting := nodeops.Blocked(controlplanev1.NodesUnknownReason, nodeops.NoNodeYet)
 	if last.ServiceError != "" {
@@ -311,7 +318,8 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	return assessment
 }
 
-// withValues mixes the Machines' value annotations into a revision, so that editing a value counts as a new change, and is checked as one.
+// withValues mixes the Machines' value annotations into a revision, so that editing a value counts as a new change, and
+// is checked as one.
 func withValues(revision nodeops.Revision, machines []clusterv1.Machine) nodeops.Revision {
 	var edited []string
 

@@ -26,8 +26,9 @@ const refillDelay = 200 * time.Millisecond
 // errOutdated means that something has changed that only a full pass can handle.
 var errOutdated = errors.New("the cluster has changed since the scheduler last read all Machines")
 
-// keptPass is the result of a full pass, which reads all Machines. It is kept while work that interrupts nothing waits for one of its limited slots.
-// Until anything else changes, the scheduler reads only the changed Machines, and gives their slots to waiting ones.
+// keptPass is the result of a full pass, which reads all Machines. It is kept while work that interrupts nothing waits
+// for one of its limited slots. Until anything else changes, the scheduler reads only the changed Machines, and gives
+// their slots to waiting ones.
 type keptPass struct {
 	*clusterView
 
@@ -49,7 +50,8 @@ func (s *pass) keepPass(v *clusterView) {
 	}
 }
 
-// continuePass gives free slots to waiting work from the keptPass. It returns when to call it again, or zero if a full pass is due.
+// continuePass gives free slots to waiting work from the keptPass. It returns when to call it again, or zero if a full
+// pass is due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
 	kept := s.own.pass
 	if kept == nil {
@@ -75,7 +77,8 @@ func (s *pass) continuePass(ctx context.Context) time.Duration {
 	return max(s.watcher.vitalsLifetime()-s.Clock.Since(s.own.vitals.time), scope.BatchDelay)
 }
 
-// watchAgain repeats the rollout watch once its last health reading is too old. It returns errOutdated if any health or the verdict changed.
+// watchAgain repeats the rollout watch once its last health reading is too old. It returns errOutdated if any health or
+// the verdict changed.
 func (s *pass) watchAgain(ctx context.Context, kept *keptPass) error {
 	if s.Clock.Since(s.own.vitals.time) < s.watcher.vitalsLifetime() {
 		return nil
@@ -161,7 +164,8 @@ func (s *pass) update(ctx context.Context, kept *keptPass, name string) (finishe
 		return false, err
 	}
 
-	v, polled := &clusterView{lease: kept.lease}, s.Memory.Result(name)
+	v := &clusterView{lease: kept.lease}
+	polled := s.Memory.Result(name)
 	m := s.machineOf(v, object, polled)
 	v.addHealth(&m, polled, node)
 

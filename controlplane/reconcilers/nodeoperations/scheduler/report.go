@@ -26,7 +26,8 @@ import (
 )
 
 const (
-	// publishInterval limits how often the plan is written while only its details change. A large plan gets publishPerNode for each row.
+	// publishInterval limits how often the plan is written while only its details change. A large plan gets publishPerNode
+	// for each row.
 	publishInterval = time.Second
 	publishPerNode  = 10 * time.Millisecond
 )
@@ -65,7 +66,8 @@ func (s reporter) report(ctx context.Context, v *clusterView, plan schedule.Plan
 	plan.Settings = s.SettingsRevision
 
 	if v.heldDeletion.Blocks() {
-		plan.Reason, plan.Message = v.heldDeletion.Reason, v.heldDeletion.Message
+		plan.Reason = v.heldDeletion.Reason
+		plan.Message = v.heldDeletion.Message
 	}
 
 	if plan.Reason != controlplanev1.NodeOperationsDisabledReason && !s.TCP.NodeOperationsEnabled() {
@@ -120,7 +122,8 @@ func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 	return nil
 }
 
-// reportProblem publishes a plan that only says why no node can be assessed. The metric still counts the nodes, so that an alert can fire.
+// reportProblem publishes a plan that only says why no node can be assessed. The metric still counts the nodes, so that
+// an alert can fire.
 func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 	err := s.publish(ctx, schedule.Plan{Nodes: []schedule.Row{}, Summary: schedule.Summary{
 		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
@@ -131,14 +134,16 @@ func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 	return err
 }
 
-// isPublished reports whether the stored plan equals plan. It is false if the stored plan cannot be read, so that it is overwritten.
+// isPublished reports whether the stored plan equals plan. It is false if the stored plan cannot be read, so that it is
+// overwritten.
 func (s reporter) isPublished(ctx context.Context, plan schedule.Plan) bool {
 	stored, err := disruption.ReadPlan(ctx, s.Client, s.Cluster)
 
 	return err == nil && reflect.DeepEqual(stored, plan)
 }
 
-// storageWarningIntervals is the number of health intervals between two searches for unprotected data. Each lists all PersistentVolumes.
+// storageWarningIntervals is the number of health intervals between two searches for unprotected data. Each lists all
+// PersistentVolumes.
 const storageWarningIntervals = 5
 
 // storageWarnings is the result of the last search, for one generation of the TalosControlPlane.
@@ -148,9 +153,11 @@ type storageWarnings struct {
 	expires    time.Time
 }
 
-// unprotectedData returns warnings about claims whose storage check warns instead of blocking. After an error, it returns the last ones.
+// unprotectedData returns warnings about claims whose storage check warns instead of blocking. After an error, it
+// returns the last ones.
 func (s reporter) unprotectedData(ctx context.Context) []string {
-	last, now := &s.own.storageWarnings, s.Clock.Now()
+	last := &s.own.storageWarnings
+	now := s.Clock.Now()
 	if last.generation == s.TCP.Generation && now.Before(last.expires) {
 		return last.messages
 	}
@@ -159,7 +166,8 @@ func (s reporter) unprotectedData(ctx context.Context) []string {
 		return last.messages
 	}
 
-	last.generation, last.expires = s.TCP.Generation, now.Add(storageWarningIntervals*s.HealthInterval)
+	last.generation = s.TCP.Generation
+	last.expires = now.Add(storageWarningIntervals * s.HealthInterval)
 
 	ctx, cancel := context.WithTimeout(ctx, scope.KubernetesTimeout)
 	defer cancel()

@@ -32,11 +32,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// delayPerMachine sets the delay between two full passes of the scheduler. They read all Machines, so a delay that grows with their number
-// keeps their share of the CPU constant, however many Machines change.
+// delayPerMachine sets the delay between two full passes of the scheduler. They read all Machines, so a delay that
+// grows with their number keeps their share of the CPU constant, however many Machines change.
 const delayPerMachine = 250 * time.Microsecond
 
-// Dependencies are what the Scheduler needs besides the scope of a Cluster. The fields of nodeoperations.Reconciler describe them.
+// Dependencies are what the Scheduler needs besides the scope of a Cluster. The fields of nodeoperations.Reconciler
+// describe them.
 type Dependencies struct {
 	Inputs   *inputs.Reader
 	Metadata cache.Cache
@@ -126,7 +127,8 @@ func (r *Scheduler) forget(cluster client.ObjectKey) {
 	snapshots.DeleteMetrics(cluster)
 }
 
-// schedule runs a full pass: it reads all Machines, watches the rollouts, grants and releases lease entries, and publishes the plan.
+// schedule runs a full pass: it reads all Machines, watches the rollouts, grants and releases lease entries, and
+// publishes the plan.
 func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	poll := ctrl.Result{RequeueAfter: s.PollInterval}
 
@@ -192,8 +194,9 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 }
 
-// mustYield reports whether the admitted work must not start, because the Cluster may be paused or another manager holds it. Urgent work skips the
-// second check: it undoes this manager's own change, and must not wait for the workload cluster's API server.
+// mustYield reports whether the admitted work must not start, because the Cluster may be paused or another manager
+// holds it. Urgent work skips the second check: it undoes this manager's own change, and must not wait for the workload
+// cluster's API server.
 func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) bool {
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
 	if starts && s.RequireUnpaused(ctx, s.APIReader) != nil {
@@ -205,8 +208,8 @@ func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) b
 	return startsNewWork && workload.HeldElsewhere(ctx, s.Client, s.ClusterCache, s.Cluster)
 }
 
-// admit decides which Machines start now. It decides again after each costly check (gates, etcd, Longhorn, snapshot), which it makes only if some
-// Machine would otherwise start.
+// admit decides which Machines start now. It decides again after each costly check (gates, etcd, Longhorn, snapshot),
+// which it makes only if some Machine would otherwise start.
 func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission, error) {
 	// Nothing starts until all Machines are assessed, or a worker could overtake the control plane.
 	if v.stale || v.problem != nil {
@@ -289,7 +292,8 @@ func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	return entries
 }
 
-// updateTaints taints the Nodes that await a reboot, so that evicted pods avoid them. After a timeout, the next pass does the rest.
+// updateTaints taints the Nodes that await a reboot, so that evicted pods avoid them. After a timeout, the next pass
+// does the rest.
 func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []schedule.Admission) error {
 	changes := schedule.TaintChanges(admissions, v.tainted)
 	if len(changes) == 0 || v.Verdict.EndpointFails {

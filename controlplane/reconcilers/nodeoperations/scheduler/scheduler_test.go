@@ -43,8 +43,11 @@ func own(f *scopetest.Fixture) *memory {
 func passOf(f *scopetest.Fixture) *pass { return newPass(f.Scope, Dependencies{}, own(f)) }
 
 func TestNoWorkIsGrantedIfOnlyTheLiveClusterIsPaused(t *testing.T) {
-	g, f, live := NewWithT(t), scopetest.New(), scopetest.New()
-	live.Cluster.Spec.Paused, f.APIReader = new(true), live.Client
+	g := NewWithT(t)
+	f := scopetest.New()
+	live := scopetest.New()
+	live.Cluster.Spec.Paused = new(true)
+	f.APIReader = live.Client
 
 	for _, each := range []*scopetest.Fixture{f, live} {
 		scopetest.Must(errors.Join(each.Client.Create(t.Context(), each.Cluster), each.Client.Create(t.Context(), each.TCP)))
@@ -81,7 +84,8 @@ func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
 
 		rebooting := nodeops.Machine{Name: "w2", Leased: true, Assessment: nodeops.Assessment{Work: nodeopstest.Upgrade}} // unlike w3 and w4
 		v := &clusterView{all: []clusterv1.Machine{*f.Machine}, lease: f.Lease}
-		v.Spec, v.Machines = f.TCP.Spec.NodeOperations, []nodeops.Machine{rebooting, {Name: "w3", Leased: true}, {Name: "w4", Assessment: rebooting.Assessment}}
+		v.Spec = f.TCP.Spec.NodeOperations
+		v.Machines = []nodeops.Machine{rebooting, {Name: "w3", Leased: true}, {Name: "w4", Assessment: rebooting.Assessment}}
 		scopetest.Must(holdDeletions(t.Context(), f.Scope, v))
 
 		if hasHook && f.Facts.Deleting {
@@ -134,15 +138,19 @@ func TestMachineIsUnavailableIfTalosOrKubernetesReportsIt(t *testing.T) {
 		"the Node is missing":            {talosReady: true, node: nil, unavailable: true},
 		"the Node cannot be read":        {talosReady: true, nodesUnreadable: true, unavailable: false},
 	} {
-		v, m := &clusterView{}, nodeops.Machine{Deleting: test.deleting}
-		v.Disconnected = test.nodesUnreadable
-		v.addHealth(&m, scope.Result{Ready: test.talosReady}, test.node)
-		check.EqualIn(t, name, test.unavailable, m.Unavailable)
+		t.Run(name, func(t *testing.T) {
+			v := &clusterView{}
+			m := nodeops.Machine{Deleting: test.deleting}
+			v.Disconnected = test.nodesUnreadable
+			v.addHealth(&m, scope.Result{Ready: test.talosReady}, test.node)
+			check.EqualIn(t, name, test.unavailable, m.Unavailable)
+		})
 	}
 }
 
-// The last assessment of w1 found work. New inputs outdate it, and so does an operation that has ended since, unless the next one runs.
-// The view is then stale, and the scheduler waits. It does not wait for a Machine without a Node, but ignores its outdated work.
+// The last assessment of w1 found work. New inputs outdate it, and so does an operation that has ended since, unless
+// the next one runs. The view is then stale, and the scheduler waits. It does not wait for a Machine without a Node,
+// but ignores its outdated work.
 func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *testing.T) {
 	type seen struct{ hasWork, stale, leased, unjoined, isEndpoint, runsManager, skewBlocks bool }
 
@@ -161,11 +169,16 @@ func TestSchedulerSeesTheWorkOfAMachineWithATalosConfigAndWhatMayDelayIt(t *test
 		"no Node, operation ended":  {Given: scopetest.All(scopetest.WithoutNode, operationEnded), Want: seen{unjoined: true}},
 		"it is the endpoint":        {Given: func(f *scopetest.Fixture) { f.Cluster.Spec.ControlPlaneEndpoint.Host = "w1" }, Want: seen{hasWork: true, isEndpoint: true}},
 		"it runs the manager":       {Given: func(f *scopetest.Fixture) { own(f).managerNode = new("w1") }, Want: seen{hasWork: true, runsManager: true}},
-		"its kubelet is too new":    {Given: func(f *scopetest.Fixture) { f.Result.Work.Component, f.Machine.Spec.Version = "kubelet", "v1.36.1" }, Want: seen{hasWork: true, skewBlocks: true}},
-		"no TalosConfig: unseen":    {Given: scopetest.NotTalosConfig, Want: seen{}},
-		"no TalosConfig, leased":    {Given: scopetest.All(scopetest.NotTalosConfig, func(f *scopetest.Fixture) { f.Lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), Want: seen{hasWork: true, leased: true}},
+		"its kubelet is too new": {Given: func(f *scopetest.Fixture) {
+			f.Result.Work.Component = "kubelet"
+			f.Machine.Spec.Version = "v1.36.1"
+		}, Want: seen{hasWork: true, skewBlocks: true}},
+		"no TalosConfig: unseen": {Given: scopetest.NotTalosConfig, Want: seen{}},
+		"no TalosConfig, leased": {Given: scopetest.All(scopetest.NotTalosConfig, func(f *scopetest.Fixture) { f.Lease.Entries["w1"] = disruption.Entry{Operation: "other"} }), Want: seen{hasWork: true, leased: true}},
 	}.Check(t, func(f *scopetest.Fixture) {
-		f.ClusterCache, f.Result.Work, f.TCP.Status.Version = scopetest.WorkloadAPI{}, scopetest.LightWork, "v1.35.4" // the version of the API servers
+		f.ClusterCache = scopetest.WorkloadAPI{}
+		f.Result.Work = scopetest.LightWork
+		f.TCP.Status.Version = "v1.35.4" // the version of the API servers
 		f.Machine.Status.Addresses = clusterv1.MachineAddresses{{Address: "w1"}}
 	}, func(f *scopetest.Fixture) (got seen) {
 		scopetest.Must(f.Facts.State.Store(f.Machine.Annotations))
@@ -202,7 +215,8 @@ func TestMachineWithoutANodeReportsItsAssessedProblemUnlessItIsInSyncOrUnreachab
 }
 
 func TestClusterHealthIsSampledMoreOftenWhileARolloutIsWatchedOrASymptomIsUndecided(t *testing.T) {
-	pollInterval, often := scopetest.New().PollInterval, nodeops.DefaultTiming().Tolerance/samplesPerTolerance
+	pollInterval := scopetest.New().PollInterval
+	often := nodeops.DefaultTiming().Tolerance / samplesPerTolerance
 
 	scopetest.Variants[time.Duration]{
 		"at rest":                {Want: pollInterval},
@@ -234,7 +248,8 @@ func TestPlanNamesAMissingActivationAndMachinesOfOtherBootstrapProviders(t *test
 }
 
 func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
+	g := NewWithT(t)
+	f := scopetest.New()
 	plan := schedule.Plan{Summary: schedule.Summary{Reason: controlplanev1.PlanUpToDateReason}, Nodes: []schedule.Row{{}}}
 	publish := func(message string) (stored schedule.Plan) {
 		plan.Message = message
@@ -253,21 +268,24 @@ func TestPlanIsRateLimitedUnlessItsReasonChanges(t *testing.T) {
 	g.Expect(announced).To(HaveLen(1))
 	g.Expect(publish("too soon")).To(And(HaveField("Message", "new reason"), oneRow))
 
-	f.Clock, plan.Nodes = clocktesting.NewFakePassiveClock(scopetest.Now.Add(publishInterval)), make([]schedule.Row, 2)
+	f.Clock = clocktesting.NewFakePassiveClock(scopetest.Now.Add(publishInterval))
+	plan.Nodes = make([]schedule.Row, 2)
 	g.Expect(publish("new reason")).To(And(HaveField("Message", "new reason"), HaveField("Nodes", HaveLen(2))))
 	g.Expect(announced).To(HaveLen(1), "the same message gets no second Event")
 }
 
 func needs(work nodeops.Work) func(*scopetest.Fixture) {
 	return func(f *scopetest.Fixture) {
-		f.Facts.Assessment.Work, f.Facts.Assessment.Current = work, nodeopstest.Before
+		f.Facts.Assessment.Work = work
+		f.Facts.Assessment.Current = nodeopstest.Before
 	}
 }
 
 // view returns the scheduler's view of the operation's Machine.
 func view(f *scopetest.Fixture) *clusterView {
 	v := &clusterView{all: []clusterv1.Machine{*f.Machine}, objects: map[string]*clusterv1.Machine{"w1": f.Machine}}
-	v.Now, v.Spec = f.Facts.Now, f.TCP.Spec.NodeOperations
+	v.Now = f.Facts.Now
+	v.Spec = f.TCP.Spec.NodeOperations
 	v.Machines = []nodeops.Machine{{Name: "w1", ControlPlane: f.Facts.Disruption.ControlPlane, Unavailable: f.Facts.Unreachable != "", State: f.Facts.State, Assessment: f.Facts.Assessment}}
 
 	return v
@@ -285,7 +303,8 @@ func TestAdmissionQueriesNodesOnlyForDisruptiveControlPlaneWork(t *testing.T) {
 
 		// Snapshots are on, but none of this work needs one. Taking one would panic.
 		f.TCP.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
-		dialed, v := scopetest.ConnectToRefusingNodes(t, f, f.Machine, other.Machine), view(f)
+		dialed := scopetest.ConnectToRefusingNodes(t, f, f.Machine, other.Machine)
+		v := view(f)
 		nodeopstest.Must(passOf(f).admit(t.Context(), v))
 
 		return dialed()
@@ -340,7 +359,8 @@ func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 // Orders are what the rollout watch has decided for a Machine. A user overrules a failure by insisting on the current revision.
 func TestExecutorIsWokenByNewOrdersOrAnOverruledFailure(t *testing.T) {
 	insisted := func(f *scopetest.Fixture) {
-		f.TCP.Annotations[controlplanev1.InsistAnnotation], f.Revision = "same", "same"
+		f.TCP.Annotations[controlplanev1.InsistAnnotation] = "same"
+		f.Revision = "same"
 	}
 	failed := func(f *scopetest.Fixture) { f.Facts.State.Failure.Rollout = "rollout" }
 	hadOrders := func(f *scopetest.Fixture) {
@@ -367,15 +387,22 @@ func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 	watched := func(f *scopetest.Fixture) {
 		f.Facts.State.History.Trial = nodeops.Trial{Rollout: "rollout", Time: scopetest.Now}
 	}
-	reused, readAgain := nodeops.Vitals{Endpoint: "last"}, nodeops.Vitals{} // a new reading finds no problem
+	reused := nodeops.Vitals{Endpoint: "last"}
+	readAgain := nodeops.Vitals{} // a new reading finds no problem
 
 	scopetest.Variants[nodeops.Vitals]{
-		"recent":                                  {Want: reused},
-		"old":                                     {Given: func(f *scopetest.Fixture) { own(f).vitals.time = time.Time{} }, Want: readAgain},
-		"they cover the watched control plane":    {Given: scopetest.All(scopetest.OnControlPlane, watched, func(f *scopetest.Fixture) { own(f).vitals.controlPlane = true }), Want: reused},
-		"they lack the watched control plane":     {Given: scopetest.All(scopetest.OnControlPlane, watched), Want: readAgain},
-		"old, and the manager is inside":          {Given: func(f *scopetest.Fixture) { own(f).vitals.time, own(f).lastNoResponse = time.Time{}, scopetest.Now }, Want: readAgain},
-		"old, outside, and the endpoint responds": {Given: func(f *scopetest.Fixture) { own(f).vitals.time, f.RunsOutside = time.Time{}, true }, Want: readAgain},
+		"recent":                               {Want: reused},
+		"old":                                  {Given: func(f *scopetest.Fixture) { own(f).vitals.time = time.Time{} }, Want: readAgain},
+		"they cover the watched control plane": {Given: scopetest.All(scopetest.OnControlPlane, watched, func(f *scopetest.Fixture) { own(f).vitals.controlPlane = true }), Want: reused},
+		"they lack the watched control plane":  {Given: scopetest.All(scopetest.OnControlPlane, watched), Want: readAgain},
+		"old, and the manager is inside": {Given: func(f *scopetest.Fixture) {
+			own(f).vitals.time = time.Time{}
+			own(f).lastNoResponse = scopetest.Now
+		}, Want: readAgain},
+		"old, outside, and the endpoint responds": {Given: func(f *scopetest.Fixture) {
+			own(f).vitals.time = time.Time{}
+			f.RunsOutside = true
+		}, Want: readAgain},
 	}.Check(t, func(f *scopetest.Fixture) { own(f).vitals = timedVitals{Vitals: reused, time: scopetest.Now} }, func(f *scopetest.Fixture) nodeops.Vitals {
 		scopetest.ConnectToRefusingNodes(t, f)
 
@@ -390,7 +417,9 @@ func TestRecentVitalsAreReusedIfTheyCoverWhatIsNeeded(t *testing.T) {
 func TestManagerDialsTheControlPlaneAndTwoWorkersToConcludeThatNothingResponds(t *testing.T) {
 	const endpointFails = true
 
-	g, f, v := NewWithT(t), scopetest.New(), &clusterView{}
+	g := NewWithT(t)
+	f := scopetest.New()
+	v := &clusterView{}
 	dialed := scopetest.ConnectToRefusingNodes(t, f, scopetest.NewMachine("w1"), scopetest.NewMachine("w2"), scopetest.NewMachine("w3"), scopetest.NewMachine("cp1"))
 	v.Machines = []nodeops.Machine{{Name: "w1"}, {Name: "w2"}, {Name: "w3"}, {Name: "cp1", ControlPlane: true}}
 

@@ -85,7 +85,8 @@ func (s watcher) trackFailures(ctx context.Context, v *clusterView) error {
 	})
 }
 
-// watchInterval is when the next pass is due at the latest. It is shorter while a rollout is watched, or a symptom may yet turn out to last.
+// watchInterval is when the next pass is due at the latest. It is shorter while a rollout is watched, or a symptom may
+// yet turn out to last.
 func (s watcher) watchInterval() time.Duration {
 	verdict := s.Memory.Verdict()
 	tolerance := s.OperationTiming.Tolerance
@@ -103,7 +104,8 @@ func (s watcher) vitalsLifetime() time.Duration {
 	return s.OperationTiming.Tolerance / samplesPerTolerance / 2
 }
 
-// readVitals reads the health of the endpoint and, if needed, of the control plane. It reuses a recent reading, because a rollout causes many passes a second.
+// readVitals reads the health of the endpoint and, if needed, of the control plane. It reuses a recent reading, because
+// a rollout causes many passes a second.
 func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals {
 	if v.NeverServed {
 		return nodeops.Vitals{}
@@ -139,7 +141,8 @@ func (s watcher) readVitals(ctx context.Context, v *clusterView) nodeops.Vitals 
 	return vitals
 }
 
-// storeFailure stores the verdict's failure on the blamed Machine. Leaving that to its executor would wait for a poll of a node that may be unreachable.
+// storeFailure stores the verdict's failure on the blamed Machine. Leaving that to its executor would wait for a poll
+// of a node that may be unreachable.
 func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
 	machine := v.objects[v.Verdict.BlamedMachine]
 	failure := v.Verdict.Failure
@@ -165,10 +168,12 @@ func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
 	return nil
 }
 
-// sampledWorkers is how many workers are queried too, to tell an outage of the control plane from an outage of the manager's network.
+// sampledWorkers is how many workers are queried too, to tell an outage of the control plane from an outage of the
+// manager's network.
 const sampledWorkers = 2
 
-// nothingResponds reports whether neither the endpoint nor a node responds. It stays true for one PollInterval, so that all polls are renewed.
+// nothingResponds reports whether neither the endpoint nor a node responds. It stays true for one PollInterval, so that
+// all polls are renewed.
 func (s watcher) nothingResponds(ctx context.Context, v *clusterView, endpointFails bool) bool {
 	if endpointFails && !s.anyNodeResponds(ctx, v) {
 		s.own.lastNoResponse = s.Clock.Now()

@@ -20,7 +20,8 @@ import (
 
 // unblockWorkers lets Cluster API scale and replace workers while a Kubernetes upgrade waits.
 func (s *pass) unblockWorkers(ctx context.Context, rows []schedule.Row) (unblock.Decision, error) {
-	deployments, sets := &clusterv1.MachineDeploymentList{}, &clusterv1.MachineSetList{}
+	deployments := &clusterv1.MachineDeploymentList{}
+	sets := &clusterv1.MachineSetList{}
 
 	for _, list := range []client.ObjectList{deployments, sets} {
 		err := s.Client.List(ctx, list, client.InNamespace(s.Key.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: s.Key.Name}, client.UnsafeDisableDeepCopy)
@@ -53,7 +54,8 @@ func (s *pass) unblockWorkers(ctx context.Context, rows []schedule.Row) (unblock
 func (s *pass) skipPreflightChecks(ctx context.Context, set *clusterv1.MachineSet, skip bool) error {
 	var checks, record *string
 	if skip {
-		checks, record = new(unblock.SkippedChecks), new("")
+		checks = new(unblock.SkippedChecks)
+		record = new("")
 	}
 
 	err := objects.Annotate(ctx, s.Client, set.DeepCopy(), map[string]*string{

@@ -13,7 +13,8 @@ import (
 )
 
 func TestMachineIsNamedWithItsHost(t *testing.T) {
-	g, m := NewWithT(t), clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "lab-x7k2p"}}
+	g := NewWithT(t)
+	m := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "lab-x7k2p"}}
 	g.Expect(withHost(m)).To(Equal("lab-x7k2p"))
 
 	m.Labels = map[string]string{infrastructurev1.HostLabel: "cp-1"}

@@ -57,7 +57,8 @@ type restoration struct {
 	file     *snapshot.File
 	checksum string
 
-	// recreated is true if the restore begins while no Machine has a Node, as in a Cluster that was created again from its manifests.
+	// recreated is true if the restore begins while no Machine has a Node, as in a Cluster that was created again from its
+	// manifests.
 	recreated bool
 
 	// survivors are the workers that such a Cluster has no Machines for, under the names of their TalosHosts.
@@ -183,8 +184,8 @@ func (r *restoration) begin(ctx context.Context) error {
 	return r.declareEtcdLost(ctx)
 }
 
-// declareEtcdLost lets the controller create a Machine for the snapshot. It also adds the annotations that a control plane gets at
-// its creation or adoption, which its manifest lacks.
+// declareEtcdLost lets the controller create a Machine for the snapshot. It also adds the annotations that a control
+// plane gets at its creation or adoption, which its manifest lacks.
 func (r *restoration) declareEtcdLost(ctx context.Context) error {
 	record, err := r.bootstrapRecord(ctx)
 	if err != nil {
@@ -245,13 +246,15 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 
-	r.uploadedInBoot, r.uploadedTo = node.BootID, node.Address
+	r.uploadedInBoot = node.BootID
+	r.uploadedTo = node.Address
 	r.report("Uploaded the snapshot to Machine %s", record.Machine)
 
 	return false, nil
 }
 
-// outageLimit is how long the management cluster may be unreachable. up has another port after a restart, so waiting could last for ever.
+// outageLimit is how long the management cluster may be unreachable. up has another port after a restart, so waiting
+// could last for ever.
 const outageLimit = 20 * time.Second
 
 // poll repeats a step until it is done. It retries every error except errRestoreChanged, while the management cluster responds.

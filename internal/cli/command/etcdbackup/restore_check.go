@@ -101,8 +101,8 @@ func (r *restoration) checkSnapshotCA(ca []byte, former [][]byte) error {
 		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.source.name, r.Cluster.Name)
 }
 
-// checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up: otherwise all nodes
-// may be off.
+// checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up:
+// otherwise all nodes may be off.
 func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Machine) error {
 	nodes, err := analysis.ConnectNodes(ctx, r.Client, r.pool, r.Cluster)
 	if err != nil || !r.apiServerResponds(ctx) {
@@ -118,8 +118,8 @@ func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Ma
 	return fmt.Errorf("run the command on a host that can reach the Talos API of the control-plane nodes: %w", err)
 }
 
-// checkConfirmed requires a value that depends on the snapshot and on the current etcd cluster. A finished restore invalidates it, so
-// repeating the command line cannot roll the cluster back again.
+// checkConfirmed requires a value that depends on the snapshot and on the current etcd cluster. A finished restore
+// invalidates it, so repeating the command line cannot roll the cluster back again.
 func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.Machine) error {
 	record, err := r.bootstrapRecord(ctx)
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 )
 
 func TestRestoreIsRejectedWhileNoMachineCanBeCreated(t *testing.T) {
-	g, scheme := NewWithT(t), runtime.NewScheme()
+	g := NewWithT(t)
+	scheme := runtime.NewScheme()
 	g.Expect(bootstrapv1.AddToScheme(scheme)).To(Succeed())
 
 	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "lab"}}

@@ -97,7 +97,8 @@ func (r *restoration) held(ctx context.Context) (bool, error) {
 	return r.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
 }
 
-// deleteMachines verifies the hold after listing the Machines. It can therefore never delete one that was created for the restore.
+// deleteMachines verifies the hold after listing the Machines. It can therefore never delete one that was created for
+// the restore.
 func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error) {
 	machines, err := r.controlPlaneMachines(ctx)
 	if err != nil {

@@ -20,12 +20,14 @@ import (
 )
 
 func TestMachineIsExcludedFromTheDrainBeforeItIsDeleted(t *testing.T) {
-	g, scheme := NewWithT(t), runtime.NewScheme()
+	g := NewWithT(t)
+	scheme := runtime.NewScheme()
 	g.Expect(clusterv1.AddToScheme(scheme)).To(Succeed())
 	g.Expect(controlplanev1.AddToScheme(scheme)).To(Succeed())
 
 	meta := metav1.ObjectMeta{Namespace: "ns", Name: "lab"}
-	machine, tcp := &clusterv1.Machine{ObjectMeta: meta}, &controlplanev1.TalosControlPlane{ObjectMeta: meta}
+	machine := &clusterv1.Machine{ObjectMeta: meta}
+	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: meta}
 	machine.Labels = map[string]string{clusterv1.ClusterNameLabel: "lab", clusterv1.MachineControlPlaneLabel: ""}
 	tcp.Annotations = map[string]string{controlplanev1.EtcdRestoreAnnotation: controlplane.RestoreHold("sum")}
 

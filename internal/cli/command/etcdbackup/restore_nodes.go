@@ -35,8 +35,9 @@ const (
 	publishTimeout = 2 * time.Minute
 )
 
-// updateNodes removes the differences between the snapshot and the running nodes. Etcd is restored by now, so it only reports what the
-// user can do by hand. On hosts, an old Node has the provider ID of a new Machine, so the restore is unfinished until it is deleted.
+// updateNodes removes the differences between the snapshot and the running nodes. Etcd is restored by now, so it only
+// reports what the user can do by hand. On hosts, an old Node has the provider ID of a new Machine, so the restore is
+// unfinished until it is deleted.
 func (r *restoration) updateNodes(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, nodesTimeout)
 	defer cancel()
@@ -61,8 +62,8 @@ func (r *restoration) updateNodes(ctx context.Context) error {
 	return nil
 }
 
-// deleteOldNodes deletes the control-plane Nodes that no Machine runs. It is done after a pass that finds none, because Cluster API may
-// still link one while it is deleted.
+// deleteOldNodes deletes the control-plane Nodes that no Machine runs. It is done after a pass that finds none, because
+// Cluster API may still link one while it is deleted.
 func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
 	config, err := restconfig.Read(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster))
 	if err != nil {
@@ -104,8 +105,9 @@ func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
 	return done, nil
 }
 
-// linkControlPlane returns the Node names of the control-plane Machines. A reinstalled host keeps its provider ID but may get another
-// hostname, so Cluster API can link its Machine to a Node from the snapshot. It never corrects a link, so this does.
+// linkControlPlane returns the Node names of the control-plane Machines. A reinstalled host keeps its provider ID but
+// may get another hostname, so Cluster API can link its Machine to a Node from the snapshot. It never corrects a link,
+// so this does.
 func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
 	machines, err := r.controlPlaneMachines(ctx)
 	if err != nil {
@@ -126,7 +128,8 @@ func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
 			return nil, fmt.Errorf("the node of Machine %s has not reported its name", m.Name)
 		case m.Status.NodeRef.IsDefined() && m.Status.NodeRef.Name != name:
 			before := m.DeepCopy()
-			m.Status.NodeRef.Name, m.Status.NodeInfo = name, nil
+			m.Status.NodeRef.Name = name
+			m.Status.NodeInfo = nil
 
 			if err := r.Client.Status().Patch(ctx, m, client.MergeFrom(before)); err != nil {
 				return nil, fmt.Errorf("set status.nodeRef of Machine %s to %s: %w", m.Name, name, err)
@@ -137,9 +140,9 @@ func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
 	return names, err
 }
 
-// awaitCurrentCA waits until the controller manager has replaced the CA of a snapshot from before a rotation. The rotation has restarted
-// kube-proxy, the CNI and CoreDNS, so the kubelets are about to start the snapshot's pods in their place, which read the CA only once.
-// Source: Kubernetes, pkg/controller/certificates/rootcacertpublisher.
+// awaitCurrentCA waits until the controller manager has replaced the CA of a snapshot from before a rotation. The
+// rotation has restarted kube-proxy, the CNI and CoreDNS, so the kubelets are about to start the snapshot's pods in
+// their place, which read the CA only once. Source: Kubernetes, pkg/controller/certificates/rootcacertpublisher.
 func (r *restoration) awaitCurrentCA(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
@@ -163,8 +166,8 @@ func (r *restoration) awaitCurrentCA(ctx context.Context) error {
 	})
 }
 
-// restartKubelets makes the workers read the restored state. A running kubelet waits for revisions that are newer than its cache, and
-// never registers its Node again.
+// restartKubelets makes the workers read the restored state. A running kubelet waits for revisions that are newer than
+// its cache, and never registers its Node again.
 func (r *restoration) restartKubelets(ctx context.Context) error {
 	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
 	if err != nil {

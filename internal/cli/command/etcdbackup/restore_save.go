@@ -55,7 +55,8 @@ func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
 	}
 	defer os.RemoveAll(scratch) //nolint:errcheck // The result does not depend on it.
 
-	quiet, path := *r.Etcd, filepath.Join(scratch, "current")
+	quiet := *r.Etcd
+	path := filepath.Join(scratch, "current")
 	quiet.Out = io.Discard
 
 	if err := quiet.Snapshot(ctx, path); err != nil {
@@ -71,7 +72,8 @@ func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
 	return info.Name(), r.source.store.Put(ctx, info.Name(), file)
 }
 
-// claimSecrets gives the Cluster the Secrets that its predecessor has left. Restoring with them is the user's request to reuse them.
+// claimSecrets gives the Cluster the Secrets that its predecessor has left. Restoring with them is the user's request
+// to reuse them.
 func (r *restoration) claimSecrets(ctx context.Context) error {
 	for _, name := range secrets.LastingNames(r.Cluster.Name) {
 		secret := &corev1.Secret{}

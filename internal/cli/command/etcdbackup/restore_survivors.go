@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
-// findSurvivors looks for free TalosHosts that respond as workers of the cluster. If the Cluster still has its Machines, such a host was
-// removed on purpose, unless the user or an earlier run has marked it.
+// findSurvivors looks for free TalosHosts that respond as workers of the cluster. If the Cluster still has its
+// Machines, such a host was removed on purpose, unless the user or an earlier run has marked it.
 func (r *restoration) findSurvivors(ctx context.Context) error {
 	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
 	r.recreated = r.progress() == "" && !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
@@ -60,7 +60,8 @@ func (r *restoration) onHosts() bool {
 	return r.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind == infrastructurev1.TalosHostMachineTemplateKind
 }
 
-// nodeNames returns the name that each node reports for its Node, or "" unless it responds with the cluster's CA and in the given role.
+// nodeNames returns the name that each node reports for its Node, or "" unless it responds with the cluster's CA and in
+// the given role.
 func (r *restoration) nodeNames(ctx context.Context, known []talos.Machine) ([]string, error) {
 	nodes, err := analysis.Connect(ctx, r.Client, r.pool, r.Cluster, known)
 	if err != nil {
@@ -79,7 +80,8 @@ func (r *restoration) nodeNames(ctx context.Context, known []talos.Machine) ([]s
 	return names, nil
 }
 
-// markSurvivors must precede the first control-plane Machine, after which Cluster API creates workers that would claim spare hosts.
+// markSurvivors must precede the first control-plane Machine, after which Cluster API creates workers that would claim
+// spare hosts.
 func (r *restoration) markSurvivors(ctx context.Context) error {
 	for _, survivor := range r.survivors {
 		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Namespace: r.Cluster.Namespace, Name: survivor.Name}}

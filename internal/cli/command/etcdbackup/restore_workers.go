@@ -20,8 +20,9 @@ import (
 // skippedForRestore is the value of Cluster API's skip-remediation annotation that a restore sets.
 const skippedForRestore = "ichor-etcd-restore"
 
-// protectWorkers suspends the remediation of all workers. One that joined after the snapshot has no Node in the restored etcd, so a
-// MachineHealthCheck would delete it at once. The storage hooks would allow that, because Longhorn has forgotten its replicas too.
+// protectWorkers suspends the remediation of all workers. One that joined after the snapshot has no Node in the
+// restored etcd, so a MachineHealthCheck would delete it at once. The storage hooks would allow that, because Longhorn
+// has forgotten its replicas too.
 func (r *restoration) protectWorkers(ctx context.Context) error {
 	workers, err := r.workers(ctx)
 	if err != nil {
@@ -69,8 +70,8 @@ func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) 
 	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), err
 }
 
-// workerNodes returns the names of the Nodes that outlast the restore. A Machine that has adopted its host during the outage has no Node
-// yet, so its node is queried.
+// workerNodes returns the names of the Nodes that outlast the restore. A Machine that has adopted its host during the
+// outage has no Node yet, so its node is queried.
 func (r *restoration) workerNodes(ctx context.Context) (names []string, _ error) {
 	workers, err := r.workers(ctx)
 	if err != nil {

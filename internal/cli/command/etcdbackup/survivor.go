@@ -24,7 +24,8 @@ type database struct {
 	applied uint64
 }
 
-// copySurvivor saves the most advanced database as a snapshot. It compares the copies, because etcd may not run to report its index.
+// copySurvivor saves the most advanced database as a snapshot. It compares the copies, because etcd may not run to
+// report its index.
 func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string) error {
 	machines, err := e.controlPlaneMachines(ctx)
 	if err != nil {
@@ -47,7 +48,8 @@ func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string
 	for _, machine := range machines {
 		copied, err := copyDatabase(ctx, nodes, machine, filepath.Join(directory, machine.Name))
 		if err != nil {
-			unread, failures = append(unread, withHost(machine)), append(failures, fmt.Errorf("copy the database: %w", err))
+			unread = append(unread, withHost(machine))
+			failures = append(failures, fmt.Errorf("copy the database: %w", err))
 
 			continue
 		}

@@ -127,7 +127,8 @@ type source struct {
 	scratch string
 }
 
-// fetch downloads a snapshot from the target unless a file has its name, because the checks need random access. Remove the source.
+// fetch downloads a snapshot from the target unless a file has its name, because the checks need random access. Remove
+// the source.
 func (e *Etcd) fetch(ctx context.Context, name string) (s source, err error) {
 	s = source{name: name, path: name, store: snapshot.Directory{Root: filepath.Dir(name), Path: "."}}
 

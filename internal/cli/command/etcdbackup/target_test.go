@@ -21,7 +21,8 @@ import (
 func TestSnapshotOfAnEarlierReleaseIsListedAndFetchedFromTheTarget(t *testing.T) {
 	const name = "etcd-20260101T000000Z.snapshot"
 
-	g, out := NewWithT(t), &strings.Builder{}
+	g := NewWithT(t)
+	out := &strings.Builder{}
 	e := &Etcd{
 		Client: fake.NewFakeClient(), Cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "lab"}},
 		ControlPlane: &controlplanev1.TalosControlPlane{}, Out: out, DefaultDirectory: t.TempDir(),
@@ -43,7 +44,9 @@ func TestSnapshotOfAnEarlierReleaseIsListedAndFetchedFromTheTarget(t *testing.T)
 }
 
 func TestLatestSnapshotIsNeitherDiscardedNorAnotherClusters(t *testing.T) {
-	g, own, store := NewWithT(t), snapshot.NewOrigin("id", "first"), snapshot.Directory{Root: t.TempDir(), Path: "."}
+	g := NewWithT(t)
+	own := snapshot.NewOrigin("id", "first")
+	store := snapshot.Directory{Root: t.TempDir(), Path: "."}
 	good := snapshot.Info{Origin: own, Taken: time.Unix(1, 0)}
 
 	for _, info := range []snapshot.Info{good, {Origin: own, Taken: time.Unix(2, 0), Discarded: true}, {Origin: snapshot.NewOrigin("other", "first"), Taken: time.Unix(3, 0)}} {

@@ -62,7 +62,8 @@ func erasedDisksTable(erased []scaffold.Erasure) string {
 
 // describeDisk returns the columns of a disk, separated by tabs.
 func describeDisk(host scaffold.Host, disk infrastructurev1.HostDisk) string {
-	details, content := host.DiskDetails[disk.Path], diskUses[disk.Use]
+	details := host.DiskDetails[disk.Path]
+	content := diskUses[disk.Use]
 
 	switch {
 	case len(details.Partitions) > 0:

@@ -121,9 +121,11 @@ func (o *CommandOptions) resume(ctx context.Context, journal *Journal, cluster *
 
 	switch {
 	case o.Rollback:
-		result, err = "The old providers manage the Cluster again.", journal.Rollback(ctx)
+		result = "The old providers manage the Cluster again."
+		err = journal.Rollback(ctx)
 	case o.Finish:
-		result, err = "The migration is finished. Export the Cluster for Git, and enable node operations.", journal.Finish(ctx)
+		result = "The migration is finished. Export the Cluster for Git, and enable node operations."
+		err = journal.Finish(ctx)
 	case o.Apply || journal.Done():
 		result = "Ichor manages the Cluster. Check " + prose.PlanOf(cluster.Namespace, cluster.Name) + ", then run this command with --finish, or with --rollback."
 		err = journal.Apply(ctx)

@@ -28,8 +28,8 @@ import (
 const (
 	planKey = "plan-v1.json.gz"
 
-	// begunKey counts the steps that may have taken effect. One more than there are means that all are done, and two more that the
-	// deletion of the old objects has begun.
+	// begunKey counts the steps that may have taken effect. One more than there are means that all are done, and two more
+	// that the deletion of the old objects has begun.
 	begunKey = "begun"
 )
 
@@ -107,7 +107,8 @@ func (j *Journal) record(ctx context.Context, begun int) error {
 	}
 
 	before := j.secret.DeepCopy()
-	j.secret.Data[begunKey], j.begun = []byte(strconv.Itoa(begun)), begun
+	j.secret.Data[begunKey] = []byte(strconv.Itoa(begun))
+	j.begun = begun
 
 	if err := j.client.Patch(ctx, j.secret, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return fmt.Errorf("record the progress in Secret %s, which another run may be using: %w", before.Name, secrets.RedactAPIError(err))
@@ -186,7 +187,8 @@ func (j *Journal) checkReversible(ctx context.Context) error {
 		return unfit("the old objects of Cluster %s are being deleted, so there is no way back: run the command again with --finish", j.Cluster)
 	}
 
-	machines, controlPlane := &clusterv1.MachineList{}, &controlplanev1.TalosControlPlane{}
+	machines := &clusterv1.MachineList{}
+	controlPlane := &controlplanev1.TalosControlPlane{}
 
 	err := errors.Join(
 		j.client.List(ctx, machines, client.InNamespace(j.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: j.Cluster}),

@@ -50,7 +50,8 @@ type Plan struct {
 	// Machines are the names of those that are migrated.
 	Machines []string `json:"machines"`
 
-	// Manifests are the new objects without the Secrets and the Machines' TalosConfigs, for review. They and the notes are not stored.
+	// Manifests are the new objects without the Secrets and the Machines' TalosConfigs, for review. They and the notes are
+	// not stored.
 	Manifests []byte   `json:"-"`
 	Notes     []string `json:"-"`
 }
@@ -232,7 +233,8 @@ func (p *planner) keepMachineTemplate(template *controlplanev1.TalosControlPlane
 
 	template.ObjectMeta.Labels, _, _ = unstructured.NestedStringMap(p.controlPlane.Object, "spec", "machineTemplate", "metadata", "labels")
 	template.ObjectMeta.Annotations, _, _ = unstructured.NestedStringMap(p.controlPlane.Object, "spec", "machineTemplate", "metadata", "annotations")
-	template.Spec.Taints, template.Spec.ReadinessGates = old.Taints, old.ReadinessGates
+	template.Spec.Taints = old.Taints
+	template.Spec.ReadinessGates = old.ReadinessGates
 	template.Spec.Deletion = controlplanev1.MachineDeletionTimeouts{
 		NodeDrainTimeoutSeconds:        old.Deletion.NodeDrainTimeoutSeconds,
 		NodeVolumeDetachTimeoutSeconds: old.Deletion.NodeVolumeDetachTimeoutSeconds,
@@ -245,7 +247,8 @@ func (p *planner) createObjects() *controlplanev1.TalosControlPlane {
 
 	if bundle := p.bundleSecret(); bundle != nil {
 		bundle.TypeMeta = adopt.TypeOf(corev1.SchemeGroupVersion, machineconfig.KindSecret)
-		model.ClusterConfig.Spec.SecretsRef, p.result = nil, append(p.result, bundle)
+		model.ClusterConfig.Spec.SecretsRef = nil
+		p.result = append(p.result, bundle)
 	} else {
 		p.create(model.Bundle)
 	}
@@ -266,7 +269,8 @@ func (p *planner) createObjects() *controlplanev1.TalosControlPlane {
 	}
 
 	manifests, err := yamlsyntax.MarshalAll(public...)
-	p.plan.Manifests, p.errs = manifests, append(p.errs, err)
+	p.plan.Manifests = manifests
+	p.errs = append(p.errs, err)
 
 	pause(controlPlane)
 	p.create(slices.Concat(model.Secrets, public)...)
@@ -293,13 +297,15 @@ func (p *planner) switchMachines() {
 		p.create(config)
 		p.switchMachine(machine, m.Kubernetes.String())
 		p.reparent(ptr.Deref(machine.Spec.Bootstrap.DataSecretName, ""), machine)
-		p.plan.Machines, p.result = append(p.plan.Machines, m.Name), append(p.result, machine)
+		p.plan.Machines = append(p.plan.Machines, m.Name)
+		p.result = append(p.result, machine)
 	}
 
 	p.reparent(secret.Name(p.cluster.Name, secret.Kubeconfig), p.cluster)
 }
 
-// checkVersion accepts a node that talosctl has upgraded, together with its group. An edit of the old objects would replace the Machines.
+// checkVersion accepts a node that talosctl has upgraded, together with its group. An edit of the old objects would
+// replace the Machines.
 func (p *planner) checkVersion(machine *clusterv1.Machine, node, first *adopt.Member) {
 	switch {
 	case !node.Kubernetes.Equal(first.Kubernetes):
@@ -341,7 +347,8 @@ func (p *planner) switchMachine(machine *clusterv1.Machine, kubernetes string) {
 	later := p.encode(map[string]any{"spec": map[string]any{"readinessGates": gates}})
 
 	backward, err := jsonpatch.MergeMergePatches(step.Backward, later)
-	step.Backward, p.errs = backward, append(p.errs, err)
+	step.Backward = backward
+	p.errs = append(p.errs, err)
 }
 
 func ownedByOldProvider(owner metav1.OwnerReference) bool {

@@ -101,7 +101,8 @@ func (s *source) readOldObjects(ctx context.Context, c client.Client) error {
 	}
 
 	s.controlPlane = get(s.cluster.Spec.ControlPlaneRef)
-	s.configs, s.templates = map[string]*unstructured.Unstructured{}, map[string]*unstructured.Unstructured{}
+	s.configs = map[string]*unstructured.Unstructured{}
+	s.templates = map[string]*unstructured.Unstructured{}
 
 	for i := range s.machines {
 		s.configs[s.machines[i].Name] = get(s.machines[i].Spec.Bootstrap.ConfigRef)
@@ -205,7 +206,7 @@ func restrictsJoin(value any) bool {
 	fields, _ := value.(map[string]any)
 
 	for key, inner := range fields {
-		if key == "restrictJoin" && inner != false || restrictsJoin(inner) {
+		if (key == "restrictJoin" && inner != false) || restrictsJoin(inner) {
 			return true
 		}
 	}
@@ -215,7 +216,8 @@ func restrictsJoin(value any) bool {
 
 // deploymentProblem returns why unpausing a MachineDeployment could replace Machines, or "".
 func deploymentProblem(deployment *clusterv1.MachineDeployment, machines []clusterv1.Machine) string {
-	status, want := &deployment.Status, ptr.Deref(deployment.Spec.Replicas, 1)
+	status := &deployment.Status
+	want := ptr.Deref(deployment.Spec.Replicas, 1)
 
 	current := slices.DeleteFunc(slices.Clone(machines), func(m clusterv1.Machine) bool {
 		return m.Labels[clusterv1.MachineDeploymentNameLabel] != deployment.Name || !matchesTemplate(&m)
@@ -228,7 +230,8 @@ func deploymentProblem(deployment *clusterv1.MachineDeployment, machines []clust
 	return ""
 }
 
-// matchesTemplate also accepts a worker whose kubelet talosctl has upgraded. Cluster API reports it as updating forever, and does not replace it.
+// matchesTemplate also accepts a worker whose kubelet talosctl has upgraded. Cluster API reports it as updating
+// forever, and does not replace it.
 func matchesTemplate(machine *clusterv1.Machine) bool {
 	if conditions.GetReason(machine, clusterv1.MachineUpToDateCondition) == clusterv1.MachineUpToDateUpdatingReason {
 		return !conditions.IsTrue(machine, clusterv1.MachineUpdatingCondition)

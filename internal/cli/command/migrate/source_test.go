@@ -16,7 +16,8 @@ import (
 func TestSideroMetalClustersAreRejectedByName(t *testing.T) {
 	t.Parallel()
 
-	g, cluster := NewWithT(t), &clusterv1.Cluster{}
+	g := NewWithT(t)
+	cluster := &clusterv1.Cluster{}
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: sidero.ControlPlaneGroup, Kind: "TalosControlPlane"}
 
 	cluster.Spec.InfrastructureRef.Kind = "Metal3Cluster"
@@ -31,7 +32,8 @@ func TestMigrationDoesNotWaitForARolloutWithStrategyOnDelete(t *testing.T) {
 	t.Parallel()
 
 	machine := clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{clusterv1.MachineControlPlaneLabel: ""}}}
-	machine.Spec.Version, machine.Status.NodeRef.Name = "v1.34.3", "cp"
+	machine.Spec.Version = "v1.34.3"
+	machine.Status.NodeRef.Name = "cp"
 
 	outdated := func(strategy string) *source {
 		workers := clusterv1.MachineDeployment{}

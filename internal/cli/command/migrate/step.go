@@ -122,7 +122,8 @@ func (s *Step) hideSecret(err error) error {
 
 func (s *Step) await(ctx context.Context, c client.Client, key client.ObjectKey) (string, error) {
 	if s.Await == DeploymentUpToDate {
-		deployment, machines := &clusterv1.MachineDeployment{}, &clusterv1.MachineList{}
+		deployment := &clusterv1.MachineDeployment{}
+		machines := &clusterv1.MachineList{}
 		err := errors.Join(c.Get(ctx, key, deployment),
 			c.List(ctx, machines, client.InNamespace(key.Namespace), client.MatchingLabels{clusterv1.MachineDeploymentNameLabel: key.Name}))
 
@@ -144,8 +145,8 @@ func (s *Step) await(ctx context.Context, c client.Client, key client.ObjectKey)
 	}
 }
 
-// remove deletes a paused object without its dependents, and without the clean-up of its controller. The old control plane would delete
-// every Machine with the control-plane label, regardless of its owner.
+// remove deletes a paused object without its dependents, and without the clean-up of its controller. The old control
+// plane would delete every Machine with the control-plane label, regardless of its owner.
 func remove(ctx context.Context, c client.Client, object *unstructured.Unstructured) (waiting string, _ error) {
 	if err := c.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
 		return "", client.IgnoreNotFound(err)

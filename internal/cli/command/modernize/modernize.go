@@ -53,8 +53,8 @@ type verifier struct {
 	knownErrors []string
 }
 
-// config is a machine's config as it is rendered, and with all sections moved. Unlike the patches, a whole config moves without regard
-// to how layers merge.
+// config is a machine's config as it is rendered, and with all sections moved. Unlike the patches, a whole config moves
+// without regard to how layers merge.
 type config struct {
 	rendered, moved configchange.Config
 	controlPlane    bool
@@ -106,7 +106,8 @@ func Rewrite(original *manifest.Set, load Loader) (Result, error) {
 			continue
 		}
 
-		current, result.Set = edited, set
+		current = edited
+		result.Set = set
 	}
 
 	maps.DeleteFunc(current, func(name string, content []byte) bool { return bytes.Equal(content, files[name]) })
@@ -174,8 +175,8 @@ var formAccessors = regexp.MustCompile(`^/(` + strings.Join([]string{
 // controlPlaneAccessors match what a worker has only in the legacy form, and never reads.
 var controlPlaneAccessors = regexp.MustCompile(`^/K8s(Admission|APIServerConfig|Audit|ControllerManager|CoreDNS|Flannel|InlineManifest|Proxy|Scheduler)`)
 
-// differences returns the settings that another config changes. Both moved configs pass through Ichor's mapping, so Talos' accessors
-// check that mapping on the rendered ones.
+// differences returns the settings that another config changes. Both moved configs pass through Ichor's mapping, so
+// Talos' accessors check that mapping on the rendered ones.
 func (c config) differences(other config) []string {
 	talos := version.Newest().Talos()
 
@@ -184,7 +185,7 @@ func (c config) differences(other config) []string {
 	}
 
 	return slices.DeleteFunc(configchange.ReadDifferently(c.rendered, other.rendered, talos), func(path string) bool {
-		return formAccessors.MatchString(path) || !c.controlPlane && controlPlaneAccessors.MatchString(path)
+		return formAccessors.MatchString(path) || (!c.controlPlane && controlPlaneAccessors.MatchString(path))
 	})
 }
 

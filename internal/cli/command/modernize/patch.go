@@ -86,7 +86,8 @@ func setItems(patch *yaml.Node, field string, content []*yaml.Node) {
 
 func documentItem(document modern.Document) *yaml.Node {
 	item := modern.Mapping("kind", document.ID.Kind)
-	item.HeadComment, document.Content.HeadComment = document.Content.HeadComment, ""
+	item.HeadComment = document.Content.HeadComment
+	document.Content.HeadComment = ""
 	modern.Set(item, "/"+machineconfigv1alpha1.DocumentKind(document.ID.Kind).FieldName(), document.Content)
 
 	return item

@@ -141,8 +141,8 @@ func (o *ConvertOptions) role() bootstrapv1.MachineRole {
 	return bootstrapv1.MachineRoleWorker
 }
 
-// Run converts the files, of which there must be one or more. It prints the validated patch, or the manifests for Ichor if they have
-// objects of Sidero's providers.
+// Run converts the files, of which there must be one or more. It prints the validated patch, or the manifests for Ichor
+// if they have objects of Sidero's providers.
 func (o *ConvertOptions) Run() error {
 	if err := o.pipeKustomizations(); err != nil {
 		return err
@@ -187,7 +187,8 @@ func (o *ConvertOptions) pipeKustomizations() error {
 
 	built, err := manifest.Files{Kustomizations: o.Kustomizations}.Read()
 	stream := strings.Join(xslices.Map(built, func(document manifest.Document) string { return withLineEnd(document.Data) }), "---\n")
-	o.Files, o.In = []string{manifest.Stdin}, strings.NewReader(stream)
+	o.Files = []string{manifest.Stdin}
+	o.In = strings.NewReader(stream)
 
 	return err
 }
@@ -246,7 +247,8 @@ func (o *ConvertOptions) applyDetectedRole(result *convert.Result) error {
 	o.MachineType = strings.ToLower(string(role))
 
 	if !o.layerSet {
-		result.Patch.Spec.Layer, result.Patch.Spec.Role = bootstrapv1.PatchLayerRole, role
+		result.Patch.Spec.Layer = bootstrapv1.PatchLayerRole
+		result.Patch.Spec.Role = role
 	}
 
 	return nil

@@ -140,7 +140,8 @@ func checkWithoutRendering(result *convert.Result, found *analysis.Findings) {
 // trialSet returns the objects of a placeholder cluster that uses the patch.
 func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 	patch := result.Patch.DeepCopy()
-	patch.Namespace, patch.Spec.ClusterName = trialCluster, trialCluster
+	patch.Namespace = trialCluster
+	patch.Spec.ClusterName = trialCluster
 
 	set := &manifest.Set{
 		Clusters: []*clusterv1.Cluster{{
@@ -156,7 +157,8 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 	}
 
 	clusterConfig := &bootstrapv1.TalosClusterConfig{ObjectMeta: set.Clusters[0].ObjectMeta}
-	clusterConfig.Spec.ClusterName, clusterConfig.Spec.Talos.Version = trialCluster, talos.String()
+	clusterConfig.Spec.ClusterName = trialCluster
+	clusterConfig.Spec.Talos.Version = talos.String()
 	set.TalosClusterConfigs = append(set.TalosClusterConfigs, clusterConfig)
 	set.Clusters[0].Spec.ClusterNetwork = result.Cluster.Spec.ClusterNetwork
 
@@ -178,7 +180,7 @@ func trialSet(result *convert.Result, contract version.Contract) *manifest.Set {
 	setsInstall := slices.ContainsFunc(patch.Spec.Documents, func(document machineconfigv1alpha1.Document) bool {
 		legacy := document.Config != nil && document.Config.Machine != nil && document.Config.Machine.Install != nil
 
-		return document.Kind == machineconfigv1alpha1.KindUnattendedInstallConfig || legacy && result.Whole == nil
+		return document.Kind == machineconfigv1alpha1.KindUnattendedInstallConfig || (legacy && result.Whole == nil)
 	})
 
 	for _, name := range MachineTypes {
@@ -202,7 +204,8 @@ func trialMachine(machineType string, kubernetes version.Kubernetes) *clusterv1.
 		machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
 	}
 
-	machine.Spec.ClusterName, machine.Spec.Version = trialCluster, kubernetes.String()
+	machine.Spec.ClusterName = trialCluster
+	machine.Spec.Version = kubernetes.String()
 	machine.Spec.InfrastructureRef.Name = machineType
 	machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: bootstrapv1.GroupVersion.Group, Kind: machineconfig.KindTalosConfig, Name: machineType,
@@ -242,7 +245,8 @@ func findingFromError(result *convert.Result, fault *machineconfig.Error) analys
 	return finding
 }
 
-// findingFromWarning converts a warning to a finding. If it concerns a field of the input, the field's location replaces the name of the patch.
+// findingFromWarning converts a warning to a finding. If it concerns a field of the input, the field's location
+// replaces the name of the patch.
 func findingFromWarning(result *convert.Result, warning string) analysis.Finding {
 	source := machineconfig.Source{Layer: machineconfig.Layer(result.Patch.Spec.Layer), Kind: machineconfig.KindTalosConfigPatch, Name: result.Patch.Name}
 

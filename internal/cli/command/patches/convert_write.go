@@ -61,7 +61,8 @@ func (o *ConvertOptions) writeSecrets(result *convert.Result) error {
 	)
 
 	if result.Secret != nil {
-		objects, notes = append(objects, result.Secret), append(notes, "credentials are in Secret "+result.Secret.Name)
+		objects = append(objects, result.Secret)
+		notes = append(notes, "credentials are in Secret "+result.Secret.Name)
 	}
 
 	if whole := result.Whole; whole != nil && whole.Bundle != nil {

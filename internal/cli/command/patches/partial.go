@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// encodePartial encodes a possibly incomplete config. It omits the unset legacy fields that Talos always writes (token: ""),
-// which would clear those fields if the output were later used as a patch.
+// encodePartial encodes a possibly incomplete config. It omits the unset legacy fields that Talos always writes (token:
+// ""), which would clear those fields if the output were later used as a patch.
 func encodePartial(merged *merge.Config) ([]byte, error) {
 	unset, err := alwaysWritten()
 	if err != nil {

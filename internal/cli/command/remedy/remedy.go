@@ -65,7 +65,8 @@ func (c *Cluster) Abort(ctx context.Context, host string) (string, error) {
 	return "Requested an abort of the operation on " + host, annotate(ctx, c.Client, m, controlplanev1.AbortOperationAnnotation, new(""))
 }
 
-// AcceptDisks gives up the lost volumes of a host for which Talos has created replacements, or else the volumes with the given UUIDs.
+// AcceptDisks gives up the lost volumes of a host for which Talos has created replacements, or else the volumes with
+// the given UUIDs.
 func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) (string, error) {
 	m, err := c.machine(ctx, host)
 	if err != nil {
@@ -84,7 +85,8 @@ func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) 
 		annotate(ctx, c.Client, m, controlplanev1.EraseVolumesAnnotation, new(strings.Join(erase, ",")))
 }
 
-// checkVolumes rejects a request for volumes that a Machine does not have. Its plan may name one that is not recorded, such as a replacement.
+// checkVolumes rejects a request for volumes that a Machine does not have. Its plan may name one that is not recorded,
+// such as a replacement.
 func (c *Cluster) checkVolumes(ctx context.Context, m *clusterv1.Machine, uuids []string) error {
 	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
 	if len(uuids) == 0 && len(state.Volumes) == 0 {

@@ -31,7 +31,9 @@ func newTarget(objects ...client.Object) *remedy.Cluster {
 }
 
 func TestInsistAcceptsOnlyTheIDOfTheClustersFailedChange(t *testing.T) {
-	g, ctx, target := NewWithT(t), t.Context(), newTarget()
+	g := NewWithT(t)
+	ctx := t.Context()
+	target := newTarget()
 	rejects := func(ids ...string) {
 		for _, id := range ids {
 			_, err := target.Insist(ctx, id)
@@ -56,7 +58,8 @@ func TestAcceptDisksAcceptsOnlyVolumesOfTheMachine(t *testing.T) {
 		}}
 	}
 
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	target := newTarget(machine("w1", map[string]string{controlplanev1.VolumesAnnotation: `[{"id": "u-a", "uuid": "recorded"}]`}), machine("w2", nil))
 	row := schedule.Row{Machine: "w1", Blocker: nodeops.Blocker{Message: volumes.Known{{UUID: "other"}, {UUID: "offered"}}.HowToMove("w1")}}
 	g.Expect(disruption.WritePlan(ctx, target.Client, target.Cluster, schedule.Plan{Nodes: []schedule.Row{row}})).To(Succeed())

@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Retry removes the failure or the postponement of a host, or of all hosts, and reboots one whose boot has failed, because Talos starts a
-// failed service only then. It is no error if a corrected change has already ended the failure.
+// Retry removes the failure or the postponement of a host, or of all hosts, and reboots one whose boot has failed,
+// because Talos starts a failed service only then. It is no error if a corrected change has already ended the failure.
 func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 	machines, err := c.machines(ctx, host)
 	if err != nil {
@@ -51,7 +51,8 @@ func (c *Cluster) Retry(ctx context.Context, host string) (string, error) {
 			name += " (with a reboot)"
 		}
 
-		retried, notes = append(retried, name), append(notes, whatRetryDoes(consent.HostOf(m), state)...)
+		retried = append(retried, name)
+		notes = append(notes, whatRetryDoes(consent.HostOf(m), state)...)
 	}
 
 	if host == "" {
@@ -151,7 +152,8 @@ func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
 	return sentences
 }
 
-// bootFailed reports whether an operation is stuck after its reboot, or has ended with a control-plane node and the Kubernetes API down.
+// bootFailed reports whether an operation is stuck after its reboot, or has ended with a control-plane node and the
+// Kubernetes API down.
 func bootFailed(m *clusterv1.Machine, state nodeops.State) bool {
 	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
 	leftDown := state.CleanupPending() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook

@@ -66,8 +66,8 @@ func (o *DiffOptions) Run(ctx context.Context) error {
 	return cmp.Or(writeErr, err)
 }
 
-// compare prints its findings. If some are errors, it returns console.ErrFindings with the machines that it could compare,
-// which are nil if the input is invalid.
+// compare prints its findings. If some are errors, it returns console.ErrFindings with the machines that it could
+// compare, which are nil if the input is invalid.
 func (o *DiffOptions) compare(ctx context.Context) ([]analysis.MachineDiff, error) {
 	found, subjects, err := o.SelectMachines(ctx)
 	if err != nil {

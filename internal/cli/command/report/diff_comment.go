@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Size limits in bytes. GitHub accepts 65,536 characters, which leaves a pipeline room for its own text. The parts are small enough that the
-// messages and the first group always fit.
+// Size limits in bytes. GitHub accepts 65,536 characters, which leaves a pipeline room for its own text. The parts are
+// small enough that the messages and the first group always fit.
 const (
 	maxCommentSize  = 60_000
 	maxMessagesSize = 12_000

@@ -50,7 +50,8 @@ func (o *ExplainOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	set, subject := found.Set(), subjects[0]
+	set := found.Set()
+	subject := subjects[0]
 	renderer := inventory.NewRenderer(set)
 	renderer.Samples = true
 
@@ -79,8 +80,8 @@ func (o *ExplainOptions) Run(ctx context.Context) error {
 	return cmp.Or(o.Output.Write(o.Out, result, result.text()), o.PrintFindings(found))
 }
 
-// suggestAlternatives is for a path that matches nothing. It names the document's fields, a similar kind, or the list of
-// documents.
+// suggestAlternatives is for a path that matches nothing. It names the document's fields, a similar kind, or the list
+// of documents.
 func (p configPath) suggestAlternatives(leaves []machineconfig.Leaf) string {
 	var paths, names, kinds []string
 
@@ -91,7 +92,8 @@ func (p configPath) suggestAlternatives(leaves []machineconfig.Leaf) string {
 		}
 
 		if kind, _, _ := strings.Cut(leaf.Document, "/"); !slices.Contains(names, leaf.Document) {
-			names, kinds = append(names, leaf.Document), append(kinds, kind)
+			names = append(names, leaf.Document)
+			kinds = append(kinds, kind)
 		}
 	}
 

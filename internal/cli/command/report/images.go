@@ -73,7 +73,9 @@ func (o *ImagesOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	list, checker, renderer := images.NewList(defaults), &images.Checker{}, inventory.NewRenderer(found.Set())
+	list := images.NewList(defaults)
+	checker := &images.Checker{}
+	renderer := inventory.NewRenderer(found.Set())
 	renderer.AllowMissing = true
 
 	for _, subject := range subjects {

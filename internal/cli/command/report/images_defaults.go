@@ -18,7 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// defaultImages returns a lookup of the default images of a release: in the user's list, else in Ichor's table, else on a node that runs it.
+// defaultImages returns a lookup of the default images of a release: in the user's list, else in Ichor's table, else on
+// a node that runs it.
 func (o *ImagesOptions) defaultImages(ctx context.Context, set *manifest.Set) (func(release string) version.Images, error) {
 	listed, err := readReleaseImages(o.ReleaseImages)
 	found := map[string]version.Images{}
@@ -65,12 +66,13 @@ func readReleaseImages(arguments []string) (map[string]version.Images, error) {
 
 // imagesOnNodes asks the control-plane nodes that report a release, or else one worker. What they do not show stays unknown.
 func (o *ImagesOptions) imagesOnNodes(ctx context.Context, set *manifest.Set, release string) version.Images {
-	pool, images := talos.NewPool(talos.Options{}), version.Images{}
+	pool := talos.NewPool(talos.Options{})
+	images := version.Images{}
 	defer pool.Close()
 
 	for _, machine := range set.Machines {
 		_, controlPlane := machine.Labels[clusterv1.MachineControlPlaneLabel]
-		if release == "" || upgradepath.ReportedVersions(machine).Talos.String() != release || !controlPlane && len(images) > 0 {
+		if release == "" || upgradepath.ReportedVersions(machine).Talos.String() != release || (!controlPlane && len(images) > 0) {
 			continue
 		}
 

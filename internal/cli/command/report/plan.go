@@ -117,7 +117,8 @@ func (o *PlanOptions) read(ctx context.Context, c client.Reader, namespace strin
 	}
 
 	if time.Since(o.checked) >= extensionInterval {
-		o.checked, o.warning = time.Now(), analysis.ExtensionWarning(ctx, c, cluster, tcp)
+		o.checked = time.Now()
+		o.warning = analysis.ExtensionWarning(ctx, c, cluster, tcp)
 	}
 
 	if o.warning != "" {

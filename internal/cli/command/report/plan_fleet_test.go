@@ -41,7 +41,8 @@ func newMember(namespace, name, reason string) *member {
 	meta := metav1.ObjectMeta{Namespace: namespace, Name: name}
 	m := &member{cluster: &clusterv1.Cluster{ObjectMeta: meta}, tcp: &controlplanev1.TalosControlPlane{ObjectMeta: meta}}
 	m.cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Name: name}
-	m.tcp.Status.Plan.Reason, m.tcp.Status.Version = controlplanev1.PlanUpToDateReason, "v1.36.1"
+	m.tcp.Status.Plan.Reason = controlplanev1.PlanUpToDateReason
+	m.tcp.Status.Version = "v1.36.1"
 	m.plan.Summary = schedule.Summary{Reason: reason, Message: "the message", UpToDate: 2, Total: 3, TalosVersion: "v1.14.7"}
 
 	return m
@@ -50,7 +51,8 @@ func newMember(namespace, name, reason string) *member {
 func fleetOf(t *testing.T, members ...*member) client.Client {
 	t.Helper()
 
-	g, c := NewWithT(t), fake.NewClientBuilder().WithScheme(input.NewScheme()).Build()
+	g := NewWithT(t)
+	c := fake.NewClientBuilder().WithScheme(input.NewScheme()).Build()
 
 	for _, m := range members {
 		g.Expect(c.Create(t.Context(), m.cluster)).To(Succeed())
@@ -64,7 +66,8 @@ func fleetOf(t *testing.T, members ...*member) client.Client {
 func printPlan(ctx context.Context, c client.Client, namespace string, o PlanOptions) (string, error) {
 	var out strings.Builder
 
-	o.IOStreams, o.ForTarget = genericiooptions.IOStreams{Out: &out, ErrOut: &out}, strings.Clone
+	o.IOStreams = genericiooptions.IOStreams{Out: &out, ErrOut: &out}
+	o.ForTarget = strings.Clone
 	err := o.print(ctx, c, namespace)
 
 	return out.String(), err
@@ -76,7 +79,8 @@ func TestFleetListsTheClustersThatNeedAUserFirst(t *testing.T) {
 		members[name] = newMember("a", name, controlplanev1.PlanUpToDateReason)
 	}
 
-	members["new"], members["failed"] = newMember("a", "new", ""), newMember("b", "failed", controlplanev1.OperationFailedReason)
+	members["new"] = newMember("a", "new", "")
+	members["failed"] = newMember("b", "failed", controlplanev1.OperationFailedReason)
 	members["failed"].tcp.Status.Plan.Reason = controlplanev1.PlanScalingUpReason
 	members["scaling"].tcp.Status.Plan.Reason = controlplanev1.PlanScalingUpReason
 	members["quorum"].tcp.Status.Plan.Reason = controlplanev1.PlanEtcdQuorumLostReason
@@ -86,7 +90,8 @@ func TestFleetListsTheClustersThatNeedAUserFirst(t *testing.T) {
 	members["kubeadm"].cluster.Spec.ControlPlaneRef.APIGroup = "controlplane.cluster.x-k8s.io"
 	members["topology"].cluster.Status.Conditions = []metav1.Condition{{Type: clusterv1.ClusterTopologyReconciledCondition, Reason: clusterv1.ClusterTopologyReconciledFailedReason}}
 
-	g, c := NewWithT(t), fleetOf(t, slices.Collect(maps.Values(members))...)
+	g := NewWithT(t)
+	c := fleetOf(t, slices.Collect(maps.Values(members))...)
 	g.Expect(c.Update(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "a", Name: disruption.PlanName("damaged")}})).To(Succeed())
 
 	var fleet analysis.Fleet
@@ -103,9 +108,11 @@ func TestFleetListsTheClustersThatNeedAUserFirst(t *testing.T) {
 
 func TestPlanShowsRowsOnlyForSeveralClusters(t *testing.T) {
 	failed := newMember("shop", "staging", controlplanev1.OperationFailedReason)
-	failed.plan.Message, failed.plan.Warnings = "run "+prose.Command("insist", "1f"), []string{"no snapshot"}
+	failed.plan.Message = "run " + prose.Command("insist", "1f")
+	failed.plan.Warnings = []string{"no snapshot"}
 
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	c := fleetOf(t, failed, newMember("shop", "production", controlplanev1.PlanUpToDateReason), newMember("lab", "test", controlplanev1.PlanUpToDateReason))
 
 	g.Expect(printPlan(ctx, c, "shop", PlanOptions{})).To(Equal(`NAMESPACE   CLUSTER      STATE       REASON            UP-TO-DATE   TALOS     KUBERNETES
@@ -126,7 +133,8 @@ shop/production: the message
 func TestWatchPrintsTheFleetOnceForEachChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newMember("a", "c", controlplanev1.PlanOperationRunningReason)
-		g, c := NewWithT(t), fleetOf(t, m)
+		g := NewWithT(t)
+		c := fleetOf(t, m)
 
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()

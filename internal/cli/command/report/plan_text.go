@@ -101,7 +101,8 @@ func planTable(rows []schedule.Row, width int) string {
 
 	for _, row := range rows {
 		if row.Current.Schematic == row.Target.Schematic {
-			row.Current.Schematic, row.Target.Schematic = "", ""
+			row.Current.Schematic = ""
+			row.Target.Schematic = ""
 		}
 
 		table = append(table, []string{row.Machine, row.Node, row.Current.String(), row.Target.String(), string(row.Operation), string(row.Step)})

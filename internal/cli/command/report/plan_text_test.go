@@ -21,7 +21,8 @@ import (
 )
 
 func TestPlanStatesEachBlockerOnceWithinTheTerminalsWidth(t *testing.T) {
-	g, plan := NewWithT(t), &analysis.ClusterPlan{Cluster: "demo", Namespace: "default"}
+	g := NewWithT(t)
+	plan := &analysis.ClusterPlan{Cluster: "demo", Namespace: "default"}
 	volume := "claim default/postgres " + strings.Repeat("has too few healthy replicas; ", 10)
 
 	for i, message := range []string{volume, volume, "queued", "queued"} {
@@ -57,18 +58,21 @@ func TestPlanSaysWhenNoManagerRunsAndOtherwiseShowsTheWatch(t *testing.T) {
 		"it was scaled to zero": {leader: "system/leader", stale: true},
 		"it was uninstalled":    {leader: "gone/leader", stale: true},
 	} {
-		g, lease := NewWithT(t), &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "system", Name: "leader"}}
-		lease.Spec = coordinationv1.LeaseSpec{HolderIdentity: &test.holder, RenewTime: &metav1.MicroTime{Time: time.Now().Add(-test.renewedAgo)}}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: "system", Name: "leader"}}
+			lease.Spec = coordinationv1.LeaseSpec{HolderIdentity: &test.holder, RenewTime: &metav1.MicroTime{Time: time.Now().Add(-test.renewedAgo)}}
 
-		stale, err := analysis.Staleness(t.Context(), fake.NewClientBuilder().WithObjects(lease).Build(), test.leader, time.Now())
-		g.Expect(err).NotTo(HaveOccurred())
+			stale, err := analysis.Staleness(t.Context(), fake.NewClientBuilder().WithObjects(lease).Build(), test.leader, time.Now())
+			g.Expect(err).NotTo(HaveOccurred())
 
-		plan := &analysis.ClusterPlan{Stale: stale}
-		plan.WatchedUntil = time.Now().Add(time.Hour)
-		text := planText(plan, math.MaxInt, strings.Clone)
+			plan := &analysis.ClusterPlan{Stale: stale}
+			plan.WatchedUntil = time.Now().Add(time.Hour)
+			text := planText(plan, math.MaxInt, strings.Clone)
 
-		g.Expect(strings.Contains(text, "were up to date\nNo manager has looked at this cluster")).To(Equal(test.stale), name)
-		g.Expect(strings.Contains(text, "Watching the last config change until")).To(Equal(!test.stale), name)
+			g.Expect(strings.Contains(text, "were up to date\nNo manager has looked at this cluster")).To(Equal(test.stale), name)
+			g.Expect(strings.Contains(text, "Watching the last config change until")).To(Equal(!test.stale), name)
+		})
 	}
 }
 
@@ -84,9 +88,12 @@ func TestPlanShowsAWaitingReplacementBesideNodesThatWaitToo(t *testing.T) {
 	const nodes, replacement = "Machine worker: maintenance window saturday is closed", "Waiting to replace Machine cp"
 
 	for _, own := range []string{nodes, replacement} {
-		plan := &analysis.ClusterPlan{ControlPlane: nodeops.Blocker{Reason: controlplanev1.OutsideWindowReason, Message: own}}
-		plan.Reason, plan.Message = controlplanev1.OutsideWindowReason, nodes
+		t.Run(own, func(t *testing.T) {
+			plan := &analysis.ClusterPlan{ControlPlane: nodeops.Blocker{Reason: controlplanev1.OutsideWindowReason, Message: own}}
+			plan.Reason = controlplanev1.OutsideWindowReason
+			plan.Message = nodes
 
-		NewWithT(t).Expect(strings.Count(planText(plan, math.MaxInt, strings.Clone), own)).To(Equal(1), own)
+			NewWithT(t).Expect(strings.Count(planText(plan, math.MaxInt, strings.Clone), own)).To(Equal(1), own)
+		})
 	}
 }

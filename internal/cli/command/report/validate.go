@@ -36,7 +36,7 @@ func (o *ValidateOptions) Run(ctx context.Context) error {
 		return err
 	}
 
-	if !result.Valid || o.Strict && result.Warnings > 0 {
+	if !result.Valid || (o.Strict && result.Warnings > 0) {
 		return console.ErrFindings
 	}
 

@@ -132,7 +132,8 @@ func (o *CommandOptions) watch(ctx context.Context) (*fleet.Live, string, error)
 
 	scope := "Namespace " + namespace
 	if o.AllNamespaces {
-		namespace, scope = metav1.NamespaceAll, "All namespaces"
+		namespace = metav1.NamespaceAll
+		scope = "All namespaces"
 	}
 
 	if config, err := o.Connection.ToRawKubeConfigLoader().RawConfig(); err == nil && config.CurrentContext != "" {

@@ -53,7 +53,8 @@ func (s *server) explain(r *request, m machine) explanation {
 	result.notices = append(result.notices, notices...)
 
 	renderer := inventory.NewRenderer(set)
-	renderer.AllowMissing, renderer.Placeholders = true, true
+	renderer.AllowMissing = true
+	renderer.Placeholders = true
 
 	rendered, err := renderer.Render(m.subject, true)
 
@@ -76,7 +77,8 @@ func (s *server) explain(r *request, m machine) explanation {
 		})
 	}
 
-	result.contract, result.warnings = rendered.Contract.String(), rendered.Warnings
+	result.contract = rendered.Contract.String()
+	result.warnings = rendered.Warnings
 
 	result.values = withoutIdentity(xslices.Map(rendered.Provenance.Leaves, func(leaf machineconfig.Leaf) analysis.ExplainedValue {
 		return analysis.Explain(set, m.subject, leaf, &rendered, false)

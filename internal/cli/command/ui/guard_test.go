@@ -33,7 +33,8 @@ func TestListenOnlyOnLoopback(t *testing.T) {
 func TestRequestsNeedTheTokenAndTheSameOrigin(t *testing.T) {
 	const own = "http://127.0.0.1:8080"
 
-	g, address := NewWithT(t), &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080}
+	g := NewWithT(t)
+	address := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8080}
 	guard := ui.NewGuard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }), address)
 	g.Expect(guard.URL()).NotTo(Equal(ui.NewGuard(nil, address).URL()))
 
@@ -68,21 +69,26 @@ func TestRequestsNeedTheTokenAndTheSameOrigin(t *testing.T) {
 		"post without origin": {method: "POST", url: own + "/", headers: headers{"Cookie": cookie}, want: 403},
 		"post, null origin":   {method: "POST", url: own + "/", headers: headers{"Cookie": cookie, "Origin": "null"}, want: 403},
 	} {
-		request, response := httptest.NewRequest(test.method, test.url, nil), httptest.NewRecorder()
-		for header, value := range test.headers {
-			request.Header.Set(header, value)
-		}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
 
-		guard.ServeHTTP(response, request)
-		g.Expect(response.Code).To(Equal(test.want), name)
-		g.Expect(response.Header().Get("Location")).To(Equal(test.location), name)
-		g.Expect(response.Header().Get("Content-Security-Policy")).To(And(HavePrefix("default-src 'none';"), Not(ContainSubstring("unsafe"))), name)
-		g.Expect(response.Body.String()).NotTo(ContainSubstring(token), name)
+			request := httptest.NewRequest(test.method, test.url, nil)
+			response := httptest.NewRecorder()
+			for header, value := range test.headers {
+				request.Header.Set(header, value)
+			}
 
-		if test.location != "" {
-			g.Expect(response.Header().Get("Set-Cookie")).To(Equal(cookie+"; Path=/; HttpOnly; SameSite=Lax"), name)
-		} else {
-			g.Expect(response.Header()).NotTo(HaveKey("Set-Cookie"), name)
-		}
+			guard.ServeHTTP(response, request)
+			g.Expect(response.Code).To(Equal(test.want), name)
+			g.Expect(response.Header().Get("Location")).To(Equal(test.location), name)
+			g.Expect(response.Header().Get("Content-Security-Policy")).To(And(HavePrefix("default-src 'none';"), Not(ContainSubstring("unsafe"))), name)
+			g.Expect(response.Body.String()).NotTo(ContainSubstring(token), name)
+
+			if test.location != "" {
+				g.Expect(response.Header().Get("Set-Cookie")).To(Equal(cookie+"; Path=/; HttpOnly; SameSite=Lax"), name)
+			} else {
+				g.Expect(response.Header()).NotTo(HaveKey("Set-Cookie"), name)
+			}
+		})
 	}
 }

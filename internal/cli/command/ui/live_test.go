@@ -49,7 +49,8 @@ func newManagement() *management {
 	}
 
 	m.cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: fleet.KindControlPlane, Name: "demo"}
-	m.tcp.Spec.Version, m.deployment.Spec.Template.Spec.Version = "v1.36.1", "v1.36.1"
+	m.tcp.Spec.Version = "v1.36.1"
+	m.deployment.Spec.Template.Spec.Version = "v1.36.1"
 	m.plan.Summary = schedule.Summary{Reason: controlplanev1.PlanUpToDateReason, Message: "All nodes are up to date", TalosVersion: "v1.14.1", UpToDate: 3, Total: 3}
 
 	for _, name := range []string{"a", "b", "c"} {
@@ -79,7 +80,8 @@ func (s withLonghorn) Storage(context.Context, *clusterv1.Cluster) fleet.Reading
 func (m *management) serve(t *testing.T) http.Handler {
 	t.Helper()
 
-	g, objects := NewWithT(t), []client.Object{m.cluster, m.tcp, m.deployment}
+	g := NewWithT(t)
+	objects := []client.Object{m.cluster, m.tcp, m.deployment}
 	for _, machine := range m.machines {
 		objects = append(objects, machine)
 	}
@@ -125,13 +127,16 @@ func TestPagesShowWhatRuns(t *testing.T) {
 			{storage, "volumes", `data Unknown 2 of 2, detached Healthy Unknown$`},
 		}},
 		"between two workers of a Kubernetes upgrade": {func(m *management) {
-			m.deployment.Spec.Template.Spec.Version, m.machines[0].Spec.Version, m.machines[0].Status.NodeInfo.KubeletVersion = "v1.36.2", "v1.36.2", "v1.36.2"
+			m.deployment.Spec.Template.Spec.Version = "v1.36.2"
+			m.machines[0].Spec.Version = "v1.36.2"
+			m.machines[0].Status.NodeInfo.KubeletVersion = "v1.36.2"
 		}, []shown{
 			{"/", "clusters", `v1.36.1 → v1.36.2 1 of 3 Queued Waiting to change Kubernetes to v1.36.2 on Machine b`},
 			{cluster, "nodes", `1 of 3 up to date 1 a v1.14.1 v1.36.2 Up to date 2 b v1.14.1 v1.36.1 → v1.36.2 Queued`},
 		}},
 		"Kubernetes upgrade that was taken back": {func(m *management) {
-			m.deployment.Spec.Template.Spec.Version, m.machines[0].Spec.Version = "v1.36.2", "v1.36.2"
+			m.deployment.Spec.Template.Spec.Version = "v1.36.2"
+			m.machines[0].Spec.Version = "v1.36.2"
 			m.plan.Nodes[0].Reason = controlplanev1.OperationFailedReason
 		}, []shown{
 			{cluster, "nodes", `a v1.14.1 v1.36.1 → v1.36.2 Failed`},
@@ -146,7 +151,10 @@ func TestPagesShowWhatRuns(t *testing.T) {
 		"warning": {func(m *management) { m.plan.Warnings = []string{"1 local volume is unprotected"} }, []shown{
 			{"/", "clusters", `1 warning`}, {cluster, "summary", `Warning 1 local volume is unprotected`},
 		}},
-		"running operation": {func(m *management) { m.operated, m.volume = "b", longhornsim.NewVolume("data").On("a", "b", "c") }, []shown{
+		"running operation": {func(m *management) {
+			m.operated = "b"
+			m.volume = longhornsim.NewVolume("data").On("a", "b", "c")
+		}, []shown{
 			{storage, "verdicts", `a Ready 1 .*Blocked Wait for the operation on Machine b to finish b Ready`},
 		}},
 		"node that is not ready": {func(m *management) { m.plan.Nodes[2].Message = "its Node is not ready" }, []shown{
@@ -155,7 +163,8 @@ func TestPagesShowWhatRuns(t *testing.T) {
 			{cluster + "/machines/c", "summary", `^Machine c Unhealthy`},
 		}},
 		"lost quorum": {func(m *management) {
-			m.tcp.Status.Plan.Reason, m.tcp.Status.Plan.Message = controlplanev1.PlanEtcdQuorumLostReason, "etcd has lost quorum"
+			m.tcp.Status.Plan.Reason = controlplanev1.PlanEtcdQuorumLostReason
+			m.tcp.Status.Plan.Message = "etcd has lost quorum"
 		}, []shown{{cluster, "summary", `^Cluster demo Needs you .* etcd has lost quorum`}}},
 		"paused": {func(m *management) { m.cluster.Spec.Paused = new(true) }, []shown{
 			{cluster, "summary", `^Cluster demo Paused`}, {cluster, "nodes", `a v1.14.1 v1.36.1 Unknown`},

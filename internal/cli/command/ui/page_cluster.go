@@ -86,9 +86,11 @@ func (s *server) clusterPage(r *request) page {
 		ctx, cancel := r.wait(panelWait)
 		defer cancel()
 
-		view.Live, view.Etcd = true, live.Etcd(ctx, r.Objects, r.cluster)
+		view.Live = true
+		view.Etcd = live.Etcd(ctx, r.Objects, r.cluster)
 		view.Etcd.Notices = append(view.Etcd.Notices, r.Notices(fleet.KindMachine, fleet.KindClusterConfig)...)
-		view.Events, view.EventNotices = eventRows(r, live.Events(r.cluster.Namespace)), r.Notices(fleet.KindEvent)
+		view.Events = eventRows(r, live.Events(r.cluster.Namespace))
+		view.EventNotices = r.Notices(fleet.KindEvent)
 	}
 
 	return page{Template: "cluster", Title: r.cluster.Name, Tab: "nodes", View: view}
@@ -117,10 +119,12 @@ func plannedRow(cluster *clusterv1.Cluster, index int, planned schedule.Row) nod
 
 // nodeRows returns the nodes of the plan in its order, then the other Machines, then the machines that templates would create.
 func nodeRows(r *request, plan clusterPlan) []nodeRow {
-	rows, index := make([]nodeRow, 0, len(plan.Nodes)), map[string]int{}
+	rows := make([]nodeRow, 0, len(plan.Nodes))
+	index := map[string]int{}
 
 	for i, planned := range plan.Nodes {
-		rows, index[planned.Machine] = append(rows, plannedRow(r.cluster, i, planned)), i
+		rows = append(rows, plannedRow(r.cluster, i, planned))
+		index[planned.Machine] = i
 		rows[i].Status = rows[i].Status.unless(plan.outdated)
 	}
 
@@ -129,16 +133,19 @@ func nodeRows(r *request, plan clusterPlan) []nodeRow {
 	for _, machine := range r.MachinesOf(r.cluster) {
 		i, planned := index[machine.Name]
 		if !planned {
-			i, rows = len(rows), append(rows, nodeRow{
+			i = len(rows)
+			rows = append(rows, nodeRow{
 				Machine: machine.Name, Node: machine.Status.NodeRef.Name, URL: machineURL(r.cluster, machine.Name),
 				Status: status{toneIdle, cmp.Or(machine.Status.Phase, "Declared")},
 			})
 		}
 
-		rows[i].Kubernetes, rows[i].pool = plan.kubernetes[machine.Name], poolOf(tcp, machine)
+		rows[i].Kubernetes = plan.kubernetes[machine.Name]
+		rows[i].pool = poolOf(tcp, machine)
 
 		if !planned && !machine.DeletionTimestamp.IsZero() {
-			rows[i].Status, rows[i].Message = status{toneBusy, "Deleting"}, conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)
+			rows[i].Status = status{toneBusy, "Deleting"}
+			rows[i].Message = conditions.GetMessage(machine, clusterv1.MachineDeletingCondition)
 		}
 	}
 
@@ -183,7 +190,8 @@ func pools(r *request, rows []nodeRow) ([]poolView, pager) {
 
 	for _, row := range rows {
 		if _, known := index[row.pool]; !known {
-			index[row.pool], all = len(all), append(all, poolView{Name: row.pool})
+			index[row.pool] = len(all)
+			all = append(all, poolView{Name: row.pool})
 		}
 
 		pool := &all[index[row.pool]]
@@ -208,7 +216,8 @@ func pools(r *request, rows []nodeRow) ([]poolView, pager) {
 	return slices.DeleteFunc(all, func(pool poolView) bool { return len(pool.Nodes) == 0 }), nodePager
 }
 
-// eventRows returns the latest events of the Cluster's objects. If the namespace has no other Cluster, those of deleted objects count too.
+// eventRows returns the latest events of the Cluster's objects. If the namespace has no other Cluster, those of deleted
+// objects count too.
 func eventRows(r *request, events []*corev1.Event) []eventRow {
 	shared := slices.ContainsFunc(r.Set.Clusters, func(other *clusterv1.Cluster) bool {
 		return other != r.cluster && other.Namespace == r.cluster.Namespace

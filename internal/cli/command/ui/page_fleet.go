@@ -66,7 +66,7 @@ type clusterSummary struct {
 // Overshadows reports whether the plan is held up by a node that is neither moving nor next.
 func (s clusterSummary) Overshadows() bool {
 	urgent := planStatus(s.Plan.Reason)
-	shown := slices.ContainsFunc(s.Moving, func(row nodeRow) bool { return row.Status == urgent }) || s.Next != nil && s.Next.Status == urgent
+	shown := slices.ContainsFunc(s.Moving, func(row nodeRow) bool { return row.Status == urgent }) || (s.Next != nil && s.Next.Status == urgent)
 
 	return !shown
 }
@@ -101,7 +101,8 @@ func (s *server) fleetPage(r *request) page {
 	view.Clusters = xslices.Map(clusters, func(cluster *clusterv1.Cluster) clusterSummary { return summarize(r, readPlan(r, cluster)) })
 
 	hosts := hostRows(r)
-	view.ClusterPager, view.Phases = clusterPager, countPhases(hosts)
+	view.ClusterPager = clusterPager
+	view.Phases = countPhases(hosts)
 	view.Hosts, view.HostPager = paginate(r, "hosts", hosts, rowsPerPage)
 
 	if files, ok := s.Source.(*fleet.Files); ok {
@@ -110,7 +111,8 @@ func (s *server) fleetPage(r *request) page {
 
 		view.Validation = &validationView{Reading: files.Validate(ctx)}
 		findings, findingPager := paginate(r, "findings", view.Validation.Value.Findings, rowsPerPage)
-		view.Validation.Findings, view.Validation.Pager = findingViews(findings), findingPager
+		view.Validation.Findings = findingViews(findings)
+		view.Validation.Pager = findingPager
 	}
 
 	return page{Template: "fleet", Title: "Fleet", View: view}
@@ -129,7 +131,8 @@ func findingViews(findings []*analysis.Finding) []findingView {
 }
 
 func summarize(r *request, plan clusterPlan) clusterSummary {
-	cluster, state := plan.cluster, plan.State(plan.cluster)
+	cluster := plan.cluster
+	state := plan.State(plan.cluster)
 	summary := clusterSummary{
 		Name: cluster.Name, Namespace: cluster.Namespace, URL: clusterURL(cluster), Plan: plan.Plan, Notices: plan.notices,
 		Talos: talosChange(r, plan), Kubernetes: kubernetesChange(r, plan), Status: clusterStatus(plan, state).unless(plan.outdated),
@@ -138,7 +141,8 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 
 	// Something other than the nodes decides the state.
 	if state.Message != summary.Headline {
-		summary.Remark, summary.RemarkTone = cmp.Or(summary.Remark, state.Message), summary.Status.Tone
+		summary.Remark = cmp.Or(summary.Remark, state.Message)
+		summary.RemarkTone = summary.Status.Tone
 	}
 
 	if i := slices.IndexFunc(plan.Nodes, unhealthy); i >= 0 && plan.Reason != controlplanev1.PlanUpToDateReason {
@@ -155,7 +159,8 @@ func summarize(r *request, plan clusterPlan) clusterSummary {
 	case !r.Set.Live:
 		summary.Headline = "Files have no plan"
 	case len(r.Notices(planKinds...)) > 0:
-		summary.Status, summary.Headline = statusUnknown, "The plan could not be read"
+		summary.Status = statusUnknown
+		summary.Headline = "The plan could not be read"
 	case tcp == nil:
 		summary.Headline = "The Cluster has no TalosControlPlane, which node operations need"
 	}
@@ -196,7 +201,8 @@ func clusterStatus(plan clusterPlan, state analysis.FleetRow) status {
 	return classStatus(state.State, state.Reason)
 }
 
-// talosChange returns the oldest version that a node runs and the versions that nodes are going to. Without a plan, it has the spec's.
+// talosChange returns the oldest version that a node runs and the versions that nodes are going to. Without a plan, it
+// has the spec's.
 func talosChange(r *request, plan clusterPlan) change {
 	if config := r.Set.ClusterConfigOf(plan.cluster); config != nil && plan.TalosVersion == "" {
 		return r.change("", config.Spec.Talos.Version)
@@ -257,7 +263,8 @@ func countPhases(hosts []hostRow) []phaseCount {
 	for _, host := range hosts {
 		i := slices.IndexFunc(counts, func(count phaseCount) bool { return count.Phase == host.Phase })
 		if i < 0 {
-			i, counts = len(counts), append(counts, phaseCount{Phase: host.Phase})
+			i = len(counts)
+			counts = append(counts, phaseCount{Phase: host.Phase})
 		}
 
 		counts[i].Count++

@@ -82,7 +82,8 @@ func (s *server) machinePage(r *request) page {
 		return machineNotFound(r)
 	}
 
-	explained, plan := s.explain(r, m), readPlan(r, r.cluster)
+	explained := s.explain(r, m)
+	plan := readPlan(r, r.cluster)
 	view := machineView{
 		Name: r.PathValue("machine"), Facts: m.facts(r, explained, plan), Notices: r.Notices(fleet.KindMachine, fleet.KindPlan),
 		Config: newConfigView(r, explained), ConditionNotices: r.Notices(fleet.KindMachine, fleet.KindConfig, fleet.KindStorage, fleet.KindHost),

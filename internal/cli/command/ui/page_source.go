@@ -71,7 +71,8 @@ func (s *server) sourcePage(r *request) page {
 
 // add adds the object's last setting of a value, if it has any.
 func (v *sourceView) add(value analysis.ExplainedValue, shown valueView, warnings []string) {
-	origin, each := value.SetBy, contribution{ID: shown.ID, Document: value.Document, Path: value.Path, setting: shown.setting}
+	origin := value.SetBy
+	each := contribution{ID: shown.ID, Document: value.Document, Path: value.Path, setting: shown.setting}
 
 	for i := 0; origin.Kind != v.Kind || origin.Name != v.Name; i++ {
 		if i == len(value.Covered) {
@@ -100,7 +101,8 @@ func (v *sourceView) add(value analysis.ExplainedValue, shown valueView, warning
 // conflictWarning captures the legacy field of a warning about a setting in both forms.
 var conflictWarning = regexp.MustCompile(` (/machine/\S+): .*` + string(rules.ConflictingForms))
 
-// conflictOf returns the warning about a legacy value that a document also sets, or "". The node combines these, so no layer overrides it.
+// conflictOf returns the warning about a legacy value that a document also sets, or "". The node combines these, so no
+// layer overrides it.
 func conflictOf(value analysis.ExplainedValue, warnings []string) string {
 	for _, warning := range warnings {
 		if found := conflictWarning.FindStringSubmatch(warning); found != nil && value.Document == merge.LegacyKind && strings.HasPrefix(value.Path+"/", found[1]+"/") {

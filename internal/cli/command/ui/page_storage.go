@@ -20,7 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// storageColumns is the number of nodes on a page. They fit 1,024 pixels, and a deletion verdict takes time in proportion to all nodes.
+// storageColumns is the number of nodes on a page. They fit 1,024 pixels, and a deletion verdict takes time in
+// proportion to all nodes.
 const storageColumns = 8
 
 type storageView struct {
@@ -110,7 +111,9 @@ func (s *server) storagePage(r *request) page {
 
 func (v *storageView) fill(r *request, state fleet.Storage) {
 	overview := state.Overview()
-	v.TotalNodes, v.TotalVolumes, v.Health = len(overview.Nodes), len(overview.Volumes), countHealth(overview.Volumes)
+	v.TotalNodes = len(overview.Nodes)
+	v.TotalVolumes = len(overview.Volumes)
+	v.Health = countHealth(overview.Volumes)
 
 	nodes, volumes := v.filter(overview)
 	nodes, v.NodePager = paginate(r, "nodes", nodes, storageColumns)
@@ -138,7 +141,8 @@ func (v *storageView) fill(r *request, state fleet.Storage) {
 
 	for _, volume := range volumes {
 		row := v.volumeRow(volume, column)
-		v.Volumes, v.Elsewhere = append(v.Volumes, row), v.Elsewhere || len(row.Elsewhere) > 0
+		v.Volumes = append(v.Volumes, row)
+		v.Elsewhere = v.Elsewhere || len(row.Elsewhere) > 0
 	}
 }
 
@@ -156,7 +160,8 @@ func countHealth(volumes []longhorn.VolumeOverview) []phaseCount {
 
 // filter returns the matching nodes with their volumes, and the matching volumes with their nodes.
 func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeOverview, volumes []*longhorn.VolumeOverview) {
-	named, hasReplica := map[string]bool{}, map[string]bool{}
+	named := map[string]bool{}
+	hasReplica := map[string]bool{}
 
 	for _, node := range overview.Nodes {
 		named[node.Name] = matches(v.Search, node.Name)
@@ -168,7 +173,8 @@ func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeO
 			continue
 		}
 
-		found, onNamed := matches(v.Search, volume.Name, volume.Namespace+"/"+volume.PVC), false
+		found := matches(v.Search, volume.Name, volume.Namespace+"/"+volume.PVC)
+		onNamed := false
 
 		for _, replica := range volume.Replicas {
 			onNamed = onNamed || named[replica.Node]
@@ -203,7 +209,8 @@ func (v *storageView) volumeRow(volume *longhorn.VolumeOverview, column map[stri
 	return row
 }
 
-// evaluate makes the requests that the controllers would: with each Machine's policy and annotations, and the holders of the lease.
+// evaluate makes the requests that the controllers would: with each Machine's policy and annotations, and the holders
+// of the lease.
 func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longhorn.NodeOverview) []storageNode {
 	var operated []string
 
@@ -213,20 +220,23 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 		state = longhorn.Incomplete(err.Error())
 	} else {
 		for machine, entry := range lease.Entries {
-			operated, shared.Disrupted = append(operated, machine), append(shared.Disrupted, entry.Node)
+			operated = append(operated, machine)
+			shared.Disrupted = append(shared.Disrupted, entry.Node)
 		}
 	}
 
 	slices.Sort(operated)
 
-	known, outdated := state.Nodes(), r.Set.Live && slices.ContainsFunc(v.Notices, func(notice fleet.Notice) bool { return notice.Kind != fleet.Note })
+	known := state.Nodes()
+	outdated := r.Set.Live && slices.ContainsFunc(v.Notices, func(notice fleet.Notice) bool { return notice.Kind != fleet.Note })
 
 	// Nobody should reboot a node on the strength of old volumes or of the wrong policy.
 	if outdated {
 		state = longhorn.Incomplete("Needs current data")
 	}
 
-	machines, storages := r.MachinesOf(r.cluster), r.Storages(r.cluster.Namespace)
+	machines := r.MachinesOf(r.cluster)
+	storages := r.Storages(r.cluster.Namespace)
 	rows := make([]storageNode, len(nodes))
 	machineNodes := xslices.Map(machines, func(m *clusterv1.Machine) string { return nodelookup.Of(m, nil, nil).Find(known) })
 
@@ -235,10 +245,13 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 
 	for i, node := range nodes {
 		rows[i] = storageNode{NodeOverview: node, Status: nodeStatus(node).unless(outdated || slices.Contains(v.doubted, node.Name))}
-		machine, own, request := &clusterv1.Machine{}, state, shared
+		machine := &clusterv1.Machine{}
+		own := state
+		request := shared
 
 		if j := slices.Index(machineNodes, node.Name); j >= 0 {
-			machine, rows[i].URL = machines[j], machineURL(r.cluster, machines[j].Name)
+			machine = machines[j]
+			rows[i].URL = machineURL(r.cluster, machines[j].Name)
 		}
 
 		governing, err := storage.Select(r.cluster, storages, machine.Labels)
@@ -246,7 +259,8 @@ func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longho
 			own = longhorn.Incomplete(err.Error())
 		}
 
-		request.Node, request.Policy = node.Name, storage.PolicyOf(governing)
+		request.Node = node.Name
+		request.Policy = storage.PolicyOf(governing)
 		request = request.WithAnnotations(machine.Annotations)
 		rows[i].request = request
 		byDefault := policyUnknown && machine.Name == ""

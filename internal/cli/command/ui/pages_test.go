@@ -88,12 +88,14 @@ func TestInvalidFlagsAreUsageErrors(t *testing.T) {
 		"-f absent.yaml":                       "absent.yaml: no such file",
 		"--storage-dump absent.zip -f " + demo: "absent.zip: no such file",
 	} {
-		g := NewWithT(t)
-		streams, _, out, errOut := genericiooptions.NewTestIOStreams()
+		t.Run(args, func(t *testing.T) {
+			g := NewWithT(t)
+			streams, _, out, errOut := genericiooptions.NewTestIOStreams()
 
-		g.Expect(cli.Main(strings.Fields("clusterctl-ichor ui "+args), "test", streams)).To(Equal(cli.ExitUsage), args)
-		g.Expect(errOut.String()).To(ContainSubstring(want))
-		g.Expect(out.String()).To(BeEmpty())
+			g.Expect(cli.Main(strings.Fields("clusterctl-ichor ui "+args), "test", streams)).To(Equal(cli.ExitUsage), args)
+			g.Expect(errOut.String()).To(ContainSubstring(want))
+			g.Expect(out.String()).To(BeEmpty())
+		})
 	}
 }
 

@@ -65,7 +65,8 @@ func readPlan(r *request, cluster *clusterv1.Cluster) clusterPlan {
 	return plan
 }
 
-// queueKubernetesUpgrades corrects the rows of Machines whose spec still has the old version, because Cluster API updates one at a time.
+// queueKubernetesUpgrades corrects the rows of Machines whose spec still has the old version, because Cluster API
+// updates one at a time.
 func (p clusterPlan) queueKubernetesUpgrades() {
 	for i := range p.Nodes {
 		row := &p.Nodes[i]
@@ -75,11 +76,13 @@ func (p clusterPlan) queueKubernetesUpgrades() {
 			continue
 		}
 
-		row.Reason, row.Description = controlplanev1.OperationQueuedReason, "change Kubernetes to "+versions.To
+		row.Reason = controlplanev1.OperationQueuedReason
+		row.Description = "change Kubernetes to " + versions.To
 		p.UpToDate--
 
 		if p.Reason == controlplanev1.PlanUpToDateReason {
-			p.Reason, p.Message = row.Reason, row.Sentence()
+			p.Reason = row.Reason
+			p.Message = row.Sentence()
 		}
 	}
 }

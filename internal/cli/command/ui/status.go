@@ -87,7 +87,8 @@ var activities = []string{
 // conditionStatus treats every other false condition as a failure, including informational ones such as ExtensionsPresent.
 func conditionStatus(condition metav1.Condition) status {
 	isTrue := condition.Status == metav1.ConditionTrue
-	isActivity, isPause := slices.Contains(activities, condition.Type), condition.Type == clusterv1.PausedCondition
+	isActivity := slices.Contains(activities, condition.Type)
+	isPause := condition.Type == clusterv1.PausedCondition
 
 	switch {
 	case condition.Status == metav1.ConditionUnknown:

@@ -220,7 +220,8 @@ func (t *trial) group(diffs []analysis.MachineDiff, subjects []*inventory.Subjec
 	slices.SortStableFunc(diffs, func(a, b analysis.MachineDiff) int { return cmp.Compare(a.Object.Name, b.Object.Name) })
 
 	view := &t.view
-	view.Compared, view.Total = true, len(diffs)
+	view.Compared = true
+	view.Total = len(diffs)
 	view.Changed, view.Reboots = analysis.CountChanges(diffs)
 
 	for _, group := range analysis.GroupDiffs(diffs) {
@@ -258,6 +259,7 @@ func (t *trial) print(patch *bootstrapv1.TalosConfigPatch) {
 	t.view.Manifest = string(data)
 
 	if t.secret != nil {
-		t.view.SecretName, t.view.SecretKeys = t.secret.Name, slices.Sorted(maps.Keys(t.secret.StringData))
+		t.view.SecretName = t.secret.Name
+		t.view.SecretKeys = slices.Sorted(maps.Keys(t.secret.StringData))
 	}
 }

@@ -29,8 +29,8 @@ type comparison struct {
 
 // compareSets compares the machines of a Cluster in two sets that have the same machines.
 //
-// Comparing one machine takes about 25 ms. The workers of a MachineDeployment differ only in their names, which reach the config only as
-// the hostname. So one is compared for all of them, unless the change touches its name.
+// Comparing one machine takes about 25 ms. The workers of a MachineDeployment differ only in their names, which reach
+// the config only as the hostname. So one is compared for all of them, unless the change touches its name.
 func compareSets(before, after *manifest.Set, cluster *clusterv1.Cluster) comparison {
 	all := subjectsIn(after, cluster)
 	identical := groupIdentical(all)
@@ -77,11 +77,14 @@ func compareEach(before, after *manifest.Set, cluster *clusterv1.Cluster, select
 	return comparison{subjects: later.Subjects, diffs: diffs, findings: later.Findings.All()}
 }
 
-// withOnlyMachines omits the TalosConfigs and TalosHosts of other machines. Checking them is slow, and a patch does not change the result.
+// withOnlyMachines omits the TalosConfigs and TalosHosts of other machines. Checking them is slow, and a patch does not
+// change the result.
 func withOnlyMachines(set *manifest.Set, subjects []*inventory.Subject) *manifest.Set {
-	configs, hosts := map[*bootstrapv1.TalosConfig]bool{}, map[*infrastructurev1.TalosHost]bool{}
+	configs := map[*bootstrapv1.TalosConfig]bool{}
+	hosts := map[*infrastructurev1.TalosHost]bool{}
 	for _, subject := range subjects {
-		configs[subject.TalosConfig], hosts[subject.Host(set)] = true, true
+		configs[subject.TalosConfig] = true
+		hosts[subject.Host(set)] = true
 	}
 
 	own := *set
@@ -99,18 +102,21 @@ func subjectsIn(set *manifest.Set, cluster *clusterv1.Cluster) []*inventory.Subj
 
 // groupIdentical groups the machines that differ only in their names, by the first of each group.
 func groupIdentical(subjects []*inventory.Subject) map[manifest.Ref][]*inventory.Subject {
-	groups, firsts := map[manifest.Ref][]*inventory.Subject{}, map[string]manifest.Ref{}
+	groups := map[manifest.Ref][]*inventory.Subject{}
+	firsts := map[string]manifest.Ref{}
 
 	for _, subject := range subjects {
 		key := subject.Ref.String()
 
-		// Control-plane machines are checked against each other, and machines on hosts against their host. A name with a dot or
-		// of great length may not be a valid hostname.
-		machine, names := subject.Machine, subject.Machine.Name+subject.Machine.InfrastructureName
+		// Control-plane machines are checked against each other, and machines on hosts against their host. A name with a dot
+		// or of great length may not be a valid hostname.
+		machine := subject.Machine
+		names := subject.Machine.Name + subject.Machine.InfrastructureName
 		plainNames := !strings.Contains(names, ".") && max(len(machine.Name), len(machine.InfrastructureName)) <= validation.DNS1123LabelMaxLength
 
 		if subject.Ref.Kind == fleet.KindMachine && !machine.ControlPlane && machine.Labels[infrastructurev1.HostLabel] == "" && plainNames {
-			machine.Name, machine.InfrastructureName = "", ""
+			machine.Name = ""
+			machine.InfrastructureName = ""
 			config := subject.TalosConfig
 
 			inputs, _ := json.Marshal([]any{machine, config.Spec, config.Annotations, config.Status.ConfigContract}) // API types always encode.
@@ -130,7 +136,8 @@ func (c comparison) touchesName(diff analysis.MachineDiff, group []*inventory.Su
 		return false
 	}
 
-	text, machine := fmt.Sprint(diff.Changes, diff.Notes), group[0].Machine
+	text := fmt.Sprint(diff.Changes, diff.Notes)
+	machine := group[0].Machine
 
 	for _, finding := range c.findings {
 		if slices.Contains(finding.Machines, machine.Name) {

@@ -101,7 +101,9 @@ func (t *trial) readTarget() *bootstrapv1.TalosConfigPatch {
 	}
 
 	layer, role, _ := strings.Cut(value("layer"), "/")
-	patch.Spec.ClusterName, patch.Spec.Layer, patch.Spec.Role = t.cluster.Name, bootstrapv1.PatchLayer(layer), bootstrapv1.MachineRole(role)
+	patch.Spec.ClusterName = t.cluster.Name
+	patch.Spec.Layer = bootstrapv1.PatchLayer(layer)
+	patch.Spec.Role = bootstrapv1.MachineRole(role)
 
 	if text := value("priority"); text != "" {
 		priority, err := strconv.ParseInt(text, 10, 32)
@@ -180,8 +182,10 @@ func (t *trial) readPasted(patch *bootstrapv1.TalosConfigPatch) {
 		t.fail(pasteInput, "No settings are left for a TalosConfigPatch")
 	}
 
-	patch.Spec.Documents, patch.Spec.Deletions = result.Patch.Spec.Documents, result.Patch.Spec.Deletions
-	t.secret, t.configMap = result.Secret, result.ConfigMap
+	patch.Spec.Documents = result.Patch.Spec.Documents
+	patch.Spec.Deletions = result.Patch.Spec.Deletions
+	t.secret = result.Secret
+	t.configMap = result.ConfigMap
 
 	t.locate = func(path, pointer string) place {
 		found, _ := result.Find(path)

@@ -44,7 +44,8 @@ func (o *Options) Run(ctx context.Context, c client.Client, namespace string, ou
 func (o *Options) removeAll(ctx context.Context, c client.Client, namespace string, out io.Writer) error {
 	scope := "namespace " + namespace
 	if o.AllNamespaces {
-		namespace, scope = metav1.NamespaceAll, "any namespace"
+		namespace = metav1.NamespaceAll
+		scope = "any namespace"
 	}
 
 	list := &clusterv1.MachineList{}
@@ -87,7 +88,8 @@ func (o *Options) remove(ctx context.Context, c client.Client, key client.Object
 		return console.Finding(fmt.Errorf("skipped Machine %s, which is being deleted: move its volumes and etcd member, then use --include-deleting", key))
 	}
 
-	hooks, verb := Hooks(machine), "would remove"
+	hooks := Hooks(machine)
+	verb := "would remove"
 
 	if !o.DryRun {
 		patch := client.MergeFromWithOptions(machine.DeepCopy(), client.MergeFromWithOptimisticLock{})
@@ -118,7 +120,8 @@ func Hooks(machine *clusterv1.Machine) []string {
 // extensionService is the Service of the control-plane manager, which serves the runtime extension.
 const extensionService = "ichor-controlplane-webhook-service"
 
-// unregisterExtension deletes the ExtensionConfigs that point to Ichor. Cluster API's core manager does not start while one is unreachable.
+// unregisterExtension deletes the ExtensionConfigs that point to Ichor. Cluster API's core manager does not start while
+// one is unreachable.
 func (o *Options) unregisterExtension(ctx context.Context, c client.Client, out io.Writer) error {
 	list := &unstructured.UnstructuredList{}
 	list.SetAPIVersion("runtime.cluster.x-k8s.io/v1beta2")
@@ -129,7 +132,8 @@ func (o *Options) unregisterExtension(ctx context.Context, c client.Client, out 
 	}
 
 	for i := range list.Items {
-		config, verb := &list.Items[i], "would delete"
+		config := &list.Items[i]
+		verb := "would delete"
 		if service, _, _ := unstructured.NestedString(config.Object, "spec", "clientConfig", "service", "name"); service != extensionService {
 			continue
 		}

@@ -13,11 +13,12 @@ import (
 )
 
 const (
-	// blockedPeriod is how long a blocker must last. A status can be from the previous run, or can precede the first probe of a host.
+	// blockedPeriod is how long a blocker must last. A status can be from the previous run, or can precede the first probe
+	// of a host.
 	blockedPeriod = 20 * time.Second
 
-	// stuckPeriod applies during an operation, and to an unreachable node. An operation that passed its deadline between two runs is
-	// stuck until its node has proved stable.
+	// stuckPeriod applies during an operation, and to an unreachable node. An operation that passed its deadline between
+	// two runs is stuck until its node has proved stable.
 	stuckPeriod = time.Minute
 
 	// advicePeriod is how long any other step must last before the controller's message is shown.
@@ -54,7 +55,8 @@ func (b *board) update(current progress, now time.Time) {
 	rows := make([]row, 0, len(current))
 
 	for _, l := range current {
-		r, before := row{line: l, since: now, detailSince: now}, previous[l.name]
+		r := row{line: l, since: now, detailSince: now}
+		before := previous[l.name]
 		if before.step == l.step && before.activity == l.activity {
 			r.since = cmp.Or(before.since, now)
 		}
@@ -110,7 +112,8 @@ func (b *board) newFailures() progress {
 func (b *board) omitDetails(lines progress) {
 	for i := range b.rows {
 		if r := &b.rows[i]; slices.ContainsFunc(lines, func(l line) bool { return l.name == r.name }) {
-			r.detail, r.factual = "", true
+			r.detail = ""
+			r.factual = true
 		}
 	}
 }
@@ -129,16 +132,17 @@ func (b *board) unloggedLines(now time.Time) progress {
 	var lines progress
 
 	for _, r := range b.rows {
-		l, logged := r.line, b.logged[r.name]
+		l := r.line
+		logged := b.logged[r.name]
 		newStep := l.step != logged.step && (l.activity == done || now.Sub(r.since) >= stepDelay)
 		firstCrash := l.crashing && logged.detail == "" && now.Sub(r.since) >= detailDelay
-		newDetail := firstCrash || l.detail != "" && l.detail != logged.detail && now.Sub(r.detailSince) >= detailDelay
+		newDetail := firstCrash || (l.detail != "" && l.detail != logged.detail && now.Sub(r.detailSince) >= detailDelay)
 
 		if !newDetail {
 			l.detail = ""
 		}
 
-		if isNew := newStep && !l.queued || newDetail; !isNew || l.text() == "" {
+		if isNew := (newStep && !l.queued) || newDetail; !isNew || l.text() == "" {
 			continue
 		}
 
@@ -159,6 +163,6 @@ func (b *board) blockedFor(period time.Duration, now time.Time) bool {
 	}
 
 	return slices.ContainsFunc(b.rows, func(r row) bool {
-		return r.activity == blocked || r.activity == down && now.Sub(r.since) >= stuckPeriod
+		return r.activity == blocked || (r.activity == down && now.Sub(r.since) >= stuckPeriod)
 	})
 }

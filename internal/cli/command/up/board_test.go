@@ -44,7 +44,8 @@ func withWorkerHost(reason, message string) snapshot {
 }
 
 func TestTransientStatesShowNoAdvice(t *testing.T) {
-	g, c := NewWithT(t), newClock()
+	g := NewWithT(t)
+	c := newClock()
 
 	adopting := withWorkerHost(infrastructurev1.AlreadyConfiguredReason, "reset the machine")
 	c.pass(adopting, 15*time.Second)
@@ -56,7 +57,8 @@ func TestTransientStatesShowNoAdvice(t *testing.T) {
 	joining := healthy()
 	joining.machines[worker].Status.NodeRef.Name = ""
 	joining.plan.Nodes[worker].Blocker = nodeops.Blocked(controlplanev1.NodesUnavailableReason, "repair or delete it")
-	joining.controlPlane.Status.Plan.Reason, joining.controlPlane.Status.Plan.Message = "Other", "reference it in a Cluster"
+	joining.controlPlane.Status.Plan.Reason = "Other"
+	joining.controlPlane.Status.Plan.Message = "reference it in a Cluster"
 	c.pass(joining, time.Minute)
 
 	removing := healthy()
@@ -64,7 +66,8 @@ func TestTransientStatesShowNoAdvice(t *testing.T) {
 	removing.machines[worker].Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineDeletingCondition, Message: "Drain not completed yet"}}
 	c.pass(removing, time.Minute)
 
-	removing.machines, removing.deployments = removing.machines[:worker], nil
+	removing.machines = removing.machines[:worker]
+	removing.deployments = nil
 	c.pass(removing, time.Second)
 
 	g.Expect(c.log.String()).NotTo(MatchRegexp("reset|repair|reference|Drain|on-worker"))
@@ -73,16 +76,21 @@ func TestTransientStatesShowNoAdvice(t *testing.T) {
 
 func TestHostThatIsBeingAdoptedIsNotShownAsBlocked(t *testing.T) {
 	for _, reason := range []string{infrastructurev1.AlreadyConfiguredReason, infrastructurev1.UnreachableReason} {
-		c, s := newClock(), withWorkerHost(reason, "advice")
-		s.hosts[worker].Annotations, s.machines[worker].Status.NodeRef.Name = nil, ""
-		c.pass(s, 30*time.Second)
+		t.Run(reason, func(t *testing.T) {
+			c := newClock()
+			s := withWorkerHost(reason, "advice")
+			s.hosts[worker].Annotations = nil
+			s.machines[worker].Status.NodeRef.Name = ""
+			c.pass(s, 30*time.Second)
 
-		NewWithT(t).Expect(newFrame(c.rows, c.now, c.now, c.now).rows[worker]).To(MatchRegexp(`^[^!] worker +30s +Adopting$`))
+			NewWithT(t).Expect(newFrame(c.rows, c.now, c.now, c.now).rows[worker]).To(MatchRegexp(`^[^!] worker +30s +Adopting$`))
+		})
 	}
 }
 
 func TestPoweredOffNodeEndsTheRunWithinTwoMinutes(t *testing.T) {
-	g, c := NewWithT(t), newClock()
+	g := NewWithT(t)
+	c := newClock()
 	s := withWorkerHost(infrastructurev1.UnreachableReason, "the node of Machine on-worker does not respond")
 
 	c.pass(s, 45*time.Second)
@@ -94,7 +102,8 @@ func TestPoweredOffNodeEndsTheRunWithinTwoMinutes(t *testing.T) {
 }
 
 func TestFrameHasARowForEachHostAndTheRemainingWatch(t *testing.T) {
-	g, c := NewWithT(t), newClock()
+	g := NewWithT(t)
+	c := newClock()
 	started := c.now
 	c.pass(withWorkerHost(infrastructurev1.ProvisioningReason, "check the console"), 7*time.Second)
 
@@ -126,7 +135,8 @@ func TestAClosedTerminalDoesNotEndTheRun(t *testing.T) {
 }
 
 func TestLastLinesHaveTheCauseAndTheRemedies(t *testing.T) {
-	g, s := NewWithT(t), healthy()
+	g := NewWithT(t)
+	s := healthy()
 
 	state := nodeops.State{Failure: nodeops.Failure{Kind: nodeops.KindConfig, Goal: "goal", Message: "Machine on-worker has DiskPressure"}}
 	s.machines[worker].Annotations = map[string]string{}
@@ -134,12 +144,16 @@ func TestLastLinesHaveTheCauseAndTheRemedies(t *testing.T) {
 
 	s.plan.Nodes[worker].Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. Change the target", state.Failure.Message)
 	s.plan.Nodes[worker].Failure = state.Failure.Message
-	s.plan.Reason, s.plan.Aftermath, s.plan.InsistID = controlplanev1.OperationFailedReason, "Ichor reverted the change", "1f"
+	s.plan.Reason = controlplanev1.OperationFailedReason
+	s.plan.Aftermath = "Ichor reverted the change"
+	s.plan.InsistID = "1f"
 
 	for _, live := range []bool{false, true} {
-		out, now := gbytes.NewBuffer(), time.Now()
+		out := gbytes.NewBuffer()
+		now := time.Now()
 		f := &follower{run: &run{latest: s, Options: Options{Folder: &Folder{Path: "lab", Cluster: s.cluster}, Out: out, Live: live}}, printed: map[string]string{}}
-		f.last, f.board.logged = assessProgress(s), map[string]line{}
+		f.last = assessProgress(s)
+		f.board.logged = map[string]line{}
 
 		for _, age := range []time.Duration{time.Hour, time.Minute} {
 			f.board.update(f.last, now.Add(-age))
@@ -165,14 +179,16 @@ Do one of the following, and then run 'clusterctl-ichor up lab' again:
 }
 
 func TestRunEndsRightAfterItsOwnTakeBack(t *testing.T) {
-	g, s := NewWithT(t), healthy()
+	g := NewWithT(t)
+	s := healthy()
 	s.plan.Reason = controlplanev1.OperationFailedReason
 
 	f := &follower{run: &run{Options: Options{Folder: &Folder{Cluster: s.cluster}, Timeout: time.Hour}}, changed: time.Now(), last: assessProgress(s)}
 	f.board.update(f.last, time.Now().Add(-stepDelay))
 	g.Expect(f.checkFinished(t.Context(), s)).To(BeFalse(), "the failure may be from an earlier run")
 
-	s.plan.Nodes[worker].Reason, s.plan.Nodes[worker].Current.Version = s.plan.Reason, "v1.14.1"
+	s.plan.Nodes[worker].Reason = s.plan.Reason
+	s.plan.Nodes[worker].Current.Version = "v1.14.1"
 	s.lease["on-worker"] = disruption.Entry{}
 	g.Expect(f.checkFinished(t.Context(), s)).To(BeFalse())
 
@@ -181,9 +197,12 @@ func TestRunEndsRightAfterItsOwnTakeBack(t *testing.T) {
 }
 
 func TestLogShowsTheActiveNodeAndAWaitOnlyIfNoNodeMoves(t *testing.T) {
-	g, c, s := NewWithT(t), newClock(), healthy()
+	g := NewWithT(t)
+	c := newClock()
+	s := healthy()
 	active := &s.plan.Nodes[1-worker]
-	active.Step, active.Description = nodeops.StepTry, "upgrade kubelet"
+	active.Step = nodeops.StepTry
+	active.Description = "upgrade kubelet"
 	s.plan.Nodes[worker].Blocker = nodeops.Queued("another Machine goes first")
 
 	c.pass(s, 10*time.Minute)

@@ -30,7 +30,8 @@ var errUnserved = errors.New("a local management cluster has no kind")
 
 // changes compares a folder with the management cluster.
 type changes struct {
-	// stored holds the objects that exist, of the folder and of earlier runs. accepted holds what the API server makes of the changed ones.
+	// stored holds the objects that exist, of the folder and of earlier runs. accepted holds what the API server makes of
+	// the changed ones.
 	stored, accepted map[manifest.Ref]*unstructured.Unstructured
 
 	changed []object
@@ -42,7 +43,7 @@ type changes struct {
 	entries []local.Entry
 }
 
-func (c *changes) pending(prune bool) bool { return len(c.changed) > 0 || prune && len(c.left) > 0 }
+func (c *changes) pending(prune bool) bool { return len(c.changed) > 0 || (prune && len(c.left) > 0) }
 
 // compare reads the stored objects. After an adoption, it leaves the control-plane Machines to their TalosControlPlane.
 func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, error) {
@@ -59,7 +60,8 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 			return nil, err
 		}
 
-		entry, previous := each.Entry, ""
+		entry := each.Entry
+		previous := ""
 		if i := slices.IndexFunc(remaining, func(other local.Entry) bool { return other.Ref == each.Ref }); i >= 0 {
 			previous = remaining[i].Digest
 			remaining = slices.Delete(remaining, i, i+1)
@@ -67,7 +69,8 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 
 		// The digest shows a removed field, and the comparison an edit with kubectl.
 		if stored := c.stored[each.Ref]; stored == nil || previous != each.Digest || !contains(stored.Object, each.content.Object) {
-			c.changed, entry.Digest = append(c.changed, each), ""
+			c.changed = append(c.changed, each)
+			entry.Digest = ""
 		}
 
 		c.entries = append(c.entries, entry)
@@ -165,7 +168,8 @@ func (r *run) store(ctx context.Context, c *changes) error {
 	for _, each := range c.changed {
 		// The state must record the Cluster before the first host is stored.
 		if !r.State.Created && each.Kind == kindHost {
-			r.State.Created, r.State.Starting = true, true
+			r.State.Created = true
+			r.State.Starting = true
 			if err := r.State.Save(); err != nil {
 				return err
 			}
@@ -182,8 +186,8 @@ func (r *run) store(ctx context.Context, c *changes) error {
 	return r.State.Save()
 }
 
-// pruneStages returns the objects to delete first, and those to delete once the cluster has settled. Machines go first, because they need
-// their patches and their TalosStorage until they are evacuated.
+// pruneStages returns the objects to delete first, and those to delete once the cluster has settled. Machines go first,
+// because they need their patches and their TalosStorage until they are evacuated.
 func pruneStages(left []local.Entry) (first, later []local.Entry) {
 	for _, entry := range left {
 		if slices.Contains([]string{machineconfig.KindMachine, kindDeployment, kindHost}, entry.Kind) {

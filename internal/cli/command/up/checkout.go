@@ -13,7 +13,8 @@ import (
 
 // checkAge refuses a folder that is older than the applied one. It returns the objects for which it cannot tell.
 func (r *run) checkAge(ctx context.Context) (conflicting []string, err error) {
-	history, folder := r.State.AppliedHistory(), r.checkout()
+	history := r.State.AppliedHistory()
+	folder := r.checkout()
 	differing := history.Differing(folder)
 
 	if r.Revert || len(differing) == 0 {
@@ -38,7 +39,8 @@ func (r *run) recordFolder(ctx context.Context, c *changes) {
 	history := r.State.AppliedHistory()
 	history.Record(r.checkout(), checkout.Directory(r.Folder.Path).Origin(ctx))
 
-	r.State.History, r.State.Objects = history, c.entries
+	r.State.History = history
+	r.State.Objects = c.entries
 }
 
 // checkout counts an object that need not stay in the folder as unchanged when it is missing.

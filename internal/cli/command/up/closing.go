@@ -81,9 +81,11 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 
 // originsOf returns the objects that have led to a Machine's failed or stuck operation, as far as they can be determined.
 func (f *follower) originsOf(ctx context.Context, m *clusterv1.Machine, state nodeops.State) []manifest.Ref {
-	kind, goal := state.Failure.Kind, state.Failure.Goal
+	kind := state.Failure.Kind
+	goal := state.Failure.Goal
 	if !state.Failed() {
-		kind, goal = state.Record.Work.Kind, state.Record.Work.Goal
+		kind = state.Record.Work.Kind
+		goal = state.Record.Work.Goal
 	}
 
 	switch {
@@ -100,7 +102,8 @@ func (f *follower) originsOf(ctx context.Context, m *clusterv1.Machine, state no
 
 // originsOfTrial compares with the kept config, because the node may be unreachable or may still have the change.
 func (f *follower) originsOfTrial(ctx context.Context, m *clusterv1.Machine, trial *nodeops.Trial) []manifest.Ref {
-	kept, ignore := &corev1.Secret{}, func(string) {}
+	kept := &corev1.Secret{}
+	ignore := func(string) {}
 
 	set, err := manifest.LoadLive(ctx, f.reader, m.Namespace, ignore)
 	if err != nil || f.reader.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: nodeops.KeptSecretName(m.Name)}, kept) != nil {

@@ -3,6 +3,7 @@
 package up
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -32,7 +33,8 @@ func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 	set := sideOf(objects).Findings.Set()
 	for ref := range objects {
 		each := set.Object(ref)
-		each.File, each.Line = "lab/"+each.Name+".yaml", 3
+		each.File = "lab/" + each.Name + ".yaml"
+		each.Line = 3
 	}
 
 	delete(objects, manifest.Ref{Kind: "TalosConfigPatch", Namespace: "ns", Name: "tuning"})
@@ -45,16 +47,19 @@ func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 
 	f := &follower{run: &run{reader: w.api, latest: healthy(), Options: Options{Folder: &Folder{Path: "lab", Set: set, Cluster: set.Clusters[0]}}}}
 	m := &f.latest.machines[worker]
-	m.Namespace, m.Annotations = "ns", map[string]string{}
+	m.Namespace = "ns"
+	m.Annotations = map[string]string{}
 
 	for kind, want := range map[nodeops.Kind]string{
 		nodeops.KindConfig:  "TalosConfigPatch tuning (lab/tuning.yaml:3)",
 		nodeops.KindUpgrade: "TalosClusterConfig lab (lab/lab.yaml:3)",
 	} {
-		state := nodeops.State{Failure: nodeops.Failure{Kind: kind, Goal: "goal"}}
-		state.History.Trial = nodeops.Trial{Goal: "goal", Previous: nodeops.ConfigHash(previous.Hash)}
-		w.must(state.Store(m.Annotations))
+		t.Run(fmt.Sprint(kind), func(t *testing.T) {
+			state := nodeops.State{Failure: nodeops.Failure{Kind: kind, Goal: "goal"}}
+			state.History.Trial = nodeops.Trial{Goal: "goal", Previous: nodeops.ConfigHash(previous.Hash)}
+			w.must(state.Store(m.Annotations))
 
-		w.Expect(f.explain(t.Context(), nil)).To(HavePrefix("The change comes from " + want + "\n"))
+			w.Expect(f.explain(t.Context(), nil)).To(HavePrefix("The change comes from " + want + "\n"))
+		})
 	}
 }

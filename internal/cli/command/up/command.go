@@ -108,7 +108,8 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 	return nil
 }
 
-// withoutStored leaves out the findings about a missing object that an earlier run has stored from the secrets file. state may be nil.
+// withoutStored leaves out the findings about a missing object that an earlier run has stored from the secrets file.
+// state may be nil.
 func withoutStored(findings []*analysis.Finding, state *local.State) []*analysis.Finding {
 	return slices.DeleteFunc(slices.Clone(findings), func(finding *analysis.Finding) bool {
 		return state != nil && slices.ContainsFunc(state.Objects, func(entry local.Entry) bool { return entry.Keep && entry.Ref == finding.Absent })
@@ -153,9 +154,14 @@ func (o *CommandOptions) start(ctx context.Context) error {
 		}
 	}
 
-	o.Scheme, o.Out, o.Confirm, o.Offer = input.NewScheme(), o.Input.Out, ask.Confirm, ask.Offer
-	o.Inspect, o.SystemPods = talos.InspectMaintenance, workload.AwaitedSystemPods
-	o.Share, o.RunningConfigs = newSession(o.State, o.Folder.Cluster, o.Folder.StateKey, o.Input.Out), analysis.RunningConfigs
+	o.Scheme = input.NewScheme()
+	o.Out = o.Input.Out
+	o.Confirm = ask.Confirm
+	o.Offer = ask.Offer
+	o.Inspect = talos.InspectMaintenance
+	o.SystemPods = workload.AwaitedSystemPods
+	o.Share = newSession(o.State, o.Folder.Cluster, o.Folder.StateKey, o.Input.Out)
+	o.RunningConfigs = analysis.RunningConfigs
 	o.Share.TakeOver = o.TakeOver
 	o.Live = printers.IsTerminal(o.Input.Out) && os.Getenv("TERM") != "dumb"
 

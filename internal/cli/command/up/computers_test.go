@@ -20,7 +20,8 @@ import (
 
 const actionsPerSeed = 10
 
-// Each run is that of the up command, with its state directory and its copy in the cluster. The model asserts at each change of a node.
+// Each run is that of the up command, with its state directory and its copy in the cluster. The model asserts at each
+// change of a node.
 func TestRandomRunsOnTwoComputersNeverChangeNodesTogetherOrRevertSilently(t *testing.T) {
 	seen := map[string]int{}
 
@@ -174,7 +175,8 @@ func TestDeletionByAnotherComputerIsReported(t *testing.T) {
 		held, err := workload.ReadHolding(t.Context(), s.workload)
 		a.must(err)
 
-		held.Released, held.State = true, nil
+		held.Released = true
+		held.State = nil
 		a.must(held.Write(t.Context(), s.workload))
 
 		for _, dryRun := range []bool{true, false} {
@@ -256,7 +258,9 @@ func TestSecondAdoptionNeedsATakeOver(t *testing.T) {
 			restored, err := workload.ReadHolding(t.Context(), s.workload)
 			a.must(err)
 
-			restored.Record, restored.State, b.takeOver = snapshot.Record, snapshot.State, false
+			restored.Record = snapshot.Record
+			restored.State = snapshot.State
+			b.takeOver = false
 			a.must(restored.Write(t.Context(), s.workload))
 			s.convergesFrom(b)
 			b.Expect(b.snapshot().cluster.UID).To(BeEquivalentTo("another"))

@@ -96,7 +96,8 @@ func newSite(t *testing.T, seed uint64, seen map[string]int) *site {
 
 	for i, name := range []string{"A", "B"} {
 		c := &computer{world: newWorld(t, 2*seed+uint64(i), map[string]int{}), site: s, name: name, key: key, checkout: firstCommit()}
-		c.known, c.untilInterrupt = map[string]bool{"/dev/sda": true}, -1
+		c.known = map[string]bool{"/dev/sda": true}
+		c.untilInterrupt = -1
 		c.backups = []backup{{}}
 		s.computers = append(s.computers, c)
 	}
@@ -136,7 +137,8 @@ func (c *computer) edit() {
 	defer c.site.mu.Unlock()
 
 	c.site.edits++
-	host, config := pick(c.random, slices.Sorted(maps.Keys(c.site.configs))...), fmt.Sprint("/dev/edit", c.site.edits)
+	host := pick(c.random, slices.Sorted(maps.Keys(c.site.configs))...)
+	config := fmt.Sprint("/dev/edit", c.site.edits)
 
 	c.checkout.hosts = slices.Clone(c.checkout.hosts)
 	c.checkout.hosts[slices.IndexFunc(c.checkout.hosts, func(h hostFile) bool { return h.name == host })].disk = config
@@ -198,11 +200,17 @@ func (c *computer) options(watch bool) Options {
 	o := c.world.options(c.checkout, &c.output)
 	o.State = &local.State{Dir: c.state.Dir}
 	o.State.Record, _ = o.State.Saved() // Lock reports an error.
-	o.Watch, o.Timeout, o.Confirm = watch, time.Minute, func(context.Context) error { return nil }
+	o.Watch = watch
+	o.Timeout = time.Minute
+	o.Confirm = func(context.Context) error { return nil }
 
-	o.Prune, o.Revert = true, c.revert
+	o.Prune = true
+	o.Revert = c.revert
 
-	o.Share.State, o.Share.Given, o.Share.Name, o.Share.TakeOver = o.State, c.key, "up on "+c.name, c.takeOver
+	o.Share.State = o.State
+	o.Share.Given = c.key
+	o.Share.Name = "up on " + c.name
+	o.Share.TakeOver = c.takeOver
 	o.Share.Connect = func(*clusterv1.Cluster, statekey.CA) (client.Client, error) { return c.workloadClient(), nil }
 	o.RunningConfigs = func(context.Context, client.Reader, *clusterv1.Cluster) map[string]string {
 		hashes := map[string]string{}
@@ -254,7 +262,8 @@ func (c *computer) snapshot() snapshot {
 
 // Failure takes one step of a config change. Like the executor, it stores its record before it calls the node.
 func (c *computer) Failure() error {
-	ctx, s := c.t.Context(), c.snapshot()
+	ctx := c.t.Context()
+	s := c.snapshot()
 
 	for i := range s.machines {
 		if c.killed.Load() || c.suspended.Load() || c.step(ctx, &s.machines[i]) {
@@ -268,11 +277,13 @@ func (c *computer) Failure() error {
 }
 
 func (c *computer) step(ctx context.Context, m *clusterv1.Machine) (busy bool) {
-	host, patch := consent.HostOf(m), &bootstrapv1.TalosConfigPatch{}
+	host := consent.HostOf(m)
+	patch := &bootstrapv1.TalosConfigPatch{}
 	state, err := nodeops.StateOf(m)
 	c.must(errors.Join(err, c.api.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: host}, patch)))
 
-	desired, running := *patch.Spec.Documents[0].Config.Machine.Install.Disk, c.site.configOf(host)
+	desired := *patch.Spec.Documents[0].Config.Machine.Install.Disk
+	running := c.site.configOf(host)
 
 	if running == desired {
 		if busy = state.Running() || m.Annotations[bootstrapv1.RunningHashAnnotation] != running; busy {
@@ -308,7 +319,8 @@ func (c *computer) change(host, config string) {
 	c.Expect(slices.Contains(s.replaced, c.current)).To(BeFalse(), "%s changes %s, although another run has changed a node since it did", c.name, host)
 
 	if s.lastChanger != c.current {
-		s.replaced, s.lastChanger = append(s.replaced, s.lastChanger), c.current
+		s.replaced = append(s.replaced, s.lastChanger)
+		s.lastChanger = c.current
 	}
 
 	c.acceptWarnings()

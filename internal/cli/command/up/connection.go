@@ -34,7 +34,8 @@ type Connection struct {
 	Writes, Cancels bool
 }
 
-// Run calls run with the path of the management cluster's kubeconfig. Unless up is running, it starts the API server for that call.
+// Run calls run with the path of the management cluster's kubeconfig. Unless up is running, it starts the API server
+// for that call.
 func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error) error {
 	cluster, state, err := c.findState()
 	if err != nil {
@@ -54,7 +55,7 @@ func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error)
 		defer state.Unlock()
 
 		return c.runWithoutManagers(ctx, state, cluster, func() error { return run(kubeconfig) })
-	case !errors.As(err, &inUse) || (c.NeedsManagers || c.Writes) && inUse.Command != Command:
+	case !errors.As(err, &inUse) || ((c.NeedsManagers || c.Writes) && inUse.Command != Command):
 		return err
 	}
 

@@ -44,7 +44,8 @@ func TestRandomEditsDisruptOnlyWhatTheUserAcceptedByName(t *testing.T) {
 
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				w, commits := newWorld(t, seed, seen), []commit{firstCommit()}
+				w := newWorld(t, seed, seen)
+				commits := []commit{firstCommit()}
 				w.up(commits[0], false, false)
 
 				for range editsPerSeed {
@@ -86,13 +87,17 @@ func (w *world) up(c commit, prune, fickle bool) {
 		return nil
 	}
 
-	w.guard, w.accepted, w.interrupt, w.untilInterrupt = consent.NewGuard("lab"), "", interrupt, -1
+	w.guard = consent.NewGuard("lab")
+	w.accepted = ""
+	w.interrupt = interrupt
+	w.untilInterrupt = -1
 	if fickle && w.random.IntN(3) == 0 {
 		w.untilInterrupt = w.random.IntN(10)
 	}
 
 	r := &run{server: w, client: w.user(), reader: w.api, guard: w.guard, Options: w.options(c, &shown)}
-	r.Prune, r.Confirm = prune, confirm
+	r.Prune = prune
+	r.Confirm = confirm
 
 	var err error
 
@@ -161,15 +166,18 @@ func (c commit) edit(random *rand.Rand, history []commit) commit {
 			c.hosts = slices.Delete(c.hosts, i, i+1)
 		}
 	case 6:
-		c.mode, c.kubernetes = pick(random, "mode: Automatic", "mode: PlanOnly", "configChanges: Report", replacePool), pick(random, "v1.35.4", "v1.35.5")
+		c.mode = pick(random, "mode: Automatic", "mode: PlanOnly", "configChanges: Report", replacePool)
+		c.kubernetes = pick(random, "v1.35.4", "v1.35.5")
 	case 7:
 		c.talos = pick(random, "v1.13.8", "v1.13.9")
 	case 8:
 		c.rotation = fmt.Sprint("request-", len(history))
 	case 9:
-		one.disk, c.workers = pick(random, "/dev/sda", "/dev/sdb"), 3
+		one.disk = pick(random, "/dev/sda", "/dev/sdb")
+		c.workers = 3
 	case 10:
-		c.controlPlanes, c.workers = pick(random, 1, 3), random.IntN(4)
+		c.controlPlanes = pick(random, 1, 3)
+		c.workers = random.IntN(4)
 	case 11:
 		c.withoutPool = !c.withoutPool
 	}

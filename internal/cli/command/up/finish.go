@@ -87,7 +87,9 @@ func hostLines(changed map[string][]string) []string {
 }
 
 func changeOf(name string, before, after snapshot) string {
-	old, m, host := before.machineOn(name), after.machineOn(name), after.host(name)
+	old := before.machineOn(name)
+	m := after.machineOn(name)
+	host := after.host(name)
 	if m == nil || host == nil {
 		return ""
 	}
@@ -131,7 +133,7 @@ func upgradesOf(before, after *clusterv1.Machine, talosBefore, talosAfter string
 	old, now := before.Status.NodeInfo, after.Status.NodeInfo
 	newKubelet := old != nil && now != nil && old.KubeletVersion != now.KubeletVersion
 
-	if before.Spec.Version != after.Spec.Version || newKubelet && now.KubeletVersion == after.Spec.Version {
+	if before.Spec.Version != after.Spec.Version || (newKubelet && now.KubeletVersion == after.Spec.Version) {
 		upgrades = append(upgrades, "Kubernetes "+after.Spec.Version+" in place")
 	}
 

@@ -115,7 +115,8 @@ func StateKeyIn(set *manifest.Set, cluster *clusterv1.Cluster) (*statekey.Key, e
 			continue
 		}
 
-		content, secret := each.Unstructured(), &corev1.Secret{}
+		content := each.Unstructured()
+		secret := &corev1.Secret{}
 		mergeStringData(content)
 		_ = runtime.DefaultUnstructuredConverter.FromUnstructured(content.Object, secret) // FromSecret reports what is then missing.
 

@@ -16,7 +16,8 @@ import (
 
 // The offline commands read such an object.
 func TestFolderRejectsAnOlderVersionOfClusterAPI(t *testing.T) {
-	g, c := NewWithT(t), firstCommit()
+	g := NewWithT(t)
+	c := firstCommit()
 
 	manifests := "---" + fmt.Sprintf(clusterManifests, c.talos, c.rotation, c.controlPlanes, c.kubernetes, c.mode) +
 		fmt.Sprintf(hostManifests, "host", "cp", "192.0.2.1", "/dev/sda") +
@@ -28,8 +29,10 @@ func TestFolderRejectsAnOlderVersionOfClusterAPI(t *testing.T) {
 }
 
 func TestEmptyPoolThatGetsItsFirstHostsIsNotPreviewedAsDeleted(t *testing.T) {
-	g, empty := NewWithT(t), firstCommit()
-	empty.hosts, empty.workers = empty.hosts[:3], 0
+	g := NewWithT(t)
+	empty := firstCommit()
+	empty.hosts = empty.hosts[:3]
+	empty.workers = 0
 
 	side := func(c commit) analysis.Side {
 		found := analysis.NewFindings(c.folder(g).Set)

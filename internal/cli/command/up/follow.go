@@ -143,7 +143,8 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 
 	// This continues, because clusterctl move still needs the API server.
 	if s.cluster == nil {
-		f.last, f.complete = nil, true
+		f.last = nil
+		f.complete = true
 		f.print(f.Folder.Cluster.Name, "The Cluster was moved or deleted. Once that command has finished, press Ctrl-C")
 
 		return false, f.checkStalled(ctx)
@@ -156,7 +157,9 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 
 	for i := range current {
 		l := &current[i]
-		l.step, l.detail, l.cause = f.forFolder(l.step), f.forFolder(l.detail), f.forFolder(l.cause)
+		l.step = f.forFolder(l.step)
+		l.detail = f.forFolder(l.detail)
+		l.cause = f.forFolder(l.cause)
 	}
 
 	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last)
@@ -222,14 +225,14 @@ func (f *follower) checkStalled(ctx context.Context) error {
 	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.explain(ctx, f.last.pending()))
 }
 
-// showIfCurrent shows nothing that may be left from the previous run: any status before the first plan, and a failure before the manager
-// has assessed its node. It waits only so long for that, because the node may be unreachable.
+// showIfCurrent shows nothing that may be left from the previous run: any status before the first plan, and a failure
+// before the manager has assessed its node. It waits only so long for that, because the node may be unreachable.
 func (f *follower) showIfCurrent(s snapshot) {
 	unconfirmed := time.Since(f.started) < blockedPeriod && slices.ContainsFunc(s.plan.Nodes, func(row schedule.Row) bool {
 		return row.Reason == controlplanev1.OperationFailedReason && row.Current.Version == ""
 	})
 
-	if s.plan.Reason != "" && !unconfirmed || s.deleting() {
+	if (s.plan.Reason != "" && !unconfirmed) || s.deleting() {
 		f.show(f.watchEnds(s))
 	}
 }

@@ -40,7 +40,8 @@ func (f *follower) interrupted(ctx context.Context) error {
 	return errors.Join(refusef("%s", message), stopErr)
 }
 
-// leftovers returns a line for each effect of an unfinished rollout, with its hosts. It omits finished changes from before a time.
+// leftovers returns a line for each effect of an unfinished rollout, with its hosts. It omits finished changes from
+// before a time.
 func (s snapshot) leftovers(since time.Time) progress {
 	states := make([]nodeops.State, len(s.machines))
 	failed := map[string]bool{}
@@ -75,8 +76,9 @@ func (s snapshot) leftovers(since time.Time) progress {
 }
 
 func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {
-	record, trial := &state.Record, &state.History.Trial
-	notConfirmed := state.History.Postponed != nil || state.History.Retries.Count > 0 && !record.Passed
+	record := &state.Record
+	trial := &state.History.Trial
+	notConfirmed := state.History.Postponed != nil || (state.History.Retries.Count > 0 && !record.Passed)
 	underTest := state.Running() && record.Work.Goal == trial.Goal && state.History.Applied == record.Work.ConfigHash
 
 	switch {

@@ -36,7 +36,9 @@ func TestInterruptionNamesWhatStaysInEffect(t *testing.T) {
 		return state
 	}
 
-	failed, earlier, installed := through(change, nodeops.StepTry).End(), through(change, nodeops.StepTry).End(), through(upgrade, nodeops.StepRecheck)
+	failed := through(change, nodeops.StepTry).End()
+	earlier := through(change, nodeops.StepTry).End()
+	installed := through(upgrade, nodeops.StepRecheck)
 	failed.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Rollout: "rollout"}
 	earlier.History.Trial.Time = started.Add(-time.Hour)
 	installed.History.InstalledUpgrade = &nodeops.InstalledUpgrade{Work: upgrade}
@@ -56,11 +58,14 @@ func TestInterruptionNamesWhatStaysInEffect(t *testing.T) {
 		"installed":         {installed, `next boot starts Talos v1.14.1\n  worker: the Node stays cordoned$`},
 		"upgraded":          {through(upgrade, nodeops.StepVerify), `this upgrade stays in effect.*\n  worker: the Node stays cordoned$`},
 	} {
-		g, s := NewWithT(t), healthy()
-		s.machines[worker].Annotations = map[string]string{}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := healthy()
+			s.machines[worker].Annotations = map[string]string{}
 
-		g.Expect(test.state.Store(s.machines[worker].Annotations)).To(Succeed())
-		g.Expect(s.leftovers(started).String()).To(MatchRegexp(test.want), name)
+			g.Expect(test.state.Store(s.machines[worker].Annotations)).To(Succeed())
+			g.Expect(s.leftovers(started).String()).To(MatchRegexp(test.want), name)
+		})
 	}
 }
 
@@ -79,26 +84,29 @@ func TestNewClusterIsDoneOnlyOnceItsSystemPodsRun(t *testing.T) {
 		"an adopted cluster":  {starting: true, adopted: true, awaited: unschedulable},
 		"an earlier cluster":  {awaited: unschedulable},
 	} {
-		g, s := NewWithT(t), healthy()
-		g.Expect(hosts.Record{Phase: infrastructurev1.HostProvisioned, Adopted: test.adopted}.Store(&s.hosts[cp])).To(Succeed())
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := healthy()
+			g.Expect(hosts.Record{Phase: infrastructurev1.HostProvisioned, Adopted: test.adopted}.Store(&s.hosts[cp])).To(Succeed())
 
-		f := &follower{run: &run{Options: Options{
-			Timeout:    time.Hour,
-			State:      &local.State{Dir: t.TempDir(), Record: local.Record{Starting: test.starting}},
-			SystemPods: func(context.Context, client.Reader, client.ObjectKey) (string, error) { return test.awaited, test.err },
-		}}}
+			f := &follower{run: &run{Options: Options{
+				Timeout:    time.Hour,
+				State:      &local.State{Dir: t.TempDir(), Record: local.Record{Starting: test.starting}},
+				SystemPods: func(context.Context, client.Reader, client.ObjectKey) (string, error) { return test.awaited, test.err },
+			}}}
 
-		lines, err := f.withSystemPods(t.Context(), s, assessProgress(s))
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(lines.pending().String()).To(Equal(test.want), name)
-		g.Expect(f.State.Starting).To(Equal(test.want != ""), "the next run must wait too: "+name)
+			lines, err := f.withSystemPods(t.Context(), s, assessProgress(s))
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(lines.pending().String()).To(Equal(test.want), name)
+			g.Expect(f.State.Starting).To(Equal(test.want != ""), "the next run must wait too: "+name)
 
-		if test.want != "" {
-			f.podsAwaited = f.podsAwaited.Add(-f.Timeout)
+			if test.want != "" {
+				f.podsAwaited = f.podsAwaited.Add(-f.Timeout)
 
-			_, err = f.withSystemPods(t.Context(), s, assessProgress(s))
-			g.Expect(err).To(MatchError(ContainSubstring("its system pods still wait: ")))
-			g.Expect(f.State.Starting).To(BeFalse())
-		}
+				_, err = f.withSystemPods(t.Context(), s, assessProgress(s))
+				g.Expect(err).To(MatchError(ContainSubstring("its system pods still wait: ")))
+				g.Expect(f.State.Starting).To(BeFalse())
+			}
+		})
 	}
 }

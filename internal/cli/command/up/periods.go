@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// stoppedPeriod replaces blockedPeriod for a failure of a node that this run has assessed. The manager clears an outdated one at once.
+// stoppedPeriod replaces blockedPeriod for a failure of a node that this run has assessed. The manager clears an
+// outdated one at once.
 const stoppedPeriod = 2 * time.Second
 
 // blockedPeriod returns how long a blocker must last to end the run.
@@ -33,11 +34,12 @@ func (s snapshot) blockedPeriod() time.Duration {
 	}
 }
 
-// mayGetRepair reports whether work may start on a failed Machine, once the manager has seen for long enough whether the API serves.
+// mayGetRepair reports whether work may start on a failed Machine, once the manager has seen for long enough whether
+// the API serves.
 func mayGetRepair(m clusterv1.Machine) bool {
 	state, _ := nodeops.StateOf(&m) // The plan reports an unreadable state.
 
-	return state.CleanupPending() || state.Interrupted() && remedy.RebootRequested(&m)
+	return state.CleanupPending() || (state.Interrupted() && remedy.RebootRequested(&m))
 }
 
 // watchEnds returns until when the manager can take a change back.

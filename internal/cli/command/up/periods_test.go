@@ -49,9 +49,11 @@ func TestStoppedRolloutLeavesTimeForARepairAndForDeferredCleanup(t *testing.T) {
 		"cleanup runs":          {nodeops.State{Failure: failed, Record: nodeops.Record{Cleanup: true}}, map[string]string{}},
 		"a reboot is requested": {nodeops.State{Failure: failed}, map[string]string{controlplanev1.RebootAnnotation: "now"}},
 	} {
-		s := snapshot{machines: make([]clusterv1.Machine, 1)}
-		s.machines[0].Annotations = test.annotations
-		check.NoError(t, test.state.Store(test.annotations))
-		check.EqualIn(t, name, stuckPeriod, s.blockedPeriod())
+		t.Run(name, func(t *testing.T) {
+			s := snapshot{machines: make([]clusterv1.Machine, 1)}
+			s.machines[0].Annotations = test.annotations
+			check.NoError(t, test.state.Store(test.annotations))
+			check.EqualIn(t, name, stuckPeriod, s.blockedPeriod())
+		})
 	}
 }

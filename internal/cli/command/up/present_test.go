@@ -21,13 +21,15 @@ import (
 )
 
 func TestRunAfterAFailedOnePrintsNothingOfItOnceItsCauseIsGone(t *testing.T) {
-	g, began := NewWithT(t), time.Now()
+	g := NewWithT(t)
+	began := time.Now()
 
 	// The manager publishes a plan before it has assessed the node, and another before it has updated the Machine.
 	output := func(desired string, warned time.Time) string {
 		var out strings.Builder
 
-		s, m := healthy(), &nodeops.Machine{Name: "on-worker"}
+		s := healthy()
+		m := &nodeops.Machine{Name: "on-worker"}
 		m.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "harmful", Message: "failed to apply the change"}
 		m.State.History = nodeops.History{Warning: "the canary pod could not run", Warned: warned}
 		s.machines[worker].Annotations = map[string]string{}
@@ -39,7 +41,8 @@ func TestRunAfterAFailedOnePrintsNothingOfItOnceItsCauseIsGone(t *testing.T) {
 		assessed := nodeops.Assessment{Current: nodeops.System{Version: "v1.14.1"}, Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindConfig: nodeops.Goal(desired)}}
 		for _, m.Assessment = range []nodeops.Assessment{{}, assessed} {
 			s.plan = schedule.NewPlan([]schedule.Admission{{Machine: m}})
-			f.latest, f.last = s, assessProgress(s)
+			f.latest = s
+			f.last = assessProgress(s)
 			f.board.update(f.last, time.Now().Add(-stepDelay))
 			f.showIfCurrent(s)
 		}
@@ -60,11 +63,14 @@ func TestNoReplacementIsAdvisedWhileTheControlPlaneIsOff(t *testing.T) {
 }
 
 func TestRetainedHostIsNeitherRemovedNorDone(t *testing.T) {
-	g, c, s := NewWithT(t), newClock(), withWorkerHost(infrastructurev1.RetainedReason, "may still hold secrets")
+	g := NewWithT(t)
+	c := newClock()
+	s := withWorkerHost(infrastructurev1.RetainedReason, "may still hold secrets")
 	s.machines[worker].DeletionTimestamp = new(metav1.Now())
 	c.pass(s, time.Minute)
 
-	s.machines, s.deployments = s.machines[:worker], nil
+	s.machines = s.machines[:worker]
+	s.deployments = nil
 	c.pass(s, time.Second)
 
 	g.Expect(c.log.String()).To(HaveSuffix("worker: Retained: may still hold secrets"))
@@ -74,7 +80,9 @@ func TestRetainedHostIsNeitherRemovedNorDone(t *testing.T) {
 }
 
 func TestNodeThatDoesNotJoinShowsItsFailingServiceOnce(t *testing.T) {
-	g, c, s := NewWithT(t), newClock(), healthy()
+	g := NewWithT(t)
+	c := newClock()
+	s := healthy()
 	s.machines[worker].Status.NodeRef.Name = ""
 
 	for restart := range 12 {
@@ -98,7 +106,8 @@ func TestSecretFromAnEarlierRunIsNotReportedAsMissing(t *testing.T) {
 	const config = `{apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfigPatch, metadata: {name: %[1]s, namespace: ns}, spec: {layer: Cluster, clusterName: lab,
  documents: [{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: %[1]s, manifestFrom: {secretKeyRef: {name: %[1]s, key: m}}}}]}}`
 
-	w, ignore := newWorld(t, 1, nil), func(string) {}
+	w := newWorld(t, 1, nil)
+	ignore := func(string) {}
 	set := sideOf(objectsOf(w, stored+runningWorker+"---\n"+fmt.Sprintf(config, "known")+"\n---\n"+fmt.Sprintf(config, "unknown"))).Findings.Set()
 	state := &local.State{Record: local.Record{Objects: []local.Entry{{Ref: manifest.Ref{Kind: "Secret", Namespace: "ns", Name: "known"}, Keep: true}}}}
 
@@ -107,7 +116,8 @@ func TestSecretFromAnEarlierRunIsNotReportedAsMissing(t *testing.T) {
 }
 
 func TestYesDoesNotAcceptAVolumeWithoutADisk(t *testing.T) {
-	g, failing := NewWithT(t), []string{"worker: u-data gets no disk"}
+	g := NewWithT(t)
+	failing := []string{"worker: u-data gets no disk"}
 
 	g.Expect(Options{Yes: true}.checkFailingVolumes(failing)).To(MatchError(HaveSuffix(failing[0])))
 	g.Expect(Options{Yes: true}.checkFailingVolumes(nil)).To(Succeed())

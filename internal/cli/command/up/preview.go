@@ -51,7 +51,8 @@ type preview struct {
 	inPlace map[string]bool
 }
 
-// newPreview compares the stored objects with those that the API server has accepted. pending is how the nodes differ from the stored ones.
+// newPreview compares the stored objects with those that the API server has accepted. pending is how the nodes differ
+// from the stored ones.
 func newPreview(c *changes, prune bool, now snapshot, pending []analysis.MachineDiff) (*preview, error) {
 	p := &preview{disruptions: consent.Set{}, inPlace: map[string]bool{}}
 
@@ -143,7 +144,7 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 		// The note of a scale-down advises an annotation. Here, removing a host's file chooses the Machine, and the question names it.
 		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
 
-		if scalesDown || diff.Effect == analysis.EffectCreated || diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate {
+		if scalesDown || diff.Effect == analysis.EffectCreated || (diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate) {
 			continue
 		}
 
@@ -242,7 +243,7 @@ func nodeDiff(pending []analysis.MachineDiff, m *clusterv1.Machine) (diff analys
 }
 
 func (p *preview) addChange(diff analysis.MachineDiff, m *clusterv1.Machine) {
-	p.restartsAPIServer = p.restartsAPIServer || diff.InterruptsAPIServer && !diff.Reboot
+	p.restartsAPIServer = p.restartsAPIServer || (diff.InterruptsAPIServer && !diff.Reboot)
 
 	if diff.Reboot {
 		p.disruptions.Add(consent.Reboots, consent.HostOf(m))

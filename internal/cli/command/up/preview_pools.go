@@ -116,8 +116,8 @@ func (p *preview) addKubernetesUpgrades(now snapshot) {
 	}
 }
 
-// addReplacement adds the deletion of a Machine, and another config for the Talos that its reset leaves. The guard asks for the volumes
-// once the host shows what they will find.
+// addReplacement adds the deletion of a Machine, and another config for the Talos that its reset leaves. The guard asks
+// for the volumes once the host shows what they will find.
 func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 	p.inPlace[consent.HostOf(m)] = false
 
@@ -191,9 +191,11 @@ func freeHosts(of pool, after analysis.Side, now snapshot) []*inventory.Subject 
 	})
 }
 
-// isInstalled reports whether a host has its config, and keeps it. The host of a deleted Machine is reset, and can be installed again.
+// isInstalled reports whether a host has its config, and keeps it. The host of a deleted Machine is reset, and can be
+// installed again.
 func (s snapshot) isInstalled(name string) bool {
-	host, machine := s.host(name), s.machineOn(name)
+	host := s.host(name)
+	machine := s.machineOn(name)
 	if host == nil || machine == nil || !machine.DeletionTimestamp.IsZero() {
 		return false
 	}

@@ -106,7 +106,8 @@ func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 		"a pending reboot":         {pending: []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Reboot: true}}, want: []consent.Kind{consent.Reboots}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, manifests := NewWithT(t), withControlPlane(activeControlPlane)
+			g := NewWithT(t)
+			manifests := withControlPlane(activeControlPlane)
 			c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.Replace(manifests, test.old, test.replacement, 1))}
 
 			for ref := range c.accepted {
@@ -126,7 +127,8 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 		Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Reboot: true, Current: nodeops.System{Version: "v1.13.7"}, Target: nodeops.System{Version: "v1.13.8"},
 	}}
 	previewOf := func(version string, now snapshot) (*preview, string) {
-		g, manifests := NewWithT(t), withControlPlane(activeControlPlane)
+		g := NewWithT(t)
+		manifests := withControlPlane(activeControlPlane)
 		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.Replace(manifests, "v1.13.8", version, 1))}
 
 		for ref := range c.accepted {
@@ -138,7 +140,8 @@ func TestPreviewAfterAPartialUpgradeComparesWithTheNode(t *testing.T) {
 
 		return p, p.text("lab", now, pending)
 	}
-	g, now := NewWithT(t), healthy()
+	g := NewWithT(t)
+	now := healthy()
 
 	p, text := previewOf("v1.13.9", now)
 	g.Expect(text).To(ContainSubstring("worker: Upgrade\n  Talos v1.13.7 -> v1.13.9"))
@@ -183,18 +186,20 @@ func TestScaleDownThatRemovesAnOccupiedHostNeedsPrune(t *testing.T) {
 
 func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T) {
 	for left, want := range map[string]string{"worker": "cannot be renamed", "cp": "every control-plane host has left"} {
-		for _, prune := range []bool{false, true} {
-			g := NewWithT(t)
-			now := healthy()
-			now.hosts[worker].Spec.Address = "192.0.2.21"
+		t.Run(left, func(t *testing.T) {
+			for _, prune := range []bool{false, true} {
+				g := NewWithT(t)
+				now := healthy()
+				now.hosts[worker].Spec.Address = "192.0.2.21"
 
-			c := &changes{
-				stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "name: worker,", "name: renamed,", 1)),
-				left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: left}}},
+				c := &changes{
+					stored: objectsOf(g, stored), accepted: objectsOf(g, strings.Replace(stored, "name: worker,", "name: renamed,", 1)),
+					left: []local.Entry{{Ref: manifest.Ref{Kind: kindHost, Namespace: "ns", Name: left}}},
+				}
+
+				g.Expect(newPreview(c, prune, now, nil)).Error().To(MatchError(ContainSubstring(want)))
 			}
-
-			g.Expect(newPreview(c, prune, now, nil)).Error().To(MatchError(ContainSubstring(want)))
-		}
+		})
 	}
 }
 
@@ -245,20 +250,22 @@ func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 		"only the mode changes": {edits: []string{"Automatic", "PlanOnly"}},
 		"an older rotation":     {edits: []string{"ca: new", "ca: old"}, rotated: []string{"lab"}},
 	} {
-		g := NewWithT(t)
-		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer(test.edits...).Replace(manifests))}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer(test.edits...).Replace(manifests))}
 
-		for ref := range c.accepted {
-			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
-		}
+			for ref := range c.accepted {
+				c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+			}
 
-		now := healthy()
-		now.plan.Nodes[worker].Reason = test.reason
+			now := healthy()
+			now.plan.Nodes[worker].Reason = test.reason
 
-		p, err := newPreview(c, false, now, nil)
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(named(p)[consent.Deletes]).To(Equal(test.deleted), name)
-		g.Expect(named(p)[consent.Rotates]).To(Equal(test.rotated), name)
+			p, err := newPreview(c, false, now, nil)
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(named(p)[consent.Deletes]).To(Equal(test.deleted), name)
+			g.Expect(named(p)[consent.Rotates]).To(Equal(test.rotated), name)
+		})
 	}
 }
 
@@ -273,7 +280,8 @@ func TestPreviewListsAnAlreadyAppliedScaleDownAsDisruptive(t *testing.T) {
 
 func TestRemovedHostsAreDeletedBeforeTheRemovedTalosStorage(t *testing.T) {
 	g := NewWithT(t)
-	host, storage := local.Entry{Ref: manifest.Ref{Kind: kindHost}}, local.Entry{Ref: manifest.Ref{Kind: "TalosStorage"}}
+	host := local.Entry{Ref: manifest.Ref{Kind: kindHost}}
+	storage := local.Entry{Ref: manifest.Ref{Kind: "TalosStorage"}}
 
 	first, later := pruneStages([]local.Entry{storage, host})
 	g.Expect(first).To(ConsistOf(host))
@@ -287,11 +295,16 @@ func TestRemovedHostsAreDeletedBeforeTheRemovedTalosStorage(t *testing.T) {
 // withTwoWorkers returns the changes of an edit, for a cluster in which the spare host has a Machine too.
 func withTwoWorkers(g Gomega, edits ...string) (*changes, snapshot) {
 	now := healthy()
-	now.hosts, now.machines = append(now.hosts, *now.hosts[worker].DeepCopy()), append(now.machines, *now.machines[worker].DeepCopy())
+	now.hosts = append(now.hosts, *now.hosts[worker].DeepCopy())
+	now.machines = append(now.machines, *now.machines[worker].DeepCopy())
 	now.hosts[worker].Spec.Address = "192.0.2.21"
 
-	host, m := &now.hosts[worker+1], &now.machines[worker+1]
-	host.Name, host.Spec.Address, m.Name, m.Labels[infrastructurev1.HostLabel] = "spare", "192.0.2.22", "on-spare", "spare"
+	host := &now.hosts[worker+1]
+	m := &now.machines[worker+1]
+	host.Name = "spare"
+	host.Spec.Address = "192.0.2.22"
+	m.Name = "on-spare"
+	m.Labels[infrastructurev1.HostLabel] = "spare"
 
 	before := strings.Replace(stored, "replicas: 1", "replicas: 2", 1)
 	c := &changes{stored: objectsOf(g, before), accepted: objectsOf(g, strings.NewReplacer(edits...).Replace(before))}
@@ -335,7 +348,8 @@ func TestSwappedAddressesAreRejectedOnlyWhileTheNodesRespondAtTheOldOnes(t *test
 }
 
 func TestResumedRunShowsWhatIsPending(t *testing.T) {
-	g, s := NewWithT(t), healthy()
+	g := NewWithT(t)
+	s := healthy()
 	pending := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-worker"}, Effect: analysis.EffectUnchanged}}
 	g.Expect(unfinishedLines("lab", s, pending)).To(BeEmpty())
 
@@ -354,7 +368,8 @@ func TestCommandsInThePreviewWorkOnTheFolder(t *testing.T) {
 }
 
 func TestResumedRunAnnouncesItsOutage(t *testing.T) {
-	g, now := NewWithT(t), healthy()
+	g := NewWithT(t)
+	now := healthy()
 	pending := []analysis.MachineDiff{{Object: manifest.Ref{Kind: "Machine", Name: "on-cp"}, Effect: "Restart", InterruptsAPIServer: true}}
 
 	p, err := newPreview(&changes{stored: objectsOf(g, withControlPlane(activeControlPlane))}, false, now, pending)
@@ -367,20 +382,26 @@ The Kubernetes API is down while cp, the only control-plane node, restarts its A
 }
 
 func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
-	g, manifests := NewWithT(t), withControlPlane(activeControlPlane)
+	g := NewWithT(t)
+	manifests := withControlPlane(activeControlPlane)
 	before, after := healthy(), healthy()
-	before.machines[worker].Spec.Version, after.machines[worker].Spec.Version = "v1.35.4", "v1.36.1"
+	before.machines[worker].Spec.Version = "v1.35.4"
+	after.machines[worker].Spec.Version = "v1.36.1"
 
 	for mode, how := range map[string]string{"mode: Automatic": "in place", "mode: PlanOnly": "in place", replacePool: "by replacing Machines"} {
-		c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer("v1.35.4", "v1.36.1", "mode: Automatic", mode).Replace(manifests))}
-		for ref := range c.accepted {
-			c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
-		}
+		t.Run(mode, func(t *testing.T) {
+			g := NewWithT(t)
 
-		p, err := newPreview(c, false, before, nil)
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(p.lines).To(ContainElement("Upgrade Kubernetes from v1.35.4 to v1.36.1 " + how + ": worker"))
-		g.Expect(p.lines).NotTo(ContainElement(ContainSubstring("in-place updates would keep")))
+			c := &changes{stored: objectsOf(g, manifests), accepted: objectsOf(g, strings.NewReplacer("v1.35.4", "v1.36.1", "mode: Automatic", mode).Replace(manifests))}
+			for ref := range c.accepted {
+				c.changed = append(c.changed, object{Entry: local.Entry{Ref: ref}})
+			}
+
+			p, err := newPreview(c, false, before, nil)
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(p.lines).To(ContainElement("Upgrade Kubernetes from v1.35.4 to v1.36.1 " + how + ": worker"))
+			g.Expect(p.lines).NotTo(ContainElement(ContainSubstring("in-place updates would keep")))
+		})
 	}
 
 	after.machines[worker].Annotations = map[string]string{controlplanev1.OperationHistoryAnnotation: `{"last":"config-1"}`}
@@ -393,7 +414,9 @@ func TestPreviewAndSummarySayHowKubernetesIsUpgraded(t *testing.T) {
 }
 
 func TestMachineThatGetsItsHostIsNotReportedAsRemoved(t *testing.T) {
-	g, before, after := NewWithT(t), healthy(), healthy()
+	g := NewWithT(t)
+	before := healthy()
+	after := healthy()
 	delete(before.machines[worker].Labels, infrastructurev1.HostLabel)
 	g.Expect(changesSince(before, after)).To(ConsistOf(HavePrefix("Joined with Talos")))
 

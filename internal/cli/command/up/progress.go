@@ -138,7 +138,8 @@ func assessProgress(s snapshot) progress {
 
 	for i := range s.hosts {
 		host := &s.hosts[i]
-		deleting, hasMachine := !host.DeletionTimestamp.IsZero(), s.machineOn(host.Name) != nil
+		deleting := !host.DeletionTimestamp.IsZero()
+		hasMachine := s.machineOn(host.Name) != nil
 
 		if deleting && !hasMachine {
 			add(host.Name, releaseStatus(host))
@@ -172,7 +173,8 @@ func assessProgress(s snapshot) progress {
 }
 
 func (s snapshot) machineStatus(m *clusterv1.Machine) line {
-	row, host := s.row(m), s.host(m.Labels[infrastructurev1.HostLabel])
+	row := s.row(m)
+	host := s.host(m.Labels[infrastructurev1.HostLabel])
 	_, leased := s.lease[m.Name]
 
 	switch {
@@ -231,17 +233,21 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	reason := conditions.GetReason(host, infrastructurev1.ReadyCondition)
 	status := lineFor("Preparing its config", reason, conditions.GetMessage(host, infrastructurev1.ReadyCondition), m)
 
-	adopting, unreachable := isAdopting(host, m), reason == infrastructurev1.UnreachableReason
+	adopting := isAdopting(host, m)
+	unreachable := reason == infrastructurev1.UnreachableReason
 
 	switch {
 	case adopting && reason == infrastructurev1.AlreadyConfiguredReason:
 		return line{step: "Adopting", activity: working} // The condition precedes the claim.
 	case adopting && unreachable:
-		status.step, status.activity = "Adopting", down // The first probes may precede the cluster's credentials.
+		status.step = "Adopting"
+		status.activity = down // The first probes may precede the cluster's credentials.
 	case adopting:
 		status.step = "Adopting"
 	case unreachable:
-		status.step, status.factual, status.activity = "Unreachable", true, down
+		status.step = "Unreachable"
+		status.factual = true
+		status.activity = down
 	case reason == infrastructurev1.ProvisioningReason:
 		status.step = "Starting Talos"
 	case reason == infrastructurev1.WaitingForBootstrapDataReason:
@@ -253,8 +259,8 @@ func hostStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine) line {
 	return status
 }
 
-// withReplacement advises replacing an unreachable node only while most control-plane hosts respond. Otherwise, no new node could join,
-// and etcd may need the member.
+// withReplacement advises replacing an unreachable node only while most control-plane hosts respond. Otherwise, no new
+// node could join, and etcd may need the member.
 func (s snapshot) withReplacement(l line, m *clusterv1.Machine) line {
 	members := s.machinesOf(manifest.Ref{Kind: kindControlPlane})
 	responding := xslices.Filter(members, func(member *clusterv1.Machine) bool {
@@ -317,7 +323,9 @@ func nodeStatus(host *infrastructurev1.TalosHost, m *clusterv1.Machine, row sche
 func joiningStatus(row schedule.Row) line {
 	status := line{step: "Joining the cluster", activity: waiting}
 	if problem, found := strings.CutPrefix(row.Message, nodeops.NoNodeYet+": "); found {
-		status.detail, status.factual, status.crashing = problem, true, true
+		status.detail = problem
+		status.factual = true
+		status.crashing = true
 	}
 
 	return status
@@ -423,5 +431,5 @@ func (s snapshot) onlyPlanExplainsWait() bool {
 	nodesUpToDate := s.plan.UpToDate == s.plan.Total
 	planComplete := s.plan.Reason == controlplanev1.PlanUpToDateReason
 
-	return noNodes || nodesUpToDate && !planComplete
+	return noNodes || (nodesUpToDate && !planComplete)
 }

@@ -34,7 +34,9 @@ func healthy() snapshot {
 
 	s := snapshot{cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "lab"}}, lease: map[string]disruption.Entry{}}
 	s.plan.Summary = schedule.Summary{Reason: upToDate.Reason, UpToDate: 2, Total: 2}
-	s.controlPlane.Name, s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.ReadyReplicas = "control-plane", upToDate.Reason, new(int32(1))
+	s.controlPlane.Name = "control-plane"
+	s.controlPlane.Status.Plan.Reason = upToDate.Reason
+	s.controlPlane.Status.ReadyReplicas = new(int32(1))
 
 	for _, name := range []string{"cp", "worker"} {
 		host := infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Name: name}}
@@ -46,7 +48,8 @@ func healthy() snapshot {
 		machine.Status.NodeRef.Name = name
 		machine.Status.Conditions = []metav1.Condition{holds(clusterv1.MachineNodeReadyCondition), holds(clusterv1.MachineUpToDateCondition)}
 
-		s.hosts, s.machines = append(s.hosts, host), append(s.machines, machine)
+		s.hosts = append(s.hosts, host)
+		s.machines = append(s.machines, machine)
 		s.plan.Nodes = append(s.plan.Nodes, schedule.Row{Machine: machine.Name, Blocker: upToDate})
 	}
 
@@ -61,7 +64,8 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 	const finishes, continues, isBlocked = "finishes", "continues", "is blocked"
 
 	fail := func(s *snapshot) {
-		s.plan.Reason, s.plan.Nodes[worker].Reason = controlplanev1.OperationFailedReason, controlplanev1.OperationFailedReason
+		s.plan.Reason = controlplanev1.OperationFailedReason
+		s.plan.Nodes[worker].Reason = controlplanev1.OperationFailedReason
 	}
 	lock := func(s *snapshot) { s.plan.Nodes[worker].Reason = controlplanev1.MachineLockedReason }
 
@@ -86,17 +90,20 @@ func TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked(t *testing.T) {
 		"a failed node is being undone":      {func(s *snapshot) { fail(s); s.lease["on-worker"] = disruption.Entry{} }, continues},
 		"a change is still to be taken back": {func(s *snapshot) { fail(s); s.plan.TakingBack = true }, continues},
 		"an operation is stuck": {func(s *snapshot) {
-			s.lease["on-cp"], s.plan.Nodes[cp].Reason = disruption.Entry{}, controlplanev1.OperationStuckReason
+			s.lease["on-cp"] = disruption.Entry{}
+			s.plan.Nodes[cp].Reason = controlplanev1.OperationStuckReason
 		}, isBlocked},
 		"a host has lost its config": {func(s *snapshot) {
-			s.hosts[worker].Status.Conditions[0].Status, s.hosts[worker].Status.Conditions[0].Reason = metav1.ConditionFalse, infrastructurev1.ConfigLostReason
+			s.hosts[worker].Status.Conditions[0].Status = metav1.ConditionFalse
+			s.hosts[worker].Status.Conditions[0].Reason = infrastructurev1.ConfigLostReason
 		}, isBlocked},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := healthy()
 			test.change(&s)
 
-			current, got := assessProgress(s), continues
+			current := assessProgress(s)
+			got := continues
 			if len(current.pending()) == 0 {
 				got = finishes
 			} else if len(current.blockers()) > 0 {
@@ -114,18 +121,25 @@ func TestBlockerMessageSuggestsACommandForTheFolder(t *testing.T) {
 		controlplanev1.OperationStuckReason: "run 'clusterctl-ichor abort worker --dir lab'",
 		controlplanev1.MachineLockedReason:  "run 'clusterctl-ichor up lab --watch'",
 	} {
-		s, f := healthy(), &follower{run: &run{Options: Options{Folder: &Folder{Path: "lab"}}}}
-		s.plan.Nodes[worker].Reason, s.machines[worker].OwnerReferences = reason, []metav1.OwnerReference{{Controller: new(true)}}
+		t.Run(reason, func(t *testing.T) {
+			s := healthy()
+			f := &follower{run: &run{Options: Options{Folder: &Folder{Path: "lab"}}}}
+			s.plan.Nodes[worker].Reason = reason
+			s.machines[worker].OwnerReferences = []metav1.OwnerReference{{Controller: new(true)}}
 
-		NewWithT(t).Expect(f.forFolder(f.explain(t.Context(), assessProgress(s).blockers()))).To(ContainSubstring(want))
+			NewWithT(t).Expect(f.forFolder(f.explain(t.Context(), assessProgress(s).blockers()))).To(ContainSubstring(want))
+		})
 	}
 }
 
 func TestNoLineAdvisesReplacingWhatMayBeTheLastEtcdMember(t *testing.T) {
 	for _, joined := range []bool{false, true} {
-		tcp, m := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
-		tcp.Status.Plan.Reason, tcp.Status.Initialization.ControlPlaneInitialized = controlplanev1.MachineCannotBeRemediatedReason, &joined
-		m.Labels, m.OwnerReferences = map[string]string{clusterv1.MachineControlPlaneLabel: ""}, []metav1.OwnerReference{{Controller: new(true)}}
+		tcp := &controlplanev1.TalosControlPlane{}
+		m := &clusterv1.Machine{}
+		tcp.Status.Plan.Reason = controlplanev1.MachineCannotBeRemediatedReason
+		tcp.Status.Initialization.ControlPlaneInitialized = &joined
+		m.Labels = map[string]string{clusterv1.MachineControlPlaneLabel: ""}
+		m.OwnerReferences = []metav1.OwnerReference{{Controller: new(true)}}
 
 		if joined {
 			m.Status.NodeRef.Name = "cp"
@@ -159,19 +173,23 @@ func TestDeletionShowsWhyStorageHoldsIt(t *testing.T) {
 		controlplanev1.StorageEvacuatingReason:        {metav1.ConditionFalse, 0},
 		controlplanev1.StorageUnknownReason:           {metav1.ConditionUnknown, 0},
 	} {
-		g, s := NewWithT(t), healthy()
-		s.controlPlane.Status.Plan.Reason = controlplanev1.PlanMachineDeletingReason
+		t.Run(reason, func(t *testing.T) {
+			g := NewWithT(t)
+			s := healthy()
+			s.controlPlane.Status.Plan.Reason = controlplanev1.PlanMachineDeletingReason
 
-		m := &s.machines[cp]
-		m.DeletionTimestamp, m.Annotations = new(metav1.Now()), map[string]string{controlplanev1.StoragePreTerminateHookAnnotation: ""}
-		m.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition, Status: test.status, Reason: reason, Message: "the cause"}}
+			m := &s.machines[cp]
+			m.DeletionTimestamp = new(metav1.Now())
+			m.Annotations = map[string]string{controlplanev1.StoragePreTerminateHookAnnotation: ""}
+			m.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition, Status: test.status, Reason: reason, Message: "the cause"}}
 
-		g.Expect(assessProgress(s).String()).To(ContainSubstring("the cause"), reason)
-		g.Expect(assessProgress(s).blockers()).To(HaveLen(test.blockers), reason)
+			g.Expect(assessProgress(s).String()).To(ContainSubstring("the cause"), reason)
+			g.Expect(assessProgress(s).blockers()).To(HaveLen(test.blockers), reason)
 
-		m.Annotations = nil
+			m.Annotations = nil
 
-		g.Expect(assessProgress(s).blockers()).To(BeEmpty(), "%s without hooks", reason)
+			g.Expect(assessProgress(s).blockers()).To(BeEmpty(), "%s without hooks", reason)
+		})
 	}
 }
 
@@ -195,13 +213,17 @@ func TestRemovalNamesWhatItWaitsFor(t *testing.T) {
 		clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason: "its host to be released: of the host",
 		clusterv1.MachineDeletingInternalErrorReason:                    "Cluster API",
 	} {
-		s, c := healthy(), newClock()
-		s.controlPlane.Status.Plan.Message, s.hosts[cp].Status.Conditions[0].Message = "of the control plane", "of the host"
-		s.machines[cp].DeletionTimestamp = new(metav1.Now())
-		s.machines[cp].Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineDeletingCondition, Reason: reason, Message: "of the Machine"}}
-		c.pass(s, 30*time.Second)
+		t.Run(reason, func(t *testing.T) {
+			s := healthy()
+			c := newClock()
+			s.controlPlane.Status.Plan.Message = "of the control plane"
+			s.hosts[cp].Status.Conditions[0].Message = "of the host"
+			s.machines[cp].DeletionTimestamp = new(metav1.Now())
+			s.machines[cp].Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineDeletingCondition, Reason: reason, Message: "of the Machine"}}
+			c.pass(s, 30*time.Second)
 
-		NewWithT(t).Expect(c.log.String()).To(HaveSuffix("cp: Removing, waiting for " + want))
+			NewWithT(t).Expect(c.log.String()).To(HaveSuffix("cp: Removing, waiting for " + want))
+		})
 	}
 }
 
@@ -213,16 +235,20 @@ func TestPendingWorkNamesWhatItWaitsFor(t *testing.T) {
 		controlplanev1.VolumePendingReason:    "for a volume: the cause",
 		controlplanev1.VolumeFailedReason:     "for a volume", // The run ends with the cause.
 	} {
-		s, c := healthy(), newClock()
-		s.plan.Nodes[worker].Blocker = nodeops.Blocked(reason, "the cause")
-		c.pass(s, 30*time.Second)
+		t.Run(reason, func(t *testing.T) {
+			s := healthy()
+			c := newClock()
+			s.plan.Nodes[worker].Blocker = nodeops.Blocked(reason, "the cause")
+			c.pass(s, 30*time.Second)
 
-		NewWithT(t).Expect(c.log.String()).To(HaveSuffix("worker: Waiting " + want))
+			NewWithT(t).Expect(c.log.String()).To(HaveSuffix("worker: Waiting " + want))
+		})
 	}
 }
 
 func TestCanaryWarningIsPrintedOnceAndANodesWarningForEachNode(t *testing.T) {
-	g, r := NewWithT(t), &run{}
+	g := NewWithT(t)
+	r := &run{}
 
 	r.latest.plan.Warnings = []string{"Machine a: the canary pod ignores DNS", "Machine a: its next boot may start Talos v1.14.1"}
 	g.Expect(r.newWarnings()).To(Equal(r.latest.plan.Warnings))
@@ -235,26 +261,33 @@ func TestLinesSayWhatANodeWaitsForAndWhatEndsThat(t *testing.T) {
 	for want, change := range map[string]func(*snapshot){
 		"(Pull): waiting for the registry to serve the images (step Pull times out at ": func(s *snapshot) {
 			row := &s.plan.Nodes[worker]
-			row.Step, row.Description, row.Until = nodeops.StepPull, "upgrade", time.Now()
+			row.Step = nodeops.StepPull
+			row.Description = "upgrade"
+			row.Until = time.Now()
 		},
 		"If it is lost for good, run 'clusterctl ichor replace worker'": func(s *snapshot) {
 			s.machines[worker].OwnerReferences = []metav1.OwnerReference{{Controller: new(true)}}
-			s.hosts[worker].Status.Conditions[0].Status, s.hosts[worker].Status.Conditions[0].Reason = metav1.ConditionFalse, infrastructurev1.UnreachableReason
+			s.hosts[worker].Status.Conditions[0].Status = metav1.ConditionFalse
+			s.hosts[worker].Status.Conditions[0].Reason = infrastructurev1.UnreachableReason
 		},
 		"control-plane: Etcd has lost its quorum": func(s *snapshot) {
 			s.plan.Reason = controlplanev1.OperationFailedReason
-			s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.Plan.Message = controlplanev1.PlanEtcdQuorumLostReason, "Etcd has lost its quorum"
+			s.controlPlane.Status.Plan.Reason = controlplanev1.PlanEtcdQuorumLostReason
+			s.controlPlane.Status.Plan.Message = "Etcd has lost its quorum"
 		},
 	} {
-		s := healthy()
-		change(&s)
-		NewWithT(t).Expect(assessProgress(s).String()).To(ContainSubstring(want))
+		t.Run(want, func(t *testing.T) {
+			s := healthy()
+			change(&s)
+			NewWithT(t).Expect(assessProgress(s).String()).To(ContainSubstring(want))
+		})
 	}
 }
 
 func TestSecondClusterIsShownAtOnce(t *testing.T) {
 	s := healthy()
-	s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.Plan.Message = controlplanev1.PlanSecondClusterReason, "A second cluster serves"
+	s.controlPlane.Status.Plan.Reason = controlplanev1.PlanSecondClusterReason
+	s.controlPlane.Status.Plan.Message = "A second cluster serves"
 
 	NewWithT(t).Expect(s.controlPlaneStatus()).To(Equal(line{step: "Found a second cluster", detail: "A second cluster serves", factual: true, activity: blocked}))
 }

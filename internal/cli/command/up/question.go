@@ -43,7 +43,8 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 	return nil
 }
 
-// confirm keeps a CI runner from rotating the Kubernetes CA by accident, because the cluster's only keys would be discarded with it.
+// confirm keeps a CI runner from rotating the Kubernetes CA by accident, because the cluster's only keys would be
+// discarded with it.
 func (r *run) confirm(ctx context.Context, disruptions consent.Set) error {
 	if len(disruptions.Subjects(consent.Revokes)) == 0 {
 		return r.Confirm(ctx)
@@ -61,8 +62,8 @@ func (r *run) confirm(ctx context.Context, disruptions consent.Set) error {
 // overwrites holds, by Machine, the disks whose data a question has announced to overwrite.
 type overwrites map[string][]string
 
-// askWithDisks is ask for the disruptions of some objects. It names the disks of new volumes, and passes the consent to overwrite
-// data on to the controller.
+// askWithDisks is ask for the disruptions of some objects. It names the disks of new volumes, and passes the consent to
+// overwrite data on to the controller.
 func (r *run) askWithDisks(ctx context.Context, heading string, disruptions consent.Set, objects *manifest.Set) error {
 	lost, failing := r.addVolumeDisks(ctx, disruptions, objects)
 
@@ -141,7 +142,8 @@ func (r *run) addVolumeDisks(ctx context.Context, disruptions consent.Set, objec
 		return nil, nil
 	}
 
-	renderer, lost := inventory.NewPreviewRenderer(objects), overwrites{}
+	renderer := inventory.NewPreviewRenderer(objects)
+	lost := overwrites{}
 
 	for _, subject := range analysis.NewFindings(objects).Subjects(func(string) {}) {
 		m := r.latest.machineOf(subject.Ref)

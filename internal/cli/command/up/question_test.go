@@ -16,7 +16,8 @@ import (
 
 // The control plane resets a node that never joined etcd, and stores no record that the guard could reject.
 func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
-	w, s := newWorld(t, 1, nil), healthy()
+	w := newWorld(t, 1, nil)
+	s := healthy()
 	w.must(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(&s.hosts[cp]))
 	s.hosts[cp].Spec.Release.WipeDisks = []string{"/dev/sdb"}
 
@@ -32,7 +33,9 @@ func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 }
 
 func TestUnattendedRunRevokesTheSecretsFileOnlyOnPurpose(t *testing.T) {
-	w, s, rotation := newWorld(t, 1, nil), healthy(), consent.Set{}
+	w := newWorld(t, 1, nil)
+	s := healthy()
+	rotation := consent.Set{}
 	rotation.Add(consent.Revokes, "lab")
 
 	var shown strings.Builder
@@ -47,6 +50,7 @@ func TestUnattendedRunRevokesTheSecretsFileOnlyOnPurpose(t *testing.T) {
 	r.RevokeSecretsFile = true
 	w.must(r.ask(t.Context(), "This run:", rotation))
 
-	r.Yes, r.RevokeSecretsFile = false, false
+	r.Yes = false
+	r.RevokeSecretsFile = false
 	w.must(r.ask(t.Context(), "This run:", rotation))
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/local"
 )
 
-// The release built from commit 8af1c494 wrote the state in testdata/released for the folder next to it. Never edit either.
-// Different entries mean that upgrading Ichor would apply or prune objects of an unchanged folder.
+// The release built from commit 8af1c494 wrote the state in testdata/released for the folder next to it. Never edit
+// either. Different entries mean that upgrading Ichor would apply or prune objects of an unchanged folder.
 func TestReleasedStateOpensWholeAndMatchesItsFolder(t *testing.T) {
 	g := NewWithT(t)
 

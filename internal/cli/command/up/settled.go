@@ -25,8 +25,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// finishIfSettled ends a run that has nothing to do, from the cluster's copy of the state. Otherwise, it returns why the run needs a
-// management cluster. Any uncertainty leaves the decision to the controllers, which also report any error.
+// finishIfSettled ends a run that has nothing to do, from the cluster's copy of the state. Otherwise, it returns why
+// the run needs a management cluster. Any uncertainty leaves the decision to the controllers, which also report any
+// error.
 //
 //nolint:nilerr // See above.
 func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {
@@ -132,14 +133,15 @@ func (r *run) credentialsDue(ctx context.Context, cluster *clusterv1.Cluster) bo
 		return true
 	}
 
-	kubeconfig, ca := read(secret.Name(cluster.Name, secret.Kubeconfig)), read(secret.Name(cluster.Name, secret.ClusterCA))
+	kubeconfig := read(secret.Name(cluster.Name, secret.Kubeconfig))
+	ca := read(secret.Name(cluster.Name, secret.ClusterCA))
 
 	return clustersecrets.KubeconfigRenewalReason(kubeconfig.Data[secret.KubeconfigDataName], cluster, ca, rotation, time.Now()) != "" ||
 		rotation.ReviewTalosconfig(read(secrets.TalosconfigName(cluster.Name)), cluster.Name, bundle, time.Now()).Renew
 }
 
-// nodesAgree reports whether each node is healthy, and runs what its Machine specifies. Kubernetes goes first, because an unreachable
-// node would take long to fail.
+// nodesAgree reports whether each node is healthy, and runs what its Machine specifies. Kubernetes goes first, because
+// an unreachable node would take long to fail.
 func (r *run) nodesAgree(ctx context.Context, now snapshot, cluster client.Reader) bool {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()

@@ -26,10 +26,12 @@ func TestOnlyAClusterWithoutWorkIsAtRest(t *testing.T) {
 		"a rollout is planned":      {func(s *snapshot) { s.controlPlane.Spec.Rollout.After = metav1.NewTime(time.Now().Add(time.Hour)) }, true},
 		"a snapshot is due":         {func(s *snapshot) { s.controlPlane.Spec.NodeOperations.EtcdSnapshot.Schedule = "0 * * * *" }, false},
 	} {
-		s := healthy()
-		s.controlPlane.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
-		test.change(&s)
+		t.Run(name, func(t *testing.T) {
+			s := healthy()
+			s.controlPlane.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
+			test.change(&s)
 
-		NewWithT(t).Expect(s.atRest(time.Now())).To(Equal(test.want), name)
+			NewWithT(t).Expect(s.atRest(time.Now())).To(Equal(test.want), name)
+		})
 	}
 }

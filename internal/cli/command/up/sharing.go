@@ -105,7 +105,7 @@ func (r *run) hold(ctx context.Context) error {
 	}
 
 	// The last holder repairs drift, as a management cluster does. Any other state may be the one that is out of date.
-	if r.State.Foreign || standing.Shared && !standing.Confirmed {
+	if r.State.Foreign || (standing.Shared && !standing.Confirmed) {
 		r.overwritten = changed
 	} else if len(changed) > 0 {
 		r.printf("Note: the config of %s was changed from elsewhere, and is treated as drift\n", prose.Names(changed))
@@ -123,7 +123,8 @@ func remedyForOldState(standing share.Standing) string {
 	return "run the command on the computer that ran it last. If that is not possible and no other run is active, add --take-over"
 }
 
-// unknownConfigs returns, by host, the hashes of the configs that nodes run although this state has not given them to those nodes.
+// unknownConfigs returns, by host, the hashes of the configs that nodes run although this state has not given them to
+// those nodes.
 func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, considered func(nodeops.State) bool) map[string]string {
 	if !r.State.Created {
 		return nil
@@ -195,7 +196,8 @@ func (r *run) changedElsewhere(ctx context.Context) []string {
 
 // supplyCA gives a cluster without secrets the Kubernetes CA of its secrets file, with which other computers then reach it.
 func (r *run) supplyCA(ctx context.Context) error {
-	key, cluster := r.Share.Given, r.Folder.Cluster
+	key := r.Share.Given
+	cluster := r.Folder.Cluster
 	ownBundle := slices.ContainsFunc(r.Folder.Set.TalosClusterConfigs, func(c *bootstrapv1.TalosClusterConfig) bool { return c.Spec.SecretsRef != nil })
 
 	if key == nil || ownBundle {

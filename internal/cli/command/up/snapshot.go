@@ -62,7 +62,12 @@ func (r *run) observe(ctx context.Context) (snapshot, error) {
 		return s, fmt.Errorf("read Cluster %s: %w", cluster.Name, err)
 	}
 
-	s.cluster, s.deployments, s.machines, s.hosts, s.plan, s.lease = cluster, deployments.Items, machines.Items, hosts.Items, plan, lease.Entries
+	s.cluster = cluster
+	s.deployments = deployments.Items
+	s.machines = machines.Items
+	s.hosts = hosts.Items
+	s.plan = plan
+	s.lease = lease.Entries
 
 	return s, nil
 }
@@ -82,10 +87,10 @@ func (s snapshot) machinesOf(object manifest.Ref) []*clusterv1.Machine {
 	for i := range s.machines {
 		m := &s.machines[i]
 
-		if object.Kind == kindControlPlane && util.IsControlPlaneMachine(m) ||
-			object.Kind == kindDeployment && m.Labels[clusterv1.MachineDeploymentNameLabel] == object.Name ||
-			object.Kind == kindHost && m.Labels[infrastructurev1.HostLabel] == object.Name ||
-			object.Kind == machineconfig.KindMachine && m.Name == object.Name {
+		if (object.Kind == kindControlPlane && util.IsControlPlaneMachine(m)) ||
+			(object.Kind == kindDeployment && m.Labels[clusterv1.MachineDeploymentNameLabel] == object.Name) ||
+			(object.Kind == kindHost && m.Labels[infrastructurev1.HostLabel] == object.Name) ||
+			(object.Kind == machineconfig.KindMachine && m.Name == object.Name) {
 			found = append(found, m)
 		}
 	}

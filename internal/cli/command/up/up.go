@@ -155,7 +155,8 @@ func Run(ctx context.Context, o Options) (err error) {
 		return err
 	}
 
-	r.server, r.reader = server, r.client
+	r.server = server
+	r.reader = r.client
 
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
@@ -230,7 +231,8 @@ func (r *run) run(ctx context.Context) error {
 	return r.finish(ctx, now)
 }
 
-// applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be pruned yet.
+// applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be
+// pruned yet.
 func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local.Entry, err error) {
 	conflicting, ageErr := r.checkAge(ctx)
 	c, compareErr := r.compare(ctx, now.adoptionComplete())
@@ -300,8 +302,8 @@ func (r *run) review(ctx context.Context, c *changes, now snapshot, conflicting 
 	return nil
 }
 
-// newWarnings returns each warning of the latest plan once, with the names of hosts. One about the canary pod concerns the cluster,
-// wherever the pod ran, so the Machines that it names do not make it a new one.
+// newWarnings returns each warning of the latest plan once, with the names of hosts. One about the canary pod concerns
+// the cluster, wherever the pod ran, so the Machines that it names do not make it a new one.
 func (r *run) newWarnings() []string {
 	var fresh []string
 
@@ -314,7 +316,8 @@ func (r *run) newWarnings() []string {
 		}
 
 		if !slices.Contains(r.warned, finding) && !r.isAboutEarlierRun(warning) {
-			fresh, r.warned = append(fresh, withHosts(warning)), append(r.warned, finding)
+			fresh = append(fresh, withHosts(warning))
+			r.warned = append(r.warned, finding)
 		}
 	}
 

@@ -39,8 +39,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// world models the controllers and the hardware behind a run. Hosts go through their real life cycle. Like the real controllers, the
-// model does whatever the stored objects require and the guard admits.
+// world models the controllers and the hardware behind a run. Hosts go through their real life cycle. Like the real
+// controllers, the model does whatever the stored objects require and the guard admits.
 type world struct {
 	*WithT
 
@@ -189,7 +189,8 @@ func (w *world) inspect(_ context.Context, address string) hosts.Node {
 			disk.Use = infrastructurev1.DiskSystem
 		}
 
-		node.Disks, node.DiskDetails[path] = append(node.Disks, disk), hosts.DiskDetails{Spec: spec}
+		node.Disks = append(node.Disks, disk)
+		node.DiskDetails[path] = hosts.DiskDetails{Spec: spec}
 	}
 
 	return node
@@ -250,7 +251,8 @@ func (w *world) publish(ctx context.Context, s snapshot) {
 		plan.Nodes = append(plan.Nodes, schedule.Row{Machine: m.Name, Blocker: nodeops.Blocker{Reason: upToDate}})
 	}
 
-	s.controlPlane.Status.Plan.Reason, s.controlPlane.Status.ReadyReplicas = upToDate, s.controlPlane.Spec.Replicas
+	s.controlPlane.Status.Plan.Reason = upToDate
+	s.controlPlane.Status.ReadyReplicas = s.controlPlane.Spec.Replicas
 	s.controlPlane.Status.Conditions = []metav1.Condition{{Type: controlplanev1.InitializedCondition, Status: metav1.ConditionTrue}}
 	w.must(errors.Join(disruption.WritePlan(ctx, w.api, s.cluster, plan), w.api.Update(ctx, &s.controlPlane)))
 }
@@ -281,7 +283,7 @@ func (w *world) reconcilePool(ctx context.Context, s snapshot, role string, repl
 
 	// Cluster API chooses the Machine of a scale-down, and a MachineHealthCheck may delete any worker.
 	m := new(pick(w.random, machines...))
-	replaced := role == "worker" && (w.random.IntN(50) == 0 || m.Spec.Version != kubernetes && nodeops.SettingsFor(&s.controlPlane, m).Replace)
+	replaced := role == "worker" && (w.random.IntN(50) == 0 || (m.Spec.Version != kubernetes && nodeops.SettingsFor(&s.controlPlane, m).Replace))
 
 	if len(machines) > int(*replicas) || replaced {
 		if w.guard.Admits(m, nil) {
@@ -321,10 +323,13 @@ func (w *world) addMachine(ctx context.Context, s snapshot, role, kubernetes, ta
 	w.machines++
 
 	m := &clusterv1.Machine{ObjectMeta: inNamespace(fmt.Sprint("machine-", w.machines))}
-	m.Finalizers, m.Annotations, m.Labels = []string{"test/machine"}, map[string]string{talosAnnotation: talos}, map[string]string{infrastructurev1.HostLabel: s.hosts[i].Name}
+	m.Finalizers = []string{"test/machine"}
+	m.Annotations = map[string]string{talosAnnotation: talos}
+	m.Labels = map[string]string{infrastructurev1.HostLabel: s.hosts[i].Name}
 	m.Labels[map[string]string{"cp": clusterv1.MachineControlPlaneLabel, "worker": clusterv1.MachineDeploymentNameLabel}[role]] = role
 	m.Labels[clusterv1.ClusterNameLabel] = "lab"
-	m.Spec.Version, m.Status = kubernetes, healthy().machines[worker].Status
+	m.Spec.Version = kubernetes
+	m.Status = healthy().machines[worker].Status
 
 	claim := infrastructurev1.HostClaim{MachineName: m.Name, HostMachineName: m.Name}
 	w.must(errors.Join(hosts.Claim(&s.hosts[i], claim, infrastructurev1.HostClaimed), w.api.Update(ctx, &s.hosts[i]), w.api.Create(ctx, m)))
@@ -333,7 +338,8 @@ func (w *world) addMachine(ctx context.Context, s snapshot, role, kubernetes, ta
 // reconcileHost takes the next step of a host, and completes the deletion of its Machine and its own. m may be nil.
 func (w *world) reconcileHost(ctx context.Context, host *infrastructurev1.TalosHost, m *clusterv1.Machine) {
 	s, disk := w.observeHost(ctx, host, m)
-	decision, before := hosts.Next(s), host.DeepCopy()
+	decision := hosts.Next(s)
+	before := host.DeepCopy()
 	w.must(decision.Record.Store(host))
 
 	if !w.guard.Admits(before, host) {
@@ -352,7 +358,8 @@ func (w *world) reconcileHost(ctx context.Context, host *infrastructurev1.TalosH
 		}
 
 		w.disrupts("installed", question+named, host.Name, host.Spec.Address, disk)
-		server.machine, server.systemDisk = m.Name, disk
+		server.machine = m.Name
+		server.systemDisk = disk
 	case hosts.Reset:
 		w.disrupts("reset", "ERASES, to reset "+named, host.Name, host.Spec.Address, server.systemDisk)
 		server.machine = ""
@@ -363,7 +370,8 @@ func (w *world) reconcileHost(ctx context.Context, host *infrastructurev1.TalosH
 		ready.Status = metav1.ConditionTrue
 	}
 
-	host.Status.Phase, host.Status.Conditions = decision.Record.Phase, []metav1.Condition{ready}
+	host.Status.Phase = decision.Record.Phase
+	host.Status.Conditions = []metav1.Condition{ready}
 
 	if m == nil && !host.DeletionTimestamp.IsZero() {
 		host.Finalizers = nil
@@ -390,17 +398,21 @@ func (w *world) observeHost(ctx context.Context, host *infrastructurev1.TalosHos
 	}
 
 	if w.servers[host.Spec.Address].machine == m.Name {
-		s.Node.Mode, s.Node.Installed = hosts.Member, true
+		s.Node.Mode = hosts.Member
+		s.Node.Installed = true
 	}
 
 	s.Claimant = hosts.Claimant{HostMachine: hosts.Present, Machine: hosts.Present, Host: host.Name}
 	if !m.DeletionTimestamp.IsZero() {
-		s.Claimant.HostMachine, s.Claimant.Machine, s.Claimant.Drained = hosts.Deleting, hosts.Deleting, true
+		s.Claimant.HostMachine = hosts.Deleting
+		s.Claimant.Machine = hosts.Deleting
+		s.Claimant.Drained = true
 	}
 
 	if patch := (&bootstrapv1.TalosConfigPatch{}); w.api.Get(ctx, client.ObjectKeyFromObject(host), patch) == nil {
 		disk = *patch.Spec.Documents[0].Config.Machine.Install.Disk
-		s.Claimant.HasBootstrapData, s.Install.Disks.System = true, hosts.DescribeDisk(diskOf(host.Spec.Address, disk))
+		s.Claimant.HasBootstrapData = true
+		s.Install.Disks.System = hosts.DescribeDisk(diskOf(host.Spec.Address, disk))
 		s.Install.Disks.Installed = w.servers[host.Spec.Address].systemDisk == disk
 	}
 

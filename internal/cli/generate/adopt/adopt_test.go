@@ -21,7 +21,8 @@ func newCluster(g Gomega, minor int, installer string) *talosctl.Cluster {
 	cluster, err := talosctl.New("lab", "https://192.0.2.10:6443", minor)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	cluster.Disk, cluster.Installer = "/dev/sda", installer
+	cluster.Disk = "/dev/sda"
+	cluster.Installer = installer
 
 	return cluster
 }
@@ -45,22 +46,24 @@ func TestSchematicContentIsWrittenOnlyIfPublicAndFreeOfCredentials(t *testing.T)
 		"a token in a URL":   {"factory.talos.dev", "talos.config=https://example.com/config?token=hunter2", false},
 		"a private registry": {"factory.example.com", "console=ttyS0,115200", false},
 	} {
-		g := NewWithT(t)
-		content := bootstrapv1.Schematic{ExtraKernelArgs: []string{tc.argument}}
-		id := schematic.ID(&content)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			content := bootstrapv1.Schematic{ExtraKernelArgs: []string{tc.argument}}
+			id := schematic.ID(&content)
 
-		node := newNode(g, newCluster(g, 13, tc.registry+"/metal-installer/"+id+":v1.13.9"), "cp", "")
-		node.Reported = hosts.Node{Version: "v1.13.9", Platform: "metal", SchematicID: id, SchematicYAML: string(schematic.Canonical(&content))}
+			node := newNode(g, newCluster(g, 13, tc.registry+"/metal-installer/"+id+":v1.13.9"), "cp", "")
+			node.Reported = hosts.Node{Version: "v1.13.9", Platform: "metal", SchematicID: id, SchematicYAML: string(schematic.Canonical(&content))}
 
-		model, err := adopt.Analyze([]adopt.Node{node}, adopt.Options{Name: "lab", NodeLabel: "node"})
-		g.Expect(err).NotTo(HaveOccurred())
+			model, err := adopt.Analyze([]adopt.Node{node}, adopt.Options{Name: "lab", NodeLabel: "node"})
+			g.Expect(err).NotTo(HaveOccurred())
 
-		if talos := model.ClusterConfig.Spec.Talos; tc.writtenOut {
-			g.Expect(talos.Schematic).To(Equal(content), name)
-		} else {
-			g.Expect(talos).To(And(HaveField("SchematicID", id), HaveField("Schematic", BeZero())), name)
-			g.Expect(model.Notes).To(ConsistOf(And(ContainSubstring("only its ID"), Not(ContainSubstring("hunter2")))), name)
-		}
+			if talos := model.ClusterConfig.Spec.Talos; tc.writtenOut {
+				g.Expect(talos.Schematic).To(Equal(content), name)
+			} else {
+				g.Expect(talos).To(And(HaveField("SchematicID", id), HaveField("Schematic", BeZero())), name)
+				g.Expect(model.Notes).To(ConsistOf(And(ContainSubstring("only its ID"), Not(ContainSubstring("hunter2")))), name)
+			}
+		})
 	}
 }
 

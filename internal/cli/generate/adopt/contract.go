@@ -61,7 +61,8 @@ func (m *Member) widestContracts(others []*Member) []version.Contract {
 		switch {
 		case !m.fits(contract) || fitting < most:
 		case fitting > most:
-			widest, most = []version.Contract{contract}, fitting
+			widest = []version.Contract{contract}
+			most = fitting
 		default:
 			widest = append(widest, contract)
 		}
@@ -70,10 +71,12 @@ func (m *Member) widestContracts(others []*Member) []version.Contract {
 	return widest
 }
 
-// closestContract returns the candidate that the config was most likely generated with: the one whose defaults need the fewest changes.
-// If none converts, it returns the newest that the node can read, with which the conversion and the verification report the causes.
+// closestContract returns the candidate that the config was most likely generated with: the one whose defaults need the
+// fewest changes. If none converts, it returns the newest that the node can read, with which the conversion and the
+// verification report the causes.
 func (m *Member) closestContract(options Options, candidates []version.Contract) version.Contract {
-	best, fewest := m.talos.Contract(), -1
+	best := m.talos.Contract()
+	fewest := -1
 
 	for _, contract := range candidates {
 		result, err := m.convert(options, contract)
@@ -82,7 +85,8 @@ func (m *Member) closestContract(options Options, candidates []version.Contract)
 		}
 
 		if settings, err := settingsOf(result); err == nil && (fewest < 0 || len(settings) <= fewest) {
-			best, fewest = contract, len(settings)
+			best = contract
+			fewest = len(settings)
 		}
 	}
 

@@ -95,11 +95,13 @@ func (model *Model) folder() (*Folder, error) {
 	errs = append(errs, folder.add(ControlPlaneMachinesFile, applyOnceComment, controlPlaneMachines...))
 
 	for _, m := range model.Members {
-		host, comment := model.host(m), ""
+		host := model.host(m)
+		comment := ""
 
 		if host.Spec.Address == "" {
 			folder.Incomplete = append(folder.Incomplete, m.Source)
-			host.Spec.Address, host.Annotations = placeholderAddress(len(folder.Incomplete)), map[string]string{clusterv1.PausedAnnotation: ""}
+			host.Spec.Address = placeholderAddress(len(folder.Incomplete))
+			host.Annotations = map[string]string{clusterv1.PausedAnnotation: ""}
 			comment = incompleteComment
 		}
 
@@ -134,7 +136,9 @@ func (model *Model) ControlPlane(name string, template clusterv1.ContractVersion
 	controlPlane := &controlplanev1.TalosControlPlane{TypeMeta: TypeOf(controlplanev1.GroupVersion, inventory.KindTalosControlPlane), ObjectMeta: model.Meta(name)}
 
 	spec := &controlPlane.Spec
-	spec.Origin, spec.Replicas, spec.Version = controlplanev1.OriginAdopted, new(int32(len(nodes))), nodes[0].Kubernetes.String()
+	spec.Origin = controlplanev1.OriginAdopted
+	spec.Replicas = new(int32(len(nodes)))
+	spec.Version = nodes[0].Kubernetes.String()
 	spec.MachineTemplate.Spec.InfrastructureRef = template
 	spec.TalosConfigSpec.Platform = Platform(nodes)
 	spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
@@ -146,7 +150,8 @@ func (model *Model) cluster(controlPlanes []*Member) []any {
 	name := model.Name + controlPlaneSuffix
 
 	cluster := &clusterv1.Cluster{TypeMeta: TypeOf(clusterv1.GroupVersion, clusterv1.ClusterKind), ObjectMeta: model.Meta(model.Name)}
-	cluster.Spec.ClusterNetwork, cluster.Spec.ControlPlaneEndpoint = model.Network, model.Endpoint
+	cluster.Spec.ClusterNetwork = model.Network
+	cluster.Spec.ControlPlaneEndpoint = model.Endpoint
 	cluster.Spec.ControlPlaneRef = ReferenceTo(controlplanev1.GroupVersion, inventory.KindTalosControlPlane, name)
 
 	template := ReferenceTo(infrastructurev1.GroupVersion, infrastructurev1.TalosHostMachineTemplateKind, name)
@@ -178,7 +183,8 @@ func (model *Model) newWorkers(workers []*Member) []any {
 	config.Spec.Template.Spec.ConfigContract = model.ContractOf(workers)
 
 	deployment := &clusterv1.MachineDeployment{TypeMeta: TypeOf(clusterv1.GroupVersion, inventory.KindMachineDeployment), ObjectMeta: model.Meta(name)}
-	deployment.Spec.ClusterName, deployment.Spec.Replicas = model.Name, new(int32(0))
+	deployment.Spec.ClusterName = model.Name
+	deployment.Spec.Replicas = new(int32(0))
 	deployment.Spec.Rollout.Strategy = clusterv1.MachineDeploymentRolloutStrategy{
 		Type:          clusterv1.RollingUpdateMachineDeploymentStrategyType,
 		RollingUpdate: clusterv1.MachineDeploymentRolloutStrategyRollingUpdate{MaxSurge: new(intstr.FromInt32(0)), MaxUnavailable: new(intstr.FromInt32(1))},
@@ -211,7 +217,9 @@ func (model *Model) hostTemplate(name string, example *Member) *infrastructurev1
 
 func (model *Model) host(m *Member) *infrastructurev1.TalosHost {
 	host := &infrastructurev1.TalosHost{TypeMeta: TypeOf(infrastructurev1.GroupVersion, infrastructurev1.TalosHostKind), ObjectMeta: model.Meta(m.Name)}
-	host.Labels, host.Spec.Address, host.Spec.Values = model.hostLabels(m), m.Address, m.values
+	host.Labels = model.hostLabels(m)
+	host.Spec.Address = m.Address
+	host.Spec.Values = m.values
 
 	if id := m.Reported.SystemUUID; uuid.Validate(id) == nil && !hosts.IsPlaceholderUUID(id) {
 		host.Spec.SystemUUID = id
@@ -223,10 +231,12 @@ func (model *Model) host(m *Member) *infrastructurev1.TalosHost {
 // machine returns a node's Machine with its TalosConfig and TalosHostMachine.
 func (model *Model) machine(m *Member, platform bootstrapv1.Platform) []any {
 	config := &bootstrapv1.TalosConfig{TypeMeta: TypeOf(bootstrapv1.GroupVersion, machineconfig.KindTalosConfig), ObjectMeta: model.Meta(m.Name)}
-	config.Spec.Platform, config.Spec.ConfigContract = platform, m.Contract.String()
+	config.Spec.Platform = platform
+	config.Spec.ConfigContract = m.Contract.String()
 
 	hostMachine := &infrastructurev1.TalosHostMachine{TypeMeta: TypeOf(infrastructurev1.GroupVersion, infrastructurev1.TalosHostMachineKind), ObjectMeta: model.Meta(m.Name)}
-	hostMachine.Spec.HostName, hostMachine.Spec.Mode = m.Name, infrastructurev1.HostModeAdopt
+	hostMachine.Spec.HostName = m.Name
+	hostMachine.Spec.Mode = infrastructurev1.HostModeAdopt
 
 	machine := &clusterv1.Machine{TypeMeta: TypeOf(clusterv1.GroupVersion, machineconfig.KindMachine), ObjectMeta: model.Meta(m.Name)}
 	machine.Labels = map[string]string{infrastructurev1.HostLabel: m.Name}

@@ -24,7 +24,8 @@ import (
 
 // keepIdentity keeps the CAs and keys of the first control-plane node that a secrets bundle has no place for.
 func (model *Model) keepIdentity() error {
-	first, spec := model.Members[0], &model.ClusterConfig.Spec
+	first := model.Members[0]
+	spec := &model.ClusterConfig.Spec
 
 	documents, err := model.keyDocuments(first)
 	if err != nil {
@@ -49,7 +50,8 @@ func (model *Model) addSecret(suffix string, data map[string]string) *corev1.Loc
 	return &corev1.LocalObjectReference{Name: secret.Name}
 }
 
-// acceptedCAs returns the certificates that a control-plane node trusts besides those that it issues from, by their key in the Secret.
+// acceptedCAs returns the certificates that a control-plane node trusts besides those that it issues from, by their key
+// in the Secret.
 func (m *Member) acceptedCAs() map[string]string {
 	data := map[string]string{}
 

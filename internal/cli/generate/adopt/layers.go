@@ -208,8 +208,8 @@ func (model *Model) share(name string, nodes []*Member, settings []setting, spec
 	return err
 }
 
-// patches returns the objects for the settings of some nodes. Deletions go to a patch that precedes all others, so that they remove
-// only what Ichor generates, and never what a later patch sets.
+// patches returns the objects for the settings of some nodes. Deletions go to a patch that precedes all others, so that
+// they remove only what Ichor generates, and never what a later patch sets.
 func (model *Model) patches(name string, nodes []*Member, settings []setting, spec bootstrapv1.TalosConfigPatchSpec) ([]any, error) {
 	first := bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayerCluster, Priority: new(int32(firstPriority))}
 
@@ -251,7 +251,8 @@ func (model *Model) patch(name string, nodes []*Member, settings []setting, spec
 		spec.Values = bootstrapv1.Enabled
 	}
 
-	spec.ClusterName, spec.Deletions = model.Name, content.deletions
+	spec.ClusterName = model.Name
+	spec.Deletions = content.deletions
 	patch := &bootstrapv1.TalosConfigPatch{TypeMeta: TypeOf(bootstrapv1.GroupVersion, "TalosConfigPatch"), ObjectMeta: model.Meta(name), Spec: spec}
 
 	for _, rule := range model.Allow {

@@ -71,7 +71,8 @@ func Analyze(nodes []Node, options Options) (*Model, error) {
 
 	for _, node := range nodes {
 		member, err := load(node, options)
-		model.Members, errs = append(model.Members, member), append(errs, err)
+		model.Members = append(model.Members, member)
+		errs = append(errs, err)
 	}
 
 	if err := errors.Join(errs...); err != nil {
@@ -128,7 +129,8 @@ func (model *Model) nameMembers() {
 	}
 }
 
-// reduce converts each config, and takes the cluster's own values from the first control-plane node. The verification finds nodes that disagree.
+// reduce converts each config, and takes the cluster's own values from the first control-plane node. The verification
+// finds nodes that disagree.
 func (model *Model) reduce() error {
 	model.chooseContracts()
 
@@ -154,16 +156,19 @@ func (model *Model) reduce() error {
 }
 
 func (model *Model) setClusterValues(result *convert.Result) {
-	model.Endpoint, model.Network = result.Cluster.Spec.ControlPlaneEndpoint, result.Cluster.Spec.ClusterNetwork
+	model.Endpoint = result.Cluster.Spec.ControlPlaneEndpoint
+	model.Network = result.Cluster.Spec.ClusterNetwork
 	if model.Network.ServiceDomain == constants.DefaultDNSDomain {
 		model.Network.ServiceDomain = ""
 	}
 
 	model.Bundle = result.Whole.Bundle
-	model.Bundle.Name, model.Bundle.Namespace = model.Name+"-secrets-bundle", model.Namespace
+	model.Bundle.Name = model.Name + "-secrets-bundle"
+	model.Bundle.Namespace = model.Namespace
 
 	config := &bootstrapv1.TalosClusterConfig{TypeMeta: TypeOf(bootstrapv1.GroupVersion, machineconfig.KindTalosClusterConfig), ObjectMeta: model.Meta(model.Name)}
-	config.Spec.ClusterName, config.Spec.SecretsRef = model.Name, &corev1.LocalObjectReference{Name: model.Bundle.Name}
+	config.Spec.ClusterName = model.Name
+	config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: model.Bundle.Name}
 
 	if result.Cluster.Name != model.Name {
 		config.Spec.Identity.Name = result.Cluster.Name

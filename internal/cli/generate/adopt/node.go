@@ -99,7 +99,8 @@ func load(node Node, options Options) (*Member, error) {
 		return nil, m.explainInvalid(options)
 	}
 
-	m.provider, m.ControlPlane = provider, provider.Machine().Type().IsControlPlane()
+	m.provider = provider
+	m.ControlPlane = provider.Machine().Type().IsControlPlane()
 
 	// Node operations compare the text that the node has, too.
 	if m.running, err = configchange.Parse(node.Config); err != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// recordErrors annotates the patches that cause errors in the nodes' configs. An error can hide others, so it repeats until nothing is added.
+// recordErrors annotates the patches that cause errors in the nodes' configs. An error can hide others, so it repeats
+// until nothing is added.
 func (p *verifier) recordErrors() {
 	for added := true; added; {
 		added = false
@@ -55,7 +56,8 @@ func (p *verifier) recordWarnings(findings []*analysis.Finding) (added bool) {
 	return added
 }
 
-// patchFor returns the patch that allows a finding: its source, or else the narrowest patch of the node. It is empty if there is none.
+// patchFor returns the patch that allows a finding: its source, or else the narrowest patch of the node. It is empty if
+// there is none.
 func (m *Member) patchFor(source machineconfig.Source) string {
 	switch {
 	case source.Kind == machineconfig.KindTalosConfigPatch:
@@ -67,7 +69,8 @@ func (m *Member) patchFor(source machineconfig.Source) string {
 	}
 }
 
-// record adds a rule to an annotation of a patch, both in the model and in the loaded manifests. It reports whether that changed anything.
+// record adds a rule to an annotation of a patch, both in the model and in the loaded manifests. It reports whether
+// that changed anything.
 func (p *verifier) record(name, annotation string, rule rules.ID) (added bool) {
 	if rule.Severity() == rules.SeverityProtected || rule == rules.PlaintextSecret {
 		return false
@@ -75,7 +78,7 @@ func (p *verifier) record(name, annotation string, rule rules.ID) (added bool) {
 
 	inModel := xslices.FlatMap(p.model.Members, func(m *Member) []*bootstrapv1.TalosConfigPatch { return m.patches })
 	for _, patch := range slices.Concat(p.set.TalosConfigPatches, inModel) {
-		added = patch.Name == name && annotate(patch, annotation, rule) || added
+		added = (patch.Name == name && annotate(patch, annotation, rule)) || added
 	}
 
 	return added

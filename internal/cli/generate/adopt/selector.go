@@ -10,7 +10,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// selector returns one for exactly the nodes, by role or pool if it can, so that it also covers their successors. It is nil for all nodes.
+// selector returns one for exactly the nodes, by role or pool if it can, so that it also covers their successors. It is
+// nil for all nodes.
 func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
 	pools := xslices.Map(nodes, func(m *Member) string { return m.Pool })
 	slices.Sort(pools)

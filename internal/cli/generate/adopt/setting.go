@@ -125,7 +125,8 @@ func (s *splitter) split(kind string, document map[string]any) {
 }
 
 func (s *splitter) add(location string, documents ...map[string]any) {
-	secrets, public := map[string]string{}, map[string]string{}
+	secrets := map[string]string{}
+	public := map[string]string{}
 
 	for _, document := range documents {
 		eachReference(document, "", func(reference map[string]any, field string) {
@@ -167,8 +168,8 @@ func (s setting) under(locations ...string) bool {
 	return slices.ContainsFunc(locations, func(location string) bool { return strings.HasPrefix(s.location+"/", location+"/") })
 }
 
-// deletesEarly reports whether the setting is a deletion that can leave its patch. That of a required document has to stay with the legacy
-// section that replaces it.
+// deletesEarly reports whether the setting is a deletion that can leave its patch. That of a required document has to
+// stay with the legacy section that replaces it.
 func (s setting) deletesEarly() bool {
 	needsLegacySection := len(rules.CheckDeletion(merge.ID{Kind: s.deletion.Kind, Name: s.deletion.Name}, s.deletion.Path, nil)) > 0
 
@@ -180,8 +181,8 @@ var staticAddressField = regexp.MustCompile(`"(addresses|cidr)":`)
 
 // identifiesNode reports whether the setting has a hostname or a static address, which two nodes cannot share.
 func (s setting) identifiesNode() bool {
-	return s.under(legacyHostnameLocation) || s.under(hostnameKind) && strings.Contains(s.documents, `"hostname":`) ||
-		s.under(hostSpecific...) && staticAddressField.MatchString(s.documents)
+	return s.under(legacyHostnameLocation) || (s.under(hostnameKind) && strings.Contains(s.documents, `"hostname":`)) ||
+		(s.under(hostSpecific...) && staticAddressField.MatchString(s.documents))
 }
 
 // joined is the content of a patch.

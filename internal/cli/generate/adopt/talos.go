@@ -27,7 +27,9 @@ func (m *Member) system() system {
 	s := system{version: m.talos.String(), schematicID: m.installer.SchematicID, installer: m.installer.Installer}
 
 	if reported := m.Reported; reported.Version != "" {
-		s.schematicID, s.installer.Platform, s.installer.SecureBoot = reported.SchematicID, reported.Platform, ""
+		s.schematicID = reported.SchematicID
+		s.installer.Platform = reported.Platform
+		s.installer.SecureBoot = ""
 
 		if reported.SecureBoot {
 			s.installer.SecureBoot = bootstrapv1.Enabled
@@ -94,8 +96,8 @@ func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 	return spec
 }
 
-// schematic returns the content of a node's schematic if it has reported all of it, and otherwise the ID. Content goes to Git, and
-// Ichor registers it with the public Image Factory, so a private schematic keeps its ID too.
+// schematic returns the content of a node's schematic if it has reported all of it, and otherwise the ID. Content goes
+// to Git, and Ichor registers it with the public Image Factory, so a private schematic keeps its ID too.
 func (model *Model) schematic(m *Member, id string) (string, bootstrapv1.Schematic) {
 	content, complete := schematic.Parse(id, m.Reported.SchematicYAML)
 
@@ -125,8 +127,10 @@ func (model *Model) findLonghorn() {
 	}
 
 	storage := &bootstrapv1.TalosStorage{TypeMeta: TypeOf(bootstrapv1.GroupVersion, machineconfig.KindTalosStorage), ObjectMeta: model.Meta(model.Name + "-longhorn")}
-	storage.Spec.ClusterName, storage.Spec.MachineSelector = model.Name, model.selector(prepared)
-	storage.Spec.Preset, storage.Spec.Volume.Type = bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeExisting
+	storage.Spec.ClusterName = model.Name
+	storage.Spec.MachineSelector = model.selector(prepared)
+	storage.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
+	storage.Spec.Volume.Type = bootstrapv1.StorageVolumeExisting
 
 	model.Shared = append(model.Shared, storage)
 }
@@ -158,11 +162,11 @@ func Platform(nodes []*Member) bootstrapv1.Platform {
 func (m *Member) installs() bool {
 	legacy := m.provider.RawV1Alpha1().MachineConfig.MachineInstall //nolint:staticcheck // Older configs have it.
 
-	return m.provider.UnattendedInstallConfig() != nil || legacy != nil && (legacy.InstallDisk != "" || legacy.InstallDiskSelector != nil)
+	return m.provider.UnattendedInstallConfig() != nil || (legacy != nil && (legacy.InstallDisk != "" || legacy.InstallDiskSelector != nil))
 }
 
-// Install returns the install disk that all of the nodes have, so that new machines get Ichor's installer image. It is empty if they differ,
-// or if a patch pins the image.
+// Install returns the install disk that all of the nodes have, so that new machines get Ichor's installer image. It is
+// empty if they differ, or if a patch pins the image.
 func Install(nodes []*Member) bootstrapv1.InstallSpec {
 	first := nodes[0].install()
 	differs := func(m *Member) bool {

@@ -74,7 +74,8 @@ func (model *Model) useValues() {
 	}
 }
 
-// variants groups the host-specific settings that are equal except for strings that can take a value. A group has one for each node.
+// variants groups the host-specific settings that are equal except for strings that can take a value. A group has one
+// for each node.
 func (model *Model) variants() [][]variant {
 	var groups [][]variant
 
@@ -96,7 +97,8 @@ func (model *Model) variants() [][]variant {
 			})
 
 			if seen[shape] == len(byShape[shape]) {
-				byShape[shape], groups = append(byShape[shape], len(groups)), append(groups, nil)
+				byShape[shape] = append(byShape[shape], len(groups))
+				groups = append(groups, nil)
 			}
 
 			group := byShape[shape][seen[shape]]

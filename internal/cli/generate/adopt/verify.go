@@ -67,8 +67,8 @@ func (p *verifier) renderer() *inventory.Renderer {
 	return renderer
 }
 
-// Verify renders manifests as validate would, and compares the result with each node's config. It fails on a difference that is not
-// accepted, and on one that no running node can take.
+// Verify renders manifests as validate would, and compares the result with each node's config. It fails on a difference
+// that is not accepted, and on one that no running node can take.
 func (model *Model) Verify(manifests []byte, accepted []string, schemas *admission.Rules) error {
 	p, err := model.newVerifier(manifests, schemas)
 	if err != nil {
@@ -78,7 +78,8 @@ func (model *Model) Verify(manifests []byte, accepted []string, schemas *admissi
 	return p.check(accepted)
 }
 
-// VerifiedFolder returns a Folder that passes Verify and the validate command. What a rule finds in the nodes' configs is recorded as accepted.
+// VerifiedFolder returns a Folder that passes Verify and the validate command. What a rule finds in the nodes' configs
+// is recorded as accepted.
 func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
 	draft, err := model.folder()
 	if err != nil {

@@ -41,7 +41,7 @@ func clean(object *unstructured.Unstructured) *unstructured.Unstructured {
 		ofIchor := strings.Contains(key, ".ichor.maesh.dev/") || strings.Contains(key, ".hook.machine.cluster.x-k8s.io/ichor-")
 		byUser := slices.Contains(lastingChoices, key) || strings.HasPrefix(key, bootstrapv1.ValueAnnotationPrefix)
 
-		return slices.Contains(bookkeeping, key) || ofIchor && !byUser
+		return slices.Contains(bookkeeping, key) || (ofIchor && !byUser)
 	})
 
 	out.SetName(object.GetName())

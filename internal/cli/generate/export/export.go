@@ -93,7 +93,7 @@ func (c *collector) add(ctx context.Context, object *unstructured.Unstructured) 
 		return other.GroupVersionKind() == object.GroupVersionKind() && other.GetName() == object.GetName()
 	})
 
-	if known || fromClass && object.GetKind() != clusterv1.ClusterKind {
+	if known || (fromClass && object.GetKind() != clusterv1.ClusterKind) {
 		return
 	}
 
@@ -180,7 +180,7 @@ func (c *collector) applies(object *unstructured.Unstructured) bool {
 
 	targeted, _ := targeting.Cluster(target, c.cluster.Namespace, c.cluster) // An invalid selector selects nothing.
 
-	return targeted || object.GetKind() == machineconfig.KindTalosConfigPatch && slices.Contains(c.patchRefs, object.GetName())
+	return targeted || (object.GetKind() == machineconfig.KindTalosConfigPatch && slices.Contains(c.patchRefs, object.GetName()))
 }
 
 // mayRunOn reports whether the Cluster holds a TalosHost, or could claim it.

@@ -39,8 +39,8 @@ var (
 	talosSection  = regexp.MustCompile(`(?m)^(machine:|cluster:|kind: KubeInlineManifestConfig)`)
 )
 
-// Mentioned reports whether a document, which need not be valid YAML, has or refers to an object of the old providers. The inline
-// manifests of a Talos document do not count.
+// Mentioned reports whether a document, which need not be valid YAML, has or refers to an object of the old providers.
+// The inline manifests of a Talos document do not count.
 func Mentioned(data []byte) bool {
 	return strings.Contains(string(data), ".cluster.x-k8s.io") && oldKindField.Match(data) && oldGroupField.Match(data) && !talosSection.Match(data)
 }

@@ -29,7 +29,8 @@ type group struct {
 	fits bool
 }
 
-// planImages gives a TalosClusterConfig to each Cluster whose images it can specify. The others keep their installers in the patches.
+// planImages gives a TalosClusterConfig to each Cluster whose images it can specify. The others keep their installers
+// in the patches.
 func (c *conversion) planImages() {
 	var all []group
 
@@ -79,7 +80,8 @@ func (c *conversion) newGroup(owner, config *object) group {
 	for _, contract := range contracts {
 		if t, err := c.generate(config, contract); err == nil {
 			g.image, err = t.imageOf(config)
-			g.contract, g.fits = contract, err == nil
+			g.contract = contract
+			g.fits = err == nil
 
 			break
 		}
@@ -94,7 +96,8 @@ func (c *conversion) hasClusterConfig(cluster *object) bool {
 	}).name() != ""
 }
 
-// talosSpecOf returns the image that all groups share. Otherwise, each image gets a pool, so that no group inherits another's schematic.
+// talosSpecOf returns the image that all groups share. Otherwise, each image gets a pool, so that no group inherits
+// another's schematic.
 func talosSpecOf(groups []group) (talos bootstrapv1.TalosSpec, ok bool) {
 	withImage := xslices.Filter(groups, func(g group) bool { return g.image.Version != "" })
 	if len(withImage) == 0 {
@@ -122,10 +125,12 @@ func talosSpecOf(groups []group) (talos bootstrapv1.TalosSpec, ok bool) {
 
 		if g.image.Version != talos.Version {
 			// The default contract follows the version of the cluster, which this pool may be unable to read.
-			pool.Version, talos.ConfigContract = g.image.Version, oldestContract(groups).String()
+			pool.Version = g.image.Version
+			talos.ConfigContract = oldestContract(groups).String()
 		}
 
-		talos.Pools, ok = append(talos.Pools, pool), ok && pool.MachineSelector != nil
+		talos.Pools = append(talos.Pools, pool)
+		ok = ok && pool.MachineSelector != nil
 	}
 
 	return talos, ok
@@ -158,7 +163,8 @@ func (g group) selector() *metav1.LabelSelector {
 func newClusterConfig(cluster, namespace string, talos bootstrapv1.TalosSpec) *bootstrapv1.TalosClusterConfig {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: cluster, Namespace: namespace}}
 	config.SetGroupVersionKind(bootstrapv1.GroupVersion.WithKind(machineconfig.KindTalosClusterConfig))
-	config.Spec.ClusterName, config.Spec.Talos = cluster, talos
+	config.Spec.ClusterName = cluster
+	config.Spec.Talos = talos
 
 	return config
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Compare checks that converting the files of a kustomization has the same result as converting its output. It takes the output before
-// and after, and the Secrets of the files. An error names the first difference, and quotes no value.
+// Compare checks that converting the files of a kustomization has the same result as converting its output. It takes
+// the output before and after, and the Secrets of the files. An error names the first difference, and quotes no value.
 func Compare(before, after, credentials []byte, options Options) error {
 	options.Secrets = true
 
@@ -53,8 +53,8 @@ func Compare(before, after, credentials []byte, options Options) error {
 // output holds built objects.
 type output []*unstructured.Unstructured
 
-// clustersIn returns the objects that define clusters, by a name for messages. Patches and their values stand in place of the references
-// to them, because generated names do not matter.
+// clustersIn returns the objects that define clusters, by a name for messages. Patches and their values stand in place
+// of the references to them, because generated names do not matter.
 func clustersIn(streams ...[]byte) (map[string]any, error) {
 	var objects output
 
@@ -70,7 +70,8 @@ func clustersIn(streams ...[]byte) (map[string]any, error) {
 	clusters := map[string]any{}
 
 	for _, o := range objects {
-		name, group := o.GetKind()+" "+prose.JoinNonEmpty("/", o.GetNamespace(), o.GetName()), o.GroupVersionKind().Group
+		name := o.GetKind() + " " + prose.JoinNonEmpty("/", o.GetNamespace(), o.GetName())
+		group := o.GroupVersionKind().Group
 
 		switch {
 		case o.GetKind() == machineconfig.KindTalosConfigPatch:
@@ -109,18 +110,21 @@ func (objects output) inline(namespace, field string, value any) any {
 
 func (objects output) resolve(namespace, field string, ref map[string]any) (target any) {
 	key, _ := ref["key"].(string)
-	kind, path := "Secret", []string{"stringData", key}
+	kind := "Secret"
+	path := []string{"stringData", key}
 
 	switch field {
 	case "patchRefs":
-		kind, path = machineconfig.KindTalosConfigPatch, []string{"spec"}
+		kind = machineconfig.KindTalosConfigPatch
+		path = []string{"spec"}
 	case "configMapKeyRef":
-		kind, path = "ConfigMap", []string{"data", key}
+		kind = "ConfigMap"
+		path = []string{"data", key}
 	}
 
 	for _, o := range objects {
 		// No kustomization sets the namespace in the secrets file.
-		if o.GetKind() == kind && o.GetName() == ref["name"] && (o.GetNamespace() == namespace || kind == "Secret" && target == nil) {
+		if o.GetKind() == kind && o.GetName() == ref["name"] && (o.GetNamespace() == namespace || (kind == "Secret" && target == nil)) {
 			target, _, _ = unstructured.NestedFieldNoCopy(o.Object, path...)
 		}
 	}
@@ -138,7 +142,7 @@ func firstDifference(want, got map[string]any) []string {
 		b, bIsMap := got[key].(map[string]any)
 		areMaps := (aIsMap || want[key] == nil) && (bIsMap || got[key] == nil)
 
-		if below := firstDifference(a, b); below != nil || !areMaps && !reflect.DeepEqual(want[key], got[key]) {
+		if below := firstDifference(a, b); below != nil || (!areMaps && !reflect.DeepEqual(want[key], got[key])) {
 			return append([]string{key}, below...)
 		}
 	}

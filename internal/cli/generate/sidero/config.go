@@ -134,13 +134,13 @@ func checkConfig(config *yaml.Node) error {
 
 var minorVersion = regexp.MustCompile(`^v?(1\.\d+)`)
 
-// contractsFor returns the contracts that an object may have been written for, the most likely first. Without a talosVersion, the old
-// provider used that of its own release, and it generated the same for any later version.
+// contractsFor returns the contracts that an object may have been written for, the most likely first. Without a
+// talosVersion, the old provider used that of its own release, and it generated the same for any later version.
 func (c *conversion) contractsFor(o *object) (contracts []version.Contract, certain bool, err error) {
 	given := yamlsyntax.Text(o.config(), "/talosVersion")
 	fixed := minorVersion.MatchString(given)
 
-	if !fixed && !c.Contract.IsZero() || c.overridesVersion(o) {
+	if (!fixed && !c.Contract.IsZero()) || c.overridesVersion(o) {
 		return []version.Contract{c.Contract}, true, nil
 	}
 
@@ -296,9 +296,10 @@ const valuesSuffix = "-values"
 
 // distinctName numbers the name of a patch if it is taken. Namespaces do not count, because an overlay can change them.
 func (c *conversion) distinctName(o *object, preferred string) string {
-	owner, name := o.kind()+"/"+o.name(), preferred
+	owner := o.kind() + "/" + o.name()
+	name := preferred
 	hasName := func(other *object) bool {
-		return other.name() == name+valuesSuffix || other.name() == name && other.kind() == machineconfig.KindTalosConfigPatch
+		return other.name() == name+valuesSuffix || (other.name() == name && other.kind() == machineconfig.KindTalosConfigPatch)
 	}
 
 	for i := 2; cmp.Or(c.patchOwners[name], owner) != owner || slices.ContainsFunc(c.objects, hasName); i++ {

@@ -26,7 +26,8 @@ import (
 
 // Options are the choices of the user.
 type Options struct {
-	// Contract is for the objects whose talosVersion is missing, a variable or newer. If it is zero, one is chosen that fits their patches.
+	// Contract is for the objects whose talosVersion is missing, a variable or newer. If it is zero, one is chosen that
+	// fits their patches.
 	Contract version.Contract
 
 	// Secrets allows moving credentials to Secrets. Otherwise, they are errors.
@@ -78,7 +79,8 @@ type object struct {
 	text string
 	root *yaml.Node
 
-	// talos is what the TalosClusterConfig specifies for the machines of an old object. clusterConfig is written after a control plane.
+	// talos is what the TalosClusterConfig specifies for the machines of an old object. clusterConfig is written after a
+	// control plane.
 	talos         *bootstrapv1.TalosSpec
 	clusterConfig *bootstrapv1.TalosClusterConfig
 }

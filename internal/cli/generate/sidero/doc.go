@@ -2,6 +2,6 @@
 
 // Package sidero knows the Talos providers of Sidero Labs and their community fork, and converts manifests for them to Ichor's.
 //
-// Convert builds the config that the old bootstrap provider would generate, reduces it to a patch as migrate does with the config of a
-// node, and compares Ichor's result with it. It reads and writes no file, and only the CLI imports it.
+// Convert builds the config that the old bootstrap provider would generate, reduces it to a patch as migrate does with
+// the config of a node, and compares Ichor's result with it. It reads and writes no file, and only the CLI imports it.
 package sidero

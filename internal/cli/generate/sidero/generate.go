@@ -29,8 +29,8 @@ import (
 
 const sampleHostname = "ichor-sample"
 
-// applyPatches builds the old config, without a hostname that spec.hostname supplies. The old provider sets that before the patches
-// until Talos 1.11, and after them since.
+// applyPatches builds the old config, without a hostname that spec.hostname supplies. The old provider sets that before
+// the patches until Talos 1.11, and after them since.
 func (t *translation) applyPatches(spec *yaml.Node) error {
 	patches, err := patchesOf(spec)
 	if err != nil {
@@ -57,7 +57,8 @@ func (t *translation) applyPatches(spec *yaml.Node) error {
 
 	switch section := t.patched.RawV1Alpha1().MachineConfig.MachineNetwork; {
 	case namedFirst && section != nil && section.NetworkHostname == sampleHostname:
-		section.NetworkHostname, t.spec.Hostname.Source = "", source
+		section.NetworkHostname = ""
+		t.spec.Hostname.Source = source
 	case namedFirst:
 		t.warnings = append(t.warnings, "hostname.source is left out, because a patch replaces machine.network or its hostname, so that it had no effect")
 	case named:
@@ -70,7 +71,8 @@ func (t *translation) applyPatches(spec *yaml.Node) error {
 	return err
 }
 
-// settleClusterValues compares what the patches set with the Cluster, from which Ichor takes these values. The base config has samples.
+// settleClusterValues compares what the patches set with the Cluster, from which Ichor takes these values. The base
+// config has samples.
 func (t *translation) settleClusterValues() error {
 	_, base := merge.Legacy(t.base.Documents())
 	_, patched := merge.Legacy(t.patched.Documents())

@@ -22,7 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// installerField returns where the old config has its installer image. Without an install section, the result is not part of the config.
+// installerField returns where the old config has its installer image. Without an install section, the result is not
+// part of the config.
 func (t *translation) installerField() *string {
 	if document, found := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](t.patched.Documents()); found {
 		return &document.Installer.Image
@@ -61,7 +62,8 @@ func (t *translation) factoryOf(o *object) *yaml.Node {
 	return nil
 }
 
-// imageOf returns the settings for the image of the old config, which are empty if it names none. It fails if spec.talos cannot express them.
+// imageOf returns the settings for the image of the old config, which are empty if it names none. It fails if
+// spec.talos cannot express them.
 func (t *translation) imageOf(o *object) (bootstrapv1.TalosSpec, error) {
 	if factory := t.factoryOf(o); factory != nil {
 		return factoryImage(factory, yamlsyntax.Text(o.config(), "/talosVersion"))
@@ -100,7 +102,8 @@ func factoryImage(factory *yaml.Node, release string) (bootstrapv1.TalosSpec, er
 	return talos, nil
 }
 
-// carryImage lets the TalosClusterConfig and spec.install supply the installer. They become part of the base config, so the patch omits it.
+// carryImage lets the TalosClusterConfig and spec.install supply the installer. They become part of the base config, so
+// the patch omits it.
 func (t *translation) carryImage(o *object) error {
 	own, err := t.imageOf(o)
 

@@ -142,8 +142,8 @@ func (o *object) encode(documents []*yaml.Node) (string, error) {
 
 const syncWave = "argocd.argoproj.io/sync-wave"
 
-// derive returns the tree of a generated object, with the sync wave and the labels of its source. A manager's watch filter or a GitOps
-// tool may select by those.
+// derive returns the tree of a generated object, with the sync wave and the labels of its source. A manager's watch
+// filter or a GitOps tool may select by those.
 func (c *conversion) derive(source *object, generated metav1.Object) (*yaml.Node, error) {
 	var inherited struct{ Labels, Annotations map[string]string }
 	if metadata := yamlsyntax.Find(source.root, "/metadata"); metadata == nil || metadata.Decode(&inherited) != nil {
@@ -173,7 +173,7 @@ func (c *conversion) convertControlPlane(o *object, spec *yaml.Node) error {
 	configs, isMap := fields["controlPlaneConfig"].(map[string]any)
 	isUnknown := func(key string) bool { return key != "controlplane" && key != "init" }
 
-	if fields["controlPlaneConfig"] != nil && !isMap || slices.ContainsFunc(slices.Collect(maps.Keys(configs)), isUnknown) {
+	if (fields["controlPlaneConfig"] != nil && !isMap) || slices.ContainsFunc(slices.Collect(maps.Keys(configs)), isUnknown) {
 		return errors.New("controlPlaneConfig: the old providers read only its fields controlplane and init: move the others below controlplane")
 	}
 

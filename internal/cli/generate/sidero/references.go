@@ -66,10 +66,11 @@ func (c *conversion) warnOfSideroMetal(o *object) {
 	}
 }
 
-// nearest returns the matching object whose file is closest to that of another, because environments often repeat names. If there is
-// none, it returns an empty object.
+// nearest returns the matching object whose file is closest to that of another, because environments often repeat
+// names. If there is none, it returns an empty object.
 func (c *conversion) nearest(to *object, matches func(*object) bool) *object {
-	best, longest := &object{root: modern.Mapping()}, -1
+	best := &object{root: modern.Mapping()}
+	longest := -1
 
 	for _, o := range c.objects {
 		otherNamespace := o.namespace() != "" && to.namespace() != "" && o.namespace() != to.namespace()
@@ -83,7 +84,8 @@ func (c *conversion) nearest(to *object, matches func(*object) bool) *object {
 		}
 
 		if shared > longest {
-			best, longest = o, shared
+			best = o
+			longest = shared
 		}
 	}
 

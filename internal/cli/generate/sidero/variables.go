@@ -57,8 +57,8 @@ func (v *variables) withDefaults(text string) string {
 	return defaultValue.ReplaceAllString(v.restore(text), "$1")
 }
 
-// tree returns a generated object as a YAML tree in which variables are safe to substitute. A string stays a string even if its variable
-// becomes a number, which Talos' decoder did not require.
+// tree returns a generated object as a YAML tree in which variables are safe to substitute. A string stays a string
+// even if its variable becomes a number, which Talos' decoder did not require.
 func (v *variables) tree(generated any) (*yaml.Node, error) {
 	data, err := yamlsyntax.MarshalReadable(generated)
 	if err != nil {
@@ -108,7 +108,8 @@ func (t *translation) useSamples(patch *yaml.Node) {
 
 		// Only the Cluster can specify the endpoint, and Talos would reject a variable as its port.
 		if merge.JoinPointer(path) == "/cluster/controlPlane/endpoint" {
-			t.variableEndpoint, node.Value = node.Value, "https://variable.invalid"
+			t.variableEndpoint = node.Value
+			node.Value = "https://variable.invalid"
 
 			return
 		}

@@ -43,7 +43,9 @@ func (t *translation) verify(o *object) error {
 		return err
 	}
 
-	in.Patches, in.Strict, in.Descriptive = []*machineconfig.Patch{machineconfig.ParsePatch(t.result.Patch)}, true, true
+	in.Patches = []*machineconfig.Patch{machineconfig.ParsePatch(t.result.Patch)}
+	in.Strict = true
+	in.Descriptive = true
 	in.Cluster = t.withRealNetwork(in.Cluster)
 	config, err := machineconfig.Render(in)
 
@@ -118,7 +120,7 @@ func (t *translation) dependsOnVariable(err *machineconfig.Error) bool {
 	}
 
 	isSampled := func(s sample) bool {
-		return s.kind != merge.LegacyKind && strings.HasPrefix(err.Document, s.kind) || err.Field != "" && merge.Within(merge.JoinPointer(s.path), err.Field)
+		return (s.kind != merge.LegacyKind && strings.HasPrefix(err.Document, s.kind)) || (err.Field != "" && merge.Within(merge.JoinPointer(s.path), err.Field))
 	}
 
 	return token.MatchString(err.Error()) || slices.ContainsFunc(merge.New(t.patched).Leaves(), isCause) || slices.ContainsFunc(t.samples, isSampled)

@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// checkObjects runs the webhooks' single-object validation. Errors inside patch documents are left to rendering, which also
-// names the affected machines.
+// checkObjects runs the webhooks' single-object validation. Errors inside patch documents are left to rendering, which
+// also names the affected machines.
 func (fs *Findings) checkObjects() {
 	validateEach(fs, machineconfig.KindTalosClusterConfig, fs.set.TalosClusterConfigs, validation.TalosClusterConfig)
 	validateEach(fs, machineconfig.KindTalosConfigPatch, fs.set.TalosConfigPatches, validation.TalosConfigPatchTargets)
@@ -36,7 +36,8 @@ func (fs *Findings) checkObjects() {
 // validateEach adds the validation results of the objects of one kind, except the warnings that rendering also reports.
 func validateEach[T metav1.Object](fs *Findings, kind string, objects []T, validate func(T) validation.Report) {
 	for _, object := range objects {
-		ref, report := manifest.RefTo(kind, object), validate(object)
+		ref := manifest.RefTo(kind, object)
+		report := validate(object)
 
 		for _, fault := range report.Faults {
 			fs.Add(Finding{Severity: SeverityError, Object: &ref, Path: fault.Field, Document: fault.Document, Field: fault.Pointer, Message: fault.Message}, "")
@@ -147,8 +148,8 @@ func (fs *Findings) targetsCluster(target bootstrapv1.ClusterTargeting, namespac
 	})
 }
 
-// unknownClusterHint returns a message suffix, with a suggestion if possible, when clusterName matches no Cluster in the input. Otherwise
-// it returns "".
+// unknownClusterHint returns a message suffix, with a suggestion if possible, when clusterName matches no Cluster in
+// the input. Otherwise it returns "".
 func (fs *Findings) unknownClusterHint(target bootstrapv1.ClusterTargeting, namespace string) string {
 	if target.ClusterName == "" || fs.targetsCluster(target, namespace) {
 		return ""

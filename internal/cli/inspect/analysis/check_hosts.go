@@ -21,7 +21,8 @@ func (fs *Findings) checkCopiedHosts() {
 
 			// Some firmware gives every board the same UUID.
 			if each.Field == "spec.systemUUID" {
-				finding.Severity, effect = SeverityWarning, "a mix-up of the two would go unnoticed: correct one of them if it was copied"
+				finding.Severity = SeverityWarning
+				effect = "a mix-up of the two would go unnoticed: correct one of them if it was copied"
 			}
 
 			finding.Message = fmt.Sprintf("TalosHost %s also has %s, so %s", each.Other, each.Value, effect)
@@ -37,7 +38,9 @@ func (fs *Findings) checkHost(subject *inventory.Subject, rendered inventory.Res
 		return
 	}
 
-	ref, address, cluster := manifest.RefTo(infrastructurev1.TalosHostKind, host), host.Spec.Address, subject.Cluster
+	ref := manifest.RefTo(infrastructurev1.TalosHostKind, host)
+	address := host.Spec.Address
+	cluster := subject.Cluster
 
 	if subnet, inside := hosts.SubnetContaining(cluster, address); inside {
 		fs.Add(Finding{Severity: SeverityError, Object: &ref, Path: "spec.address", Message: fmt.Sprintf(

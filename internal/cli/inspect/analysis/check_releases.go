@@ -21,7 +21,8 @@ var releasedInstaller = regexp.MustCompile(`image: (ghcr\.io/siderolabs/installe
 
 const lastWithInstaller = 13
 
-// checkReleases warns of the settings that are known to fail with a machine's Talos release, or with a hop that its upgrade path names.
+// checkReleases warns of the settings that are known to fail with a machine's Talos release, or with a hop that its
+// upgrade path names.
 func (fs *Findings) checkReleases(subject *inventory.Subject, rendered inventory.Result) {
 	if match := releasedInstaller.FindSubmatch(rendered.Bytes); match != nil {
 		if talos, err := version.ParseTalos(string(match[2])); err == nil && talos.Contract().AtLeast(lastWithInstaller+1) {

@@ -184,7 +184,8 @@ func GroupDiffs(diffs []MachineDiff) [][]MachineDiff {
 	for _, diff := range diffs {
 		key := fmt.Sprintf("%s %q %q", diff.Effect, diff.ChangeLines(), diff.Notes)
 		if _, known := index[key]; !known {
-			index[key], groups = len(groups), append(groups, nil)
+			index[key] = len(groups)
+			groups = append(groups, nil)
 		}
 
 		groups[index[key]] = append(groups[index[key]], diff)

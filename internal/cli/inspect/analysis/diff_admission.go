@@ -43,7 +43,8 @@ func edited[S any, T interface {
 	return refs
 }
 
-// rejections describes the updates of a machine's objects that the API server would reject. contract is that of the running machine.
+// rejections describes the updates of a machine's objects that the API server would reject. contract is that of the
+// running machine.
 func (c *fileComparison) rejections(old, subject *inventory.Subject, contract string) []string {
 	notes := rejected(manifest.RefTo(machineconfig.KindCluster, subject.Cluster), changeOfTopology(old, subject))
 

@@ -78,7 +78,9 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 
 // diffFrom reports what the controller would do to bring a node to this state. previous supplies the old values to print.
 func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous configchange.Config) MachineDiff {
-	running.Input, running.InputErr, running.Stops = s.input, s.renderErr, s.stops
+	running.Input = s.input
+	running.InputErr = s.renderErr
+	running.Stops = s.stops
 	running.Input.Running = running.Node.Active
 
 	if s.renderErr == nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// changedDefaults are the changes of a Talos minor version that reach a node although its config stays. Source: Talos' release notes.
+// changedDefaults are the changes of a Talos minor version that reach a node although its config stays. Source: Talos'
+// release notes.
 var changedDefaults = []struct {
 	minor   uint64
 	affects func(config.Config) bool

@@ -44,7 +44,8 @@ type fileSide struct {
 
 func newFileSide(found *Findings, subjects []*inventory.Subject, complete bool) fileSide {
 	side := fileSide{Findings: found, checks: &Findings{set: found.set}, renderer: inventory.NewRenderer(found.set)}
-	side.renderer.AllowMissing, side.renderer.Placeholders = true, true
+	side.renderer.AllowMissing = true
+	side.renderer.Placeholders = true
 	side.checks.checkFiles(side.renderer, subjects, complete && found.Count(SeverityError) == 0)
 
 	return side
@@ -56,7 +57,8 @@ func (s fileSide) render(subject *inventory.Subject) (diffSide, error) {
 
 	if s.node != nil {
 		node := s.node(subject.Ref)
-		rendered.storage, rendered.system = node.storage, node.Current
+		rendered.storage = node.storage
+		rendered.system = node.Current
 	}
 
 	if err == nil {
@@ -74,21 +76,24 @@ type Side struct {
 	Findings *Findings
 	Subjects []*inventory.Subject
 
-	// Node returns the result of CompareWithNodes for a machine, which tells the image and the volumes that it really has. It may be nil.
+	// Node returns the result of CompareWithNodes for a machine, which tells the image and the volumes that it really has.
+	// It may be nil.
 	Node func(manifest.Ref) MachineDiff
 
 	// ServedWorkers returns the Machines of a MachineDeployment. Only a caller that runs the runtime extension sets it.
 	ServedWorkers func(deployment manifest.Ref) []inplace.Worker
 }
 
-// CompareFiles compares two sets of objects, assuming that the nodes run the earlier one. complete is false if the sides have only some
-// of their machines.
+// CompareFiles compares two sets of objects, assuming that the nodes run the earlier one. complete is false if the
+// sides have only some of their machines.
 func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	c := &fileComparison{before: newFileSide(before.Findings, before.Subjects, complete), after: newFileSide(after.Findings, after.Subjects, complete)}
 	c.paths = PathsBetween(before.Findings.set, after.Findings.set)
 	c.editedTemplates = editedTemplates(c.before.set, c.after.set)
 	c.keepEndpoints()
-	c.before.renderer.Stored, c.after.node, c.servedWorkers = true, after.Node, after.ServedWorkers
+	c.before.renderer.Stored = true
+	c.after.node = after.Node
+	c.servedWorkers = after.ServedWorkers
 	c.after.renderer.Pair(c.before.renderer)
 
 	diffs := c.machines(before.Subjects, after.Subjects, complete)
@@ -97,7 +102,8 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	return diffs
 }
 
-// keepEndpoints ignores a new endpoint of an infrastructure cluster, because Cluster API copies only the first one to the Cluster.
+// keepEndpoints ignores a new endpoint of an infrastructure cluster, because Cluster API copies only the first one to
+// the Cluster.
 func (c *fileComparison) keepEndpoints() {
 	for _, cluster := range c.after.set.Clusters {
 		source := c.after.set.ResolutionOf(cluster).EndpointFrom
@@ -116,7 +122,8 @@ func (c *fileComparison) keepEndpoints() {
 func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, complete bool) []MachineDiff {
 	var compared []*inventory.Subject
 
-	diffs, remaining := []MachineDiff{}, slices.Clone(earlier)
+	diffs := []MachineDiff{}
+	remaining := slices.Clone(earlier)
 
 	for _, subject := range subjects {
 		i := slices.IndexFunc(remaining, func(other *inventory.Subject) bool {
@@ -129,7 +136,8 @@ func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, comple
 		}
 
 		if diff, ok := c.changed(remaining[i], subject, subjects); ok {
-			diffs, compared = append(diffs, diff), append(compared, subject)
+			diffs = append(diffs, diff)
+			compared = append(compared, subject)
 		}
 
 		remaining = slices.Delete(remaining, i, i+1)
@@ -180,7 +188,8 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 
 	// A config that does not render is still compared, because the cause may be a Talos downgrade.
 	after, err := c.after.render(subject)
-	after.stops, after.rolledOut = c.paths.Stops(subject), rolledOut
+	after.stops = c.paths.Stops(subject)
+	after.rolledOut = rolledOut
 
 	if warning := c.paths.earlyRollout(subject); warning != "" {
 		after.notes = append(after.notes, warning)
@@ -284,8 +293,8 @@ func (s diffSide) installed() nodeops.System {
 	return system
 }
 
-// diffFromFiles assumes a node that runs exactly what the earlier files specify, unless its image is known. After a partial upgrade, that
-// is another one.
+// diffFromFiles assumes a node that runs exactly what the earlier files specify, unless its image is known. After a
+// partial upgrade, that is another one.
 func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDiff {
 	specified := before.installed()
 
@@ -318,7 +327,8 @@ func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDif
 	running.Node.VolumesUnknown = s.storage == nil
 
 	if s.storage != nil {
-		running.Node.Volumes, running.Disks = s.storage.volumes, s.storage.readDisks
+		running.Node.Volumes = s.storage.volumes
+		running.Disks = s.storage.readDisks
 	}
 
 	diff := s.diffFrom(object, running, before.masked)

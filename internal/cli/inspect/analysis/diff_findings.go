@@ -45,7 +45,8 @@ func (fs *Findings) addIntroduced(before, after *Findings) {
 // identity is the same for a finding in two sets of files.
 func (f *Finding) identity() string {
 	bare := *f
-	bare.Location, bare.Machines = nil, nil
+	bare.Location = nil
+	bare.Machines = nil
 
 	return string(f.Severity) + " " + bare.String()
 }

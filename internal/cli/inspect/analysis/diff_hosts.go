@@ -23,9 +23,9 @@ func (c *fileComparison) release(old *inventory.Subject) (resets bool, outcome s
 	host := cmp.Or(old.Host(c.after.set), old.Host(c.before.set))
 
 	cluster := manifest.RefTo(machineconfig.KindCluster, old.Cluster)
-	wholeCluster := c.isDeleted(cluster) || old.Machine.ControlPlane && c.isDeleted(old.Owner())
+	wholeCluster := c.isDeleted(cluster) || (old.Machine.ControlPlane && c.isDeleted(old.Owner()))
 
-	if policy := host.Spec.Release.Policy; policy == infrastructurev1.ReleaseRetain || policy == "" && wholeCluster {
+	if policy := host.Spec.Release.Policy; policy == infrastructurev1.ReleaseRetain || (policy == "" && wholeCluster) {
 		return false, "the host is retained, and cannot be claimed until you reset it"
 	}
 

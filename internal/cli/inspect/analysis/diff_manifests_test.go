@@ -99,9 +99,13 @@ Modified Secret app in the manifests
 		"into a Secret":   {inlineApp("1"), secretApp("2"), ""},
 		"out of a Secret": {secretApp("1"), inlineApp("2"), ""},
 	} {
-		diffs := CompareFiles(controlPlaneWith(g, test.before...), controlPlaneWith(g, test.after...), true)
-		g.Expect(diffs).To(HaveLen(1), name)
-		g.Expect(strings.Join(diffs[0].ChangeLines(), "\n")).To(Equal(fmt.Sprintf(want, test.values)), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			diffs := CompareFiles(controlPlaneWith(g, test.before...), controlPlaneWith(g, test.after...), true)
+			g.Expect(diffs).To(HaveLen(1), name)
+			g.Expect(strings.Join(diffs[0].ChangeLines(), "\n")).To(Equal(fmt.Sprintf(want, test.values)), name)
+		})
 	}
 
 	node := nodeops.Node{System: nodeops.System{Version: "v1.14.1"}, Active: rendered(g, controlPlaneWith(g, secretApp("1")...)).config}
@@ -158,13 +162,17 @@ func TestOriginsAreOnlyTheEditedObjects(t *testing.T) {
 		"Secret app":             secretApp("2")[1],
 		"ConfigMap b":            content("b", "three"),
 	} {
-		edited := maps.Clone(objects)
-		if edited[want] = text; text == "" {
-			delete(edited, want)
-		}
+		t.Run(want, func(t *testing.T) {
+			g := NewWithT(t)
 
-		side := controlPlaneWith(g, slices.Collect(maps.Values(edited))...)
-		kind, name, _ := strings.Cut(want, " ")
-		g.Expect(Origins(side.Findings.Set(), side.Subjects[0], previous.config, string(recorded))).To(ConsistOf(manifest.Ref{Kind: kind, Namespace: "ns", Name: name}))
+			edited := maps.Clone(objects)
+			if edited[want] = text; text == "" {
+				delete(edited, want)
+			}
+
+			side := controlPlaneWith(g, slices.Collect(maps.Values(edited))...)
+			kind, name, _ := strings.Cut(want, " ")
+			g.Expect(Origins(side.Findings.Set(), side.Subjects[0], previous.config, string(recorded))).To(ConsistOf(manifest.Ref{Kind: kind, Namespace: "ns", Name: name}))
+		})
 	}
 }

@@ -27,10 +27,12 @@ import (
 func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventory.Subject, found *Findings) ([]MachineDiff, error) {
 	renderer := inventory.NewRenderer(found.set)
 
-	pool, clusters := talos.NewPool(talos.Options{}), map[string]*talos.Nodes{}
+	pool := talos.NewPool(talos.Options{})
+	clusters := map[string]*talos.Nodes{}
 	defer pool.Close()
 
-	diffs, paths := []MachineDiff{}, PathsOfMachines(found.set)
+	diffs := []MachineDiff{}
+	paths := PathsOfMachines(found.set)
 
 	for _, subject := range subjects {
 		if warning := paths.earlyRollout(subject); warning != "" {
@@ -70,7 +72,8 @@ func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventor
 
 		disks, _ := clusters[subject.Cluster.Name].Disks(ctx, subject.Ref.Name) // Without them, the diff names none.
 		storage := &nodeStorage{volumes: node.Volumes, disks: disks}
-		running.Disks, desired.stops = storage.readDisks, paths.Stops(subject)
+		running.Disks = storage.readDisks
+		desired.stops = paths.Stops(subject)
 
 		diff := desired.diffFromNode(subject.Ref, running)
 		diff.storage = storage
@@ -136,7 +139,8 @@ func machineOf(set *manifest.Set, subject *inventory.Subject) *clusterv1.Machine
 func followControlPlane(set *manifest.Set, machine *clusterv1.Machine, subject *inventory.Subject) {
 	for _, tcp := range set.TalosControlPlanes {
 		if metav1.IsControlledBy(machine, tcp) && controlplane.UpdatesInPlace(&tcp.Spec, machine, subject.TalosConfig, time.Now()) {
-			subject.TalosConfig.Spec, subject.Machine.KubernetesVersion = tcp.Spec.TalosConfigSpec, tcp.Spec.Version
+			subject.TalosConfig.Spec = tcp.Spec.TalosConfigSpec
+			subject.Machine.KubernetesVersion = tcp.Spec.Version
 		}
 	}
 }

@@ -53,7 +53,8 @@ func (c *fileComparison) contractOfNew(subject *inventory.Subject, before diffSi
 	return contract.String()
 }
 
-// forNewMachine drops from a forecast what only a running node would go through. A new one must still be able to join the cluster.
+// forNewMachine drops from a forecast what only a running node would go through. A new one must still be able to join
+// the cluster.
 func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Forecast {
 	from, _ := version.ParseTalos(running.Node.Version)
 	to, _ := version.ParseTalos(forecast.Target.Version)
@@ -71,7 +72,8 @@ func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Fore
 	})
 
 	if len(forecast.Problems) == 0 {
-		forecast.Effect, forecast.Reboot = configchange.None, false
+		forecast.Effect = configchange.None
+		forecast.Reboot = false
 	}
 
 	return forecast
@@ -179,7 +181,8 @@ func (c *fileComparison) deleted(old *inventory.Subject) MachineDiff {
 
 	switch {
 	case cluster.Partial && cluster.Class == nil:
-		diff.Effect, diff.Notes = EffectUnknown, []string{"the Cluster's topology is not resolved; see the warnings"}
+		diff.Effect = EffectUnknown
+		diff.Notes = []string{"the Cluster's topology is not resolved; see the warnings"}
 	case old.Ref.Kind != machineconfig.KindMachine && old.Replicas != 0:
 		diff.Deleted = int(max(old.Replicas, 0))
 		diff.Notes = []string{fmt.Sprintf("deleting it deletes %s; %s", machineCount(old.Replicas), disksLost)}
@@ -191,7 +194,8 @@ func (c *fileComparison) deleted(old *inventory.Subject) MachineDiff {
 // addKeptMachines adds the changes that reach Machines which keep their earlier template, such as those of a shared patch.
 func (c *fileComparison) addKeptMachines(diff *MachineDiff, old, subject *inventory.Subject, before diffSide) {
 	kept := *subject
-	kept.Machine.KubernetesVersion, kept.TalosConfig = old.Machine.KubernetesVersion, old.TalosConfig.DeepCopy()
+	kept.Machine.KubernetesVersion = old.Machine.KubernetesVersion
+	kept.TalosConfig = old.TalosConfig.DeepCopy()
 	kept.TalosConfig.Status.ConfigContract = before.input.Contract.String()
 
 	side, _ := renderSide(c.after.renderer, &kept) // The forecast reports an error.
@@ -201,6 +205,7 @@ func (c *fileComparison) addKeptMachines(diff *MachineDiff, old, subject *invent
 		return slices.ContainsFunc(running.Changes, func(other FieldDiff) bool { return other.Path == change.Path })
 	})
 
-	diff.Changes, diff.Reboot = slices.Concat(running.Changes, onlyNew), running.Reboot
+	diff.Changes = slices.Concat(running.Changes, onlyNew)
+	diff.Reboot = running.Reboot
 	diff.raise(running.Effect, slices.DeleteFunc(running.Notes, func(note string) bool { return slices.Contains(diff.Notes, note) })...)
 }

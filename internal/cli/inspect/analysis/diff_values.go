@@ -79,7 +79,8 @@ func yamlLines(value any) []string {
 	return strings.Split(strings.TrimSuffix(string(encoded), "\n"), "\n")
 }
 
-// WithoutApplied drops the changes whose result a node already runs, as after a take-back. node is its result of CompareWithNodes.
+// WithoutApplied drops the changes whose result a node already runs, as after a take-back. node is its result of
+// CompareWithNodes.
 func (m MachineDiff) WithoutApplied(node MachineDiff) MachineDiff {
 	remaining := slices.DeleteFunc(slices.Clone(m.Changes), func(change FieldDiff) bool {
 		value, differs := node.running[change.Path]

@@ -21,13 +21,16 @@ func TestValuesAreComparedAsYAMLLines(t *testing.T) {
 		"a long list":   {to: make([]int, maxValueLines+2), want: strings.Repeat("+ - 0\n", maxValueLines) + "  ... and 2 more lines"},
 		"no values":     {},
 	} {
-		NewWithT(t).Expect(strings.Join(FieldDiff{From: tc.from, To: tc.to}.valueLines(), "\n")).To(Equal(tc.want), name)
+		t.Run(name, func(t *testing.T) {
+			NewWithT(t).Expect(strings.Join(FieldDiff{From: tc.from, To: tc.to}.valueLines(), "\n")).To(Equal(tc.want), name)
+		})
 	}
 }
 
 func TestChangesThatANodeAlreadyRunsAreDropped(t *testing.T) {
 	g := NewWithT(t)
-	removed, modified := FieldDiff{Path: "a", From: "bad"}, FieldDiff{Path: "b", From: "bad", To: "masked", desired: "good"}
+	removed := FieldDiff{Path: "a", From: "bad"}
+	modified := FieldDiff{Path: "b", From: "bad", To: "masked", desired: "good"}
 	edit := MachineDiff{Effect: "Try", Changes: []FieldDiff{removed, modified}}
 
 	g.Expect(edit.WithoutApplied(MachineDiff{})).To(Equal(edit))

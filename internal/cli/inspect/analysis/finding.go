@@ -179,8 +179,8 @@ func (fs *Findings) AddRender(subject *inventory.Subject, err error) {
 	}
 }
 
-// alreadyReported reports whether single-object validation already found an error in the same field, possibly with a different
-// message.
+// alreadyReported reports whether single-object validation already found an error in the same field, possibly with a
+// different message.
 func (fs *Findings) alreadyReported(finding *Finding) bool {
 	return finding.Field != "" && slices.ContainsFunc(fs.all, func(each *Finding) bool {
 		return each.Severity == SeverityError && len(each.Machines) == 0 &&
@@ -207,11 +207,13 @@ func findingFromError(subject *inventory.Subject, fault *machineconfig.Error) Fi
 	}
 
 	ref, path := subject.Object(fault.Source)
-	finding.Object, finding.Path = &ref, path
+	finding.Object = &ref
+	finding.Path = path
 
 	// Without a document, Field is a path in the object.
 	if fault.Document == "" && fault.Field != "" {
-		finding.Path, finding.Field = strings.TrimPrefix(path+"."+fault.Field, "."), ""
+		finding.Path = strings.TrimPrefix(path+"."+fault.Field, ".")
+		finding.Field = ""
 	}
 
 	return finding

@@ -89,7 +89,8 @@ func ReadFleet(ctx context.Context, c client.Reader, namespace string, now time.
 		controlPlanes[client.ObjectKeyFromObject(&list.Items[i])] = &list.Items[i]
 	}
 
-	fleet, readers := &Fleet{Clusters: make([]FleetRow, len(clusters))}, errgroup.Group{}
+	fleet := &Fleet{Clusters: make([]FleetRow, len(clusters))}
+	readers := errgroup.Group{}
 	readers.SetLimit(planReaders)
 
 	for i := range clusters {
@@ -129,8 +130,12 @@ func readRow(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, t
 		return row.with(reasons.NeedsUser, reasonUnreadable, "Failed to read the plan: "+err.Error())
 	}
 
-	row.UpToDate, row.Total, row.Warnings, row.leader = plan.UpToDate, plan.Total, plan.Warnings, plan.Leader
-	row.TalosVersion, row.KubernetesVersion = plan.TalosVersion, tcp.Status.Version
+	row.UpToDate = plan.UpToDate
+	row.Total = plan.Total
+	row.Warnings = plan.Warnings
+	row.leader = plan.Leader
+	row.TalosVersion = plan.TalosVersion
+	row.KubernetesVersion = tcp.Status.Version
 
 	return row.withStateOf(plan, cluster)
 }
@@ -142,7 +147,8 @@ func (p *ClusterPlan) State(cluster *clusterv1.Cluster) FleetRow {
 
 // withStateOf selects what needs the most attention: a pause, the topology, the control plane or the nodes.
 func (r FleetRow) withStateOf(plan *ClusterPlan, cluster *clusterv1.Cluster) FleetRow {
-	own, nodes := plan.ControlPlane, cmp.Or(plan.Reason, controlplanev1.NodesUnknownReason)
+	own := plan.ControlPlane
+	nodes := cmp.Or(plan.Reason, controlplanev1.NodesUnknownReason)
 
 	switch {
 	case own.Reason == controlplanev1.PlanHeldElsewhereReason:
@@ -163,7 +169,9 @@ func (r FleetRow) withStateOf(plan *ClusterPlan, cluster *clusterv1.Cluster) Fle
 func stateOf(reason string) reasons.Class { return cmp.Or(reasons.Of(reason).Class, reasons.Wait) }
 
 func (r FleetRow) with(state reasons.Class, reason, message string) FleetRow {
-	r.State, r.Reason, r.Message = state, reason, message
+	r.State = state
+	r.Reason = reason
+	r.Message = message
 
 	return r
 }

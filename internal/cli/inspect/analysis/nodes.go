@@ -111,8 +111,8 @@ func ReadBundle(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster
 	return bundle, rotation, err
 }
 
-// infrastructureAddresses is for providers such as Metal3, whose Machines get addresses only once the API server runs. If they cannot
-// be read, the node is reported as having no address.
+// infrastructureAddresses is for providers such as Metal3, whose Machines get addresses only once the API server runs.
+// If they cannot be read, the node is reported as having no address.
 func infrastructureAddresses(ctx context.Context, c client.Reader, machine *clusterv1.Machine) clusterv1.MachineAddresses {
 	var addresses clusterv1.MachineAddresses
 

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// Origins returns the objects whose edits make a machine's desired config differ from a previous one. previousInputs is the
-// running-inputs annotation of that config.
+// Origins returns the objects whose edits make a machine's desired config differ from a previous one. previousInputs is
+// the running-inputs annotation of that config.
 func Origins(set *manifest.Set, subject *inventory.Subject, previous []byte, previousInputs string) []manifest.Ref {
 	subject.Running = previous
 
@@ -74,7 +74,8 @@ func Origins(set *manifest.Set, subject *inventory.Subject, previous []byte, pre
 
 // newLeaves returns the values at or below the path of a change that the previous config does not have there.
 func newLeaves(change configchange.Change, before configchange.Config, provenance *machineconfig.Provenance) []machineconfig.Leaf {
-	path, old := change.String(), before.Value(change)
+	path := change.String()
+	old := before.Value(change)
 
 	return slices.DeleteFunc(slices.Clone(provenance.Leaves), func(leaf machineconfig.Leaf) bool {
 		below := leaf.Document == path || strings.HasPrefix(leaf.Document+":"+leaf.Path+"/", path+"/")

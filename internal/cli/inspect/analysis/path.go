@@ -44,7 +44,8 @@ func PathsOfMachines(set *manifest.Set) Paths {
 	return paths
 }
 
-// PathsBetween computes the paths for nodes that run what the earlier set specifies. It uses all machines, whichever are selected.
+// PathsBetween computes the paths for nodes that run what the earlier set specifies. It uses all machines, whichever
+// are selected.
 func PathsBetween(before, after *manifest.Set) Paths {
 	paths := Paths{}
 
@@ -85,8 +86,8 @@ func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) (nodes [
 	return nodes, late
 }
 
-// followsHops reports whether a machine can get each Kubernetes version of the path. Cluster API starts to update at most maxUnavailable
-// Machines of a MachineDeployment in place, and creates none until the control plane has arrived.
+// followsHops reports whether a machine can get each Kubernetes version of the path. Cluster API starts to update at
+// most maxUnavailable Machines of a MachineDeployment in place, and creates none until the control plane has arrived.
 func followsHops(set *manifest.Set, subject *inventory.Subject) bool {
 	owner := subject.Owner()
 	if subject.Machine.ControlPlane || owner.Kind == machineconfig.KindMachine {
@@ -145,7 +146,8 @@ func (p Paths) describe(diff *MachineDiff, subject *inventory.Subject) {
 	}
 }
 
-// earlyRollout returns a warning if Cluster API would give the machines of a template a Kubernetes version before the path gets there.
+// earlyRollout returns a warning if Cluster API would give the machines of a template a Kubernetes version before the
+// path gets there.
 func (p Paths) earlyRollout(subject *inventory.Subject) string {
 	path := p.of(subject)
 

@@ -21,8 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// ExtensionWarning names the MachineDeployments that an upgrade would replace only because the runtime extension does not serve them, or
-// returns "". The manager cannot report that, because it may read neither ExtensionConfigs nor Namespaces.
+// ExtensionWarning names the MachineDeployments that an upgrade would replace only because the runtime extension does
+// not serve them, or returns "". The manager cannot report that, because it may read neither ExtensionConfigs nor
+// Namespaces.
 func ExtensionWarning(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) string {
 	const unknown = "Cannot check whether a Kubernetes upgrade would replace the workers: %v"
 
@@ -43,7 +44,8 @@ func ExtensionWarning(ctx context.Context, c client.Reader, cluster *clusterv1.C
 		return ""
 	}
 
-	configs, namespace := &runtimev1.ExtensionConfigList{}, &corev1.Namespace{}
+	configs := &runtimev1.ExtensionConfigList{}
+	namespace := &corev1.Namespace{}
 	if err := errors.Join(c.List(ctx, configs), c.Get(ctx, client.ObjectKey{Name: cluster.Namespace}, namespace)); err != nil {
 		return fmt.Sprintf(unknown, err)
 	}

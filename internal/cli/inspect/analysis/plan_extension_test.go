@@ -20,14 +20,18 @@ import (
 )
 
 func TestPlanWarnsUntilTheExtensionServesTheWorkers(t *testing.T) {
-	g, ctx, scheme := NewWithT(t), t.Context(), runtime.NewScheme()
+	g := NewWithT(t)
+	ctx := t.Context()
+	scheme := runtime.NewScheme()
 	g.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), runtimev1.AddToScheme(scheme))).To(Succeed())
 
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(&clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "team", Name: "w1", Labels: map[string]string{clusterv1.ClusterNameLabel: "c", clusterv1.MachineDeploymentNameLabel: "workers"},
 	}}).Build()
 
-	tcp, config, namespace := &controlplanev1.TalosControlPlane{}, &runtimev1.ExtensionConfig{}, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "team"}}
+	tcp := &controlplanev1.TalosControlPlane{}
+	config := &runtimev1.ExtensionConfig{}
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "team"}}
 	warning := func() string {
 		return ExtensionWarning(ctx, c, &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c"}}, tcp)
 	}

@@ -48,7 +48,8 @@ func (c *fileComparison) rolloutOf(old, subject *inventory.Subject, all []*inven
 	case kind == inventory.KindMachineSet || old.Replicas == 0 || subject.Replicas == 0:
 		r.treatment = controlplane.OnDelete
 	case kind == machineconfig.KindMachinePool:
-		r.treatment, r.notes = controlplane.Replace, []string{"the infrastructure provider decides when it replaces the instances of a MachinePool"}
+		r.treatment = controlplane.Replace
+		r.notes = []string{"the infrastructure provider decides when it replaces the instances of a MachinePool"}
 	default:
 		c.ofDeployment(&r, old, subject, all)
 	}
@@ -117,7 +118,8 @@ func (c *fileComparison) ofDeployment(r *groupRollout, old, subject *inventory.S
 	case !c.keepsInfrastructure(old, subject) || !c.extensionAccepts(old, subject, all, spec.Template.Labels):
 		r.treatment = controlplane.Replace
 	case c.servedWorkers != nil || enablesExtension(c.after.set, owner.Namespace):
-		r.treatment, r.surges = controlplane.InPlace, needsSurge(strategy.RollingUpdate, subject.Replicas)
+		r.treatment = controlplane.InPlace
+		r.surges = needsSurge(strategy.RollingUpdate, subject.Replicas)
 	default:
 		r.treatment = controlplane.Replace
 		r.notes = []string{fmt.Sprintf("in-place updates would keep the Machines; if they are enabled, as they are under up, add Namespace %s with its label %s to the input",

@@ -27,14 +27,17 @@ func TestStorageThatGovernsNoMachineIsReported(t *testing.T) {
 }
 
 func TestFilesAreComparedWithTheVolumesThatANodeHas(t *testing.T) {
-	g := NewWithT(t)
 	failed := &nodeStorage{volumes: volumes.Statuses{{ID: "u-longhorn", Phase: volumes.PhaseFailed}}}
 
 	for effect, known := range map[string]*nodeStorage{"Impossible": nil, "Immediate": failed} {
-		after := controlPlaneWith(g, storageOn("a", "2"))
-		after.Node = func(manifest.Ref) MachineDiff { return MachineDiff{storage: known} }
+		t.Run(effect, func(t *testing.T) {
+			g := NewWithT(t)
 
-		g.Expect(CompareFiles(controlPlaneWith(g, storageOn("a", "1")), after, true)).To(ConsistOf(HaveField("Effect", effect)))
+			after := controlPlaneWith(g, storageOn("a", "2"))
+			after.Node = func(manifest.Ref) MachineDiff { return MachineDiff{storage: known} }
+
+			g.Expect(CompareFiles(controlPlaneWith(g, storageOn("a", "1")), after, true)).To(ConsistOf(HaveField("Effect", effect)))
+		})
 	}
 }
 
@@ -45,9 +48,11 @@ func TestUpgradeThatMountsAVolumeNoexecIsNoted(t *testing.T) {
 		"kind: UserVolumeConfig, mount: {secure: false}": false,
 		"kind: UserVolumeConfig, volumeType: directory":  true,
 	} {
-		diff := MachineDiff{Current: nodeops.System{Version: "v1.13.9"}, Target: nodeops.System{Version: "v1.14.1"}}
-		diff.noteChangedDefaults([]byte("machine: {type: worker}\n---\n{apiVersion: v1alpha1, name: a, " + document + "}"))
+		t.Run(document, func(t *testing.T) {
+			diff := MachineDiff{Current: nodeops.System{Version: "v1.13.9"}, Target: nodeops.System{Version: "v1.14.1"}}
+			diff.noteChangedDefaults([]byte("machine: {type: worker}\n---\n{apiVersion: v1alpha1, name: a, " + document + "}"))
 
-		NewWithT(t).Expect(ContainElement(ContainSubstring("noexec")).Match(diff.Notes)).To(Equal(noted), document)
+			NewWithT(t).Expect(ContainElement(ContainSubstring("noexec")).Match(diff.Notes)).To(Equal(noted), document)
+		})
 	}
 }

@@ -59,8 +59,9 @@ func (r ValidateResult) ErrorMessages() []string {
 	return xslices.Map(errs, (*Finding).String)
 }
 
-// Validate runs admission's checks on every object, and renders and checks the config of every machine. What blocks only a new machine
-// is an error in a live set, where the controller would reject it, and a warning in files, which do not show what nodes run.
+// Validate runs admission's checks on every object, and renders and checks the config of every machine. What blocks
+// only a new machine is an error in a live set, where the controller would reject it, and a warning in files, which do
+// not show what nodes run.
 func Validate(set *manifest.Set, notes Notes) ValidateResult {
 	found := &Findings{set: set}
 	found.AddProblems()
@@ -111,8 +112,8 @@ func (fs *Findings) Subjects(ignored func(message string)) []*inventory.Subject 
 	return subjects
 }
 
-// AddUnchecked adds an error for each Cluster in files that has none of the machines, unless another error may be the cause. A Cluster of
-// another provider only gets a note if it stands beside Ichor's.
+// AddUnchecked adds an error for each Cluster in files that has none of the machines, unless another error may be the
+// cause. A Cluster of another provider only gets a note if it stands beside Ichor's.
 func (fs *Findings) AddUnchecked(subjects []*inventory.Subject, note func(message string)) {
 	if fs.set.Live || fs.Count(SeverityError) > 0 {
 		return
@@ -133,7 +134,8 @@ func (fs *Findings) AddUnchecked(subjects []*inventory.Subject, note func(messag
 	}
 }
 
-// controlPlaneGroup returns the API group of a Cluster's control plane. Another provider's ClusterClass is not expanded, so only the class has it.
+// controlPlaneGroup returns the API group of a Cluster's control plane. Another provider's ClusterClass is not
+// expanded, so only the class has it.
 func controlPlaneGroup(set *manifest.Set, cluster *clusterv1.Cluster) string {
 	key := cluster.GetClassKey()
 	if class := manifest.Find(set.ClusterClasses, key.Namespace, key.Name); class != nil {
@@ -157,7 +159,9 @@ func renderAll(set *manifest.Set, found *Findings, notes Notes) []string {
 	}
 
 	renderer := inventory.NewRenderer(set)
-	renderer.AllowMissing, renderer.Placeholders, renderer.Proposed = true, true, true
+	renderer.AllowMissing = true
+	renderer.Placeholders = true
+	renderer.Proposed = true
 	renderer.FirstInstall = true
 
 	for namespace, patches := range renderer.AllPatches() {

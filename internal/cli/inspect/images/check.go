@@ -70,7 +70,8 @@ func (c *Checker) Add(rendered []byte, images []string) error {
 		}
 
 		if !c.queued[key] {
-			c.queued[key], c.lookups = true, append(c.lookups, lookup{image, settings})
+			c.queued[key] = true
+			c.lookups = append(c.lookups, lookup{image, settings})
 		}
 	}
 
@@ -137,7 +138,8 @@ func (l lookup) find(ctx context.Context, endpoint *url.URL, image name.Referenc
 
 	// The library's error quotes the response, which could repeat the credentials.
 	if rejected, ok := errors.AsType[*transport.Error](err); ok {
-		status, err = rejected.StatusCode, nil
+		status = rejected.StatusCode
+		err = nil
 	}
 
 	switch {

@@ -26,7 +26,8 @@ func TestImageIsUnavailableIfANodeWouldNotReachTheMirrorThatHasIt(t *testing.T) 
 		"own mirror without endpoints": {`mirrors: {"*": {endpoints: ["http://HOST"]}, r.example: {skipFallback: true}}`, "no mirror is configured"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, checker := NewWithT(t), &Checker{}
+			g := NewWithT(t)
+			checker := &Checker{}
 			config := "{version: v1alpha1, machine: {registries: {" + strings.ReplaceAll(tc.registries, "HOST", mirror.Listener.Addr().String()) + "}}}"
 
 			g.Expect(checker.Add([]byte(config), []string{"r.example/app:v1"})).To(Succeed())

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package images finds the container images that a machine config needs, and looks them up in its mirrors. Only the CLI imports it.
+// Package images finds the container images that a machine config needs, and looks them up in its mirrors. Only the CLI
+// imports it.
 package images
 
 import (

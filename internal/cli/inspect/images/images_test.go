@@ -27,9 +27,12 @@ cluster:
 `
 
 func TestImagesOfAMachineConfigAreCollected(t *testing.T) {
-	g, list := NewWithT(t), NewList(version.ImagesOf)
+	g := NewWithT(t)
+	list := NewList(version.ImagesOf)
 	cluster := &bootstrapv1.TalosClusterConfig{}
-	cluster.Spec.Talos.Version, cluster.Spec.Talos.BootVersion, cluster.Spec.Talos.Installer.Platform = "v1.13.99", "v1.12.5", "metal"
+	cluster.Spec.Talos.Version = "v1.13.99"
+	cluster.Spec.Talos.BootVersion = "v1.12.5"
+	cluster.Spec.Talos.Installer.Platform = "metal"
 
 	g.Expect(list.Add([]byte(controlPlane), cluster, nil)).To(Succeed())
 	g.Expect(list.Images.UnsortedList()).To(ContainElements(

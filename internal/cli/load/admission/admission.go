@@ -142,8 +142,8 @@ func (r *Rules) Schema(gvk schema.GroupVersionKind) *apiextensions.JSONSchemaPro
 }
 
 // Check returns every reason why the API server would reject creating the object. Unknown fields are errors, as with
-// kubectl. It does not modify the object, and ignores status, which creation drops. An error means that the CRD is missing
-// or invalid.
+// kubectl. It does not modify the object, and ignores status, which creation drops. An error means that the CRD is
+// missing or invalid.
 func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 	u := &unstructured.Unstructured{Object: runtime.DeepCopyJSON(object)}
 	delete(u.Object, "status")

@@ -43,11 +43,15 @@ func TestSecretsRefWithClusterSelectorIsRejectedOnlyWhenNewlyCombined(t *testing
 		"selector added":       {"{clusterName: a, secretsRef: {name: s}}", "{clusterSelector: {}, secretsRef: {name: s}}", true},
 		"added for a Cluster":  {"{clusterName: a}", "{clusterName: a, secretsRef: {name: s}}", false},
 	} {
-		errs, _ := v.rules.Validate(t.Context(), nil, v.structural, parse(test.after), parse(test.before), celconfig.RuntimeCELCostBudget)
-		if test.refused {
-			g.Expect(errs).To(ConsistOf(MatchError(ContainSubstring("secretsRef needs clusterName"))), name)
-		} else {
-			g.Expect(errs).To(BeEmpty(), name)
-		}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			errs, _ := v.rules.Validate(t.Context(), nil, v.structural, parse(test.after), parse(test.before), celconfig.RuntimeCELCostBudget)
+			if test.refused {
+				g.Expect(errs).To(ConsistOf(MatchError(ContainSubstring("secretsRef needs clusterName"))), name)
+			} else {
+				g.Expect(errs).To(BeEmpty(), name)
+			}
+		})
 	}
 }

@@ -74,8 +74,8 @@ func (l *loader) readErrorLog(log io.Reader) error {
 
 // clearNulls resets fields with the string "null", which a support bundle writes for both an empty string and null.
 //
-// It applies to all input, because a single file of a bundle has no mark of its origin. Elements of lists stay, because they are tags,
-// which cannot be empty.
+// It applies to all input, because a single file of a bundle has no mark of its origin. Elements of lists stay, because
+// they are tags, which cannot be empty.
 func clearNulls(value any) {
 	switch value := value.(type) {
 	case map[string]any:

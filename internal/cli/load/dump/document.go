@@ -55,7 +55,8 @@ func (d *document) addItems(value any) error {
 }
 
 func (d *document) addItem(value any) error {
-	item, handle := asObject(value), d.addObject
+	item := asObject(value)
+	handle := d.addObject
 	if untyped := item.GetAPIVersion() == "" && item.GetKind() == ""; untyped && item.GetName() != "" {
 		handle = d.hold
 	}

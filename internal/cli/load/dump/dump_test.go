@@ -25,7 +25,8 @@ const longhornFolder = "bundle/yamls/namespaced/longhorn-system/longhorn.io/v1be
 
 // bundle returns a support bundle with more files, given as names and contents.
 func bundle(g Gomega, more map[string]string) fstest.MapFS {
-	files, source := fstest.MapFS{}, os.DirFS("testdata/support-bundle")
+	files := fstest.MapFS{}
+	source := os.DirFS("testdata/support-bundle")
 
 	g.Expect(fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -101,7 +102,8 @@ func TestFolderAndZipAreBothRead(t *testing.T) {
 		"two dumps":         {map[string]string{"copy.yaml": strings.Replace(nodeA, "name: a", "name: w1", 1)}, "copy.yaml: .*Node w1 appears twice"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, folder := NewWithT(t), t.TempDir()
+			g := NewWithT(t)
+			folder := t.TempDir()
 			files := bundle(g, test.more)
 			g.Expect(os.CopyFS(folder, files)).To(Succeed())
 			g.Expect(outcome(Files{Names: []string{folder}})).To(MatchRegexp(test.want))
@@ -117,12 +119,16 @@ func TestUnusableArchiveIsRejected(t *testing.T) {
 	g.Expect(outcome(piped(zipped(g, fstest.MapFS{"a.txt": {}})))).To(ContainSubstring("contains no .yaml, .yml or .json files"))
 }
 
-// The input is both too large and malformed. Getting errTooLarge rather than a syntax error shows that the size is checked before decoding.
+// The input is both too large and malformed. Getting errTooLarge rather than a syntax error shows that the size is
+// checked before decoding.
 func TestSizeLimitAppliesBeforeDecoding(t *testing.T) {
 	const limit = maxPipeBuffer + 1
 
-	g, folder, temporary := NewWithT(t), t.TempDir(), t.TempDir()
-	file, large := filepath.Join(folder, "dump.yaml"), bytes.Repeat([]byte("]\n"), limit)
+	g := NewWithT(t)
+	folder := t.TempDir()
+	temporary := t.TempDir()
+	file := filepath.Join(folder, "dump.yaml")
+	large := bytes.Repeat([]byte("]\n"), limit)
 	g.Expect(os.WriteFile(file, large, 0o600)).To(Succeed())
 	t.Setenv("TMPDIR", temporary)
 
@@ -132,8 +138,12 @@ func TestSizeLimitAppliesBeforeDecoding(t *testing.T) {
 		"pipe":         piped(large),
 		"decompressed": piped(zipped(g, fstest.MapFS{"a.yaml": {Data: large[:limit]}, "b.yaml": {Data: large[:limit]}})),
 	} {
-		_, err := (&loader{Files: files, remaining: limit}).load()
-		g.Expect(err).To(MatchError(errTooLarge), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			_, err := (&loader{Files: files, remaining: limit}).load()
+			g.Expect(err).To(MatchError(errTooLarge), name)
+		})
 	}
 
 	_, err := (&loader{Files: piped([]byte(strings.Repeat(" ", limit-len(nodeB)) + nodeB)), remaining: limit}).load()

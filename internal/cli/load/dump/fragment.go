@@ -27,7 +27,10 @@ type fragment struct {
 
 func (f *fragment) empty() bool { return len(f.lines) == 0 }
 
-func (f *fragment) reset() { f.text, f.lines = f.text[:0], f.lines[:0] }
+func (f *fragment) reset() {
+	f.text = f.text[:0]
+	f.lines = f.lines[:0]
+}
 
 func (f *fragment) readLine(s *stream) (err error) {
 	f.lines = append(f.lines, s.line)

@@ -84,7 +84,8 @@ func TestMalformedDumpIsReported(t *testing.T) {
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// randomValue generates a random value. It prefers strings that resemble the YAML structure at which the decoder splits its input.
+// randomValue generates a random value. It prefers strings that resemble the YAML structure at which the decoder splits
+// its input.
 func randomValue(r *rand.Rand, depth int) any {
 	switch choice := r.IntN(depth + 1); {
 	case choice == 0:

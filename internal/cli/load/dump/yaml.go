@@ -14,10 +14,11 @@ var (
 	itemsLine   = regexp.MustCompile(`^["']?items["']? *:(\s+#.*|\s*)$`)
 )
 
-// yamlReader splits one YAML document by indentation, because YAML libraries parse only whole documents. Each item of a list in block
-// style is parsed by itself. All other lines are parsed together at the end.
+// yamlReader splits one YAML document by indentation, because YAML libraries parse only whole documents. Each item of a
+// list in block style is parsed by itself. All other lines are parsed together at the end.
 //
-// A wrong split, which needs a quoted string or flow collection that is not indented, leaves that value unclosed and is a syntax error.
+// A wrong split, which needs a quoted string or flow collection that is not indented, leaves that value unclosed and is
+// a syntax error.
 type yamlReader struct {
 	document *document
 
@@ -55,7 +56,8 @@ func readYAML(s *stream, d *document) error {
 	}
 }
 
-// endsBefore reports whether line belongs to the next document. Output that was appended with >> has no marker, and repeats a key instead.
+// endsBefore reports whether line belongs to the next document. Output that was appended with >> has no marker, and
+// repeats a key instead.
 func (r *yamlReader) endsBefore(line []byte) bool {
 	if !isTopLevel(line) {
 		return false

@@ -33,9 +33,11 @@ func (c Connection) Connect() (client.WithWatch, string, error) {
 		return nil, "", fmt.Errorf("load the kubeconfig: %w", err)
 	}
 
-	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
+	config.QPS = -1
+	config.WarningHandler = rest.NoWarnings{}
 
-	// The user agent names the field manager. It would be the name of the program, and Flux removes every field that kubectl-ichor has set.
+	// The user agent names the field manager. It would be the name of the program, and Flux removes every field that
+	// kubectl-ichor has set.
 	config.UserAgent = "clusterctl-ichor"
 
 	namespace, _, err := c.ToRawKubeConfigLoader().Namespace()

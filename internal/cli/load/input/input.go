@@ -58,7 +58,8 @@ func (o *Options) Load(ctx context.Context) (*manifest.Set, error) {
 	}
 
 	files := manifest.Files{Names: o.Files, Recursive: o.Recursive, RecursiveFlag: "-R", Stdin: o.In, Note: o.PrintNote}
-	files.Kustomizations, files.SkipForeign = o.Kustomizations, !o.OnlyManifests
+	files.Kustomizations = o.Kustomizations
+	files.SkipForeign = !o.OnlyManifests
 
 	set, err := manifest.Load(files, o.Namespace, admission.Embedded())
 	if err != nil {
@@ -135,7 +136,8 @@ func (o *Options) selectMachines(ctx context.Context) (*analysis.Findings, []*in
 // SelectEarlier is SelectMachines for the files of --from. Their kustomizations are built if the input has one.
 func (o *Options) SelectEarlier(ctx context.Context, from []string) (*analysis.Findings, []*inventory.Subject, error) {
 	earlier := *o
-	earlier.Files, earlier.Kustomizations = nil, nil
+	earlier.Files = nil
+	earlier.Kustomizations = nil
 
 	for _, name := range from {
 		if len(o.Kustomizations) > 0 && kustomize.In(name) != "" {
@@ -153,8 +155,8 @@ func (o *Options) SelectEarlier(ctx context.Context, from []string) (*analysis.F
 	return found, subjects, nil
 }
 
-// subject returns the named machine. It reports unresolved references only if the machine is not found, because they may be
-// the cause.
+// subject returns the named machine. It reports unresolved references only if the machine is not found, because they
+// may be the cause.
 func (o *Options) subject(set *manifest.Set, name string) (*inventory.Subject, error) {
 	missing := analysis.NewFindings(set)
 	missing.AddProblems()

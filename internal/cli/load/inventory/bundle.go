@@ -66,7 +66,8 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 		found = known
 	}
 
-	r.bundles[cluster], r.ownBundles[cluster] = found, found
+	r.bundles[cluster] = found
+	r.ownBundles[cluster] = found
 
 	return found, nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// onHosts returns a template's machine once for each TalosHost that it can claim, because patches differ by host. It returns the machine
-// unchanged if the input has no matching host.
+// onHosts returns a template's machine once for each TalosHost that it can claim, because patches differ by host. It
+// returns the machine unchanged if the input has no matching host.
 func (o origin) onHosts(set *manifest.Set, subject *Subject) []*Subject {
 	matching := o.matchingHosts(set)
 	if len(matching) == 0 {

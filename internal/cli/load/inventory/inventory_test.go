@@ -103,8 +103,8 @@ func TestMachinesAndTemplatesAreListedForRendering(t *testing.T) {
 	g.Expect(subjects[2].Machine.Kind).To(Equal(machineconfig.KindMachinePool))
 }
 
-// The machine that a TalosControlPlane would create has the control-plane role and the template's settings. Errors in it are attributed to
-// the TalosControlPlane's fields.
+// The machine that a TalosControlPlane would create has the control-plane role and the template's settings. Errors in
+// it are attributed to the TalosControlPlane's fields.
 func TestControlPlaneTemplateIsRenderedAsAControlPlaneMachine(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -178,14 +178,16 @@ func TestMissingClusterOrBootstrapConfigIsReported(t *testing.T) {
 
 func TestMachineToRenderIsSelectedByNameOrKind(t *testing.T) {
 	t.Parallel()
-	g := NewWithT(t)
 
 	subjects := subjectsOf(t, load(t, cluster+template+owned("MachineDeployment", "md")))
 	for name, want := range map[string]bool{
 		"md": true, "md-template": true, "MachineDeployment/md": true, "machinedeployment/md": true, "default/md": true, "default/md-template": true,
 		"Machine/md": false, "other/md": false, "m": false, "": false,
 	} {
-		g.Expect(subjects[0].Matches(name)).To(Equal(want), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			g.Expect(subjects[0].Matches(name)).To(Equal(want), name)
+		})
 	}
 }
 

@@ -16,7 +16,8 @@ import (
 
 // linkPeers gives each subject the other machines of its cluster.
 func linkPeers(subjects []*Subject) {
-	controlPlanes, machines := map[*clusterv1.Cluster][]machineconfig.Peer{}, map[*clusterv1.Cluster][]machineconfig.Peer{}
+	controlPlanes := map[*clusterv1.Cluster][]machineconfig.Peer{}
+	machines := map[*clusterv1.Cluster][]machineconfig.Peer{}
 
 	for _, subject := range subjects {
 		if subject.Machine.ControlPlane {
@@ -43,8 +44,9 @@ func linkPeers(subjects []*Subject) {
 	}
 }
 
-// completeClusterStatus fills in what the status of a Cluster from a file would say about its size: the control plane's replicas, and whether
-// there is a worker. It writes only what is missing, because the web view shares a Cluster between requests.
+// completeClusterStatus fills in what the status of a Cluster from a file would say about its size: the control plane's
+// replicas, and whether there is a worker. It writes only what is missing, because the web view shares a Cluster
+// between requests.
 func (s *Subject) completeClusterStatus() {
 	if s.ControlPlane == nil {
 		return

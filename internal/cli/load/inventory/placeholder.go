@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// placeholder returns a substitute for a missing object. It derives each value from its reference, so that another reference shows as a
-// change. The values are valid as passphrases, tokens and WireGuard keys.
+// placeholder returns a substitute for a missing object. It derives each value from its reference, so that another
+// reference shows as a change. The values are valid as passphrases, tokens and WireGuard keys.
 func placeholder(object machineconfig.ObjectKey, observed inputs.Observed, bundle *bundle) machineconfig.Object {
 	data := map[string][]byte{}
 	for _, each := range referencesTo(object, observed) {
@@ -87,7 +87,8 @@ func (b *bundle) placeholderData(config *bootstrapv1.TalosClusterConfig, name st
 		}
 
 		if named(registry.TLS.ClientCertificateSecretRef) {
-			values[corev1.TLSCertKey], values[corev1.TLSPrivateKeyKey] = b.content.Certs.OS.Crt, b.content.Certs.OS.Key
+			values[corev1.TLSCertKey] = b.content.Certs.OS.Crt
+			values[corev1.TLSPrivateKeyKey] = b.content.Certs.OS.Key
 		}
 	}
 

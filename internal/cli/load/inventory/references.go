@@ -26,7 +26,8 @@ type missingReference struct {
 	digest string
 }
 
-// renderWithPlaceholders renders with the placeholders of missing objects, and omits the documents whose placeholders Talos rejects.
+// renderWithPlaceholders renders with the placeholders of missing objects, and omits the documents whose placeholders
+// Talos rejects.
 func (r *Renderer) renderWithPlaceholders(render func(machineconfig.Input) (machineconfig.Config, error), input machineconfig.Input, refs []missingReference, result *Result) error {
 	var omitted []machineconfig.ObjectKey
 
@@ -53,10 +54,11 @@ func (r *Renderer) renderWithPlaceholders(render func(machineconfig.Input) (mach
 	}
 }
 
-// resolve looks up the referenced objects. With AllowMissing, it substitutes each missing one, records those of the TalosClusterConfig in the
-// result, and returns the patches' references to them.
+// resolve looks up the referenced objects. With AllowMissing, it substitutes each missing one, records those of the
+// TalosClusterConfig in the result, and returns the patches' references to them.
 func (r *Renderer) resolve(observed inputs.Observed, bundle *bundle, result *Result) (machineconfig.Input, []missingReference, error) {
-	namespace, config := observed.Cluster.Namespace, observed.ClusterConfig
+	namespace := observed.Cluster.Namespace
+	config := observed.ClusterConfig
 
 	if config != nil && config.Spec.SecretsRef != nil && userSecret(r.set, config) == nil {
 		key := machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: config.Spec.SecretsRef.Name}
@@ -138,7 +140,8 @@ func referencesTo(object machineconfig.ObjectKey, observed inputs.Observed) []mi
 	return refs
 }
 
-// failingReferences returns the references whose placeholders may have caused a warning or an error. If an error names none, all are suspects.
+// failingReferences returns the references whose placeholders may have caused a warning or an error. If an error names
+// none, all are suspects.
 func failingReferences(filled []missingReference, warnings []string, err error) []missingReference {
 	suspects := slices.DeleteFunc(slices.Clone(filled), func(each missingReference) bool {
 		failed := slices.ContainsFunc(machineconfig.Errors(err), func(fault *machineconfig.Error) bool {
@@ -216,7 +219,8 @@ func (r *Renderer) recordMissing(namespace string, refs []missingReference, omit
 	}
 
 	slices.Sort(result.Unread)
-	result.Unread, result.Missing = slices.Compact(result.Unread), slices.Compact(result.Missing)
+	result.Unread = slices.Compact(result.Unread)
+	result.Missing = slices.Compact(result.Missing)
 }
 
 func (r *Renderer) unreadObject(namespace string, object machineconfig.ObjectKey) string {

@@ -24,7 +24,8 @@ type Renderer struct {
 	// Samples supplies what a controller assigns later: the endpoint and IPAM addresses. Result.Samples lists them.
 	Samples bool
 
-	// AllowMissing implies Samples, and allows placeholders for objects that manifests often lack, such as Secrets. Result.Missing lists them.
+	// AllowMissing implies Samples, and allows placeholders for objects that manifests often lack, such as Secrets.
+	// Result.Missing lists them.
 	AllowMissing bool
 
 	// Stored treats files as objects that a cluster has already accepted.
@@ -33,11 +34,12 @@ type Renderer struct {
 	// Proposed treats files as a change under review; see machineconfig.Input.
 	Proposed bool
 
-	// FirstInstall checks each machine that has no bootstrap data yet as the controller would. It has no effect on files: they show
-	// neither which machines exist nor what those run, and the controller decides by both.
+	// FirstInstall checks each machine that has no bootstrap data yet as the controller would. It has no effect on files:
+	// they show neither which machines exist nor what those run, and the controller decides by both.
 	FirstInstall bool
 
-	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It needs AllowMissing.
+	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It
+	// needs AllowMissing.
 	Placeholders bool
 
 	// counterpart is the other side of a comparison. It supplies the Secrets and ConfigMaps that only it has.
@@ -63,8 +65,8 @@ type Result struct {
 	// Missing lists the placeholders used, and why.
 	Missing []MissingInput
 
-	// Unread identifies what the config lacks: each missing object, with the digest of its encrypted form, and each omitted document.
-	// If it differs between two results, so may the real configs.
+	// Unread identifies what the config lacks: each missing object, with the digest of its encrypted form, and each
+	// omitted document. If it differs between two results, so may the real configs.
 	Unread []string
 
 	// Awaited identifies the documents that were left out because the machine has no host yet.
@@ -100,7 +102,9 @@ func NewRenderer(set *manifest.Set) *Renderer {
 // NewPreviewRenderer returns a Renderer for objects that a cluster has accepted. It needs no Secrets.
 func NewPreviewRenderer(set *manifest.Set) *Renderer {
 	r := NewRenderer(set)
-	r.AllowMissing, r.Placeholders, r.Stored = true, true, true
+	r.AllowMissing = true
+	r.Placeholders = true
+	r.Stored = true
 
 	return r
 }
@@ -143,17 +147,23 @@ func (r *Renderer) render(subject *Subject, provenance bool) (Result, error) {
 		return result, err
 	}
 
-	result.ThrowawayBundle, result.bundle = bundle.throwaway, bundle.content
+	result.ThrowawayBundle = bundle.throwaway
+	result.bundle = bundle.content
 
 	input, refs, err := r.resolve(observed, bundle, &result)
 	if err != nil {
 		return result, err
 	}
 
-	input.Bundle, input.CARotation, input.Contract = bundle.content, bundle.rotation, contract
+	input.Bundle = bundle.content
+	input.CARotation = bundle.rotation
+	input.Contract = contract
 	input.NewerRules = rules.NewerThan(bundle.knownRules)
-	input.Provenance, input.Running, input.Machines = provenance, subject.Running, subject.Machines
-	input.Strict, input.Proposed = !r.set.Live && !r.Stored, r.Proposed && !r.set.Live
+	input.Provenance = provenance
+	input.Running = subject.Running
+	input.Machines = subject.Machines
+	input.Strict = !r.set.Live && !r.Stored
+	input.Proposed = r.Proposed && !r.set.Live
 	input.Descriptive = !input.Proposed
 
 	if r.AllowMissing {

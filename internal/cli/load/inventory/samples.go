@@ -56,12 +56,12 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	return result, err
 }
 
-// sampleEndpoint gives the subject a copy of its Cluster with an endpoint, if an infrastructure provider is yet to set that.
-// allowMissing does so without a provider too.
+// sampleEndpoint gives the subject a copy of its Cluster with an endpoint, if an infrastructure provider is yet to set
+// that. allowMissing does so without a provider too.
 func (s *Subject) sampleEndpoint(allowMissing bool) []Sample {
 	endpoint := s.Cluster.Spec.ControlPlaneEndpoint
 
-	awaited := endpoint.Host == "" && (s.Cluster.Spec.InfrastructureRef.IsDefined() || allowMissing && endpoint.Port == 0)
+	awaited := endpoint.Host == "" && (s.Cluster.Spec.InfrastructureRef.IsDefined() || (allowMissing && endpoint.Port == 0))
 	if !awaited {
 		return nil
 	}
@@ -82,17 +82,19 @@ func (s *Subject) openClaims() []bootstrapv1.AddressClaim {
 	return s.TalosConfig.Spec.AddressClaims
 }
 
-// sampleAddresses gives the subject a copy of its TalosConfig with addresses from the ranges for benchmarks. The bits of ipv6 select
-// each claim's family.
+// sampleAddresses gives the subject a copy of its TalosConfig with addresses from the ranges for benchmarks. The bits
+// of ipv6 select each claim's family.
 func (s *Subject) sampleAddresses(ipv6 int) []Sample {
 	var samples []Sample
 
 	allocated := values.Set{}
 
 	for i, claim := range s.openClaims() {
-		form, prefix := "198.18.%d.1", int32(24)
+		form := "198.18.%d.1"
+		prefix := int32(24)
 		if ipv6>>(i%maxMixedClaims)&1 == 1 {
-			form, prefix = "2001:2:0:%x::1", 64
+			form = "2001:2:0:%x::1"
+			prefix = 64
 		}
 
 		gateway := netip.MustParseAddr(fmt.Sprintf(form, i))

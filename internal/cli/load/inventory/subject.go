@@ -32,8 +32,8 @@ const (
 	KindTalosControlPlane   = "TalosControlPlane"
 )
 
-// Subject is a machine that a config can be rendered for: a Machine, a MachinePool, or the Machine that a TalosControlPlane,
-// MachineDeployment or MachineSet would create.
+// Subject is a machine that a config can be rendered for: a Machine, a MachinePool, or the Machine that a
+// TalosControlPlane, MachineDeployment or MachineSet would create.
 type Subject struct {
 	// Ref is the Machine or MachinePool, the object that would create the machine, or the TalosHost that it would run on.
 	Ref manifest.Ref
@@ -244,7 +244,8 @@ func ControlPlaneOf(set *manifest.Set, cluster *clusterv1.Cluster) *controlplane
 // ofControlPlane returns the machine that a TalosControlPlane would create.
 func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster string) origin {
 	machine := &clusterv1.Machine{Spec: clusterv1.MachineSpec{Version: controlPlane.Spec.Version, Taints: controlPlane.Spec.MachineTemplate.Spec.Taints}}
-	machine.Name, machine.Namespace = templateName(controlPlane.Name), controlPlane.Namespace
+	machine.Name = templateName(controlPlane.Name)
+	machine.Namespace = controlPlane.Namespace
 	machine.Labels = maps.Clone(controlPlane.Spec.MachineTemplate.ObjectMeta.Labels)
 	machine.Annotations = controlPlane.Spec.MachineTemplate.ObjectMeta.Annotations
 	machine.Spec.InfrastructureRef = controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
@@ -265,8 +266,10 @@ func ofControlPlane(controlPlane *controlplanev1.TalosControlPlane, cluster stri
 // templated returns the machine that Cluster API would create from a template.
 func templated(kind string, owner metav1.Object, clusterName string, template clusterv1.MachineTemplateSpec, replicas *int32, ownerLabel string) origin {
 	machine := &clusterv1.Machine{Spec: *template.Spec.DeepCopy()}
-	machine.Name, machine.Namespace = templateName(owner.GetName()), owner.GetNamespace()
-	machine.Labels, machine.Annotations = maps.Clone(template.Labels), template.Annotations
+	machine.Name = templateName(owner.GetName())
+	machine.Namespace = owner.GetNamespace()
+	machine.Labels = maps.Clone(template.Labels)
+	machine.Annotations = template.Annotations
 	machine.Spec.InfrastructureRef.Name = machine.Name
 
 	applyMachineDefaults(&machine.Labels, &machine.Spec, clusterName, map[string]string{ownerLabel: owner.GetName()})
@@ -285,7 +288,8 @@ func templateName(owner string) string {
 	return owner[:min(len(owner), validation.DNS1123LabelMaxLength-len(suffix))] + suffix
 }
 
-// applyMachineDefaults adds what Cluster API sets on every machine: the cluster's label, those of the owner, and the "v" of the version.
+// applyMachineDefaults adds what Cluster API sets on every machine: the cluster's label, those of the owner, and the
+// "v" of the version.
 func applyMachineDefaults(labels *map[string]string, spec *clusterv1.MachineSpec, clusterName string, more map[string]string) {
 	if *labels == nil {
 		*labels = map[string]string{}
@@ -310,15 +314,19 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 	}
 
 	subject := &Subject{Ref: o.ref, owner: o.ref, Machine: o.machine, Cluster: cluster, Replicas: ptr.Deref(o.replicas, -1), isNew: !o.installed}
-	subject.Infrastructure, subject.FailureDomain, subject.RolloutAfter = o.infrastructure, o.failureDomain, o.rolloutAfter
-	subject.ControlPlane, subject.Resolution = ControlPlaneOf(set, cluster), set.ResolutionOf(cluster)
+	subject.Infrastructure = o.infrastructure
+	subject.FailureDomain = o.failureDomain
+	subject.RolloutAfter = o.rolloutAfter
+	subject.ControlPlane = ControlPlaneOf(set, cluster)
+	subject.Resolution = set.ResolutionOf(cluster)
 
 	// The TalosHost may be newer than the Machine's copy of its values.
 	if host := subject.Host(set); host != nil {
 		subject.Machine = subject.Machine.OnHost(host)
 	}
 
-	ref, spec := o.bootstrap.ConfigRef, o.config
+	ref := o.bootstrap.ConfigRef
+	spec := o.config
 
 	if ref.Kind == KindTalosConfigTemplate {
 		template := manifest.Find(set.TalosConfigTemplates, o.ref.Namespace, ref.Name)
@@ -326,7 +334,8 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 			return nil, missing(o.field, ref.Kind, ref.Name)
 		}
 
-		subject.Template, spec = template.Name, &template.Spec.Template.Spec
+		subject.Template = template.Name
+		spec = &template.Spec.Template.Spec
 	}
 
 	if spec != nil {
@@ -349,8 +358,8 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 }
 
 // Matches reports whether a command-line name selects the subject. It accepts the name of the machine or its owner,
-// optionally prefixed with the kind or namespace: "worker-1", "MachineDeployment/workers", "default/worker-1". A generated name
-// matches without its suffix too.
+// optionally prefixed with the kind or namespace: "worker-1", "MachineDeployment/workers", "default/worker-1". A
+// generated name matches without its suffix too.
 func (s *Subject) Matches(name string) bool {
 	prefix, rest, ok := strings.Cut(name, "/")
 	if ok {
@@ -408,8 +417,9 @@ func inTemplate(path string) string {
 	return "spec.template." + path
 }
 
-// versionOf returns the Kubernetes version that a Machine is to run. That is the version of its TalosControlPlane if it has none of its
-// own, and for the control-plane Machines in the files of an adopted cluster, which are applied only once.
+// versionOf returns the Kubernetes version that a Machine is to run. That is the version of its TalosControlPlane if it
+// has none of its own, and for the control-plane Machines in the files of an adopted cluster, which are applied only
+// once.
 func versionOf(set *manifest.Set, machine *clusterv1.Machine) string {
 	cluster := manifest.Find(set.Clusters, machine.Namespace, machine.Spec.ClusterName)
 	if cluster == nil {

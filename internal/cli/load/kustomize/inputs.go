@@ -44,8 +44,8 @@ type Input struct {
 	Edits bool
 }
 
-// Inputs returns a kustomization and the readable files that it leads to, even if it cannot be built. It returns none for a Component,
-// which is built only as a part of others.
+// Inputs returns a kustomization and the readable files that it leads to, even if it cannot be built. It returns none
+// for a Component, which is built only as a part of others.
 func Inputs(kustomization string) []Input {
 	var (
 		inputs []Input

@@ -21,7 +21,8 @@ var (
 	sopsConfigNames    = []string{".sops.yaml", ".sops.yml"}
 )
 
-// listing holds the files to read, the subdirectories that were not entered, the manifests with capitals in their extension, and the rest.
+// listing holds the files to read, the subdirectories that were not entered, the manifests with capitals in their
+// extension, and the rest.
 type listing struct{ files, skipped, misnamed, others []string }
 
 // expand resolves a file or directory name to a list of files.

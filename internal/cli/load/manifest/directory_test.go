@@ -45,12 +45,16 @@ func TestSkippedSubdirectoriesAreReported(t *testing.T) {
 		"link":                {files: Files{Names: []string{"linking"}, Recursive: true, RecursiveFlag: "-R"}, want: []string{link}},
 		"link as an argument": {files: Files{Names: []string{"linking", "linking/patches"}}},
 	} {
-		var notes []string
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
 
-		test.files.Note = func(message string) { notes = append(notes, message) }
+			var notes []string
 
-		_, err := test.files.Read()
-		g.Expect(err != nil).To(Equal(test.fails), "%s: %v", name, err)
-		g.Expect(notes).To(Equal(test.want), name)
+			test.files.Note = func(message string) { notes = append(notes, message) }
+
+			_, err := test.files.Read()
+			g.Expect(err != nil).To(Equal(test.fails), "%s: %v", name, err)
+			g.Expect(notes).To(Equal(test.want), name)
+		})
 	}
 }

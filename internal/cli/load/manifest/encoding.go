@@ -36,7 +36,7 @@ var jsonEscape = regexp.MustCompile(`(?i)\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{
 func jsonAsYAML(data []byte) []byte {
 	return jsonEscape.ReplaceAllFunc(data, func(escape []byte) []byte {
 		var text string
-		if len(escape) == 2 && escape[1] != '/' || json.Unmarshal([]byte(`"`+string(escape)+`"`), &text) != nil {
+		if (len(escape) == 2 && escape[1] != '/') || json.Unmarshal([]byte(`"`+string(escape)+`"`), &text) != nil {
 			return escape
 		}
 

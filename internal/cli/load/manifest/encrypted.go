@@ -19,7 +19,7 @@ func (o *Object) Encrypted() bool { return o.sealed || isEncrypted(o.content) }
 func (o *Object) hidesContent() bool {
 	mayBeSecret := o.Kind == "Secret" || o.Kind == ""
 
-	return hasCiphertext(o.content) || o.sealed && mayBeSecret
+	return hasCiphertext(o.content) || (o.sealed && mayBeSecret)
 }
 
 // isEncrypted also checks the values, because the items of a List have no metadata of SOPS, and a tool may have dropped it.
@@ -55,7 +55,8 @@ func (f file) objects(namespace string) ([]*Object, error) {
 	}
 
 	for _, object := range objects {
-		object.Decrypted, object.DecryptError = cause == nil, cause
+		object.Decrypted = cause == nil
+		object.DecryptError = cause
 
 		// sops adds its metadata to every document of a file, and removes it when it decrypts.
 		if _, object.sealed = object.content["sops"].(map[string]any); object.sealed {

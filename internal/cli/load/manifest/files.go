@@ -78,8 +78,8 @@ type Files struct {
 	Note func(message string)
 }
 
-// Read splits all files into documents, in the order given. For a directory, it reads the .yaml, .yml and .json files in
-// name order. Every error is an UnreadableError.
+// Read splits all files into documents, in the order given. For a directory, it reads the .yaml, .yml and .json files
+// in name order. Every error is an UnreadableError.
 func (f Files) Read() ([]Document, error) {
 	var documents []Document
 
@@ -155,10 +155,11 @@ func (f Files) read() ([]file, error) {
 // maxFile limits the size of one file. No real manifest is larger, and parsing needs many times as much memory.
 const maxFile = 64 << 20
 
-// Read returns the content of a file, or of standard input if name is Stdin. It returns an UnreadableError if reading fails
-// or the input is too large.
+// Read returns the content of a file, or of standard input if name is Stdin. It returns an UnreadableError if reading
+// fails or the input is too large.
 func Read(name string, stdin io.Reader) ([]byte, error) {
-	shown, source := DisplayName(name), stdin
+	shown := DisplayName(name)
+	source := stdin
 
 	if name != Stdin {
 		file, err := os.Open(name)
@@ -206,14 +207,14 @@ func (c *chunk) trim() {
 			return
 		}
 
-		c.commented = c.commented || text != "" && text[0] == '#'
+		c.commented = c.commented || (text != "" && text[0] == '#')
 		c.text = c.text[1:]
 		c.line++
 	}
 }
 
-// Split splits a file at lines that begin with "---", and between consecutive JSON objects. Empty documents are omitted, but count in the
-// index unless they precede the first "---".
+// Split splits a file at lines that begin with "---", and between consecutive JSON objects. Empty documents are
+// omitted, but count in the index unless they precede the first "---".
 func Split(file string, data []byte) []Document {
 	data = normalize(data)
 	chunks := []chunk{{line: 1}}
@@ -264,7 +265,7 @@ func Split(file string, data []byte) []Document {
 // separator reports whether a line starts a document, and returns the rest of the line.
 func separator(line string) (string, bool) {
 	rest, ok := strings.CutPrefix(line, "---")
-	if !ok || rest != "" && !strings.ContainsRune(" \t\r\n", rune(rest[0])) {
+	if !ok || (rest != "" && !strings.ContainsRune(" \t\r\n", rune(rest[0]))) {
 		return "", false
 	}
 
@@ -290,7 +291,8 @@ func splitJSON(c chunk) []chunk {
 
 		end := int(decoder.InputOffset())
 		parts = append(parts, chunk{c.line + strings.Count(rest[:end-len(value)], "\n"), []string{string(jsonAsYAML(value))}, c.commented})
-		c.line, rest = c.line+strings.Count(rest[:end], "\n"), rest[end:]
+		c.line = c.line + strings.Count(rest[:end], "\n")
+		rest = rest[end:]
 	}
 }
 

@@ -16,7 +16,8 @@ import (
 // ownGroup matches the apiVersion of an object of Cluster API or Ichor.
 var ownGroup = regexp.MustCompile(`(cluster\.x-k8s\.io|ichor\.maesh\.dev)/v\d`)
 
-// isForeign reports whether a file that does not parse belongs to another tool, such as Helm values. One that the user has named never does.
+// isForeign reports whether a file that does not parse belongs to another tool, such as Helm values. One that the user
+// has named never does.
 func (f Files) isForeign(input file) bool {
 	return f.SkipForeign && !slices.Contains(f.Names, input.name) && !slices.ContainsFunc(Split(input.name, input.data), Document.resemblesManifest)
 }
@@ -27,7 +28,7 @@ func (d Document) resemblesManifest() bool {
 
 	invalid := yamlsyntax.CheckAliases(d.Data) != nil || sigsyaml.Unmarshal(d.Data, &content) != nil
 	if isTemplate := bytes.Contains(d.Data, []byte("{{")); invalid {
-		return ownGroup.Match(d.Data) || !isTemplate && bytes.Contains(d.Data, []byte("apiVersion"))
+		return ownGroup.Match(d.Data) || (!isTemplate && bytes.Contains(d.Data, []byte("apiVersion")))
 	}
 
 	if items, isList := content.([]any); isList {
@@ -44,6 +45,6 @@ func resemblesObject(content any) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return fields[name] != nil })
 	}
 
-	return has("apiVersion", "kind") && has("metadata", "spec", "items") || has("metadata") && has("spec", "data", "stringData") ||
+	return (has("apiVersion", "kind") && has("metadata", "spec", "items")) || (has("metadata") && has("spec", "data", "stringData")) ||
 		ownGroup.MatchString(fmt.Sprint(fields["apiVersion"]))
 }

@@ -24,8 +24,8 @@ var convertibleKinds = []schema.GroupKind{
 	{Group: "controlplane.cluster.x-k8s.io", Kind: "TalosControlPlaneTemplate"},
 }
 
-// CheckGroups returns an error for each of Ichor's kinds that the documents have in another API group, for a command that does not
-// load them. It ignores the documents that do not parse.
+// CheckGroups returns an error for each of Ichor's kinds that the documents have in another API group, for a command
+// that does not load them. It ignores the documents that do not parse.
 func CheckGroups(documents []Document, rules *admission.Rules) error {
 	var errs []error
 
@@ -42,8 +42,8 @@ func CheckGroups(documents []Document, rules *admission.Rules) error {
 	return errors.Join(errs...)
 }
 
-// wrongGroups finds one of Ichor's kinds in another API group, as the object itself or in a reference of a cluster's object. Either
-// would pass for another provider's, and be left out of the machine configs.
+// wrongGroups finds one of Ichor's kinds in another API group, as the object itself or in a reference of a cluster's
+// object. Either would pass for another provider's, and be left out of the machine configs.
 func wrongGroups(object *Object, own []schema.GroupVersionKind) []Problem {
 	if api, wrong := apiOf(object.GVK.GroupKind(), own); wrong {
 		return []Problem{{Object: object, Field: "apiVersion", Message: fmt.Sprintf("is %s, but the kind belongs to Ichor: use %s", object.GVK.GroupVersion(), api)}}
@@ -67,7 +67,7 @@ func wrongReferences(object *Object, path string, value any, own []schema.GroupV
 
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		written, _ := fields[key].(string)
-		if key != "apiGroup" && key != "apiVersion" || written == "" {
+		if (key != "apiGroup" && key != "apiVersion") || written == "" {
 			problems = append(problems, wrongReferences(object, path+"."+key, fields[key], own)...)
 
 			continue

@@ -32,16 +32,18 @@ func TestConcatenatedListsAreReadOrAMissingSeparatorIsReported(t *testing.T) {
 		"objects":        {object + object, `-:4: document 0: another object or list starts here and repeats apiVersion, kind, metadata`},
 		"YAML then JSON": {yamlList + jsonList, "not valid YAML or JSON"},
 	} {
-		g := NewWithT(t)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
 
-		set, err := Load(Files{Names: []string{Stdin}, Stdin: strings.NewReader(fmt.Sprintf(test.content, "a", "b"))}, "default", admission.Embedded())
-		if test.wantErr != "" {
-			g.Expect(err).To(MatchError(ContainSubstring(test.wantErr)), name)
+			set, err := Load(Files{Names: []string{Stdin}, Stdin: strings.NewReader(fmt.Sprintf(test.content, "a", "b"))}, "default", admission.Embedded())
+			if test.wantErr != "" {
+				g.Expect(err).To(MatchError(ContainSubstring(test.wantErr)), name)
 
-			continue
-		}
+				return
+			}
 
-		g.Expect(err).NotTo(HaveOccurred(), name)
-		g.Expect(set.Secrets).To(HaveLen(2), name)
+			g.Expect(err).NotTo(HaveOccurred(), name)
+			g.Expect(set.Secrets).To(HaveLen(2), name)
+		})
 	}
 }

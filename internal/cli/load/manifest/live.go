@@ -68,7 +68,8 @@ func FromObjects(items []*unstructured.Unstructured) *Set {
 		object := objectOf(item)
 
 		if _, relevant := kindOf(object.GVK); relevant {
-			set.objects[object.Ref], set.generations[object.Ref] = object, item.GetGeneration()
+			set.objects[object.Ref] = object
+			set.generations[object.Ref] = item.GetGeneration()
 			set.decode(object, false)
 		}
 	}
@@ -79,7 +80,7 @@ func FromObjects(items []*unstructured.Unstructured) *Set {
 // addLive skips admission, which a stored object has passed.
 func (s *Set) addLive(item *unstructured.Unstructured) {
 	// These get no new configs, and what they refer to may be gone. A MachineDeployment represents its MachineSets.
-	if item.GetKind() == "MachineSet" && metav1.GetControllerOf(item) != nil || item.GetKind() == "Machine" && item.GetDeletionTimestamp() != nil {
+	if (item.GetKind() == "MachineSet" && metav1.GetControllerOf(item) != nil) || (item.GetKind() == "Machine" && item.GetDeletionTimestamp() != nil) {
 		return
 	}
 

@@ -31,8 +31,8 @@ func (l Location) String() string {
 	return fmt.Sprintf("%s:%d: document %d", l.File, l.Line, l.Document)
 }
 
-// lineOf returns the line of a field such as "spec.documents[0].hostnameConfig.auto" or, if it is missing, of its closest
-// existing ancestor.
+// lineOf returns the line of a field such as "spec.documents[0].hostnameConfig.auto" or, if it is missing, of its
+// closest existing ancestor.
 func lineOf(node *yaml.Node, path string) int {
 	line := node.Line
 
@@ -51,7 +51,8 @@ func lineOf(node *yaml.Node, path string) int {
 			return line
 		}
 
-		node, line = next, key.Line
+		node = next
+		line = key.Line
 	}
 
 	return line

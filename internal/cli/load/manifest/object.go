@@ -93,7 +93,8 @@ func (d Document) parse() (*yaml.Node, error) {
 	}
 
 	if !errors.Is(err, io.EOF) {
-		fault, at := yamlsyntax.Explain(d.Data, err), d.Location
+		fault := yamlsyntax.Explain(d.Data, err)
+		at := d.Location
 		if fault.Line > 0 {
 			at.Line = fault.Line
 		}
@@ -108,7 +109,8 @@ func (d Document) parse() (*yaml.Node, error) {
 func (f file) parse(namespace string) (all []*Object, err error) {
 	for _, document := range Split(f.name, f.data) {
 		found, invalid := parse(document, namespace)
-		all, err = append(all, found...), errors.Join(err, invalid)
+		all = append(all, found...)
+		err = errors.Join(err, invalid)
 	}
 
 	return all, err
@@ -141,7 +143,8 @@ func (d Document) decode() (*yaml.Node, []byte, error) {
 	return node, data, nil
 }
 
-// decodeUnpadded has the result of decode. Scanning the padding of each document takes quadratic time, and only an error needs it.
+// decodeUnpadded has the result of decode. Scanning the padding of each document takes quadratic time, and only an
+// error needs it.
 func (d Document) decodeUnpadded() (*yaml.Node, []byte, error) {
 	padding := d.Line - 1
 
@@ -238,7 +241,8 @@ func objects(location Location, content map[string]any, node *yaml.Node, namespa
 	_, list := yamlsyntax.Child(node, "items")
 
 	for i, item := range items {
-		at, below := location, node
+		at := location
+		below := node
 
 		if list != nil && list.Kind == yaml.SequenceNode && i < len(list.Content) {
 			below = list.Content[i]
@@ -277,6 +281,7 @@ func isList(gvk schema.GroupVersionKind) bool {
 // inheritKind sets the kind of an item of a typed list, which the API server omits.
 func inheritKind(item map[string]any, list schema.GroupVersionKind) {
 	if item["kind"] == nil && list.Kind != "List" {
-		item["apiVersion"], item["kind"] = list.GroupVersion().String(), strings.TrimSuffix(list.Kind, "List")
+		item["apiVersion"] = list.GroupVersion().String()
+		item["kind"] = strings.TrimSuffix(list.Kind, "List")
 	}
 }

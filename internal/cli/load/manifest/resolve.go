@@ -73,7 +73,8 @@ func (s *Set) expand(cluster *clusterv1.Cluster, rules *admission.Rules) (Resolu
 		return Resolution{}, nil
 	}
 
-	source, key := s.objects[RefTo(machineconfig.KindCluster, cluster)], cluster.GetClassKey()
+	source := s.objects[RefTo(machineconfig.KindCluster, cluster)]
+	key := cluster.GetClassKey()
 
 	class := Find(s.ClusterClasses, key.Namespace, key.Name)
 	if class == nil {

@@ -111,7 +111,8 @@ func (s *Set) ClusterConfigOf(cluster *clusterv1.Cluster) *bootstrapv1.TalosClus
 	return config
 }
 
-// Ciphertext returns a digest of the encrypted objects that may be the referenced one, because they have its name or an encrypted name.
+// Ciphertext returns a digest of the encrypted objects that may be the referenced one, because they have its name or an
+// encrypted name.
 func (s *Set) Ciphertext(ref Ref) string {
 	digest := sha256.New()
 
@@ -129,8 +130,8 @@ func (s *Set) Failed() bool {
 	return slices.ContainsFunc(s.Problems, func(problem Problem) bool { return !problem.Warning })
 }
 
-// Load reads the files into a Set, using namespace for objects without one. Invalid objects are recorded in Set.Problems.
-// Files of Secrets that are encrypted with SOPS are decrypted in memory, if sops can.
+// Load reads the files into a Set, using namespace for objects without one. Invalid objects are recorded in
+// Set.Problems. Files of Secrets that are encrypted with SOPS are decrypted in memory, if sops can.
 // The error joins an UnreadableError for each input that could not be read.
 func Load(files Files, namespace string, rules *admission.Rules) (*Set, error) {
 	inputs, err := files.read()
@@ -382,7 +383,8 @@ func isOtherProvider(gvk schema.GroupVersionKind) bool {
 func kindsOf(group string, rules *admission.Rules) (names []string, version string) {
 	for _, gvk := range rules.Kinds() {
 		if gvk.Group == group {
-			names, version = append(names, gvk.Kind), gvk.Version
+			names = append(names, gvk.Kind)
+			version = gvk.Version
 		}
 	}
 

@@ -51,8 +51,8 @@ func (f *File) Complete(directory string) error {
 	return Check(f.Name)
 }
 
-// Write writes the manifests of Secrets, and the cluster's state key. An existing file keeps its key and stays encrypted.
-// It must hold nothing else that would be lost, because it may be the only copy.
+// Write writes the manifests of Secrets, and the cluster's state key. An existing file keeps its key and stays
+// encrypted. It must hold nothing else that would be lost, because it may be the only copy.
 func (f *File) Write(namespace, cluster string, ca statekey.CA, secrets []byte) error {
 	present, err := f.read(namespace)
 	if err != nil {
@@ -172,8 +172,8 @@ func (f *File) Advice() string {
 	return f.Name + " holds the cluster's secrets, so .gitignore now lists it. To commit it, encrypt it with sops and remove that line."
 }
 
-// KubectlApply returns the command that applies the file and a folder. A client-side apply would copy each object into an annotation,
-// which holds at most 256 KiB.
+// KubectlApply returns the command that applies the file and a folder. A client-side apply would copy each object into
+// an annotation, which holds at most 256 KiB.
 func (f *File) KubectlApply(directory string) string {
 	if f.Encrypt {
 		return prose.ShellWords("sops", "decrypt", f.Name) + " | " + prose.ShellWords("kubectl", "apply", "--server-side", "-f", "-", "-f", directory)

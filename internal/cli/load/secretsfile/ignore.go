@@ -15,7 +15,8 @@ import (
 
 var specialToGit = regexp.MustCompile(`[\\*?[ ]`)
 
-// setIgnored adds a file to the .gitignore beside it, or removes it. It does not look for a repository, which may be created later.
+// setIgnored adds a file to the .gitignore beside it, or removes it. It does not look for a repository, which may be
+// created later.
 func setIgnored(name string, ignored bool) error {
 	list := filepath.Join(filepath.Dir(name), ".gitignore")
 	pattern := "/" + specialToGit.ReplaceAllString(filepath.Base(name), `\$0`)

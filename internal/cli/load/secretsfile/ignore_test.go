@@ -12,7 +12,8 @@ import (
 )
 
 func TestGitIgnoresASecretsFileUntilItIsEncrypted(t *testing.T) {
-	g, directory := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	directory := t.TempDir()
 	name := filepath.Join(directory, "lab [1]-secrets.yaml")
 	untracked := func() string {
 		git := exec.CommandContext(t.Context(), "sh", "-c", "git init -q . && git ls-files --others --exclude-standard")

@@ -38,7 +38,8 @@ func (e *expansion) blueprint() *scope.ClusterBlueprint {
 	return blueprint
 }
 
-// template returns a placeholder for a missing template. Its spec holds the name, so that another reference counts as other content.
+// template returns a placeholder for a missing template. Its spec holds the name, so that another reference counts as
+// other content.
 func (e *expansion) template(ref clusterv1.ClusterClassTemplateReference) *unstructured.Unstructured {
 	if found := e.lookup(ref); found != nil {
 		return found
@@ -46,7 +47,8 @@ func (e *expansion) template(ref clusterv1.ClusterClassTemplateReference) *unstr
 
 	unchecked := "its content is"
 	if isOwn(ref.APIVersion) {
-		e.lacksOwn, unchecked = true, "the Cluster's machines are"
+		e.lacksOwn = true
+		unchecked = "the Cluster's machines are"
 	}
 
 	e.note("%s %s of ClusterClass %s is not in the input, so %s not checked: add its manifest", ref.Kind, ref.Name, e.class.Name, unchecked)

@@ -65,7 +65,8 @@ func (n *naming) add(object client.Object, group string) {
 	}
 }
 
-// addTemplates names a group's templates after their specs, because Cluster API creates a new template exactly if the spec changes.
+// addTemplates names a group's templates after their specs, because Cluster API creates a new template exactly if the
+// spec changes.
 func (n *naming) addTemplates(group string, templates ...*unstructured.Unstructured) {
 	// A patch can copy the random names into a spec.
 	pairs := slices.Clone(n.pairs)

@@ -54,8 +54,8 @@ type expansion struct {
 	lacksOwn bool
 }
 
-// Expand resolves a Cluster's topology with the variables and inline patches of its class. It generates nothing for a class that does
-// not use Ichor.
+// Expand resolves a Cluster's topology with the variables and inline patches of its class. It generates nothing for a
+// class that does not use Ichor.
 func Expand(cluster *clusterv1.Cluster, class *clusterv1.ClusterClass, lookup Lookup) Result {
 	usesIchor := slices.ContainsFunc(configTemplates(class), func(ref clusterv1.ClusterClassTemplateReference) bool { return isOwn(ref.APIVersion) })
 	if !usesIchor {
@@ -213,7 +213,8 @@ func (e *expansion) admit(ctx context.Context) field.ErrorList {
 
 func (e *expansion) generate(ctx context.Context, blueprint *scope.ClusterBlueprint) (Result, error) {
 	// For a cluster that does not exist yet, the generator calls neither the workload cluster nor a lifecycle hook.
-	noWorkload, noExtensions := struct{ clustercache.ClusterCache }{}, struct{ runtimeclient.Client }{}
+	noWorkload := struct{ clustercache.ClusterCache }{}
+	noExtensions := struct{ runtimeclient.Client }{}
 	crds := contractReader{version: blueprint.ControlPlane.Template.GroupVersionKind().Version}
 
 	generator, err := desiredstate.NewGenerator(crds, noWorkload, noExtensions, nil, nil)
@@ -222,7 +223,8 @@ func (e *expansion) generate(ctx context.Context, blueprint *scope.ClusterBluepr
 	}
 
 	current := scope.New(e.cluster)
-	current.Blueprint, current.Current.ControlPlane = blueprint, &scope.ControlPlaneState{}
+	current.Blueprint = blueprint
+	current.Current.ControlPlane = &scope.ControlPlaneState{}
 
 	desired, err := generator.Generate(ctx, current)
 	if err != nil {

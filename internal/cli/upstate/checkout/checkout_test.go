@@ -69,7 +69,8 @@ func TestOnlyAFolderThatNeverHadTheAppliedVersionIsOlder(t *testing.T) {
 }
 
 func TestHistoryStaysSmall(t *testing.T) {
-	g, h := NewWithT(t), &History{}
+	g := NewWithT(t)
+	h := &History{}
 
 	for i := range 5 * remembered {
 		h.Record(Folder{Digests: map[string]string{"pool": fmt.Sprint("version ", i), fmt.Sprint("template ", i): "1"}}, Origin{})

@@ -2,8 +2,8 @@
 
 // Package checkout decides whether a folder is older than the one that the up command applied last.
 //
-// An older folder and a deliberate revert have the same files. They differ in whether the folder has ever had the applied version, which
-// either its Git history or an earlier run from it can show.
+// An older folder and a deliberate revert have the same files. They differ in whether the folder has ever had the
+// applied version, which either its Git history or an earlier run from it can show.
 package checkout
 
 import (
@@ -69,7 +69,8 @@ func (h *History) Differing(f Folder) []string {
 func (h *History) Compare(f Folder, git Relation) Missing {
 	var reverted, unseen []string
 
-	differing, lastSeen := h.Differing(f), h.lastEditSeenBy(f)
+	differing := h.Differing(f)
+	lastSeen := h.lastEditSeenBy(f)
 
 	for _, name := range differing {
 		if slices.Contains(h.Objects[name].Earlier, f.Digests[name]) {
@@ -117,7 +118,8 @@ func (h *History) Record(f Folder, origin Origin) {
 	differing := h.Differing(f)
 	if len(differing) > 0 {
 		h.Edits++
-		h.Origin, h.SeenBy = origin, nil
+		h.Origin = origin
+		h.SeenBy = nil
 	}
 
 	if h.Objects == nil {

@@ -118,7 +118,8 @@ func (s Set) AddVolume(host *infrastructurev1.TalosHost, placement string) {
 	s.Add(Claims, fmt.Sprintf("%s (%s): %s", host.Name, host.Spec.Address, placement))
 }
 
-// AddDeletion adds the deletion of a Machine, and the reset that follows. host may be nil. teardown is true if the Cluster is deleted too.
+// AddDeletion adds the deletion of a Machine, and the reset that follows. host may be nil. teardown is true if the
+// Cluster is deleted too.
 func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost, teardown bool) {
 	if m.DeletionTimestamp.IsZero() {
 		s.Add(Deletes, describeMachine(m))
@@ -135,8 +136,8 @@ func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost,
 
 func describeMachine(m *clusterv1.Machine) string { return fmt.Sprintf("%s (%s)", HostOf(m), m.Name) }
 
-// AddResets adds the resets that follow the deletions in the set. They must be accepted together, because the control plane resets a
-// node that never joined etcd without a write that the Guard could reject.
+// AddResets adds the resets that follow the deletions in the set. They must be accepted together, because the control
+// plane resets a node that never joined etcd without a write that the Guard could reject.
 func (s Set) AddResets(machines []clusterv1.Machine, all []infrastructurev1.TalosHost, teardown bool) {
 	for i := range machines {
 		if m := &machines[i]; s.Has(Deletes, describeMachine(m)) {

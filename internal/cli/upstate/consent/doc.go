@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package consent names what destroys data or interrupts a node, and keeps the controllers from doing any of it that the user has not
-// accepted.
+// Package consent names what destroys data or interrupts a node, and keeps the controllers from doing any of it that
+// the user has not accepted.
 //
-// Each controller stores a record before it erases, resets or reboots anything, and acts only if that succeeds. The Guard is an admission
-// webhook for those writes, and for the deletion of Machines. It therefore also binds Cluster API's controllers. For the one reset
-// without a record, see Set.AddResets.
+// Each controller stores a record before it erases, resets or reboots anything, and acts only if that succeeds. The
+// Guard is an admission webhook for those writes, and for the deletion of Machines. It therefore also binds Cluster
+// API's controllers. For the one reset without a record, see Set.AddResets.
 //
 // Only the CLI imports the package.
 package consent

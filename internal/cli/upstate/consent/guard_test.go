@@ -55,7 +55,8 @@ func TestMachinesAndTheCAChangeOnlyWithConsent(t *testing.T) {
 	g.Expect(guard.Wanted()).To(BeEmpty())
 }
 
-// The real life cycle of a host runs behind the guard, while its disks and its address are edited, and runs are declined or interrupted.
+// The real life cycle of a host runs behind the guard, while its disks and its address are edited, and runs are
+// declined or interrupted.
 func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 	g := NewWithT(t)
 	calls := map[hosts.Call]int{}
@@ -63,9 +64,11 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Name: "h"}}
-		guard, accepted := consent.NewGuard("lab"), ""
+		guard := consent.NewGuard("lab")
+		accepted := ""
 		s := hosts.Snapshot{Timing: hosts.DefaultTiming(), Record: hosts.Record{Phase: infrastructurev1.HostAvailable}, Node: hosts.Node{Mode: hosts.Maintenance}}
-		s.Install.Disks.System, s.Spec.Address = "/dev/sda", "192.0.2.1"
+		s.Install.Disks.System = "/dev/sda"
+		s.Spec.Address = "192.0.2.1"
 
 		for range 100 {
 			s.Now = s.Now.Add(20 * time.Second)
@@ -82,19 +85,23 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 			case 4:
 				s.Claimant = hosts.Claimant{}
 			case 5:
-				guard, accepted = consent.NewGuard("lab"), ""
+				guard = consent.NewGuard("lab")
+				accepted = ""
 			case 6, 7, 8:
 				accepted += guard.Wanted().String()
 				guard.Accept(guard.Wanted())
 			}
 
 			if s.Record.Phase == infrastructurev1.HostAvailable {
-				s.Record.Phase, s.Record.Claim.HostMachineName = infrastructurev1.HostClaimed, "m"
+				s.Record.Phase = infrastructurev1.HostClaimed
+				s.Record.Claim.HostMachineName = "m"
 				s.Claimant = hosts.Claimant{HostMachine: hosts.Present, Machine: hosts.Present, Host: "h", HasBootstrapData: true}
 			}
 
-			s.Name, host.Spec = host.Name, s.Spec
-			decision, changed := hosts.Next(s), host.DeepCopy()
+			s.Name = host.Name
+			host.Spec = s.Spec
+			decision := hosts.Next(s)
+			changed := host.DeepCopy()
 			g.Expect(decision.Record.Store(changed)).To(Succeed())
 
 			if !guard.Admits(host, changed) {
@@ -117,7 +124,8 @@ func TestNoDiskIsErasedThatTheUserDidNotAcceptByName(t *testing.T) {
 				s.Node = hosts.Node{Mode: hosts.Maintenance}
 			}
 
-			host, s.Record = changed, decision.Record
+			host = changed
+			s.Record = decision.Record
 			calls[decision.Call]++
 		}
 	}
@@ -129,7 +137,8 @@ const isContainer, clusterIsDeleted, clusterStays = true, true, false
 
 func TestContainersAndRetainedHostsAreNotListedAsErased(t *testing.T) {
 	g := NewWithT(t)
-	host, disruptions := &infrastructurev1.TalosHost{}, consent.Set{}
+	host := &infrastructurev1.TalosHost{}
+	disruptions := consent.Set{}
 	disruptions.AddInstall(host, hosts.Disks{}, isContainer)
 	g.Expect(disruptions).To(BeEmpty())
 
@@ -145,8 +154,10 @@ func TestContainersAndRetainedHostsAreNotListedAsErased(t *testing.T) {
 
 func TestResetPromptWarnsThatADevicePathMayNameAnotherDisk(t *testing.T) {
 	g := NewWithT(t)
-	host, disruptions := &infrastructurev1.TalosHost{}, consent.Set{}
-	host.Spec.Release.WipeDisks, host.Status.Disks = []string{"/dev/sdb"}, []infrastructurev1.HostDisk{{Path: "/dev/sdb", Serial: "S1"}}
+	host := &infrastructurev1.TalosHost{}
+	disruptions := consent.Set{}
+	host.Spec.Release.WipeDisks = []string{"/dev/sdb"}
+	host.Status.Disks = []infrastructurev1.HostDisk{{Path: "/dev/sdb", Serial: "S1"}}
 	g.Expect(hosts.Record{Phase: infrastructurev1.HostProvisioned, Claim: infrastructurev1.HostClaim{HostMachineName: "m"}}.Store(host)).To(Succeed())
 
 	disruptions.AddDeletion(&clusterv1.Machine{}, host, clusterStays)

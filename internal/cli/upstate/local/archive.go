@@ -21,7 +21,8 @@ type Archive struct {
 	Objects Objects
 }
 
-// Encode returns a tar file in Zstandard, whose window spans the configs of many nodes. It has state.json, and a file for each object.
+// Encode returns a tar file in Zstandard, whose window spans the configs of many nodes. It has state.json, and a file
+// for each object.
 func (a *Archive) Encode() ([]byte, error) {
 	record, err := json.Marshal(a.Record)
 	if err != nil {
@@ -63,7 +64,8 @@ func (s *State) Decode(encoded []byte) (*Archive, error) {
 	}
 	defer decompressor.Close()
 
-	objects, files := Objects{}, tar.NewReader(decompressor)
+	objects := Objects{}
+	files := tar.NewReader(decompressor)
 
 	for header, err := files.Next(); !errors.Is(err, io.EOF); header, err = files.Next() {
 		if err == nil {

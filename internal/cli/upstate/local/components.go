@@ -16,7 +16,8 @@ import (
 // ComponentsDirectory is next to the CLI's executable.
 const ComponentsDirectory = "ichor-components"
 
-// provider names a manager, and its manifest in ComponentsDirectory. The CLI's own executable runs Ichor's managers under these names.
+// provider names a manager, and its manifest in ComponentsDirectory. The CLI's own executable runs Ichor's managers
+// under these names.
 type provider struct{ manager, manifest string }
 
 var (
@@ -73,8 +74,9 @@ func (c Components) path(name string) string { return filepath.Join(string(c), n
 
 // binary passes on the variables that a manager needs to reach an Image Factory or S3, and the user's GOGC.
 func (c Components) binary(name string, args ...string) management.Binary {
-	// Keep the heaps small, because the computer has other work too. The API server would then spend a third of its start collecting
-	// garbage, so it gets more room. It gets no memory limit: its heap grows during a rollout, and near a limit it would collect nonstop.
+	// Keep the heaps small, because the computer has other work too. The API server would then spend a third of its start
+	// collecting garbage, so it gets more room. It gets no memory limit: its heap grows during a rollout, and near a limit
+	// it would collect nonstop.
 	binary := management.Binary{Path: c.path(name), Args: args, Env: []string{"GOGC=20"}}
 	if name == management.APIServer {
 		binary.Env = []string{"GOGC=50"}

@@ -41,7 +41,7 @@ func (s *State) Explain(failure error) error {
 	var disk syscall.Statfs_t
 
 	full := syscall.Statfs(s.Dir, &disk) == nil && disk.Bavail*uint64(disk.Bsize) < leastFreeSpace
-	if failure == nil || !full && !errors.Is(failure, syscall.ENOSPC) {
+	if failure == nil || (!full && !errors.Is(failure, syscall.ENOSPC)) {
 		return failure
 	}
 

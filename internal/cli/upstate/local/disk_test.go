@@ -15,7 +15,8 @@ func TestSaveOnAFullDiskKeepsThePreviousStateAndReportsTheCause(t *testing.T) {
 		t.Skip("the system has no /dev/full")
 	}
 
-	g, state := NewWithT(t), &State{Dir: t.TempDir(), Record: Record{Created: true}}
+	g := NewWithT(t)
+	state := &State{Dir: t.TempDir(), Record: Record{Created: true}}
 	g.Expect(state.Save()).To(Succeed())
 	g.Expect(os.Symlink("/dev/full", state.Path(recordFile+".new"))).To(Succeed())
 
@@ -25,8 +26,10 @@ func TestSaveOnAFullDiskKeepsThePreviousStateAndReportsTheCause(t *testing.T) {
 }
 
 func TestOnlyLargeLogsAreRotated(t *testing.T) {
-	g, state := NewWithT(t), &State{Dir: t.TempDir()}
-	large, small := filepath.Join(state.Path(LogDirectory), "large.log"), filepath.Join(state.Path(LogDirectory), "small.log")
+	g := NewWithT(t)
+	state := &State{Dir: t.TempDir()}
+	large := filepath.Join(state.Path(LogDirectory), "large.log")
+	small := filepath.Join(state.Path(LogDirectory), "small.log")
 
 	g.Expect(os.Mkdir(state.Path(LogDirectory), 0o700)).To(Succeed())
 	g.Expect(os.WriteFile(large, make([]byte, maxLogSize+1), 0o600)).To(Succeed())

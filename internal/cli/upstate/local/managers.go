@@ -123,7 +123,8 @@ func (s *Server) flagsOf(p provider) []string {
 	}[p]
 }
 
-// install points the webhooks and the runtime extension to this run's ports and CA, and starts the garbage collector. It acts only once.
+// install points the webhooks and the runtime extension to this run's ports and CA, and starts the garbage collector.
+// It acts only once.
 func (s *Server) install(ctx context.Context) (err error) {
 	if s.installations != nil {
 		return nil
@@ -155,8 +156,8 @@ func (s *Server) install(ctx context.Context) (err error) {
 	}})
 }
 
-// dropExtensionWebhooks breaks a cycle: the core manager does not start until its ExtensionConfig has the current port, and would have to
-// admit that change itself.
+// dropExtensionWebhooks breaks a cycle: the core manager does not start until its ExtensionConfig has the current port,
+// and would have to admit that change itself.
 func dropExtensionWebhooks(objects []*unstructured.Unstructured) {
 	for _, object := range objects {
 		if webhooks, ok := object.Object["webhooks"].([]any); ok {

@@ -28,8 +28,8 @@ const (
 	registry = "/registry/"
 )
 
-// Objects holds the objects of a management cluster as etcd stores them, by their keys. Unlike a move, that keeps UIDs, statuses and
-// pending deletions, so controllers continue from them as they do after a restart.
+// Objects holds the objects of a management cluster as etcd stores them, by their keys. Unlike a move, that keeps UIDs,
+// statuses and pending deletions, so controllers continue from them as they do after a restart.
 type Objects map[string][]byte
 
 // KeyOf returns the key of an object. Without a name, it returns what the keys in a namespace begin with.
@@ -99,7 +99,8 @@ func (s *State) Replace(a *Archive) error {
 	return s.Save()
 }
 
-// pendingImport returns the objects that must be put into an empty etcd, and empties it. It returns none unless Replace was called.
+// pendingImport returns the objects that must be put into an empty etcd, and empties it. It returns none unless Replace
+// was called.
 func (s *State) pendingImport() (Objects, error) {
 	content, err := os.ReadFile(s.Path(importFile))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -17,7 +17,8 @@ import (
 )
 
 func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
-	g, state := NewWithT(t), &State{version: "v0.2.0"}
+	g := NewWithT(t)
+	state := &State{version: "v0.2.0"}
 
 	secret, err := runtime.Encode(protobuf.NewSerializer(clientgoscheme.Scheme, clientgoscheme.Scheme), &corev1.Secret{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
@@ -38,7 +39,8 @@ func TestReaderServesWhatAnArchiveHolds(t *testing.T) {
 	g.Expect(state.Decode(encoded[:len(encoded)/2])).Error().To(HaveOccurred())
 	g.Expect((&State{version: "v0.1.0"}).Decode(encoded)).Error().To(MatchError(ContainSubstring("install v0.2.1 or later")))
 
-	reader, secrets := Reader{Objects: archive.Objects, Scheme: clientgoscheme.Scheme}, &corev1.SecretList{}
+	reader := Reader{Objects: archive.Objects, Scheme: clientgoscheme.Scheme}
+	secrets := &corev1.SecretList{}
 
 	g.Expect(reader.List(t.Context(), secrets, client.InNamespace("ns"))).To(Succeed())
 	g.Expect(secrets.Items).To(HaveExactElements(HaveField("Name", "a"), HaveField("Name", "b")))

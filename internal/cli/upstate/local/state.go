@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/upstate/checkout"
 )
 
-// Format is the version of the state directory's layout. Raise it with a migration when an older release could not use the directory,
-// such as for a new minor version of etcd or a new storage version of a CRD.
+// Format is the version of the state directory's layout. Raise it with a migration when an older release could not use
+// the directory, such as for a new minor version of etcd or a new storage version of a CRD.
 const Format = 1
 
 // Files in a state directory that users read.
@@ -46,7 +46,8 @@ type Record struct {
 	// Version is that of the last Ichor that used the state.
 	Version string `json:"version,omitempty"`
 
-	// Created is set once the Cluster exists, and before any TalosHost does. If the Cluster is missing later, it was moved or deleted.
+	// Created is set once the Cluster exists, and before any TalosHost does. If the Cluster is missing later, it was moved
+	// or deleted.
 	Created bool `json:"created,omitempty"`
 
 	// Starting is true from then until a run has found the system pods of the new cluster available.
@@ -88,8 +89,8 @@ type State struct {
 	lock    *os.File
 }
 
-// Find reads the state of a Cluster, and creates nothing. The directory depends on the Cluster's name and endpoint, so all copies of its
-// folder share it. version is that of this binary.
+// Find reads the state of a Cluster, and creates nothing. The directory depends on the Cluster's name and endpoint, so
+// all copies of its folder share it. version is that of this binary.
 func Find(cluster *clusterv1.Cluster, version string) (*State, error) {
 	root := os.Getenv("XDG_STATE_HOME")
 	if !filepath.IsAbs(root) {
@@ -159,8 +160,8 @@ func (s *State) parse(content []byte, source string) (r Record, err error) {
 	}
 }
 
-// AppliedHistory returns History, which starts from the applied objects if an earlier release wrote the state without one.
-// parse leaves History empty in that case, because a state without one cannot tell the age of a folder.
+// AppliedHistory returns History, which starts from the applied objects if an earlier release wrote the state without
+// one. parse leaves History empty in that case, because a state without one cannot tell the age of a folder.
 func (r *Record) AppliedHistory() checkout.History {
 	history := r.History
 	if history.Edits == 0 {
@@ -185,7 +186,8 @@ func (s *State) Settle() error {
 // IsSettled reports whether that still holds. Another version of Ichor may have work of its own.
 func (s *State) IsSettled() bool { return s.Settled != "" && s.Settled == s.version }
 
-// isNewerRelease compares minor versions. Patch releases add no fields, and builds between releases have no meaningful patch version.
+// isNewerRelease compares minor versions. Patch releases add no fields, and builds between releases have no meaningful
+// patch version.
 func isNewerRelease(stored, own string) bool {
 	storedVersion, storedErr := semver.Parse(strings.TrimPrefix(stored, "v"))
 	ownVersion, ownErr := semver.Parse(strings.TrimPrefix(own, "v"))
@@ -239,7 +241,8 @@ func (s *State) Unlock() { _ = s.lock.Close() }
 
 // Save stores the Record.
 func (s *State) Save() error {
-	s.Format, s.Version = Format, s.version
+	s.Format = Format
+	s.Version = s.version
 
 	content, err := json.MarshalIndent(s.Record, "", "  ")
 	if err != nil {

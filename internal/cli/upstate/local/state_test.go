@@ -27,7 +27,8 @@ func TestStateFileThatIsTruncatedOrFromANewerReleaseIsRejected(t *testing.T) {
 		"a truncated file":    {record: `{"format":1,`, version: "v0.2.0", wantErr: "restore the state directory"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, root := NewWithT(t), t.TempDir()
+			g := NewWithT(t)
+			root := t.TempDir()
 			t.Setenv("XDG_STATE_HOME", root)
 
 			dir := filepath.Join(root, "ichor", "default_lab_2001-db8--10")
@@ -66,7 +67,8 @@ func TestLocalStateLockHasOneHolder(t *testing.T) {
 }
 
 func TestBinaryMissingFromTheComponentsDirectoryIsNamedInTheError(t *testing.T) {
-	g, dir := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	dir := t.TempDir()
 
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager"} {
 		g.Expect(os.WriteFile(filepath.Join(dir, name), nil, 0o700)).To(Succeed())
@@ -83,7 +85,8 @@ func TestBinaryMissingFromTheComponentsDirectoryIsNamedInTheError(t *testing.T) 
 }
 
 func TestSiblingsListsStatesOfTheSameClusterWithAnotherEndpoint(t *testing.T) {
-	g, root := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	root := t.TempDir()
 	t.Setenv("XDG_STATE_HOME", root)
 
 	for name, created := range map[string]string{

@@ -78,11 +78,15 @@ type announcement struct {
 	replaced []byte
 }
 
-// Hold begins a run that may change the state. It writes the copy, and keeps doing so until Release. If another holder appears, it calls
-// lose. An UnreachableError leaves the run active, so the caller decides whether it may continue alone.
+// Hold begins a run that may change the state. It writes the copy, and keeps doing so until Release. If another holder
+// appears, it calls lose. An UnreachableError leaves the run active, so the caller decides whether it may continue
+// alone.
 func (s *Session) Hold(ctx context.Context, export func(context.Context) (local.Objects, error), lose func(error)) error {
-	s.export, s.lose, s.wasAhead = export, lose, s.position.Ahead
-	s.position.Ahead, s.State.Settled = true, ""
+	s.export = export
+	s.lose = lose
+	s.wasAhead = s.position.Ahead
+	s.position.Ahead = true
+	s.State.Settled = ""
 
 	if err := errors.Join(s.State.Save(), s.position.save(s.State)); err != nil {
 		return err
@@ -112,7 +116,8 @@ func (s *Session) Hold(ctx context.Context, export func(context.Context) (local.
 // Abandon ends a run that has changed nothing, instead of Release.
 func (s *Session) Abandon() error {
 	s.stop()
-	s.stop, s.position.Ahead = nil, s.wasAhead
+	s.stop = nil
+	s.position.Ahead = s.wasAhead
 
 	return s.position.save(s.State)
 }
@@ -174,7 +179,7 @@ func (s *Session) Push(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if shared := s.begun.After(called) || s.failure != nil && s.ended.After(called); !shared {
+	if shared := s.begun.After(called) || (s.failure != nil && s.ended.After(called)); !shared {
 		s.begun = time.Now()
 		s.failure = s.push(ctx, true)
 		s.ended = time.Now()
@@ -217,7 +222,8 @@ func (s *Session) push(ctx context.Context, active bool) error {
 
 	err := retry.OnError(retry.DefaultRetry, raced, func() error { return s.write(ctx, active) })
 	if _, held := errors.AsType[*HeldError](err); held {
-		s.lost, s.position.Held = err, false
+		s.lost = err
+		s.position.Held = false
 		s.lose(err)
 
 		return errors.Join(err, s.position.save(s.State))
@@ -286,14 +292,16 @@ func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Hol
 	}
 
 	s.position = position{Manager: held.ID, Version: held.Run.Version, Held: true, Ahead: active, Ended: s.position.Ended}
-	s.attempt, s.claimed = "", true
+	s.attempt = ""
+	s.claimed = true
 
 	return s.position.save(s.State)
 }
 
 // awaitsFirstAPIServer spares a new cluster the timeout of each write.
 func (s *Session) awaitsFirstAPIServer(ctx context.Context, archive *local.Archive, cluster *clusterv1.Cluster) bool {
-	reader, tcp := local.Reader{Objects: archive.Objects, Scheme: s.Scheme}, &controlplanev1.TalosControlPlane{}
+	reader := local.Reader{Objects: archive.Objects, Scheme: s.Scheme}
+	tcp := &controlplanev1.TalosControlPlane{}
 	_ = reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.ControlPlaneRef.Name}, tcp) // A missing one does not run.
 
 	running := tcp.Spec.Origin == controlplanev1.OriginAdopted || conditions.IsTrue(tcp, controlplanev1.InitializedCondition)
@@ -305,7 +313,7 @@ func (s *Session) awaitsFirstAPIServer(ctx context.Context, archive *local.Archi
 func (s *Session) admit(held *workload.Holding, self holder.Manager) error {
 	self.ID = cmp.Or(self.ID, s.position.Manager)
 	neverShared := held.ID == self.ID && held.Run.Number == 0
-	vacant := held.ID == "" || held.ID != self.ID && held.Released
+	vacant := held.ID == "" || (held.ID != self.ID && held.Released)
 
 	switch {
 	case held.ID == self.ID && s.position.isAt(held.Record):
@@ -355,7 +363,8 @@ func (s *Session) snapshot(ctx context.Context) (*local.Archive, *clusterv1.Clus
 
 	maps.Copy(objects, s.announced(objects))
 
-	reader, cluster := local.Reader{Objects: objects, Scheme: s.Scheme}, &clusterv1.Cluster{}
+	reader := local.Reader{Objects: objects, Scheme: s.Scheme}
+	cluster := &clusterv1.Cluster{}
 	err = reader.Get(ctx, client.ObjectKeyFromObject(s.Cluster), cluster)
 
 	return &local.Archive{Record: record, Objects: objects}, cluster, cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader))
@@ -366,7 +375,8 @@ func (s *Session) announced(stored local.Objects) local.Objects {
 	pending := local.Objects{}
 
 	for untyped, value := range s.announcements.Range {
-		key, a := untyped.(string), value.(*announcement)
+		key := untyped.(string)
+		a := value.(*announcement)
 		if a.replaced == nil {
 			a.replaced = stored[key]
 		}

@@ -81,7 +81,8 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 		return nil
 	}
 
-	given, path := s.Given, s.State.Path(local.SecretsFile)
+	given := s.Given
+	path := s.State.Path(local.SecretsFile)
 
 	// An earlier run has applied the secrets file, and ended before the cluster had a CA.
 	if applied, err := s.readSecret(ctx, objects, statekey.Name(s.Cluster.Name)); err == nil && given == nil && s.key == nil {
@@ -106,7 +107,8 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 	}
 
 	s.followRotation(ca, rotation, rotatedSince)
-	s.key, s.keyChosen = s.key.With(s.access), true
+	s.key = s.key.With(s.access)
+	s.keyChosen = true
 
 	return writeKey(s.State, s.key, s.Cluster)
 }
@@ -123,7 +125,8 @@ func (s *Session) followRotation(ca statekey.CA, rotation secrets.CARotation, gi
 	}
 
 	outdated := givenIsOlder || rotation.Rotates(secrets.KubernetesCA) || rotation.HasReplaced(secrets.Fingerprints(s.key.CA.Crt))
-	name, path := statekey.Name(s.Cluster.Name), s.State.Path(local.SecretsFile)
+	name := statekey.Name(s.Cluster.Name)
+	path := s.State.Path(local.SecretsFile)
 
 	if s.key = s.key.After(newest, time.Now()); len(rotation.AcceptedFor(secrets.KubernetesCA)) > 0 {
 		s.deferNotef("A rotation of the Kubernetes CA revokes the secrets file as it starts. Until you replace that, only %s opens the cluster's state", path)
@@ -133,8 +136,8 @@ func (s *Session) followRotation(ca statekey.CA, rotation secrets.CARotation, gi
 	}
 }
 
-// Connect returns an administrator's client for the Secrets and Nodes of a cluster. Each request has its own connection, because the
-// endpoint may move to another node.
+// Connect returns an administrator's client for the Secrets and Nodes of a cluster. Each request has its own
+// connection, because the endpoint may move to another node.
 func Connect(cluster *clusterv1.Cluster, ca statekey.CA) (client.Client, error) {
 	certificate, certificateErr := certs.DecodeCertPEM(ca.Crt)
 	key, keyErr := certs.DecodePrivateKeyPEM(ca.Key)

@@ -35,7 +35,8 @@ func withReplacedKey(t *testing.T, ca statekey.CA) *Session {
 }
 
 func TestComputerThatMissedANewKeyAndARotationByAnEarlierReleaseReachesTheCluster(t *testing.T) {
-	g, s := NewWithT(t), withReplacedKey(t, nodeopstest.Must(statekey.NewCA(time.Now())))
+	g := NewWithT(t)
+	s := withReplacedKey(t, nodeopstest.Must(statekey.NewCA(time.Now())))
 	rotated := nodeopstest.Must(secrets.NextKubernetesCA(s.Given.CA.Crt, s.Given.Secret("", "lab").Data[statekey.DataKey], time.Now()))
 
 	s.Connect = func(_ *clusterv1.Cluster, ca statekey.CA) (client.Client, error) {
@@ -52,11 +53,13 @@ func TestComputerThatMissedANewKeyAndARotationByAnEarlierReleaseReachesTheCluste
 }
 
 func TestOldSecretsFileOpensNothingThatARotationCreates(t *testing.T) {
-	g, stored := NewWithT(t), nodeopstest.NewBundleSecret()
+	g := NewWithT(t)
+	stored := nodeopstest.NewBundleSecret()
 	stored.Name = secrets.BundleName("lab")
 	old, _ := nodeopstest.OpenBundle(stored)
 	first := withReplacedKey(t, *old.Certs.K8s)
-	oldFile, oldState := first.Given, first.key
+	oldFile := first.Given
+	oldState := first.key
 
 	var copies [][]byte
 

@@ -30,7 +30,8 @@ type position struct {
 	// Ahead is true while this directory may have changes that the copy lacks.
 	Ahead bool `json:"ahead,omitempty"`
 
-	// Prevails is true if those changes include installing or resetting a host. No copy can describe the cluster then, however new it is.
+	// Prevails is true if those changes include installing or resetting a host. No copy can describe the cluster then,
+	// however new it is.
 	Prevails bool `json:"prevails,omitempty"`
 
 	// Ended identifies the holder from which this state took over. The restore of an etcd snapshot can bring that record back.
@@ -46,9 +47,9 @@ func (p *position) isAt(r holder.Record) bool {
 
 // covers reports whether this state may replace a record. It is older if an etcd snapshot was restored.
 func (p *position) covers(r holder.Record) bool {
-	older := r.ID == p.Manager && r.Run.Number < p.Version.Number || p.Ended == termOf(r)
+	older := (r.ID == p.Manager && r.Run.Number < p.Version.Number) || p.Ended == termOf(r)
 
-	return p.isAt(r) || older || r.ID == p.Manager && p.Prevails
+	return p.isAt(r) || older || (r.ID == p.Manager && p.Prevails)
 }
 
 func termOf(r holder.Record) string { return r.ID + "/" + r.Term() }

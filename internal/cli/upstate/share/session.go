@@ -89,7 +89,9 @@ func (s *Session) Find(ctx context.Context) (err error) {
 		return err
 	}
 
-	s.found, s.archive, s.otherCA = nil, nil, false
+	s.found = nil
+	s.archive = nil
+	s.otherCA = false
 
 	if first := cmp.Or(s.key, s.Given); first != nil {
 		s.readFirst(ctx, first)
@@ -132,7 +134,9 @@ func (s *Session) readFirst(ctx context.Context, key *statekey.Key) {
 
 		_, found, err := s.read(ctx, ca, requestTimeout)
 		if found != nil {
-			s.found, s.access, s.latency = found, ca, time.Since(begin)
+			s.found = found
+			s.access = ca
+			s.latency = time.Since(begin)
 
 			return
 		}
@@ -142,7 +146,7 @@ func (s *Session) readFirst(ctx context.Context, key *statekey.Key) {
 		}
 
 		// No other CA helps if nothing responds.
-		if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" || ctx.Err() != nil {
+		if failure, ok := errors.AsType[*net.OpError](err); (ok && failure.Op == "dial") || ctx.Err() != nil {
 			return
 		}
 	}
@@ -214,7 +218,7 @@ func (s *Session) Join(ctx context.Context, writes bool) error {
 		return err
 	}
 
-	if !s.HasCopy() || s.State.Created && s.position.covers(s.found.Record) {
+	if !s.HasCopy() || (s.State.Created && s.position.covers(s.found.Record)) {
 		return nil
 	}
 
@@ -236,7 +240,8 @@ func (s *Session) checkOtherRun(ctx context.Context, writes bool) error {
 	return nil
 }
 
-// deletedElsewhere reports whether another computer that shared this state has deleted the Cluster. Its last write removes the copy.
+// deletedElsewhere reports whether another computer that shared this state has deleted the Cluster. Its last write
+// removes the copy.
 func (s *Session) deletedElsewhere() bool {
 	deleted := s.found != nil && s.found.Released && len(s.found.State) == 0
 

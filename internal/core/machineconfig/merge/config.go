@@ -82,7 +82,10 @@ func (d *document) prepare() error {
 
 // touch records that a patch or deletion reached the document, and drops what is cached about its content.
 func (d *document) touch() {
-	d.reached, d.leaves, d.encoded, d.decodes = true, nil, nil, false
+	d.reached = true
+	d.leaves = nil
+	d.encoded = nil
+	d.decodes = false
 }
 
 func (c *Config) find(id ID) *document {
@@ -95,8 +98,8 @@ func (c *Config) find(id ID) *document {
 	return nil
 }
 
-// Apply merges a patch, document by document, and reports each leaf change to observe. Errors are of type *Error and name
-// the document and field.
+// Apply merges a patch, document by document, and reports each leaf change to observe. Errors are of type *Error and
+// name the document and field.
 func (c *Config) Apply(p *Patch, observe Observer) error {
 	if c.err != nil {
 		return c.err
@@ -199,9 +202,9 @@ func (c *Config) add(pd *patchDocument, observe Observer) error {
 	return nil
 }
 
-// Delete removes the value at a JSON Pointer, or the whole document if the pointer is "", and reports whether it existed. A
-// missing target is not an error. A path that is invalid for the kind, or that refers to a field identifying the document,
-// is an error.
+// Delete removes the value at a JSON Pointer, or the whole document if the pointer is "", and reports whether it
+// existed. A missing target is not an error. A path that is invalid for the kind, or that refers to a field identifying
+// the document, is an error.
 //
 // A list element is addressed by index or key. The key is Talos' merge key if the list has one
 // ("/machine/network/interfaces/eth0"), otherwise the element's value or its first scalar field. Talos' merge key takes

@@ -82,7 +82,8 @@ func TestConcurrentRendersDoNotModifyBaseOrPatches(t *testing.T) {
 	check.Equal(t, before, encodeAll(t, New(base)))
 }
 
-// Talos machinery's checks across documents also run on a merged config. Here two documents of different kinds configure the same link.
+// Talos machinery's checks across documents also run on a merged config. Here two documents of different kinds
+// configure the same link.
 func TestMergedConfigWithConflictingDocumentsIsRejected(t *testing.T) {
 	c := configFrom(t, doc("LinkConfig", "eth0", "mtu: 1"))
 	mustApply(t, c, mustLoad(t, doc("DummyLinkConfig", "eth0", "mtu: 1")), nil)
@@ -139,7 +140,9 @@ func TestConfigDocumentsAreListedByKindAndName(t *testing.T) {
 	}
 
 	for want, text := range documents {
-		check.Equal(t, want, IDOf(mustLoad(t, text).documents[0].doc).String())
+		t.Run(want, func(t *testing.T) {
+			check.Equal(t, want, IDOf(mustLoad(t, text).documents[0].doc).String())
+		})
 	}
 
 	var _ []config.Document = configFrom(t, documents["Config"]).Documents()

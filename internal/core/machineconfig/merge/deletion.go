@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// Deletion removes the value at Tokens, or the whole document if Tokens is empty. If Key is set, Tokens refers to a list,
-// and the element whose field Key equals Value is removed.
+// Deletion removes the value at Tokens, or the whole document if Tokens is empty. If Key is set, Tokens refers to a
+// list, and the element whose field Key equals Value is removed.
 type Deletion struct {
 	Tokens     []string
 	Key, Value string
@@ -33,9 +33,9 @@ func (d Deletion) String() string {
 	return JoinPointer(d.Tokens) + "/" + jsonpointer.Escape(d.Key+"="+d.Value)
 }
 
-// CheckDeletion rejects a deletion that can never apply: an unknown kind, a missing or unexpected name, an invalid path, or
-// a field that identifies the document. [Config.Delete] detects some of these only if the document exists. Errors are of
-// type *Error.
+// CheckDeletion rejects a deletion that can never apply: an unknown kind, a missing or unexpected name, an invalid
+// path, or a field that identifies the document. [Config.Delete] detects some of these only if the document exists.
+// Errors are of type *Error.
 func CheckDeletion(id ID, pointer string) error {
 	tokens, err := splitPointer(pointer)
 	if err != nil {

@@ -12,10 +12,10 @@
 // their own in Talos (legacy interfaces and vlans, admission plugins, extension
 // config files, image verification rules) merge by Talos' key.
 //
-// Merging depends on a field's presence in the patch. An absent field is kept, and a present field is set, even to its zero
-// value ("accept", "none", 0, ""). Atomic values (a URL, a size, a CEL expression) are replaced as a whole. Machinery tests
-// for non-zero Go values instead, so it erases disk selectors and sizes, ignores explicit zeros, and mixes the parts of two
-// URLs. See docs/upstream.md.
+// Merging depends on a field's presence in the patch. An absent field is kept, and a present field is set, even to its
+// zero value ("accept", "none", 0, ""). Atomic values (a URL, a size, a CEL expression) are replaced as a whole.
+// Machinery tests for non-zero Go values instead, so it erases disk selectors and sizes, ignores explicit zeros, and
+// mixes the parts of two URLs. See docs/upstream.md.
 //
 // Where Talos' rule would lead to a config that Talos rejects, there are
 // three deviations:

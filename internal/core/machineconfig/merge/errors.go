@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Error describes a problem at one location in a patch. Its message names the document, index and field, and never contains
-// a secret value.
+// Error describes a problem at one location in a patch. Its message names the document, index and field, and never
+// contains a secret value.
 type Error struct {
 	// Index is the position of the document in its patch, from 0; -1 outside a patch.
 	Index int

@@ -17,7 +17,8 @@ import (
 
 // For every field of every machinery kind, a patch with only that field sets it completely, keeps all others, and is idempotent.
 func TestEveryFieldCanBePatchedAlone(t *testing.T) {
-	count, types := 0, map[string]bool{}
+	count := 0
+	types := map[string]bool{}
 
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		base, other := full(t, empty, 0), full(t, empty, 1)
@@ -98,8 +99,8 @@ func same(t *testing.T, what string, want, got config.Document) {
 	}
 }
 
-// settleHostname updates an expected HostnameConfig for the rule that hostname and auto exclude each other: a patch that sets one clears
-// the other.
+// settleHostname updates an expected HostnameConfig for the rule that hostname and auto exclude each other: a patch
+// that sets one clears the other.
 func settleHostname(p place, doc config.Document) {
 	if doc.Kind() != "HostnameConfig" {
 		return
@@ -155,7 +156,8 @@ func zeroText(t reflect.Type) *yaml.Node {
 }
 
 func TestEveryFieldCanBeSetToZero(t *testing.T) {
-	count, without := 0, map[string]bool{}
+	count := 0
+	without := map[string]bool{}
 
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		base := full(t, empty, 0)

@@ -68,8 +68,8 @@ func (f *filler) fill(v reflect.Value) {
 		fillVariant(f.t, v, f.rand.IntN(2))
 	case t.Kind() == reflect.Struct:
 		for i := range v.NumField() {
-			// Skip the fields that machinery merges incorrectly: it compares legacy interface selectors by pointer, and overwrites every
-			// plain bool.
+			// Skip the fields that machinery merges incorrectly: it compares legacy interface selectors by pointer, and
+			// overwrites every plain bool.
 			if t.Field(i).IsExported() && t.Field(i).Name != "DeviceSelector" && (v.Field(i).Kind() == reflect.Struct || noZero[v.Field(i).Type().String()] != "" || !f.skip()) {
 				f.fill(v.Field(i))
 			}

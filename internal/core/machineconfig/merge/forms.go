@@ -88,8 +88,8 @@ const maxEnumNames = 32
 // enumerations caches namesOfEnum by type.
 var enumerations sync.Map
 
-// namesOfEnum returns the names of an enum's values, or nil for other types. Machinery's value lists are not reachable by
-// reflection, so it tests which numbers round-trip through their names.
+// namesOfEnum returns the names of an enum's values, or nil for other types. Machinery's value lists are not reachable
+// by reflection, so it tests which numbers round-trip through their names.
 func namesOfEnum(t reflect.Type) []string {
 	if known, ok := enumerations.Load(t); ok {
 		return known.([]string) //nolint:forcetypeassert // only names are stored

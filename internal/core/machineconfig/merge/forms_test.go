@@ -74,6 +74,8 @@ func TestEnumDescriptionsMatchMachinery(t *testing.T) {
 		"a number with names": {reflect.TypeFor[nethelpers.RoutingTable](), nil},
 		"not an enum":         {reflect.TypeFor[v1alpha1.DiskSize](), nil},
 	} {
-		check.EqualIn(t, name, test.want, namesOfEnum(test.typ))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, namesOfEnum(test.typ))
+		})
 	}
 }

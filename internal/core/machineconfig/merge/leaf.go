@@ -18,9 +18,9 @@ import (
 // Mask replaces secret values in output.
 const Mask = "********"
 
-// Value is a leaf's value as it appears in the encoded config: "{}" or "[]" for an empty collection, and "null" for a field
-// that Talos writes without a value. A secret prints as Mask in every format, including JSON; only Reveal exposes it. Values
-// are comparable with ==.
+// Value is a leaf's value as it appears in the encoded config: "{}" or "[]" for an empty collection, and "null" for a
+// field that Talos writes without a value. A secret prints as Mask in every format, including JSON; only Reveal exposes
+// it. Values are comparable with ==.
 type Value struct {
 	text   string
 	secret bool
@@ -105,13 +105,13 @@ type flattener struct {
 
 func (f *flattener) leaf(text string, secrets *secretNode) {
 	// Do not mask an empty secret, because that would suggest it is set.
-	secret := text != "" && (secrets.isSecret() && !secrets.exempts(text) || HasUserInfo(text) || HasCredentialQuery(text))
+	secret := text != "" && ((secrets.isSecret() && !secrets.exempts(text)) || HasUserInfo(text) || HasCredentialQuery(text))
 	pointer := string(f.path)
 
 	f.leaves = append(f.leaves, Leaf{
 		ID:      f.id,
 		Pointer: pointer,
-		Value:   Value{text: text, secret: secret || text != "" && f.marks.has(pointer, text)},
+		Value:   Value{text: text, secret: secret || (text != "" && f.marks.has(pointer, text))},
 	})
 }
 

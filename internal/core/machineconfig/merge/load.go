@@ -19,9 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// Load parses a patch of one or more modern or legacy Talos documents in YAML or JSON. Unknown kinds and fields, wrong types
-// and duplicate keys are errors of type *Error, which name the document and field. All of Talos' `$patch: delete` forms are
-// accepted. A patch without documents is an error.
+// Load parses a patch of one or more modern or legacy Talos documents in YAML or JSON. Unknown kinds and fields, wrong
+// types and duplicate keys are errors of type *Error, which name the document and field. All of Talos' `$patch: delete`
+// forms are accepted. A patch without documents is an error.
 func Load(data []byte) (_ *Patch, err error) {
 	// Talos guards its own loader in the same way: the parser has panicked on
 	// malformed input before, and a panic here would stop a controller.
@@ -147,7 +147,8 @@ func readHead(node *yaml.Node) head {
 	var h head
 
 	for i := 0; i+1 < len(node.Content); i += 2 {
-		key, value := node.Content[i].Value, node.Content[i+1]
+		key := node.Content[i].Value
+		value := node.Content[i+1]
 		if value.Kind == yaml.AliasNode {
 			value = value.Alias
 		}
@@ -193,8 +194,8 @@ func (h head) plan() (config.Document, *plan, error) {
 	return empty, p, err
 }
 
-// prototype returns an empty document of the kind. Machinery's kind registry is internal, so this calls its loader once per
-// kind.
+// prototype returns an empty document of the kind. Machinery's kind registry is internal, so this calls its loader once
+// per kind.
 func (h head) prototype() (config.Document, error) {
 	switch {
 	case h.legacy:

@@ -201,7 +201,8 @@ func (*ownRead) UnmarshalYAML(func(any) error) error { return nil }
 
 type recursive struct{ Next *recursive }
 
-// FuzzMerge checks that loading, merging and listing fail only with errors, and that the reported changes match the actual difference.
+// FuzzMerge checks that loading, merging and listing fail only with errors, and that the reported changes match the
+// actual difference.
 func FuzzMerge(f *testing.F) {
 	for _, text := range typicalPatches {
 		f.Add([]byte(text), []byte(text))

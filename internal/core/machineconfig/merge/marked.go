@@ -9,8 +9,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
-// mark identifies a value that came from a Secret, in a field that is not otherwise secret. The place omits list indexes,
-// because merging moves elements.
+// mark identifies a value that came from a Secret, in a field that is not otherwise secret. The place omits list
+// indexes, because merging moves elements.
 type mark struct{ place, text string }
 
 // marks is the set of a document's marked values. It may be nil.

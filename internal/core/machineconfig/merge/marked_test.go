@@ -46,24 +46,26 @@ func TestValuesFromSecretsStayMasked(t *testing.T) {
 	check.NoError(t, err)
 
 	for name, each := range map[string]*Config{"config": config, "clone": clone} {
-		var masked []string
+		t.Run(name, func(t *testing.T) {
+			var masked []string
 
-		for _, leaf := range each.Leaves() {
-			if leaf.Value.Secret() && strings.HasSuffix(leaf.Pointer, "image") {
-				masked = append(masked, leaf.Pointer+" "+leaf.Value.Reveal())
+			for _, leaf := range each.Leaves() {
+				if leaf.Value.Secret() && strings.HasSuffix(leaf.Pointer, "image") {
+					masked = append(masked, leaf.Pointer+" "+leaf.Value.Reveal())
+				}
 			}
-		}
 
-		want := []string{"/machine/pods/1/spec/containers/0/image registry.example.com/hidden", "/pod/spec/containers/0/image registry.example.com/c"}
-		check.EqualIn(t, name, want, masked)
+			want := []string{"/machine/pods/1/spec/containers/0/image registry.example.com/hidden", "/pod/spec/containers/0/image registry.example.com/c"}
+			check.EqualIn(t, name, want, masked)
 
-		text := encodeMasked(t, each)
+			text := encodeMasked(t, each)
 
-		for value, want := range map[string]bool{"hidden": false, "/c": false, "plain": true, "last": true} {
-			if got := strings.Contains(text, "registry.example.com/"+strings.TrimPrefix(value, "/")); got != want {
-				t.Errorf("%s: %s is shown: %t, want %t\n%s", name, value, got, want, text)
+			for value, want := range map[string]bool{"hidden": false, "/c": false, "plain": true, "last": true} {
+				if got := strings.Contains(text, "registry.example.com/"+strings.TrimPrefix(value, "/")); got != want {
+					t.Errorf("%s: %s is shown: %t, want %t\n%s", name, value, got, want, text)
+				}
 			}
-		}
+		})
 	}
 
 	if text := strings.Join(shown, "\n"); strings.Contains(text, "hidden") || strings.Contains(text, "example.com/c") {

@@ -8,8 +8,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/nethelpers"
 )
 
-// normalize resolves mutually exclusive fields after a merge. The generated config has `auto: stable`, so a patch that sets
-// only `hostname: w1` would otherwise produce a config that Talos rejects.
+// normalize resolves mutually exclusive fields after a merge. The generated config has `auto: stable`, so a patch that
+// sets only `hostname: w1` would otherwise produce a config that Talos rejects.
 func normalize(doc config.Document, pd *patchDocument) {
 	merged, ok := doc.(*network.HostnameConfigV1Alpha1)
 	if !ok {

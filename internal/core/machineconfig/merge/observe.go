@@ -21,8 +21,8 @@ const (
 	OpMove
 )
 
-// Change describes the effect of a patch or deletion on one leaf. Replaying the changes in order on the old leaves yields
-// the new leaves.
+// Change describes the effect of a patch or deletion on one leaf. Replaying the changes in order on the old leaves
+// yields the new leaves.
 type Change struct {
 	Op Op
 	ID ID
@@ -39,9 +39,9 @@ func (c Change) Same() bool {
 	return c.Op == OpSet && c.Old != nil && c.New != nil && *c.Old == *c.New
 }
 
-// Observer is called for every leaf that Apply or Delete sets, removes or moves. This includes a leaf set to its existing
-// value, because its source changes. The apiVersion, kind and name of a modern document are reported only when the document
-// is added or deleted. A nil Observer has no overhead.
+// Observer is called for every leaf that Apply or Delete sets, removes or moves. This includes a leaf set to its
+// existing value, because its source changes. The apiVersion, kind and name of a modern document are reported only when
+// the document is added or deleted. A nil Observer has no overhead.
 type Observer func(Change)
 
 // recorder tracks the current path and the values set during a merge. A nil recorder records nothing.
@@ -90,7 +90,9 @@ func (r *recorder) mark() {
 // removed records the removal of an element from the list at the current path.
 func (r *recorder) removed(index, length int) {
 	if r != nil {
-		r.list, r.gone, r.length = string(r.path), index, length
+		r.list = string(r.path)
+		r.gone = index
+		r.length = length
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
-// Patch is an ordered list of documents and deletions, with a record of the explicitly set fields. It is immutable and safe
-// for concurrent use.
+// Patch is an ordered list of documents and deletions, with a record of the explicitly set fields. It is immutable and
+// safe for concurrent use.
 type Patch struct {
 	documents []*patchDocument
 }

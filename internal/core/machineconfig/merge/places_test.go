@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// place is one scalar of a document that is not inside an appending list. Places are found by walking the Go types, independently of the
-// package's merge plans.
+// place is one scalar of a document that is not inside an appending list. Places are found by walking the Go types,
+// independently of the package's merge plans.
 type place struct {
 	tokens []string
 	typ    reflect.Type // without pointers
@@ -87,7 +87,8 @@ func setPlace(at, value reflect.Value) {
 	at.Set(value)
 }
 
-// isWhole reports whether a type is written as a single YAML scalar, such as an IP address, even if it is a struct or slice in Go.
+// isWhole reports whether a type is written as a single YAML scalar, such as an IP address, even if it is a struct or
+// slice in Go.
 func isWhole(t reflect.Type) bool {
 	if _, text := texts[t.String()]; text {
 		return true
@@ -246,12 +247,15 @@ func put(node *yaml.Node, tokens []string, value *yaml.Node) {
 func (p place) saying(t testing.TB, doc config.Document, value *yaml.Node) string {
 	t.Helper()
 
-	values, tokens := map[string]*yaml.Node{}, map[string][]string{}
+	values := map[string]*yaml.Node{}
+	tokens := map[string][]string{}
 	for key, text := range p.keys {
-		values[key], tokens[key] = scalarNode(text), strings.Split(key[1:], "/")
+		values[key] = scalarNode(text)
+		tokens[key] = strings.Split(key[1:], "/")
 	}
 
-	values[p.pointer()], tokens[p.pointer()] = value, p.tokens
+	values[p.pointer()] = value
+	tokens[p.pointer()] = p.tokens
 
 	return patchText(t, doc, values, tokens)
 }

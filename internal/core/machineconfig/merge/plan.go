@@ -104,8 +104,8 @@ var keyMergers = map[reflect.Type]bool{
 	reflect.TypeFor[meta.Args](): true,
 }
 
-// byteFields lists untagged structs with a custom marshaler that encodes byte fields as base64. They still merge field by
-// field.
+// byteFields lists untagged structs with a custom marshaler that encodes byte fields as base64. They still merge field
+// by field.
 var byteFields = map[reflect.Type][][2]string{
 	reflect.TypeFor[x509.PEMEncodedCertificate]():       {{"Crt", "crt"}},
 	reflect.TypeFor[x509.PEMEncodedCertificateAndKey](): {{"Crt", "crt"}, {"Key", "key"}},
@@ -125,8 +125,8 @@ var listRules = map[reflect.Type]*listRule{
 
 var plans sync.Map // of reflect.Type to *plan
 
-// planFor returns the plan of a type. An unknown custom merge rule is an error, so that a machinery upgrade cannot silently
-// merge incorrectly.
+// planFor returns the plan of a type. An unknown custom merge rule is an error, so that a machinery upgrade cannot
+// silently merge incorrectly.
 func planFor(t reflect.Type) (*plan, error) {
 	known, ok := plans.Load(t)
 	if !ok {

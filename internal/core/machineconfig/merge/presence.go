@@ -106,8 +106,8 @@ func (r *reader) read(node *yaml.Node, p *plan) (*presence, error) {
 	return &presence{node: node}, nil
 }
 
-// pairs calls visit for each entry of a mapping. Keys must be unique scalars. YAML merge keys (<<) are expanded after the
-// explicit keys.
+// pairs calls visit for each entry of a mapping. Keys must be unique scalars. YAML merge keys (<<) are expanded after
+// the explicit keys.
 func (r *reader) pairs(node *yaml.Node, visit func(key, value *yaml.Node) error) error {
 	seen := make(map[string]struct{}, len(node.Content)/2)
 

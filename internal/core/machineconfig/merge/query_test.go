@@ -33,6 +33,8 @@ func TestCredentialsInAURLQueryAreDetected(t *testing.T) {
 	}
 
 	for text, want := range cases {
-		check.Equal(t, want, HasCredentialQuery(text))
+		t.Run(text, func(t *testing.T) {
+			check.Equal(t, want, HasCredentialQuery(text))
+		})
 	}
 }

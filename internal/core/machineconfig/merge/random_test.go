@@ -19,8 +19,8 @@ import (
 
 const rounds = 12
 
-// Ichor's merge yields the same bytes as Talos' strategic merge, whether the patch comes from YAML or from Go types. The random documents
-// omit the values that Talos' merge loses.
+// Ichor's merge yields the same bytes as Talos' strategic merge, whether the patch comes from YAML or from Go types.
+// The random documents omit the values that Talos' merge loses.
 func TestRandomMergesEqualTalosStrategicMerge(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {
@@ -78,7 +78,8 @@ func dropZeros(s *presence, p *plan, v reflect.Value) {
 			return
 		}
 
-		v, p = v.Elem(), p.elem
+		v = v.Elem()
+		p = p.elem
 	}
 
 	if p.shape != shapeStruct {
@@ -123,8 +124,8 @@ func TestListedValuesMatchTheEncodedConfig(t *testing.T) {
 	})
 }
 
-// Applying the reported changes to the old values must yield the new ones, for merges and for the deletion of every value, including list
-// elements.
+// Applying the reported changes to the old values must yield the new ones, for merges and for the deletion of every
+// value, including list elements.
 func TestReportedChangesMatchTheActualDifference(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		for seed := range rounds {

@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// Reached returns, in order, the documents that were added or had a field set, even to its existing value. All others are
-// unchanged from the base.
+// Reached returns, in order, the documents that were added or had a field set, even to its existing value. All others
+// are unchanged from the base.
 func (c *Config) Reached() []ID {
 	var ids []ID
 
@@ -28,8 +28,8 @@ func (c *Config) Reached() []ID {
 	return ids
 }
 
-// EncodeReached encodes a document listed by Reached, for validation. For the large legacy document, it omits the machine
-// and cluster fields that are unchanged from the base.
+// EncodeReached encodes a document listed by Reached, for validation. For the large legacy document, it omits the
+// machine and cluster fields that are unchanged from the base.
 func (c *Config) EncodeReached(id ID) ([]byte, error) {
 	d := c.find(id)
 	if d == nil {
@@ -103,9 +103,9 @@ func changedFields[T any](now, before *T) *T {
 	return &changed
 }
 
-// ReachedPointers returns the JSON Pointers of the leaves that EncodeReached writes, or nil if the document does not exist.
-// A list-valued component argument, normally one leaf, is expanded into its items ("/extraArgs/v/0"). An empty list also
-// yields item 0, because Talos versions that only support string arguments cannot read it either.
+// ReachedPointers returns the JSON Pointers of the leaves that EncodeReached writes, or nil if the document does not
+// exist. A list-valued component argument, normally one leaf, is expanded into its items ("/extraArgs/v/0"). An empty
+// list also yields item 0, because Talos versions that only support string arguments cannot read it either.
 func (c *Config) ReachedPointers(id ID) []string {
 	d := c.find(id)
 	if d == nil {

@@ -30,7 +30,8 @@ var (
 	userInfo = regexp.MustCompile(`://[^/@\s]+@`)
 )
 
-// Redactor returns a function that masks the secrets of a machine config, and further values, in other text such as a component's log.
+// Redactor returns a function that masks the secrets of a machine config, and further values, in other text such as a
+// component's log.
 func Redactor(config []byte, values ...string) (func(string) string, error) {
 	provider, err := configloader.NewFromBytes(config)
 	if err != nil {

@@ -30,6 +30,8 @@ cluster:
 		"dial https://robot:pass@example.com/":     "dial https://********@example.com/",
 		"stat /var/authz/kubeconfig: no such file": "stat /var/authz/kubeconfig: no such file",
 	} {
-		check.Equal(t, want, redact(text))
+		t.Run(text, func(t *testing.T) {
+			check.Equal(t, want, redact(text))
+		})
 	}
 }

@@ -189,7 +189,8 @@ func printed(v reflect.Value, p *plan) (string, bool) {
 			return "", false
 		}
 
-		v, p = v.Elem(), p.elem
+		v = v.Elem()
+		p = p.elem
 	}
 
 	if p.shape != shapeScalar {
@@ -199,9 +200,9 @@ func printed(v reflect.Value, p *plan) (string, bool) {
 	return p.print(v), true
 }
 
-// itemAt returns the index of the element that a path token selects. It tries Talos' merge key, the index, a field selector
-// ("path=/etc/hosts"), the element's value, and its first string or numeric field. A list with a numeric key cannot be
-// indexed: 2 means VLAN 2, even if that does not exist.
+// itemAt returns the index of the element that a path token selects. It tries Talos' merge key, the index, a field
+// selector ("path=/etc/hosts"), the element's value, and its first string or numeric field. A list with a numeric key
+// cannot be indexed: 2 means VLAN 2, even if that does not exist.
 func itemAt(list reflect.Value, p *plan, token string) int {
 	if p.list != nil {
 		for _, key := range p.list.keys {
@@ -279,7 +280,8 @@ func (r *remover) removeAnyItem(list []any, tokens []string) (any, bool) {
 	i := slices.IndexFunc(list, func(item any) bool {
 		object, isMap := item.(map[string]any)
 
-		key, value := r.key, r.value
+		key := r.key
+		value := r.value
 		if len(tokens) > 0 && isMap {
 			key, value = splitFieldSelector(tokens[0])
 		}

@@ -4,8 +4,9 @@ package merge
 
 import "reflect"
 
-// Reuse takes over the encoding, and the result of DecodeReached, of each document that previous has with the same content. The machines
-// of a cluster differ in few documents, and YAML causes most allocations of a render. previous may be nil.
+// Reuse takes over the encoding, and the result of DecodeReached, of each document that previous has with the same
+// content. The machines of a cluster differ in few documents, and YAML causes most allocations of a render. previous
+// may be nil.
 func (c *Config) Reuse(previous *Config) {
 	if previous == nil {
 		return

@@ -48,7 +48,8 @@ func TestReuseNeverChangesTheResult(t *testing.T) {
 }
 
 func TestReusedDocumentIsDecodedAgainOnlyAfterAChange(t *testing.T) {
-	base, id := generated(t, machine.TypeWorker), ID{Kind: "NetworkRuleConfig", Name: "web"}
+	base := generated(t, machine.TypeWorker)
+	id := ID{Kind: "NetworkRuleConfig", Name: "web"}
 
 	previous, c := New(base), New(base)
 	mustApply(t, previous, mustLoad(t, ruleWithProtocol), nil)

@@ -15,8 +15,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 )
 
-// secretNode is a node in the tree of a document type's secret fields. Descendants of a secret node are secret. A nil node
-// is valid and has no secrets.
+// secretNode is a node in the tree of a document type's secret fields. Descendants of a secret node are secret. A nil
+// node is valid and has no secrets.
 type secretNode struct {
 	secret bool
 	names  map[string]*secretNode
@@ -47,8 +47,8 @@ func (n *secretNode) child(name string) *secretNode {
 	return n.names[name]
 }
 
-// element returns the node of a map entry, or of a list element if key is "". Entries with credential-like keys are secret
-// in every map.
+// element returns the node of a map entry, or of a list element if key is "". Entries with credential-like keys are
+// secret in every map.
 func (n *secretNode) element(key string) *secretNode {
 	if n != nil {
 		if n == namedLeaf && (key == "kind" || key == "apiVersion") {
@@ -140,8 +140,8 @@ var contentSecrets = map[string][]string{
 
 var secretPlaces sync.Map // of reflect.Type to *secretNode
 
-// secretsOf returns the secret fields of a document's type: those in contentSecrets, and those that Talos' Redact changes in
-// a fully populated document.
+// secretsOf returns the secret fields of a document's type: those in contentSecrets, and those that Talos' Redact
+// changes in a fully populated document.
 func secretsOf(doc config.Document) *secretNode {
 	t := reflect.TypeOf(doc)
 	if known, ok := secretPlaces.Load(t); ok {

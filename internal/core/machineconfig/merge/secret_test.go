@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// redacted lists the fields that Talos redacts. The test finds them by running Redact; the list documents them and detects additions in a
-// newer machinery.
+// redacted lists the fields that Talos redacts. The test finds them by running Redact; the list documents them and
+// detects additions in a newer machinery.
 var redacted = map[string][]string{
 	LegacyKind: {
 		"cluster/aescbcEncryptionSecret",
@@ -124,7 +124,8 @@ func TestFieldsMaskedBeyondTalosRedactionExistInMachinery(t *testing.T) {
 
 const secretText = "hunter2-do-not-show"
 
-// For every document kind, the test puts a known value in all secret fields, and checks that no printable output contains that value.
+// For every document kind, the test puts a known value in all secret fields, and checks that no printable output
+// contains that value.
 func TestNoOutputFormShowsASecret(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		doc := full(t, empty, 0)
@@ -146,7 +147,8 @@ func TestNoOutputFormShowsASecret(t *testing.T) {
 
 		mustApply(t, c, mustBuild(t, doc), func(change Change) { changes = append(changes, change) })
 
-		encoded, masked := encodeAll(t, c), encodeMasked(t, c)
+		encoded := encodeAll(t, c)
+		masked := encodeMasked(t, c)
 
 		var printed strings.Builder
 
@@ -199,14 +201,16 @@ func TestMaskingChangesOnlySecretValues(t *testing.T) {
 	eachKind(t, func(t *testing.T, kind string, empty config.Document) {
 		c := configOf(t, seeded(t, 3, true).document(empty))
 
-		encoded, masked := encodeAll(t, c), encodeMasked(t, c)
+		encoded := encodeAll(t, c)
+		masked := encodeMasked(t, c)
 
 		secrets := map[string]bool{}
 		for _, leaf := range c.Leaves() {
 			secrets[leaf.Pointer] = leaf.Value.Secret()
 		}
 
-		want, got := map[string]any{}, map[string]any{}
+		want := map[string]any{}
+		got := map[string]any{}
 		plainLeaves(decode(t, encoded), "", secrets, want)
 		plainLeaves(decode(t, masked), "", secrets, got)
 
@@ -263,7 +267,9 @@ func TestUserInfoInAURLIsSecret(t *testing.T) {
 	}
 
 	for text, want := range tests {
-		check.Equal(t, want, HasUserInfo(text))
+		t.Run(text, func(t *testing.T) {
+			check.Equal(t, want, HasUserInfo(text))
+		})
 	}
 }
 

@@ -81,8 +81,8 @@ func slashInPassword(authority, rest string) bool {
 	return port != "" && strings.Contains(rest[len(authority):], "@")
 }
 
-// credentialQuery matches URL query parameters with credential-like names. Some keywords match as any suffix (accessToken),
-// and others only as a separate word (api-key, but not monkey).
+// credentialQuery matches URL query parameters with credential-like names. Some keywords match as any suffix
+// (accessToken), and others only as a separate word (api-key, but not monkey).
 var credentialQuery = regexp.MustCompile(
 	`(?i)://\S*[?&;](?:[a-z0-9_.-]*(?:token|secret|password|passwd|apikey|authkey|accesskey|secretkey|privatekey|signature|credentials?)` +
 		`|(?:[a-z0-9_.-]*[_.-])?(?:key|sig|auth|pass|pwd|jwt))=[^&\s"'` + "`]")

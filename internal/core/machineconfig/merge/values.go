@@ -15,9 +15,9 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// cloneDocument deep-copies a document. The legacy document is copied field by field, because its Clone shares annotations,
-// the endpoint URL and other values with the original. Machinery panics on unsupported free-form values, such as YAML
-// timestamps; that panic is returned as an error.
+// cloneDocument deep-copies a document. The legacy document is copied field by field, because its Clone shares
+// annotations, the endpoint URL and other values with the original. Machinery panics on unsupported free-form values,
+// such as YAML timestamps; that panic is returned as an error.
 func cloneDocument(doc config.Document) (clone config.Document, err error) {
 	defer func() {
 		if recover() != nil {

@@ -35,7 +35,8 @@ type field struct {
 	// advice replaces kind and to in messages. spec is a field of the TalosClusterConfig that they recommend first.
 	advice, spec string
 
-	// since is the first contract with the equivalent, if that is older than every supported Talos. Package version knows the others.
+	// since is the first contract with the equivalent, if that is older than every supported Talos. Package version knows
+	// the others.
 	since string
 
 	// whole is set for a hint that also stands for the fields below it.
@@ -120,7 +121,8 @@ func nameservers(list *yaml.Node, kind string, out *Moved) bool {
 
 func mirrors(registries *yaml.Node, _ string, out *Moved) bool {
 	for pair := range slices.Chunk(registries.Content, 2) {
-		mirror, endpoints := pair[1], yamlsyntax.Find(pair[1], "/endpoints")
+		mirror := pair[1]
+		endpoints := yamlsyntax.Find(pair[1], "/endpoints")
 		if endpoints == nil || endpoints.Kind != yaml.SequenceNode {
 			return false
 		}

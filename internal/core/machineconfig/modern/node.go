@@ -62,7 +62,9 @@ func Remove(node *yaml.Node, pointer string) (comments string) {
 	return prose.JoinNonEmpty("\n", key.HeadComment, key.LineComment, key.FootComment, comments)
 }
 
-func isEmpty(node *yaml.Node) bool { return node == nil || len(node.Content) == 0 && node.Value == "" }
+func isEmpty(node *yaml.Node) bool {
+	return node == nil || (len(node.Content) == 0 && node.Value == "")
+}
 
 // firstSet returns the pointer of the first value at or below a pointer that is not empty, or "". It names no list item.
 func firstSet(node *yaml.Node, pointer string) string {

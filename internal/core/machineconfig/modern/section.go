@@ -32,8 +32,8 @@ type Section struct {
 	// combined is set if Talos accepts both forms in one config, and combines them on the node.
 	combined bool
 
-	// implied are the documents for what Talos assumes with the legacy section, and ofControlPlane those for what it assumes on a
-	// control-plane node even without it.
+	// implied are the documents for what Talos assumes with the legacy section, and ofControlPlane those for what it
+	// assumes on a control-plane node even without it.
 	implied, ofControlPlane string
 }
 
@@ -79,7 +79,8 @@ func (m *Moved) document(document string) *yaml.Node {
 		return content
 	}
 
-	id, content := idOf(document), Mapping()
+	id := idOf(document)
+	content := Mapping()
 	if id.Name != "" {
 		Set(content, "/name", yamlsyntax.Scalar(id.Name))
 	}
@@ -164,8 +165,9 @@ func (s Section) TakeDeletion(deleted string, out *Moved) error {
 	return fmt.Errorf("Ichor knows no exact equivalent of the deletion of %s", deleted) //nolint:staticcheck // a proper noun
 }
 
-// Guard adds the section's main document to a patch that has deletions. While a config still has the legacy section, the deletions
-// would silently do nothing, and bring back a setting such as Flannel. With the document, Talos rejects that config instead.
+// Guard adds the section's main document to a patch that has deletions. While a config still has the legacy section,
+// the deletions would silently do nothing, and bring back a setting such as Flannel. With the document, Talos rejects
+// that config instead.
 func (s Section) Guard(out *Moved) {
 	if len(out.Deletions) > 0 {
 		out.document(s.kind)

@@ -24,14 +24,15 @@ const (
 
 // DeletesFromControlPlane reports whether a deletion replaces a legacy setting that workers accept and ignore.
 func DeletesFromControlPlane(kind, pointer string) bool {
-	return kind == flannelKind || kind == nodeKind && pointer == controlPlaneTaint
+	return kind == flannelKind || (kind == nodeKind && pointer == controlPlaneTaint)
 }
 
-// Sections returns the sections in the order in which they move. That of the Node comes first, because it has fields of machine.kubelet.
+// Sections returns the sections in the order in which they move. That of the Node comes first, because it has fields of
+// machine.kubelet.
 func Sections() []Section { return slices.Concat(kubernetesSections, hostSections) }
 
-// kubernetesSections and hostSections map each legacy setting to its document. Rendering, modernize, convert and the validation rules
-// all read them.
+// kubernetesSections and hostSections map each legacy setting to its document. Rendering, modernize, convert and the
+// validation rules all read them.
 var kubernetesSections = []Section{
 	{
 		Name: "Node", kind: nodeKind,

@@ -33,8 +33,8 @@ type Setting struct {
 	Combined bool
 }
 
-// Settings returns the legacy settings that have a successor. One setting may have several entries, of which the first has its main
-// document. The result is shared, and must not be changed.
+// Settings returns the legacy settings that have a successor. One setting may have several entries, of which the first
+// has its main document. The result is shared, and must not be changed.
 var Settings = sync.OnceValue(func() []Setting {
 	var settings []Setting
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package registries describes how Talos resolves an image with the registry settings of a machine config. Talos 1.12 to 1.14 do that
-// alike. Source: Talos, internal/pkg/containers/image/resolver.go.
+// Package registries describes how Talos resolves an image with the registry settings of a machine config. Talos 1.12
+// to 1.14 do that alike. Source: Talos, internal/pkg/containers/image/resolver.go.
 //
 // The package is pure. The validation rules and the CLI import it.
 package registries
@@ -45,8 +45,8 @@ type Settings struct {
 	TLS     map[string]config.RegistryTLSConfig
 }
 
-// Of returns the settings that take effect: a document replaces the legacy entry of its host. Unlike machinery's accessors, it accepts
-// a config that Talos rejects.
+// Of returns the settings that take effect: a document replaces the legacy entry of its host. Unlike machinery's
+// accessors, it accepts a config that Talos rejects.
 func Of(documents []config.Document) Settings {
 	s := Settings{map[string]config.RegistryMirrorConfig{}, map[string]config.RegistryAuthConfig{}, map[string]config.RegistryTLSConfig{}}
 	machine, _ := merge.Legacy(documents)
@@ -118,7 +118,8 @@ func Origin(host string) Endpoint {
 	return Endpoint{URL: &url.URL{Scheme: "https", Host: host}}
 }
 
-// MirrorFor returns the name of the mirror that applies to the images of a host. The host's own applies even if it has no endpoints.
+// MirrorFor returns the name of the mirror that applies to the images of a host. The host's own applies even if it has
+// no endpoints.
 func (s Settings) MirrorFor(host string) string {
 	if s.Mirrors[host] != nil {
 		return host

@@ -20,9 +20,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// component describes a component that Talos runs and its reserved flags. Machinery accepts these flags, but they stop Talos
-// from starting the component, replace the cluster's certificates, keys or data, or bypass a field that Talos rejects in the
-// component's config file.
+// component describes a component that Talos runs and its reserved flags. Machinery accepts these flags, but they stop
+// Talos from starting the component, replace the cluster's certificates, keys or data, or bypass a field that Talos
+// rejects in the component's config file.
 type component struct {
 	// denied are the flags on Talos' deny lists that select certificates, keys, config files or data. Nothing overrides them.
 	denied []string
@@ -114,7 +114,8 @@ func canonicalFlag(flag string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-")
 }
 
-// arguments holds one component's extra arguments in one document. Its component has the denied flags and checks of that document format.
+// arguments holds one component's extra arguments in one document. Its component has the denied flags and checks of
+// that document format.
 type arguments struct {
 	component
 
@@ -146,9 +147,11 @@ func argumentsOf(documents []config.Document) []arguments {
 }
 
 func (c component) argumentsIn(documents []config.Document) []arguments {
-	legacy, modern := c, c
+	legacy := c
+	modern := c
 	legacy.denied = slices.Concat(c.denied, c.legacyDenied)
-	modern.denied, modern.open = slices.Concat(c.denied, c.modernDenied), nil
+	modern.denied = slices.Concat(c.denied, c.modernDenied)
+	modern.open = nil
 
 	all := []arguments{{legacy, legacyID, c.legacyPointer, c.legacy(merge.Legacy(documents))}}
 
@@ -239,8 +242,8 @@ func checkEtcdOverrides(values []string) (warning error) {
 	return warning
 }
 
-// tlsMinVersionFlag is the API server's minimum TLS version flag. Talos 1.14 and later set it to TLS 1.3. If the config also sets
-// it, even to the same value, Talos neither creates nor updates the API server.
+// tlsMinVersionFlag is the API server's minimum TLS version flag. Talos 1.14 and later set it to TLS 1.3. If the config
+// also sets it, even to the same value, Talos neither creates nor updates the API server.
 const tlsMinVersionFlag = "tls-min-version"
 
 // serverArgs finds API server flags that only some Talos releases manage.
@@ -304,8 +307,8 @@ func misspelledFlag(flag string) error {
 // labelFlag is the kubelet flag that labels its Node.
 const labelFlag = "node-labels"
 
-// labelFlags finds labels in labelFlag that stop the kubelet from starting. In the node label settings, the same labels are
-// rejected only on workers.
+// labelFlags finds labels in labelFlag that stop the kubelet from starting. In the node label settings, the same labels
+// are rejected only on workers.
 func labelFlags(documents []config.Document) []Finding {
 	var findings []Finding
 

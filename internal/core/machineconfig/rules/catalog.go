@@ -12,7 +12,8 @@ import (
 	"github.com/siderolabs/gen/xslices"
 )
 
-// ID identifies one of Ichor's rules. IDs are stable, because users store them in annotations. Talos' own validation has the empty ID.
+// ID identifies one of Ichor's rules. IDs are stable, because users store them in annotations. Talos' own validation
+// has the empty ID.
 type ID string
 
 // The rules. docs/validation.md describes each one, and a test keeps that page complete.
@@ -182,7 +183,7 @@ func NewerThan(known string) []ID {
 	names := strings.Split(known, ",")
 
 	return slices.DeleteFunc(All(), func(id ID) bool {
-		return id.Severity() != SeverityOutage && id.Severity() != SeverityInstall || slices.Contains(names, string(id))
+		return (id.Severity() != SeverityOutage && id.Severity() != SeverityInstall) || slices.Contains(names, string(id))
 	})
 }
 
@@ -197,7 +198,7 @@ type Policy struct {
 // Blocks reports whether the finding is an error rather than a warning.
 func (p Policy) Blocks(found Finding) bool {
 	severity := found.Rule.Severity()
-	if severity == SeverityError || severity == SeverityNewError && p.Strict || found.Enforced {
+	if severity == SeverityError || (severity == SeverityNewError && p.Strict) || found.Enforced {
 		return !slices.Contains(p.Allowed, found.Rule)
 	}
 

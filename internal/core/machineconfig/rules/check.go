@@ -52,7 +52,8 @@ type Machine struct {
 	KubePrismPort *int32
 	// ControlPlanes returns the desired configs of the cluster's control-plane machines, other than this one.
 	ControlPlanes func() [][]config.Document
-	// SoleControlPlane is set if the cluster is to have one control-plane machine, and SoleMachine if it is to have no worker either.
+	// SoleControlPlane is set if the cluster is to have one control-plane machine, and SoleMachine if it is to have no
+	// worker either.
 	SoleControlPlane, SoleMachine bool
 	// Namesake returns another machine of the cluster whose Node has the name, or "".
 	Namesake func(nodeName string) string

@@ -32,7 +32,8 @@ func clusterSubnetsOf(documents []config.Document) clusterSubnets {
 	subnets := clusterSubnets{podsAt: address{legacyID, "/cluster/network/podSubnets"}, servicesAt: address{legacyID, "/cluster/network/serviceSubnets"}}
 
 	if _, cluster := merge.Legacy(documents); cluster.ClusterNetwork != nil {
-		subnets.pods, subnets.services = parsePrefixes(cluster.ClusterNetwork.PodSubnet), parsePrefixes(cluster.ClusterNetwork.ServiceSubnet)
+		subnets.pods = parsePrefixes(cluster.ClusterNetwork.PodSubnet)
+		subnets.services = parsePrefixes(cluster.ClusterNetwork.ServiceSubnet)
 	}
 
 	return subnets
@@ -59,7 +60,8 @@ func (m *Machine) unusableSubnets(documents []config.Document) []Finding {
 
 	add := func(at address, field string, enforced bool, format string, args ...any) {
 		found := findingf(at.id, at.pointer, format, args...)
-		found.Advice, found.Enforced = "change "+field+" of the Cluster before it is created", enforced
+		found.Advice = "change " + field + " of the Cluster before it is created"
+		found.Enforced = enforced
 		findings = append(findings, found)
 	}
 
@@ -96,16 +98,19 @@ func (m *Machine) unusableSubnets(documents []config.Document) []Finding {
 	return findings
 }
 
-// nodeMask returns the prefix length of one node's part of the pod subnet, and whether the controller manager allocates those parts.
+// nodeMask returns the prefix length of one node's part of the pod subnet, and whether the controller manager allocates
+// those parts.
 func nodeMask(documents []config.Document, pods netip.Prefix) (mask int, allocates bool) {
 	document, ok := merge.Find[*k8s.KubeNetworkConfigV1Alpha1](documents)
 	if !ok {
 		document = &k8s.KubeNetworkConfigV1Alpha1{}
 	}
 
-	mask, family := document.NodeCIDRMaskSizeIPv4(), "ipv4"
+	mask = document.NodeCIDRMaskSizeIPv4()
+	family := "ipv4"
 	if pods.Addr().Is6() {
-		mask, family = document.NodeCIDRMaskSizeIPv6(), "ipv6"
+		mask = document.NodeCIDRMaskSizeIPv6()
+		family = "ipv6"
 	}
 
 	for _, flag := range []string{"node-cidr-mask-size", "node-cidr-mask-size-" + family} {

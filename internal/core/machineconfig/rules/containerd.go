@@ -59,7 +59,8 @@ func (m *Machine) badContainerdParts(documents []config.Document) []Finding {
 	return findings
 }
 
-// repeatedCustomization does not merge the entries, because that would change containerd on the nodes that run Talos 1.14 with them.
+// repeatedCustomization does not merge the entries, because that would change containerd on the nodes that run Talos
+// 1.14 with them.
 func (m *Machine) repeatedCustomization(files []containerdPart) []Finding {
 	if len(files) < 2 {
 		return nil
@@ -76,7 +77,8 @@ func (m *Machine) repeatedCustomization(files []containerdPart) []Finding {
 
 	for _, file := range files[1:] {
 		found := findingf(file.id, file.pointer, "is a second entry for %s, and %s", criCustomization, consequence)
-		found.Enforced, found.twin = bootFails, files[0].address
+		found.Enforced = bootFails
+		found.twin = files[0].address
 		findings = append(findings, found)
 	}
 

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// noDiskSpace finds partitions on a system disk that EPHEMERAL fills. Talos creates EPHEMERAL first, with all free space up to its maxSize,
-// whatever the value of grow.
+// noDiskSpace finds partitions on a system disk that EPHEMERAL fills. Talos creates EPHEMERAL first, with all free
+// space up to its maxSize, whatever the value of grow.
 func (m *Machine) noDiskSpace(documents []config.Document) []Finding {
 	if mode(m.Platform).InContainer() || !ephemeralFillsSystemDisk(documents) {
 		return nil
@@ -44,9 +44,10 @@ func ephemeralFillsSystemDisk(documents []config.Document) bool {
 
 	for _, document := range documents {
 		if volume, ok := document.(*block.VolumeConfigV1Alpha1); ok && volume.MetaName == constants.EphemeralPartitionLabel {
-			provisioning, size := volume.Provisioning(), volume.ProvisioningSpec.ProvisioningMaxSize
+			provisioning := volume.Provisioning()
+			size := volume.ProvisioningSpec.ProvisioningMaxSize
 			selector, moved := provisioning.DiskSelector().Get()
-			unlimited := size.IsZero() || !size.IsNegative() && provisioning.RelativeMaxSize().ValueOrZero() == wholeDisk
+			unlimited := size.IsZero() || (!size.IsNegative() && provisioning.RelativeMaxSize().ValueOrZero() == wholeDisk)
 
 			return unlimited && (!moved || onSystemDisk(selector, documents))
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// embedded is a component's config inside the machine config. Talos accepts it without validation. If it is invalid, the
-// component fails to start or ignores settings, and the Machine shows no reason.
+// embedded is a component's config inside the machine config. Talos accepts it without validation. If it is invalid,
+// the component fails to start or ignores settings, and the Machine shows no reason.
 type embedded struct {
 	document merge.ID
 	pointer  string
@@ -38,7 +38,8 @@ type fieldProblem struct {
 // podSecurity is the only admission plugin that Talos configures, and the only one that is validated here.
 const podSecurity = "PodSecurity"
 
-// invalidEmbeddedConfigs finds embedded configs that their components would reject. It skips those that are unchanged from the base.
+// invalidEmbeddedConfigs finds embedded configs that their components would reject. It skips those that are unchanged
+// from the base.
 func (m *Machine) invalidEmbeddedConfigs(documents []config.Document) []Finding {
 	present := embeddedIn(documents)
 	if len(present) == 0 {
@@ -190,7 +191,8 @@ func problemsOf(errs field.ErrorList) []fieldProblem {
 	problems := make([]fieldProblem, 0, len(errs))
 
 	for _, each := range errs {
-		words, detail := each.Type.String(), each.Detail
+		words := each.Type.String()
+		detail := each.Detail
 
 		// URL parse errors quote their input.
 		if value, ok := each.BadValue.(string); ok && merge.HasUserInfo(value) {

@@ -101,8 +101,8 @@ func checkPodSecurity(object map[string]any) []fieldProblem {
 	return append(problems, problemsOf(podsecurityvalidation.ValidatePodSecurityConfiguration(internal))...)
 }
 
-// authenticationCheck returns the API server's startup validation. It ignores apiVersion and kind, which Talos overwrites. A
-// JWT authenticator must not accept the cluster's service account tokens.
+// authenticationCheck returns the API server's startup validation. It ignores apiVersion and kind, which Talos
+// overwrites. A JWT authenticator must not accept the cluster's service account tokens.
 func authenticationCheck(documents []config.Document) func(map[string]any) []fieldProblem {
 	return func(object map[string]any) []fieldProblem {
 		configuration, problems := decodeEmbedded[apiserverv1beta1.AuthenticationConfiguration](object)
@@ -148,8 +148,8 @@ func ownIssuers(documents []config.Document) []string {
 	return issuers
 }
 
-// checkAuthorizerWebhook runs the API server's startup validation, except on the kubeconfig file, which exists only on the
-// node.
+// checkAuthorizerWebhook runs the API server's startup validation, except on the kubeconfig file, which exists only on
+// the node.
 func checkAuthorizerWebhook(object map[string]any) []fieldProblem {
 	webhook, problems := decodeEmbedded[apiserverv1.WebhookConfiguration](object)
 	if webhook == nil {
@@ -186,8 +186,8 @@ func checkAuthorizerWebhook(object map[string]any) []fieldProblem {
 	return append(problems, problemsOf(apiservervalidation.ValidateWebhookConfiguration(compiler, nil, internal.Authorizers[0].Webhook))...)
 }
 
-// duplicateAuthorizers finds invalid authorizer names and duplicates of types that the API server allows only once. Talos adds
-// Node and RBAC only if they are missing.
+// duplicateAuthorizers finds invalid authorizer names and duplicates of types that the API server allows only once.
+// Talos adds Node and RBAC only if they are missing.
 func duplicateAuthorizers(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -21,14 +21,14 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// kubeletRules reimplements the kubelet's machine-independent startup checks, which no Kubernetes library exports. Machinery
-// rejects the fields that Talos manages.
+// kubeletRules reimplements the kubelet's machine-independent startup checks, which no Kubernetes library exports.
+// Machinery rejects the fields that Talos manages.
 var kubeletRules = []func(*kubeletv1beta1.KubeletConfiguration) []fieldProblem{
 	kubeletPolicies, kubeletRanges, kubeletImages, kubeletEviction, kubeletReservations, kubeletDurations, kubeletNames, kubeletTaints,
 }
 
-// kubeletFlagRules lists cross-field rules with the kubelet flags that override their fields. A rule is skipped if one of
-// its flags is set, because the config alone is then inconclusive.
+// kubeletFlagRules lists cross-field rules with the kubelet flags that override their fields. A rule is skipped if one
+// of its flags is set, because the config alone is then inconclusive.
 var kubeletFlagRules = []struct {
 	rule  func(*kubeletv1beta1.KubeletConfiguration) []fieldProblem
 	flags []string
@@ -102,7 +102,7 @@ func kubeletPolicies(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 
 // inRange rejects a non-nil value outside the inclusive range.
 func inRange[N int32 | int64](field string, value *N, least, most N) []fieldProblem {
-	if value == nil || *value >= least && *value <= most {
+	if value == nil || (*value >= least && *value <= most) {
 		return nil
 	}
 
@@ -156,7 +156,8 @@ func kubeletImages(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 		atLeast("/maxParallelImagePulls", c.MaxParallelImagePulls, 1),
 	)
 
-	high, low := ptr.Deref(c.ImageGCHighThresholdPercent, imageGCHighThreshold), ptr.Deref(c.ImageGCLowThresholdPercent, imageGCLowThreshold)
+	high := ptr.Deref(c.ImageGCHighThresholdPercent, imageGCHighThreshold)
+	low := ptr.Deref(c.ImageGCLowThresholdPercent, imageGCLowThreshold)
 	if low >= high {
 		field := "/imageGCLowThresholdPercent"
 		if c.ImageGCLowThresholdPercent == nil {

@@ -19,12 +19,13 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// kubeletShutdown validates the graceful shutdown periods. Talos defaults both, so setting only one can conflict with the
-// other's default.
+// kubeletShutdown validates the graceful shutdown periods. Talos defaults both, so setting only one can conflict with
+// the other's default.
 func kubeletShutdown(c *kubeletv1beta1.KubeletConfiguration, isSet func(string) bool) []fieldProblem {
 	const wholeField, criticalField = "shutdownGracePeriod", "shutdownGracePeriodCriticalPods"
 
-	whole, critical := c.ShutdownGracePeriod.Duration, c.ShutdownGracePeriodCriticalPods.Duration
+	whole := c.ShutdownGracePeriod.Duration
+	critical := c.ShutdownGracePeriodCriticalPods.Duration
 
 	var problems []fieldProblem
 

@@ -79,10 +79,12 @@ func schedulerProfiles(profiles []schedulerv1.KubeSchedulerProfile) []fieldProbl
 	return problems
 }
 
-// leaderElection requires retryPeriod < renewDeadline < leaseDuration. It skips unset values, whose defaults are mutually
-// consistent.
+// leaderElection requires retryPeriod < renewDeadline < leaseDuration. It skips unset values, whose defaults are
+// mutually consistent.
 func leaderElection(election componentbasev1alpha1.LeaderElectionConfiguration) []fieldProblem {
-	lease, renew, retry := election.LeaseDuration.Duration, election.RenewDeadline.Duration, election.RetryPeriod.Duration
+	lease := election.LeaseDuration.Duration
+	renew := election.RenewDeadline.Duration
+	retry := election.RetryPeriod.Duration
 
 	switch {
 	case lease < 0 || renew < 0 || retry < 0:

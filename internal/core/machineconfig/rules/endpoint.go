@@ -84,8 +84,8 @@ func parseAddresses(values ...string) []netip.Addr {
 	return addresses
 }
 
-// lostVIP reports that the endpoint was a virtual IP of this machine, and that no control-plane machine keeps it. A cluster behind a load
-// balancer or kube-vip never had one.
+// lostVIP reports that the endpoint was a virtual IP of this machine, and that no control-plane machine keeps it. A
+// cluster behind a load balancer or kube-vip never had one.
 func (m *Machine) lostVIP(documents []config.Document) []Finding {
 	if !m.ControlPlane || HoldsVIP(documents, m.Endpoint) {
 		return nil
@@ -97,7 +97,7 @@ func (m *Machine) lostVIP(documents []config.Document) []Finding {
 	}
 
 	running := HoldsVIP(m.Running, m.Endpoint)
-	if !running && !m.HadVIP || slices.Contains(staticAddresses(documents), host) {
+	if (!running && !m.HadVIP) || slices.Contains(staticAddresses(documents), host) {
 		return nil
 	}
 
@@ -154,7 +154,8 @@ func (m *Machine) wrongAPIPort(documents []config.Document) []Finding {
 	}
 
 	found := findingf(at.id, at.pointer, "the Cluster's endpoint %s is an address of this machine, but the API server does not listen on its port", m.Endpoint)
-	found.Advice, found.Enforced = fmt.Sprintf("use port %d here, or port %d in the endpoint", m.Endpoint.Port, port), true
+	found.Advice = fmt.Sprintf("use port %d here, or port %d in the endpoint", m.Endpoint.Port, port)
+	found.Enforced = true
 
 	return []Finding{found}
 }

@@ -21,8 +21,8 @@ const (
 var errAdvertised = errors.New("would make every etcd member with this patch advertise the same address, so they could not reach each other: " +
 	"choose among each machine's own addresses with cluster.etcd.advertisedSubnets")
 
-// checkUnsafeEtcdFlag rejects flags that can lose committed data, let a membership change break quorum, or stop etcd from starting
-// on every Talos version.
+// checkUnsafeEtcdFlag rejects flags that can lose committed data, let a membership change break quorum, or stop etcd
+// from starting on every Talos version.
 func checkUnsafeEtcdFlag(flag string, values []string) error {
 	is := func(value string) bool { return slices.Contains(values, value) }
 
@@ -69,7 +69,8 @@ func invalidEtcdTiming(documents []config.Document) []Finding {
 		return number
 	}
 
-	heartbeat, election := milliseconds("heartbeat-interval", etcdHeartbeat), milliseconds("election-timeout", etcdElection)
+	heartbeat := milliseconds("heartbeat-interval", etcdHeartbeat)
+	election := milliseconds("election-timeout", etcdElection)
 	if election >= etcdElectionMin*heartbeat && election <= etcdLongest && heartbeat > 0 {
 		return nil
 	}

@@ -48,8 +48,8 @@ func etcdOneOf(words ...string) etcdValue {
 	return etcdValue{"one of " + strings.Join(words, ", "), func(value string) bool { return slices.Contains(words, value) }}
 }
 
-// areOrigins reports whether value is "*" or a list of CORS origins. etcd parses origins like addresses, so each needs a
-// port.
+// areOrigins reports whether value is "*" or a list of CORS origins. etcd parses origins like addresses, so each needs
+// a port.
 func areOrigins(value string) bool {
 	return value == "*" || !slices.ContainsFunc(strings.Split(value, ","), func(origin string) bool { return !isOrigin(origin) })
 }
@@ -64,7 +64,7 @@ func isOrigin(origin string) bool {
 	isSocket := parsed.Scheme == "unix" || parsed.Scheme == "unixs"
 	isWeb := parsed.Scheme == "http" || parsed.Scheme == "https"
 
-	return isSocket || isWeb && portErr == nil && parsed.Path == ""
+	return isSocket || (isWeb && portErr == nil && parsed.Path == "")
 }
 
 var etcdLogLevels = []string{"debug", "info", "warn", "error", "panic", "fatal"}
@@ -75,7 +75,7 @@ func isLevel(value string) bool { return slices.Contains(etcdLogLevels, strings.
 func listensOn(value string) bool {
 	for each := range strings.SplitSeq(value, ",") {
 		parsed, err := url.Parse(strings.TrimSpace(each))
-		if err != nil || parsed.Scheme != "http" && parsed.Scheme != "https" || parsed.Path != "" || parsed.Port() == "" {
+		if err != nil || (parsed.Scheme != "http" && parsed.Scheme != "https") || parsed.Path != "" || parsed.Port() == "" {
 			return false
 		}
 
@@ -114,8 +114,8 @@ func isGates(value string) bool {
 	return true
 }
 
-// etcdFlags lists the user-settable flags common to etcd 3.6 and 3.7, excluding Talos-managed and forbidden ones. An unknown
-// flag or invalid value would stop etcd from starting on each member in turn.
+// etcdFlags lists the user-settable flags common to etcd 3.6 and 3.7, excluding Talos-managed and forbidden ones. An
+// unknown flag or invalid value would stop etcd from starting on each member in turn.
 var etcdFlags = map[string]etcdValue{
 	"auth-token": etcdText, "auth-token-ttl": etcdNumber,
 	"auto-compaction-mode": etcdOneOf("periodic", "revision"), "auto-compaction-retention": etcdRetention,
@@ -190,7 +190,8 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 		return []Finding{{Document: legacyID, Field: "/cluster/etcd/image", Err: err}}
 	}
 
-	running, since114 := m.etcdVersion(image), m.Talos.Contract().AtLeast(14)
+	running := m.etcdVersion(image)
+	since114 := m.Talos.Contract().AtLeast(14)
 	args := etcdArgsOf(documents)
 
 	var findings []Finding
@@ -221,8 +222,8 @@ func (m *Machine) etcdArgs(documents []config.Document) []Finding {
 	return findings
 }
 
-// checkEtcdFlag returns an error if etcd would not start with the flag. For an unknown etcd version, it checks only the values
-// of known flags.
+// checkEtcdFlag returns an error if etcd would not start with the flag. For an unknown etcd version, it checks only the
+// values of known flags.
 func checkEtcdFlag(flag string, values []string, running string) error {
 	takes, known := etcdFlags[flag]
 

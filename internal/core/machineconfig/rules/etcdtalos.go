@@ -21,11 +21,11 @@ const (
 	etcd37 = "3.7"
 )
 
-// etcd flags that only some Talos releases manage. Talos does not start etcd if the config sets a managed flag, even to the
-// same value.
+// etcd flags that only some Talos releases manage. Talos does not start etcd if the config sets a managed flag, even to
+// the same value.
 var (
-	// managedBefore114 are managed by Talos 1.12 and 1.13. Talos 1.14 sets their replacements, and its etcd no longer supports
-	// them.
+	// managedBefore114 are managed by Talos 1.12 and 1.13. Talos 1.14 sets their replacements, and its etcd no longer
+	// supports them.
 	managedBefore114 = []string{
 		"experimental-compact-hash-check-enabled", "experimental-initial-corrupt-check", "experimental-watch-progress-notify-interval",
 	}
@@ -36,8 +36,8 @@ var (
 
 var errOwnEtcdFlag = errors.New("is managed by Talos, and etcd would not start with it in the config: remove it")
 
-// checkGateNotSetByFlag rejects a feature gate that an etcd 3.6 flag also sets, which stops etcd from starting. The gate name matches
-// anywhere in the value. Talos before 1.14 sets two gates through such flags.
+// checkGateNotSetByFlag rejects a feature gate that an etcd 3.6 flag also sets, which stops etcd from starting. The
+// gate name matches anywhere in the value. Talos before 1.14 sets two gates through such flags.
 func checkGateNotSetByFlag(args map[string][]string) error {
 	gates := strings.Join(args["feature-gates"], ",")
 
@@ -75,8 +75,8 @@ func etcdMinor(image string) (minor int, ok bool) {
 	return minor, err == nil
 }
 
-// etcdVersion returns the etcd minor version of the custom image or, without one, of the Talos release. It returns "" if
-// unknown.
+// etcdVersion returns the etcd minor version of the custom image or, without one, of the Talos release. It returns ""
+// if unknown.
 func (m *Machine) etcdVersion(image string) string {
 	if image == "" {
 		return version.EtcdOf(m.Talos)
@@ -134,7 +134,8 @@ func flagsRemovedInEtcd37(documents []config.Document) []Finding {
 	return findings
 }
 
-// RemovedEtcdFlags finds etcd flags that work before Talos 1.14 and stop etcd from starting on 1.14. It skips documents with a custom etcd image.
+// RemovedEtcdFlags finds etcd flags that work before Talos 1.14 and stop etcd from starting on 1.14. It skips documents
+// with a custom etcd image.
 func RemovedEtcdFlags(document config.Document) []Finding {
 	documents := []config.Document{document}
 	if etcdImageOf(documents) != "" {

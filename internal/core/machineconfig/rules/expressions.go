@@ -34,8 +34,8 @@ type expressionField struct {
 	env     func() *cel.Env
 }
 
-// validExpressions caches valid expressions, so that a patch's expressions are not parsed again for each machine. Validity depends only
-// on the text and the environment.
+// validExpressions caches valid expressions, so that a patch's expressions are not parsed again for each machine.
+// Validity depends only on the text and the environment.
 var validExpressions = lru.New(256)
 
 // expressionKey is the cache key. Environments are singletons, so they compare by pointer.
@@ -76,8 +76,8 @@ var expressionFields = map[string][]expressionField{
 	storage.RAIDArrayConfigKind:      {{"/provisioning/volumeSelector/match", expression.ParseSelector, celenv.MemberVolumeLocator}},
 }
 
-// badExpressions finds expressions that do not parse, use unknown fields or can never match. Merging replaces an expression
-// as a whole, so no other patch can complete it. budget is the patch's remaining character count.
+// badExpressions finds expressions that do not parse, use unknown fields or can never match. Merging replaces an
+// expression as a whole, so no other patch can complete it. budget is the patch's remaining character count.
 func badExpressions(document config.Document, budget *int) []Finding {
 	fields := expressionFields[document.Kind()]
 	if len(fields) == 0 {

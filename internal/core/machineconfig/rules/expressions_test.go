@@ -88,7 +88,9 @@ func TestExpressionParsingPerPatchIsBounded(t *testing.T) {
 	document := patch.Documents()[0].Document
 
 	for letters, want := range map[int]int{7: 0, 6: 1, 0: 2} {
-		left := letters
-		check.EqualIn(t, fmt.Sprint(letters, " characters"), want, len(badExpressions(document, &left)))
+		t.Run(fmt.Sprint(letters), func(t *testing.T) {
+			left := letters
+			check.EqualIn(t, fmt.Sprint(letters, " characters"), want, len(badExpressions(document, &left)))
+		})
 	}
 }

@@ -18,7 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// fileCheckedAloneMinor is the version of Kubernetes from which the kubelet checks the gates of its config file before flags override them.
+// fileCheckedAloneMinor is the version of Kubernetes from which the kubelet checks the gates of its config file before
+// flags override them.
 const fileCheckedAloneMinor = 32
 
 //go:embed featuregates.txt
@@ -37,8 +38,8 @@ var gateRows = sync.OnceValue(func() map[string][]string {
 	return rows
 })
 
-// gateState returns "removed" or the value to which the gate is locked, and the minor version since which that holds. The table
-// describes no pre-release.
+// gateState returns "removed" or the value to which the gate is locked, and the minor version since which that holds.
+// The table describes no pre-release.
 func gateState(name string, kubernetes version.Kubernetes) (state, since string) {
 	minors, states := gateRows()["GATE"], gateRows()[name]
 	column := slices.Index(minors, fmt.Sprintf("1.%d", kubernetes.Minor()))
@@ -61,10 +62,12 @@ type gateSetting struct {
 	name, value string
 }
 
-// rejectedGates finds the feature gates with which a component does not start. A component that does not register a gate rejects it too,
-// so one table serves them all. Without a version in the image's tag, the component's version is an assumption, and a finding only warns.
+// rejectedGates finds the feature gates with which a component does not start. A component that does not register a
+// gate rejects it too, so one table serves them all. Without a version in the image's tag, the component's version is
+// an assumption, and a finding only warns.
 func (m *Machine) rejectedGates(documents []config.Document, image componentImage, args arguments) []Finding {
-	configured, flagged := configuredGates(documents, image.section()), flaggedGates(args)
+	configured := configuredGates(documents, image.section())
+	flagged := flaggedGates(args)
 	if len(configured) == 0 && len(flagged) == 0 {
 		return nil
 	}
@@ -131,7 +134,8 @@ func configuredGates(documents []config.Document, section address) map[string]ga
 	}
 
 	if machine, _ := merge.Legacy(documents); section == legacyKubelet {
-		file, field = machine.MachineKubelet.ExtraConfig(), "extraConfig"
+		file = machine.MachineKubelet.ExtraConfig()
+		field = "extraConfig"
 	}
 
 	gates := map[string]gateSetting{}

@@ -36,8 +36,8 @@ type neededPort struct {
 	certain bool
 }
 
-// closedPorts finds required ports that the ingress firewall blocks entirely. It does not check whether the sources are the right ones,
-// which depends on the network.
+// closedPorts finds required ports that the ingress firewall blocks entirely. It does not check whether the sources are
+// the right ones, which depends on the network.
 func (m *Machine) closedPorts(documents []config.Document) []Finding {
 	firewall, ok := merge.Find[*network.DefaultActionConfigV1Alpha1](documents)
 	if !ok || firewall.Ingress != nethelpers.DefaultActionBlock {
@@ -62,8 +62,9 @@ func (m *Machine) closedPorts(documents []config.Document) []Finding {
 	return findings
 }
 
-// portsClosedByRules is closedPorts for the default action accept. Each rule then drops the sources that it does not list, so traffic
-// passes only if all rules of its port list it. Source: Talos, controllers/network/nftables_chain_config.go.
+// portsClosedByRules is closedPorts for the default action accept. Each rule then drops the sources that it does not
+// list, so traffic passes only if all rules of its port list it. Source: Talos,
+// controllers/network/nftables_chain_config.go.
 func (m *Machine) portsClosedByRules(documents []config.Document) []Finding {
 	if len(merge.FindAll[*network.RuleConfigV1Alpha1](documents)) == 0 {
 		return nil
@@ -89,7 +90,8 @@ func (m *Machine) portsClosedByRules(documents []config.Document) []Finding {
 
 func (p neededPort) closedBy(document config.Document, advice string) Finding {
 	found := findingf(merge.IDOf(document), "/ingress", "blocks %s port %d, which %s needs", p.protocol, p.port, p.user)
-	found.Advice, found.Enforced = advice, p.certain
+	found.Advice = advice
+	found.Enforced = p.certain
 
 	return found
 }

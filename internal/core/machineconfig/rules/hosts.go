@@ -35,7 +35,7 @@ func IsHost(text string) bool { return isHost(strings.TrimPrefix(text, "*.")) }
 
 // isHost reports whether host is a hostname or an IP address.
 func isHost(host string) bool {
-	return isIP(host) || len(host) <= 253 && hostName.MatchString(host)
+	return isIP(host) || (len(host) <= 253 && hostName.MatchString(host))
 }
 
 var (
@@ -181,11 +181,11 @@ func (s *valueChecker) port(pointer string, port int) {
 func isRegistry(name string) bool {
 	host, _, _ := strings.Cut(name, ":")
 
-	return name == "*" || !strings.ContainsAny(name, "/@ ") && (isHost(strings.Trim(host, "[]")) || strings.HasPrefix(name, "["))
+	return name == "*" || (!strings.ContainsAny(name, "/@ ") && (isHost(strings.Trim(host, "[]")) || strings.HasPrefix(name, "[")))
 }
 
-// legacyServices validates registries and log destinations. A mirror with an invalid URL is never used, and a destination
-// without a port receives no logs.
+// legacyServices validates registries and log destinations. A mirror with an invalid URL is never used, and a
+// destination without a port receives no logs.
 func (s *valueChecker) legacyServices(machine *v1alpha1.MachineConfig) {
 	hosts := func(pointer string, names []string) {
 		for _, name := range names {

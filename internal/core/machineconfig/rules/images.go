@@ -46,8 +46,8 @@ func (i componentImage) tagAndDigest() (tag, digest string) {
 	return tag, digest
 }
 
-// waitingServices are the services that do not start without an ExtensionServiceConfig, by extension. Source: "configuration: true" in
-// the service definitions of siderolabs/extensions.
+// waitingServices are the services that do not start without an ExtensionServiceConfig, by extension. Source:
+// "configuration: true" in the service definitions of siderolabs/extensions.
 var waitingServices = map[string]string{
 	"bird2": "bird2", "cloudflared": "cloudflared", "lldpd": "lldpd", "multipath-tools": "multipathd", "nebula": "nebula",
 	"netbird": "netbird", "newt": "newt", "nut-client": "nut-client", "tailscale": "tailscale", "zerotier": "zerotier",

@@ -27,7 +27,8 @@ func (m *Machine) InstallFindings(documents []config.Document) []Finding {
 
 	for i := range findings {
 		if findings[i].Enforced && !m.FirstInstall {
-			findings[i].Enforced, findings[i].Advice = false, "until then, a new machine may get no config"
+			findings[i].Enforced = false
+			findings[i].Advice = "until then, a new machine may get no config"
 		}
 	}
 
@@ -51,8 +52,8 @@ func ConfiguresIP(kernelArgs []string) bool {
 	return slices.ContainsFunc(kernelArgs, func(arg string) bool { return strings.HasPrefix(arg, "ip=") })
 }
 
-// noAddress finds a config that ends Talos' default DHCP and has no other source of an address. Any link document ends it on all links,
-// and a legacy interface on its own link.
+// noAddress finds a config that ends Talos' default DHCP and has no other source of an address. Any link document ends
+// it on all links, and a legacy interface on its own link.
 func (m *Machine) noAddress(documents []config.Document) []Finding {
 	machine, _ := merge.Legacy(documents)
 	byKernel := ConfiguresIP(orEmpty(machine.MachineInstall).InstallExtraKernelArgs)

@@ -12,7 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// tokenSettings determine which service account tokens an API server accepts. It signs new tokens as the first issuer, for all audiences.
+// tokenSettings determine which service account tokens an API server accepts. It signs new tokens as the first issuer,
+// for all audiences.
 type tokenSettings struct {
 	issuers, audiences     []string
 	issuersAt, audiencesAt address
@@ -36,11 +37,13 @@ func tokenSettingsOf(documents []config.Document) tokenSettings {
 	}
 
 	if at, values := flagOf(documents, apiServerComponent, "service-account-issuer"); len(values) > 0 {
-		settings.issuers, settings.issuersAt = values, at
+		settings.issuers = values
+		settings.issuersAt = at
 	}
 
 	if at, values := flagOf(documents, apiServerComponent, "api-audiences"); len(values) > 0 {
-		settings.audiences, settings.audiencesAt = strings.Split(strings.Join(values, ","), ","), at
+		settings.audiences = strings.Split(strings.Join(values, ","), ",")
+		settings.audiencesAt = at
 	}
 
 	return settings
@@ -58,8 +61,8 @@ func endpointURL(documents []config.Document) string {
 	return ""
 }
 
-// droppedIssuer finds settings with which the API server rejects the tokens of running pods. Without a change from a running config, it
-// compares with Talos' defaults.
+// droppedIssuer finds settings with which the API server rejects the tokens of running pods. Without a change from a
+// running config, it compares with Talos' defaults.
 func (m *Machine) droppedIssuer(documents []config.Document) []Finding {
 	if !m.ControlPlane {
 		return nil

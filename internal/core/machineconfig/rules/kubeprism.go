@@ -30,20 +30,22 @@ func kubePrismPort(documents []config.Document) int {
 	return 0
 }
 
-// lostKubePrism reports that KubePrism leaves the port that its users connect to. Talos writes the port into the manifests of kube-proxy
-// and Flannel when it creates them, and a config change does not update them.
+// lostKubePrism reports that KubePrism leaves the port that its users connect to. Talos writes the port into the
+// manifests of kube-proxy and Flannel when it creates them, and a config change does not update them.
 func (m *Machine) lostKubePrism(documents []config.Document) []Finding {
 	desired, running := kubePrismPort(documents), kubePrismPort(m.Running)
 
 	// The base config of a contract before v1.6 has no KubePrism.
 	unpatched := int(ptr.Deref(m.KubePrismPort, int32(kubePrismPort(m.Base))))
 
-	previous, enforced := unpatched, m.inFiles()
+	previous := unpatched
+	enforced := m.inFiles()
 
 	if running != 0 && running != desired {
 		// Deleting a patch is the way back from a harmful one. Leaving the default port is an edit of the TalosClusterConfig instead.
 		restores := desired == unpatched && running != constants.DefaultKubePrismPort
-		previous, enforced = running, !restores
+		previous = running
+		enforced = !restores
 	}
 
 	if previous == 0 || previous == desired {

@@ -19,14 +19,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// movedSettings returns the legacy settings that Talos rejects beside their document, with an error that does not explain where the
-// setting belongs. A row applies only if no row with a deeper pointer does. Protected kinds have none, because they are rejected earlier.
+// movedSettings returns the legacy settings that Talos rejects beside their document, with an error that does not
+// explain where the setting belongs. A row applies only if no row with a deeper pointer does. Protected kinds have
+// none, because they are rejected earlier.
 func movedSettings() []modern.Setting {
 	return xslices.Filter(modern.Settings(), func(row modern.Setting) bool { return !row.Combined })
 }
 
-// misplaced finds settings present in both the legacy and a dedicated document of a complete config. Each finding names the
-// form that the contract uses.
+// misplaced finds settings present in both the legacy and a dedicated document of a complete config. Each finding names
+// the form that the contract uses.
 func misplaced(contract version.Contract, documents []config.Document) []Finding {
 	legacyDocument, ok := merge.Find[*v1alpha1.Config](documents)
 	if !ok {
@@ -38,7 +39,8 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 	for _, document := range documents {
 		if validator, ok := document.(container.V1Alpha1ConflictValidator); ok && validator.V1Alpha1ConflictValidate(legacyDocument) != nil {
 			id := merge.IDOf(document)
-			refused[document.Kind()], refused[id.String()] = id, id
+			refused[document.Kind()] = id
+			refused[id.String()] = id
 		}
 	}
 
@@ -106,8 +108,8 @@ func MovedField(kind string, tokens []string) string {
 	return ""
 }
 
-// legacyPlaces returns the legacy pointers for the top-level fields of a modern document, for Talos versions that lack the
-// kind. If no field has a known equivalent, it returns the whole legacy section.
+// legacyPlaces returns the legacy pointers for the top-level fields of a modern document, for Talos versions that lack
+// the kind. If no field has a known equivalent, it returns the whole legacy section.
 func legacyPlaces(kind string, fields []string) []string {
 	var places, whole []string
 
@@ -149,8 +151,8 @@ func tree(document config.Document) (map[string]any, error) {
 	return settings, nil
 }
 
-// isSet reports whether the pointer has a value. Empty strings and lists count as unset, because the encoder emits some by
-// default. An empty map counts as set.
+// isSet reports whether the pointer has a value. Empty strings and lists count as unset, because the encoder emits some
+// by default. An empty map counts as set.
 func isSet(settings map[string]any, pointer string) bool {
 	var value any = settings
 

@@ -138,8 +138,8 @@ func TestMisplacedLegacySettingsGetAHint(t *testing.T) {
 	}
 }
 
-// Each setting in the table exists in the legacy document, and Talos rejects it together with the kind that replaces it. Every such kind
-// needs a row, so that a newer machinery cannot add one unnoticed.
+// Each setting in the table exists in the legacy document, and Talos rejects it together with the kind that replaces
+// it. Every such kind needs a row, so that a newer machinery cannot add one unnoticed.
 func TestMovedSettingsTableMatchesMachinery(t *testing.T) {
 	t.Parallel()
 

@@ -144,8 +144,8 @@ func (p *linkPlan) cycles() []Finding {
 	return findings
 }
 
-// duplicateNames finds documents of different kinds that define the same resource. Machinery rejects duplicate links without
-// naming the field, and accepts duplicate volumes, which would be mounted over each other.
+// duplicateNames finds documents of different kinds that define the same resource. Machinery rejects duplicate links
+// without naming the field, and accepts duplicate volumes, which would be mounted over each other.
 func duplicateNames(documents []config.Document) []Finding {
 	var findings []Finding
 

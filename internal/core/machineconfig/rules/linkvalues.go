@@ -109,7 +109,7 @@ func (s *valueChecker) references(pointer string, links []string) {
 
 // linkName validates the name of a link that Talos creates. Other links may be referenced by a longer alias.
 func (s *valueChecker) linkName(name string) {
-	if len(name) > longestLinkName || strings.Trim(name, ".") == "" && name != "" || strings.ContainsFunc(name, isInvalidInLinkName) || strings.Contains(name, ":") {
+	if len(name) > longestLinkName || (strings.Trim(name, ".") == "" && name != "") || strings.ContainsFunc(name, isInvalidInLinkName) || strings.Contains(name, ":") {
 		s.add("/name", fmt.Errorf("is not a valid link name: the kernel accepts at most %d characters, without spaces, '/' and ':', such as bond0", longestLinkName))
 	}
 }
@@ -184,8 +184,8 @@ func (s *valueChecker) bond(bond *network.BondConfigV1Alpha1) {
 	atMost(s, "/adUserPortKey", bond.BondADUserPortKey, 1023)
 }
 
-// bondChecks finds bonds with two monitoring methods or no ARP target, and legacy bonds without links. It needs the merged
-// config, because several patches may contribute to one bond.
+// bondChecks finds bonds with two monitoring methods or no ARP target, and legacy bonds without links. It needs the
+// merged config, because several patches may contribute to one bond.
 func bondChecks(documents []config.Document) []Finding {
 	found := &valueChecker{}
 
@@ -232,7 +232,8 @@ func atMost[N uint8 | uint16 | uint32](s *valueChecker, pointer string, value *N
 const longestKeepalive = 65535 * time.Second
 
 func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
-	peers, networks := map[string]int{}, map[netip.Prefix]int{}
+	peers := map[string]int{}
+	networks := map[netip.Prefix]int{}
 
 	for i, peer := range link.WireguardPeers {
 		at := fmt.Sprintf("/peers/%d", i)

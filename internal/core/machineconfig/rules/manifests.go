@@ -132,7 +132,7 @@ func eachManifest(text string, visit func(*yaml.Node) bool) (err error) {
 
 // isEmpty reports whether a document is null or an empty map, which Talos skips.
 func isEmpty(document *yaml.Node) bool {
-	return document.ShortTag() == "!!null" || document.Kind == yaml.MappingNode && len(document.Content) == 0
+	return document.ShortTag() == "!!null" || (document.Kind == yaml.MappingNode && len(document.Content) == 0)
 }
 
 // hasText reports whether a field is a non-empty string. As in Talos, the last duplicate wins.

@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// slaveVolumesSince is the first Talos release that mounts /var/mnt into the kubelet with rslave instead of rshared (talos#13053).
+// slaveVolumesSince is the first Talos release that mounts /var/mnt into the kubelet with rslave instead of rshared
+// (talos#13053).
 const slaveVolumesSince = "v1.13.3"
 
 // kubeletMount is a mount in the kubelet's container.
@@ -39,7 +40,8 @@ func (k kubeletMount) describe() string {
 	return "the earlier mount at " + k.destination + ", which is shared"
 }
 
-// kubeletMounts returns Talos' own mount of the user volumes, followed by the config's mounts in the order in which they are mounted.
+// kubeletMounts returns Talos' own mount of the user volumes, followed by the config's mounts in the order in which
+// they are mounted.
 func (m *Machine) kubeletMounts(documents []config.Document) []kubeletMount {
 	const volumes = constants.UserVolumeMountPoint
 
@@ -68,10 +70,12 @@ func (m *Machine) kubeletMounts(documents []config.Document) []kubeletMount {
 func (m *Machine) harmfulMounts(documents []config.Document) []Finding {
 	var findings []Finding
 
-	volumes, mounts := mountedVolumes(documents), m.kubeletMounts(documents)
+	volumes := mountedVolumes(documents)
+	mounts := m.kubeletMounts(documents)
 
 	for i := 1; i < len(mounts); i++ {
-		mount, earlier := mounts[i], mounts[:i]
+		mount := mounts[i]
+		earlier := mounts[:i]
 		below := mountAt(earlier, mount.destination)
 		target := below.hostPath(mount.destination)
 		inKubelet, onHost := volumeAt(volumes, mount.destination), volumeAt(volumes, target)

@@ -40,8 +40,8 @@ func badNames(patch *merge.Patch) []Finding {
 
 var errHostname = errors.New("not a hostname: use at most 253 letters, digits, '-', '_' and '.'; Talos lowercases it to form the Node name")
 
-// nodeName derives the Node name from a hostname as Talos does, but keeps invalid characters such as spaces. They must fail
-// validation, because other software on the node cannot use such a hostname.
+// nodeName derives the Node name from a hostname as Talos does, but keeps invalid characters such as spaces. They must
+// fail validation, because other software on the node cannot use such a hostname.
 func nodeName(hostname string) string {
 	return strings.Trim(strings.ReplaceAll(strings.ToLower(hostname), "_", "-"), "-.")
 }

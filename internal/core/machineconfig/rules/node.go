@@ -83,7 +83,7 @@ func forbiddenToKubelet(key string) bool {
 
 	within := func(domain string) bool { return prefix == domain || strings.HasSuffix(prefix, "."+domain) }
 
-	return within("node-restriction.kubernetes.io") || (within("kubernetes.io") || within("k8s.io")) && !kubeletapis.IsKubeletLabel(key)
+	return within("node-restriction.kubernetes.io") || ((within("kubernetes.io") || within("k8s.io")) && !kubeletapis.IsKubeletLabel(key))
 }
 
 // maxEntries limits the number of invalid entries reported per map.
@@ -130,12 +130,14 @@ func longhornFindings(settings nodeSettings) []Finding {
 	return findings
 }
 
-// workerTaints checks the taints of a worker. Since 1.14, Talos registers the Node with them. Earlier versions update the Node afterwards,
-// which the NodeRestriction admission plugin forbids.
+// workerTaints checks the taints of a worker. Since 1.14, Talos registers the Node with them. Earlier versions update
+// the Node afterwards, which the NodeRestriction admission plugin forbids.
 func workerTaints(settings nodeSettings, talos version.Talos) []Finding {
-	rule, message := FirstBootTaint, "a worker registers this taint at its first boot only; change it later through spec.taints of the Machine"
+	rule := FirstBootTaint
+	message := "a worker registers this taint at its first boot only; change it later through spec.taints of the Machine"
 	if !talos.Contract().AtLeast(14) {
-		rule, message = WorkerTaint, "before Talos 1.14 the API server rejects this taint on a worker, and node labels can be lost with it: "+
+		rule = WorkerTaint
+		message = "before Talos 1.14 the API server rejects this taint on a worker, and node labels can be lost with it: " +
 			"use spec.taints of the Machine, or registerWithTaints in machine.kubelet.extraConfig"
 	}
 

@@ -34,8 +34,9 @@ func (m *Machine) outages(documents []config.Document) []Finding {
 	)
 }
 
-// unlessRunning runs a check whose enforced findings fail on any node. They stay enforced unless the node already has them, or the
-// config is only described. Findings are compared by Err, so a check puts values that may differ in Advice.
+// unlessRunning runs a check whose enforced findings fail on any node. They stay enforced unless the node already has
+// them, or the config is only described. Findings are compared by Err, so a check puts values that may differ in
+// Advice.
 func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documents []config.Document) []Finding {
 	findings := check(documents)
 	if len(findings) == 0 {
@@ -60,7 +61,8 @@ func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documen
 // inFiles reports whether the config comes from manifests without an earlier state. They may be meant for a running cluster.
 func (m *Machine) inFiles() bool { return m.Proposed && m.Running == nil }
 
-// kubeletSysctls are the values that the kubelet requires with protectKernelDefaults (setupKernelTunables in its container manager).
+// kubeletSysctls are the values that the kubelet requires with protectKernelDefaults (setupKernelTunables in its
+// container manager).
 var kubeletSysctls = map[string]int{
 	"vm/overcommit_memory":      1,
 	"vm/panic_on_oom":           0,

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// CheckContent runs the rules that apply to what a patch contains rather than to the merged config. The secrets are the pointers of
-// values that came from Secrets.
+// CheckContent runs the rules that apply to what a patch contains rather than to the merged config. The secrets are the
+// pointers of values that came from Secrets.
 func CheckContent(patch *merge.Patch, secrets []string, role bootstrapv1.MachineRole) []Finding {
 	findings := slices.Concat(
 		tag(InvalidValue, badNames(patch)),
@@ -50,8 +50,8 @@ func CheckDeletion(id merge.ID, pointer string, documents []config.Document) []F
 	return tag(RequiredDocument, deletedDocument(id, documents))
 }
 
-// CheckDocument finds the problems in one patch document that no other patch can fix. It deducts the length of the document's CEL
-// expressions from budget, which starts at ExpressionBudget for each patch.
+// CheckDocument finds the problems in one patch document that no other patch can fix. It deducts the length of the
+// document's CEL expressions from budget, which starts at ExpressionBudget for each patch.
 func CheckDocument(document config.Document, budget *int) []Finding {
 	return checkAlone(document, func(merged *merge.Config) []Finding {
 		var findings []Finding
@@ -135,7 +135,7 @@ func UnfilledVariables(document config.Document, multiline bool) []Finding {
 		text := leaf.Value.Reveal()
 
 		match := variableReference.FindStringSubmatch(text)
-		if match == nil || !multiline && strings.Contains(text, "\n") {
+		if match == nil || (!multiline && strings.Contains(text, "\n")) {
 			continue
 		}
 

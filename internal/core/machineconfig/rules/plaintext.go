@@ -114,7 +114,7 @@ var filledIn = regexp.MustCompile(`(^|://)[^\s/?#@:"']*:[${<*][^\s/?#@"']*@`)
 func hasLogin(pointer, text string) bool {
 	text = filledIn.ReplaceAllString(text, "$1")
 
-	return loginURL.MatchString(text) || (isAddress(pointer) || wholeURL.MatchString(text)) && merge.HasUserInfo(text)
+	return loginURL.MatchString(text) || ((isAddress(pointer) || wholeURL.MatchString(text)) && merge.HasUserInfo(text))
 }
 
 // placeholder matches a query value that is a shell variable, template expression or documentation placeholder.
@@ -142,7 +142,7 @@ func isAddress(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
 	return slices.ContainsFunc(addressFields, func(field string) bool {
-		return strings.HasSuffix(strings.ToLower(name), field) || isIndex(name) && strings.HasSuffix(strings.ToLower(parent), field)
+		return strings.HasSuffix(strings.ToLower(name), field) || (isIndex(name) && strings.HasSuffix(strings.ToLower(parent), field))
 	})
 }
 

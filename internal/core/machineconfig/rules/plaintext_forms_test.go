@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Environment variables with secret-like names are detected both in maps and in lists of NAME=value. The patch is in Talos' format, so it
-// can use kinds that a TalosConfigPatch cannot hold yet.
+// Environment variables with secret-like names are detected both in maps and in lists of NAME=value. The patch is in
+// Talos' format, so it can use kinds that a TalosConfigPatch cannot hold yet.
 func TestSecretEnvironmentVariablesAreDetectedInMapsAndLists(t *testing.T) {
 	t.Parallel()
 
@@ -75,12 +75,14 @@ func TestVariableNamesThatSuggestASecretAreRecognized(t *testing.T) {
 		"": false, "___": false, "KEYBOARD": false, "MONKEY": false, "TLS_BYPASS": false, "COMPASS": false, "PASS_THROUGH": false,
 		"CREDENTIALS_FILE": false, "PASSENGER": false, "TOKENS": false, "http_proxy": false,
 	} {
-		check.Equal(t, want, suggestsSecret(name))
+		t.Run(name, func(t *testing.T) {
+			check.Equal(t, want, suggestsSecret(name))
+		})
 	}
 }
 
-// Plaintext secrets are detected in documents other than the legacy v1alpha1 config, including kinds that a TalosConfigPatch cannot hold
-// yet.
+// Plaintext secrets are detected in documents other than the legacy v1alpha1 config, including kinds that a
+// TalosConfigPatch cannot hold yet.
 func TestPlaintextSecretsAreDetectedInNonLegacyDocuments(t *testing.T) {
 	t.Parallel()
 

@@ -51,7 +51,8 @@ func SecretPairs(leaves []merge.Leaf) []string {
 	return xslices.Map(namedPairs(merge.ID{}, leaves, nil), func(finding Finding) string { return finding.Field })
 }
 
-// assignmentLine matches "NAME=value" and "name: value" for names that may denote a secret, unless the value is empty, a path or a variable.
+// assignmentLine matches "NAME=value" and "name: value" for names that may denote a secret, unless the value is empty,
+// a path or a variable.
 var assignmentLine = regexp.MustCompile(`(?m)^[ \t]*(?:export +)?"?([\w.-]*(?i:key|token|secret|pass|credential)[\w.-]*)"?[ \t]*[=:][ \t]*["']?[^\s"'$/{\[]`)
 
 // IsFileContent reports whether a leaf is the content of a file.

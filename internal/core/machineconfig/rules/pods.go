@@ -70,8 +70,8 @@ func resourcesIn(documents []config.Document) []podResources {
 	return all
 }
 
-// badResources finds invalid quantities and limits below requests. The kubelet rejects such a pod, so the component would
-// not run.
+// badResources finds invalid quantities and limits below requests. The kubelet rejects such a pod, so the component
+// would not run.
 func badResources(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -88,7 +88,8 @@ func badResources(documents []config.Document) []Finding {
 
 			request, set := requests[name]
 			if !set && pod.usual[name] != "" {
-				request, set = resource.MustParse(pod.usual[name]), true
+				request = resource.MustParse(pod.usual[name])
+				set = true
 			}
 
 			if set && request.Cmp(limit) > 0 {
@@ -126,7 +127,8 @@ func (m *Machine) portConflicts(documents []config.Document) []Finding {
 
 	if m.ControlPlane {
 		used[constants.TrustdPort] = "Talos' trustd"
-		used[constants.EtcdClientPort], used[constants.EtcdPeerPort] = "etcd", "etcd"
+		used[constants.EtcdClientPort] = "etcd"
+		used[constants.EtcdPeerPort] = "etcd"
 		used[APIServerPort(documents)] = "the API server"
 	}
 

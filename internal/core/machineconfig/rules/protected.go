@@ -29,8 +29,8 @@ var ownerErrors = map[machineconfigv1alpha1.Owner]error{
 	machineconfigv1alpha1.OwnerAnotherManager: errForeignManager,
 }
 
-// protectedLeaf is a value of the legacy document that only the base may set. The schema rejects it too; this holds even
-// where the schema has a hole. A merged `machine.token` would validate, and the node would join with it.
+// protectedLeaf is a value of the legacy document that only the base may set. The schema rejects it too; this holds
+// even where the schema has a hole. A merged `machine.token` would validate, and the node would join with it.
 type protectedLeaf struct {
 	pointer string
 	err     error
@@ -45,8 +45,8 @@ var protectedLeaves = leavesOf(machineconfigv1alpha1.OwnedFields())
 // protectedKinds lists the kinds that the API forbids in patches. Their documents must match the base exactly.
 var protectedKinds = errorsOf(machineconfigv1alpha1.DeniedKinds())
 
-// leavesOf resolves the fields in Talos' type. A missing field means that the tables do not match the machinery version, so
-// it panics rather than leave the field unprotected.
+// leavesOf resolves the fields in Talos' type. A missing field means that the tables do not match the machinery
+// version, so it panics rather than leave the field unprotected.
 func leavesOf(fields []machineconfigv1alpha1.OwnedField) []protectedLeaf {
 	leaves := make([]protectedLeaf, 0, len(fields))
 
@@ -113,8 +113,8 @@ func (l protectedLeaf) value(document *v1alpha1.Config) any {
 	return field.Interface()
 }
 
-// protectedInEveryContract lists the protected leaves present in every contract, whose ancestors can never be deleted. Ancestors of other
-// protected leaves are checked per machine at render time.
+// protectedInEveryContract lists the protected leaves present in every contract, whose ancestors can never be deleted.
+// Ancestors of other protected leaves are checked per machine at render time.
 var protectedInEveryContract = []string{"/machine/type", "/machine/token", "/machine/ca"}
 
 // forbiddenDeletion rejects a deletion that is forbidden on every machine.
@@ -136,7 +136,8 @@ func forbiddenDeletion(id merge.ID, pointer string) error {
 func (m *Machine) protected(merged *merge.Config) []Finding {
 	var findings []Finding
 
-	base, now := m.Base, merged.Documents()
+	base := m.Base
+	now := merged.Documents()
 	legacyBase, _ := merge.Find[*v1alpha1.Config](base)
 	legacyNow, _ := merge.Find[*v1alpha1.Config](now)
 
@@ -177,12 +178,12 @@ func protectedDocuments(documents []config.Document) map[merge.ID]config.Documen
 	return found
 }
 
-// FromBundle reports whether a value comes from the secrets bundle, meaning that it is protected and not a cluster identity
-// field.
+// FromBundle reports whether a value comes from the secrets bundle, meaning that it is protected and not a cluster
+// identity field.
 func FromBundle(id merge.ID, pointer string) bool {
-	return protectedKinds[id.Kind] != nil || id.Kind == merge.LegacyKind && slices.ContainsFunc(protectedLeaves, func(leaf protectedLeaf) bool {
+	return protectedKinds[id.Kind] != nil || (id.Kind == merge.LegacyKind && slices.ContainsFunc(protectedLeaves, func(leaf protectedLeaf) bool {
 		return errors.Is(leaf.err, errClusterSecret) && merge.Within(pointer, leaf.pointer)
-	})
+	}))
 }
 
 // Protected returns the reason why no patch may change a value, or nil if patches may change it.

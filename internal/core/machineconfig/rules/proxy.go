@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// unpinnedProxy finds a kube-proxy that is left to Talos' default image. Filling in the image would change the config of running nodes.
+// unpinnedProxy finds a kube-proxy that is left to Talos' default image. Filling in the image would change the config
+// of running nodes.
 func (m *Machine) unpinnedProxy(documents []config.Document) []Finding {
 	if !m.ControlPlane || slices.ContainsFunc(documents, func(each config.Document) bool { return each.Kind() == k8s.KubeProxyConfig }) {
 		return nil

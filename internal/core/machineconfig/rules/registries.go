@@ -20,9 +20,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// registryChecker finds the registry settings that Talos accepts in a config, and that fail only during a pull. Talos pulls its own
-// images as package registries describes. For those of pods, it writes containerd's hosts.toml files. Source: Talos,
-// internal/pkg/containers/cri/containerd.
+// registryChecker finds the registry settings that Talos accepts in a config, and that fail only during a pull. Talos
+// pulls its own images as package registries describes. For those of pods, it writes containerd's hosts.toml files.
+// Source: Talos, internal/pkg/containers/cri/containerd.
 type registryChecker struct {
 	registries.Settings
 
@@ -57,7 +57,8 @@ func (m *Machine) failingPulls(documents []config.Document) []Finding {
 
 	if provider, err := container.New(documents...); err == nil {
 		cache := provider.ImageCacheConfig()
-		c.systemHosts, c.imageCache = m.systemHosts(provider), cache != nil && cache.LocalEnabled()
+		c.systemHosts = m.systemHosts(provider)
+		c.imageCache = cache != nil && cache.LocalEnabled()
 	}
 
 	c.structure()
@@ -155,7 +156,8 @@ func (c *registryChecker) path(at address, endpoint registries.Endpoint) {
 	}
 }
 
-// misplaced finds an endpoint without credentials or TLS settings, next to a host that has some and may have been confused with it.
+// misplaced finds an endpoint without credentials or TLS settings, next to a host that has some and may have been
+// confused with it.
 func (c *registryChecker) misplaced(at address, mirror string, endpoint registries.Endpoint) {
 	if c.HasSettings(endpoint.Host) || slices.Contains(c.listed, endpoint.Host) {
 		return
@@ -179,8 +181,9 @@ func (c *registryChecker) misplaced(at address, mirror string, endpoint registri
 	}
 }
 
-// authServesFallback reports whether a patch gives a mirrored registry only credentials, which pulls use when they fall back to it.
-// An entry of spec.registries holds endpoints and credentials together, so there the credentials may be meant for the endpoints.
+// authServesFallback reports whether a patch gives a mirrored registry only credentials, which pulls use when they fall
+// back to it. An entry of spec.registries holds endpoints and credentials together, so there the credentials may be
+// meant for the endpoints.
 func (c *registryChecker) authServesFallback(mirror string) bool {
 	return !c.SkipsFallback(mirror) && c.TLS[mirror] == nil && !slices.Contains(c.listed, mirror)
 }
@@ -216,8 +219,8 @@ func (c *registryChecker) tlsHost(host string) {
 	}
 }
 
-// tlsOfPods follows containerd, which reads only the hosts.toml of an image's host. Talos puts the settings of the endpoints there if
-// that host has a mirror, and else its own.
+// tlsOfPods follows containerd, which reads only the hosts.toml of an image's host. Talos puts the settings of the
+// endpoints there if that host has a mirror, and else its own.
 func (c *registryChecker) tlsOfPods(at address, host string) {
 	isOwnEndpoint := registries.Contacts(c.Endpoints(host), host)
 	fallsBack := c.Mirrors[host] != nil && !c.SkipsFallback(host)
@@ -261,8 +264,8 @@ func (c *registryChecker) values() {
 	}
 }
 
-// release finds the documents that a release of Talos cannot apply. Without a client certificate, its registry controller crashes, and
-// without a CA, it trusts none.
+// release finds the documents that a release of Talos cannot apply. Without a client certificate, its registry
+// controller crashes, and without a CA, it trusts none.
 func (c *registryChecker) release(talos version.Talos) {
 	if !talos.Has(version.BrokenRegistryTLS) {
 		return

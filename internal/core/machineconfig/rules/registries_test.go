@@ -30,16 +30,18 @@ func TestAMirrorNeedsNoCredentialsOfTheRegistryThatPullsFallBackTo(t *testing.T)
 		"TLS settings":             {mirror + auth + tls, nil, true},
 		"entry of spec.registries": {mirror + auth, []string{"r.example"}, true},
 	} {
-		g := NewWithT(t)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
 
-		provider, err := configloader.NewFromBytes([]byte(tc.config))
-		g.Expect(err).NotTo(HaveOccurred(), name)
+			provider, err := configloader.NewFromBytes([]byte(tc.config))
+			g.Expect(err).NotTo(HaveOccurred(), name)
 
-		want := BeEmpty()
-		if tc.warns {
-			want = ContainElement(HaveField("Err", MatchError(ContainSubstring("is contacted without"))))
-		}
+			want := BeEmpty()
+			if tc.warns {
+				want = ContainElement(HaveField("Err", MatchError(ContainSubstring("is contacted without"))))
+			}
 
-		g.Expect(rules.CheckRegistries(provider.Documents(), tc.listed)).To(want, name)
+			g.Expect(rules.CheckRegistries(provider.Documents(), tc.listed)).To(want, name)
+		})
 	}
 }

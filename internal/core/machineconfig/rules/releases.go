@@ -65,7 +65,8 @@ func (m *Machine) volumeIDSelectors(documents []config.Document) []Finding {
 
 var clockDevice = regexp.MustCompile(`^/dev/ptp[^/]*$`)
 
-// otherClockDevices finds the PTP devices with another name than Talos requires. In the legacy document, each path among the servers is one.
+// otherClockDevices finds the PTP devices with another name than Talos requires. In the legacy document, each path
+// among the servers is one.
 func (m *Machine) otherClockDevices(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -91,7 +92,8 @@ func (m *Machine) otherClockDevices(documents []config.Document) []Finding {
 // noWebhookFilesMinor is the version of Talos from which the API server's documents cannot name a webhook's kubeconfig file.
 const noWebhookFilesMinor = 15
 
-// webhookFiles finds those settings. The legacy document, which can mount a file, keeps them. Source: the release notes of Talos 1.15.
+// webhookFiles finds those settings. The legacy document, which can mount a file, keeps them. Source: the release notes
+// of Talos 1.15.
 func (m *Machine) webhookFiles(documents []config.Document) []Finding {
 	if m.Talos.Minor() < noWebhookFilesMinor {
 		return nil

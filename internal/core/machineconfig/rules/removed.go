@@ -13,7 +13,8 @@ import (
 // removals holds the names that each minor version of Kubernetes no longer accepts.
 type removals map[uint64]string
 
-// The removals since Kubernetes 1.30, the oldest supported version. Sources: the changelogs of Kubernetes, and the checks of talosctl upgrade-k8s.
+// The removals since Kubernetes 1.30, the oldest supported version. Sources: the changelogs of Kubernetes, and the
+// checks of talosctl upgrade-k8s.
 var (
 	removedPlugins = removals{30: "SecurityContextDeny"}
 
@@ -86,7 +87,8 @@ func removedFlags(args arguments, minor uint64) []Finding {
 
 func wouldNotStart(at address, enforced bool, format string, args ...any) Finding {
 	found := findingf(at.id, at.pointer, "Kubernetes "+format+", so the component would not start", args...)
-	found.Advice, found.Enforced = "remove it before a node runs that version", enforced
+	found.Advice = "remove it before a node runs that version"
+	found.Enforced = enforced
 
 	return found
 }

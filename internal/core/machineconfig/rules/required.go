@@ -27,7 +27,7 @@ var required = map[string]struct{ main, effect string }{
 // deletedDocument reports the deletion of a required document, unless one of the remaining documents has its legacy section.
 func deletedDocument(id merge.ID, remaining []config.Document) []Finding {
 	row, ok := required[id.Kind]
-	if !ok || id.Kind == k8s.KubeAuthorizerConfig && id.Name != "node" && id.Name != "rbac" {
+	if !ok || (id.Kind == k8s.KubeAuthorizerConfig && id.Name != "node" && id.Name != "rbac") {
 		return nil
 	}
 

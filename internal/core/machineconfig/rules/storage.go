@@ -19,8 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// wholeDiskSelectors finds whole-disk volumes whose selector uses system_disk. Talos locates such a volume without that variable. The
-// failure is certain if no disk can match without it. Source: Talos, controllers/block/internal/volumes/locate.go.
+// wholeDiskSelectors finds whole-disk volumes whose selector uses system_disk. Talos locates such a volume without that
+// variable. The failure is certain if no disk can match without it. Source: Talos,
+// controllers/block/internal/volumes/locate.go.
 func wholeDiskSelectors(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -71,7 +72,7 @@ func unusedLonghornDisks(settings nodeSettings, documents []config.Document) []F
 
 // longhornOnPool finds the label with which Longhorn creates disks on the instances of a MachinePool.
 func (m *Machine) longhornOnPool(settings nodeSettings) []Finding {
-	if value := settings.labels[storage.LonghornCreateDiskLabel]; m.Pool == "" || value != "true" && value != "config" {
+	if value := settings.labels[storage.LonghornCreateDiskLabel]; m.Pool == "" || (value != "true" && value != "config") {
 		return nil
 	}
 

@@ -19,7 +19,8 @@ const (
 )
 
 var (
-	// assignments match a name and its value: in a config file or an argument, in a container's env, and in a flag with a separate value.
+	// assignments match a name and its value: in a config file or an argument, in a container's env, and in a flag with a
+	// separate value.
 	assignments = []*regexp.Regexp{
 		regexp.MustCompile(suspectName + `["']?[ \t]*[=:][ \t]*` + suspectValue),
 		regexp.MustCompile(`name["']?:\s*["']?` + suspectName + `["']?,?\s*["']?value["']?:\s*` + suspectValue),
@@ -58,8 +59,8 @@ var (
 	unnamedCredential = regexp.MustCompile(`\A\s*[^\s=]+=*\s*\z|:\$\w+\$|(?m:^\s*MONITOR\s)`)
 )
 
-// Suspects returns the JSON Pointers of the values that may be or contain a credential. It reports more than the rule possible-secret,
-// because it decides what is written to Git before anyone has read it.
+// Suspects returns the JSON Pointers of the values that may be or contain a credential. It reports more than the rule
+// possible-secret, because it decides what is written to Git before anyone has read it.
 func Suspects(document config.Document) []string {
 	leaves := merge.LeavesOf(document)
 	pointers := slices.Concat(NamedSecrets(document), SecretPairs(leaves))
@@ -118,7 +119,8 @@ func isSecretFile(name, content string) bool {
 	return suggestsSecret(name) || unnamedCredential.MatchString(content) || assignsSecret(directive, content) || MayHoldCredential(content)
 }
 
-// MayHoldCredential reports whether a text assigns a value to a name that suggests a secret, or has a login or a random-looking word.
+// MayHoldCredential reports whether a text assigns a value to a name that suggests a secret, or has a login or a
+// random-looking word.
 func MayHoldCredential(text string) bool {
 	private := publicText.ReplaceAllString(text, "")
 	random := encodedKey.MatchString(private) || slices.ContainsFunc(longWord.FindAllString(private, -1), looksRandom)
@@ -126,8 +128,8 @@ func MayHoldCredential(text string) bool {
 	return assignsInAnyForm(text) || random || hasLogin("", text)
 }
 
-// IsPlainManifest reports whether a suspect is a manifest with only weak signs of a credential: a random-looking word, or a key of no
-// particular kind. Charts are full of both, so they do not count in text that is already in Git.
+// IsPlainManifest reports whether a suspect is a manifest with only weak signs of a credential: a random-looking word,
+// or a key of no particular kind. Charts are full of both, so they do not count in text that is already in Git.
 func IsPlainManifest(pointer, text string) bool {
 	withoutKeys := keyName.ReplaceAllStringFunc(text, credentialKey.FindString)
 
@@ -137,7 +139,7 @@ func IsPlainManifest(pointer, text string) bool {
 func isManifest(pointer string) bool {
 	parent, name := lastTokens(pointer)
 
-	return name == "manifest" || name == "contents" && isIndex(parent)
+	return name == "manifest" || (name == "contents" && isIndex(parent))
 }
 
 func assignsInAnyForm(text string) bool {

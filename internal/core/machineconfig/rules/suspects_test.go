@@ -55,9 +55,11 @@ func TestSuspectsTellCredentialsFromPlainContent(t *testing.T) {
 		{argument, "root=UUID=0a3407de-014b-458b-b5c1-848e92a327a3", false},
 		{argument, "siderolink.api=https://example.com?jointoken=hunter2", true},
 	} {
-		patch, err := merge.Load(fmt.Appendf(nil, tc.form, tc.text))
-		check.NoError(t, err)
+		t.Run(tc.form, func(t *testing.T) {
+			patch, err := merge.Load(fmt.Appendf(nil, tc.form, tc.text))
+			check.NoError(t, err)
 
-		check.EqualIn(t, tc.text, tc.want, len(rules.Suspects(patch.Documents()[0].Document)) > 0)
+			check.EqualIn(t, tc.text, tc.want, len(rules.Suspects(patch.Documents()[0].Document)) > 0)
+		})
 	}
 }

@@ -47,7 +47,8 @@ func undecodable(merged *merge.Config) []Finding {
 		_, err = merge.Load(data)
 
 		if detail, ok := errors.AsType[*merge.Error](err); ok {
-			found.Field, found.Err = detail.Pointer, fmt.Errorf("not set, or %w", detail.Err)
+			found.Field = detail.Pointer
+			found.Err = fmt.Errorf("not set, or %w", detail.Err)
 		}
 
 		findings = append(findings, found)
@@ -56,8 +57,8 @@ func undecodable(merged *merge.Config) []Finding {
 	return findings
 }
 
-// unknownToTalos finds documents, fields and values that the machine's Talos version does not support. The node would reject
-// the whole config, but the newer machinery library accepts it. The base config needs no check.
+// unknownToTalos finds documents, fields and values that the machine's Talos version does not support. The node would
+// reject the whole config, but the newer machinery library accepts it. The base config needs no check.
 func (m *Machine) unknownToTalos(merged *merge.Config) []Finding {
 	talos := m.Talos
 

@@ -31,8 +31,8 @@ func hint(words, advice string, fields ...string) talosHint {
 // wireguardKey is the advice for Talos' WireGuard key errors.
 const wireguardKey = "a key has 32 bytes, which are 44 characters of base64, as wg genkey and wg pubkey print it"
 
-// talosHints is searched in order, and the first match wins. It mainly covers missing fields, which cannot be located by
-// removing values. A message that starts with its field needs a row only to add advice.
+// talosHints is searched in order, and the first match wins. It mainly covers missing fields, which cannot be located
+// by removing values. A message that starts with its field needs a row only to add advice.
 var talosHints = []talosHint{
 	hint(`min size or max size is required`, "set /provisioning/minSize or /provisioning/maxSize, such as 10GiB", "/provisioning"),
 	hint(`min size is greater than max size`, "", "/provisioning/minSize"),

@@ -22,15 +22,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 )
 
-// twoForms compares legacy settings with their modern equivalents. Talos rejects movedSettings in both forms and combines
-// the others on the node. There, one form wins regardless of layers, so a cluster-wide value could silently override a
-// machine's.
+// twoForms compares legacy settings with their modern equivalents. Talos rejects movedSettings in both forms and
+// combines the others on the node. There, one form wins regardless of layers, so a cluster-wide value could silently
+// override a machine's.
 type twoForms struct {
 	findings []Finding
 }
 
-// conflict records different values for one setting at legacy and other. wins names the form that the node uses, and write
-// the recommended form.
+// conflict records different values for one setting at legacy and other. wins names the form that the node uses, and
+// write the recommended form.
 func (t *twoForms) conflict(legacy string, other address, wins, write string) {
 	place := strings.TrimSpace(other.id.String() + " " + other.pointer)
 
@@ -99,7 +99,8 @@ func inTwoForms(documents []config.Document) []Finding {
 }
 
 func (t *twoForms) compare(legacy *v1alpha1.Config, document config.Document) {
-	machine, id := legacy.MachineConfig, merge.IDOf(document)
+	machine := legacy.MachineConfig
+	id := merge.IDOf(document)
 
 	switch typed := document.(type) {
 	case *runtime.SysctlConfigV1Alpha1:
@@ -224,8 +225,8 @@ func (t *twoForms) twoLinks(legacy string, id merge.ID) {
 		fmt.Errorf("configures the same link as %s, and the node mixes both: write all of it as %s, where the later layer wins", id, id.Kind))
 }
 
-// kernelParameter normalizes a parameter name to slash-separated form. As in sysctl, the first "." or "/" is the separator,
-// and the other character is literal.
+// kernelParameter normalizes a parameter name to slash-separated form. As in sysctl, the first "." or "/" is the
+// separator, and the other character is literal.
 func kernelParameter(name string) string {
 	if at := strings.IndexAny(name, "./"); at < 0 || name[at] == '/' {
 		return name

@@ -16,7 +16,8 @@ import (
 
 var legacyKubelet = address{legacyID, "/machine/kubelet/"}
 
-// UpgradeFindings applies the rules whose result depends on the Kubernetes version, so that an upgrade can break a setting that nodes run.
+// UpgradeFindings applies the rules whose result depends on the Kubernetes version, so that an upgrade can break a
+// setting that nodes run.
 func (m *Machine) UpgradeFindings(documents []config.Document) []Finding {
 	return slices.Concat(
 		tag(RemovedSetting, m.unlessRunning(m.removedSettings, documents)),
@@ -46,8 +47,8 @@ func (m *Machine) versionOf(image componentImage) version.Kubernetes {
 	return kubernetes
 }
 
-// staleDigests finds images with a digest whose tag is not the Machine's version. Nodes may run such a config, so it is an error only for a
-// new machine, and for a change of any component's version.
+// staleDigests finds images with a digest whose tag is not the Machine's version. Nodes may run such a config, so it is
+// an error only for a new machine, and for a change of any component's version.
 func (m *Machine) staleDigests(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -66,8 +67,8 @@ func (m *Machine) staleDigests(documents []config.Document) []Finding {
 	return findings
 }
 
-// movedDuringUpgrade finds an image that moves between the legacy and its own document while versions change. That would upgrade all moved
-// components at once, instead of in order.
+// movedDuringUpgrade finds an image that moves between the legacy and its own document while versions change. That
+// would upgrade all moved components at once, instead of in order.
 func (m *Machine) movedDuringUpgrade(documents []config.Document) []Finding {
 	if !m.changesVersion(documents) {
 		return nil
@@ -105,7 +106,8 @@ func (m *Machine) versionsIn(documents []config.Document) map[string]bool {
 // nodeSelectorsMinor is the version of Kubernetes from which a kubelet may read only its own Node.
 const nodeSelectorsMinor = 32
 
-// lostDiscovery finds a cluster whose members find each other only through their Nodes. Additional RBAC permissions can keep that working.
+// lostDiscovery finds a cluster whose members find each other only through their Nodes. Additional RBAC permissions can
+// keep that working.
 func (m *Machine) lostDiscovery(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 	discovery := cluster.ClusterDiscoveryConfig

@@ -21,9 +21,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// invalidValues finds values that machinery passes on unchecked and that the kernel, LUKS, udev, containerd, HTTP or DNS
-// rejects. The node only logs an error or retries forever. Invalid TOML stops containerd, and therefore every pod, from
-// starting. onTalos enables checks that assume the file system of a booted Talos node rather than a container.
+// invalidValues finds values that machinery passes on unchecked and that the kernel, LUKS, udev, containerd, HTTP or
+// DNS rejects. The node only logs an error or retries forever. Invalid TOML stops containerd, and therefore every pod,
+// from starting. onTalos enables checks that assume the file system of a booted Talos node rather than a container.
 func invalidValues(documents []config.Document, onTalos bool) []Finding {
 	found := &valueChecker{rule: InvalidValue, onTalos: onTalos}
 	found.legacy(documents)
@@ -103,7 +103,8 @@ func (s *valueChecker) parameters(pointer string, parameters map[string]string, 
 	spellings := map[string]string{}
 
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
-		at, one := pointer+"/"+jsonpointer.Escape(name), kernelParameter(name)
+		at := pointer + "/" + jsonpointer.Escape(name)
+		one := kernelParameter(name)
 
 		switch other, twice := spellings[one]; {
 		case slices.ContainsFunc(strings.Split(one, "/"), notFile):
@@ -159,8 +160,8 @@ func (s *valueChecker) headers(pointer string, headers map[string]string) {
 	}
 }
 
-// toml validates the syntax of a containerd config. It reports only the position, because the parser's error may quote a
-// credential.
+// toml validates the syntax of a containerd config. It reports only the position, because the parser's error may quote
+// a credential.
 func (s *valueChecker) toml(pointer, content string) {
 	var into map[string]any
 

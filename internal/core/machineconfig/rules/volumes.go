@@ -27,8 +27,8 @@ var (
 // luksSlots is the number of key slots in a LUKS2 volume.
 const luksSlots = 32
 
-// volumeValues finds invalid encryption settings and container mounts. The node would wait forever for the volume, which may
-// be STATE.
+// volumeValues finds invalid encryption settings and container mounts. The node would wait forever for the volume,
+// which may be STATE.
 func (s *valueChecker) volumeValues(document config.Document) {
 	switch typed := document.(type) {
 	case *block.UserVolumeConfigV1Alpha1:

@@ -215,8 +215,8 @@ var forms = map[reflect.Type]form{
 // ErrNotString describes a placeholder in a number or a boolean.
 var ErrNotString = errors.New("a placeholder works only in a string: write the value itself, in one patch for each group of machines that shares it")
 
-// Fill returns a copy of a document in which each string with placeholders is replaced. It sets Go strings and parses no text, so a
-// replacement cannot add a field, an item or a document.
+// Fill returns a copy of a document in which each string with placeholders is replaced. It sets Go strings and parses
+// no text, so a replacement cannot add a field, an item or a document.
 func Fill(document *machineconfigv1alpha1.Document, replace func(Field) string) *machineconfigv1alpha1.Document {
 	filled := document.DeepCopy()
 	if _, body, ok := filled.Body(); ok {

@@ -2,8 +2,9 @@
 
 // Package values defines what a patch can take from its machine, and replaces the placeholders in typed documents. It is pure.
 //
-// Controllers read all values from a Machine and its TalosConfig. The infrastructure manager copies those of a TalosHost to the Machine, and
-// the bootstrap manager records IPAM addresses on the TalosConfig. Both are annotations, and so survive a move.
+// Controllers read all values from a Machine and its TalosConfig. The infrastructure manager copies those of a
+// TalosHost to the Machine, and the bootstrap manager records IPAM addresses on the TalosConfig. Both are annotations,
+// and so survive a move.
 package values
 
 import (
@@ -126,5 +127,6 @@ func ClaimOf(name string) string {
 	return claim
 }
 
-// ClaimName returns the name of the IPAddressClaim for an entry of spec.addressClaims. An entry has no dash, so no two Machines share a name.
+// ClaimName returns the name of the IPAddressClaim for an entry of spec.addressClaims. An entry has no dash, so no two
+// Machines share a name.
 func ClaimName(machine, claim string) string { return machine + "-" + claim }

@@ -44,8 +44,8 @@ type Subject struct {
 	// ReportConfig is true under configChanges: Report.
 	ReportConfig bool
 
-	// Kept returns the configs that the node ran before its last changes. They hold secrets. Kept is nil if there are none, and called only
-	// if the node is to get another config.
+	// Kept returns the configs that the node ran before its last changes. They hold secrets. Kept is nil if there are
+	// none, and called only if the node is to get another config.
 	Kept func() [][]byte
 
 	// Disks reads the node's disks. It is nil if they are unknown, and called only for a change of volumes.
@@ -108,8 +108,8 @@ func newAssessor(subject Subject) *assessor {
 	return a
 }
 
-// Assess compares a node with its desired state. A config change goes before an upgrade, which may depend on it, for example on a
-// registry mirror. If the config is valid only for the new Talos version, the upgrade goes first.
+// Assess compares a node with its desired state. A config change goes before an upgrade, which may depend on it, for
+// example on a registry mirror. If the config is valid only for the new Talos version, the upgrade goes first.
 func Assess(subject Subject) nodeops.Assessment {
 	a := newAssessor(subject)
 	if a.Problem.Blocks() {
@@ -144,7 +144,8 @@ func Assess(subject Subject) nodeops.Assessment {
 	return a.Assessment
 }
 
-// nextWork chooses among a config change, an upgrade and a requested reboot. An upgrade that is already installed precedes any other reboot.
+// nextWork chooses among a config change, an upgrade and a requested reboot. An upgrade that is already installed
+// precedes any other reboot.
 func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 	onlyInstallerChanges := a.changes.OnlyInstallerImage()
 	configWaitsForUpgrade := a.Outdated() && onlyInstallerChanges

@@ -115,11 +115,13 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 		"Secure Boot with own keys":     {change: func(s *assess.Subject) { raiseTalos(s); s.Node.SecureBoot = true }, problem: "signed with those keys"}, // as it has no schematic
 		"Secure Boot with own keys and image": {change: func(s *assess.Subject) {
 			raiseTalos(s)
-			s.Node.SecureBoot, s.Input.TalosConfig.Spec.Install.Image = true, "r.example/own:v1.14.1"
+			s.Node.SecureBoot = true
+			s.Input.TalosConfig.Spec.Install.Image = "r.example/own:v1.14.1"
 		}, work: "r.example/own:v1.14.1"},
 		"Secure Boot with own keys and registry": {change: func(s *assess.Subject) {
 			raiseTalos(s)
-			s.Node.SecureBoot, s.Input.ClusterConfig.Spec.Talos.Installer.Registry = true, "r.example"
+			s.Node.SecureBoot = true
+			s.Input.ClusterConfig.Spec.Talos.Installer.Registry = "r.example"
 		}, work: "r.example/metal-installer-secureboot"},
 		"another spelling of the same config": {change: func(s *assess.Subject) {
 			s.Node.Active = bytes.Replace(s.Node.Active, []byte("wipe: false"), []byte("legacyBIOSSupport: false"), 1)
@@ -132,24 +134,28 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 		}, work: "(the existing kube-proxy DaemonSet stays until you delete it)"},
 		"node keeps its image's properties": {change: func(s *assess.Subject) {
 			raiseTalos(s)
-			s.Node.Platform, s.Node.SecureBoot, s.Node.Schematic = "nocloud", true, ownSchematic
+			s.Node.Platform = "nocloud"
+			s.Node.SecureBoot = true
+			s.Node.Schematic = ownSchematic
 		}, work: "nocloud-installer-secureboot/" + ownSchematic},
 		"upgrade before a config that needs it": {change: func(s *assess.Subject) {
 			raiseTalos(s)
 			s.Input.Machine.KubernetesVersion = "v1.37.0"
 		}, work: "upgrade Talos", problem: "failed to render the config for Talos v1.13.9"},
 	} {
-		subject := upToDate(bundle)
-		test.change(subject)
+		t.Run(name, func(t *testing.T) {
+			subject := upToDate(bundle)
+			test.change(subject)
 
-		got := assess.Assess(*subject)
-		if work := got.Work.Summary + " " + got.Work.Installer; got.Work.Pending() != (test.work != "") || !strings.Contains(work, test.work) {
-			t.Errorf("%s: work %q, want %q", name, work, test.work)
-		}
+			got := assess.Assess(*subject)
+			if work := got.Work.Summary + " " + got.Work.Installer; got.Work.Pending() != (test.work != "") || !strings.Contains(work, test.work) {
+				t.Errorf("%s: work %q, want %q", name, work, test.work)
+			}
 
-		if got.Problem.Blocks() != (test.problem != "") || !strings.Contains(got.Problem.Message, test.problem) {
-			t.Errorf("%s: problem %q, want %q", name, got.Problem.Message, test.problem)
-		}
+			if got.Problem.Blocks() != (test.problem != "") || !strings.Contains(got.Problem.Message, test.problem) {
+				t.Errorf("%s: problem %q, want %q", name, got.Problem.Message, test.problem)
+			}
+		})
 	}
 }
 
@@ -175,18 +181,20 @@ func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 		"requested reboot":         {change: requestReboot, impact: nodeops.ImpactReboot, summary: "reboot on request"},
 		"served request: no work":  {change: func(s *assess.Subject) { requestReboot(s); s.History.Rebooted = nodeops.RebootGoal("once") }},
 	} {
-		subject := upToDate(bundle)
-		test.change(subject)
+		t.Run(name, func(t *testing.T) {
+			subject := upToDate(bundle)
+			test.change(subject)
 
-		got := assess.Assess(*subject)
+			got := assess.Assess(*subject)
 
-		check.EqualIn(t, name, test.impact, got.Work.Impact)
-		NewWithT(t).Expect(got.Work.Summary).To(HaveSuffix(test.summary), name)
+			check.EqualIn(t, name, test.impact, got.Work.Impact)
+			NewWithT(t).Expect(got.Work.Summary).To(HaveSuffix(test.summary), name)
+		})
 	}
 }
 
-// The user removes the nodeID key. Talos enrolls the TPM key only at a boot, so a reboot with both keys comes first unless one is known to have
-// happened: for EPHEMERAL, that is if the node booted with its config.
+// The user removes the nodeID key. Talos enrolls the TPM key only at a boot, so a reboot with both keys comes first
+// unless one is known to have happened: for EPHEMERAL, that is if the node booted with its config.
 func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 	for _, test := range []struct {
 		volume                       string
@@ -196,28 +204,30 @@ func TestOldDiskKeyIsRemovedOnlyAfterTheNewOneIsEnrolled(t *testing.T) {
 		{volume: "EPHEMERAL", appliedLive: true, rebootsToEnroll: true},
 		{volume: "STATE", rebootsToEnroll: true},
 	} {
-		s := upToDate(bundle)
-		setKeys := func(keys string) {
-			patch("{kind: VolumeConfig, volumeConfig: {name: " + test.volume + ", encryption: {provider: luks2, keys: [" + keys + "]}}}")(s)
-		}
+		t.Run(test.volume, func(t *testing.T) {
+			s := upToDate(bundle)
+			setKeys := func(keys string) {
+				patch("{kind: VolumeConfig, volumeConfig: {name: " + test.volume + ", encryption: {provider: luks2, keys: [" + keys + "]}}}")(s)
+			}
 
-		setKeys("{slot: 0, nodeID: {}}, {slot: 1, tpm: {}}")
-		bootWithDesiredConfig(s)
-		setKeys("{slot: 1, tpm: {}}")
+			setKeys("{slot: 0, nodeID: {}}, {slot: 1, tpm: {}}")
+			bootWithDesiredConfig(s)
+			setKeys("{slot: 1, tpm: {}}")
 
-		if test.appliedLive {
-			s.Node.Persistent = s.Node.Active
-		}
+			if test.appliedLive {
+				s.Node.Persistent = s.Node.Active
+			}
 
-		first := assess.Assess(*s)
-		if keepsKeys := bytes.Equal(first.Config, s.Node.Active); !first.Work.Reboots() || keepsKeys != test.rebootsToEnroll {
-			t.Errorf("%+v: first work is %q", test, first.Work.Summary)
-		}
+			first := assess.Assess(*s)
+			if keepsKeys := bytes.Equal(first.Config, s.Node.Active); !first.Work.Reboots() || keepsKeys != test.rebootsToEnroll {
+				t.Errorf("%+v: first work is %q", test, first.Work.Summary)
+			}
 
-		s.History.Booted = first.Work.Key // the first reboot is done
+			s.History.Booted = first.Work.Key // the first reboot is done
 
-		if second := assess.Assess(*s); !second.Work.Reboots() || bytes.Contains(second.Config, []byte("nodeID")) {
-			t.Errorf("%+v: second work is %q", test, second.Work.Summary)
-		}
+			if second := assess.Assess(*s); !second.Work.Reboots() || bytes.Contains(second.Config, []byte("nodeID")) {
+				t.Errorf("%+v: second work is %q", test, second.Work.Summary)
+			}
+		})
 	}
 }

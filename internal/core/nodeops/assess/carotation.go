@@ -10,8 +10,8 @@ import (
 
 var caFields = map[secrets.CA]configchange.CAFields{secrets.TalosCA: configchange.TalosCAs, secrets.KubernetesCA: configchange.KubernetesCAs}
 
-// nextStage returns the changes to apply next, and the resulting config. During a CA rotation, the CAs change in a last stage of their own, so that
-// they delay no repair, and taking another change back never involves them.
+// nextStage returns the changes to apply next, and the resulting config. During a CA rotation, the CAs change in a last
+// stage of their own, so that they delay no repair, and taking another change back never involves them.
 func (a *assessor) nextStage(desired configchange.Config) (configchange.Changes, []byte, error) {
 	fields := caFields[a.Input.CARotation.CA]
 
@@ -28,14 +28,16 @@ func (a *assessor) rotatesCA(stage configchange.Changes) bool {
 	return a.Input.CARotation.Running() && len(stage.WithoutCAs(caFields[a.Input.CARotation.CA])) == 0
 }
 
-// rotationWork returns the work for a phase of a CA rotation. The Talos CA interrupts nothing, and the Kubernetes CA restarts the kubelet and the
-// static pods. The work never counts as a revert, although the last phase restores the empty list of accepted CAs.
+// rotationWork returns the work for a phase of a CA rotation. The Talos CA interrupts nothing, and the Kubernetes CA
+// restarts the kubelet and the static pods. The work never counts as a revert, although the last phase restores the
+// empty list of accepted CAs.
 func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeops.Work {
 	ca := a.Input.CARotation.CA
 
 	work := a.configWork(stage, config)
 	work.Summary = "update the " + ca.String() + "s"
-	work.Impact, work.Purpose = nodeops.ImpactLight, nodeops.PurposeRotateCA
+	work.Impact = nodeops.ImpactLight
+	work.Purpose = nodeops.PurposeRotateCA
 
 	if ca == secrets.KubernetesCA {
 		work.Impact = nodeops.ImpactRestart
@@ -44,7 +46,8 @@ func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeo
 	return work
 }
 
-// withCurrentCAs copies the node's current CAs into an earlier config, so that going back to that config does not undo a CA rotation.
+// withCurrentCAs copies the node's current CAs into an earlier config, so that going back to that config does not undo
+// a CA rotation.
 func (a *assessor) withCurrentCAs(kept configchange.Config) configchange.Config {
 	for _, ca := range secrets.RotatableCAs() {
 		if a.Input.CARotation.RequestFor(ca) != "" {

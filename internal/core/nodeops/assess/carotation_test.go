@@ -29,7 +29,8 @@ func nodeRunningBundle(secret *corev1.Secret, controlPlane bool) *assess.Subject
 	bundle, rotation := nodeopstest.OpenBundle(secret)
 
 	s := upToDate(bundle)
-	s.Input.CARotation, s.Input.Machine.ControlPlane = rotation, controlPlane
+	s.Input.CARotation = rotation
+	s.Input.Machine.ControlPlane = controlPlane
 	bootWithDesiredConfig(s)
 
 	return s
@@ -52,7 +53,8 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 			}
 
 			earlier = append(earlier, s.Node.Active)
-			s.Kept, s.Node.Active = keeping(earlier...), got.Config // a return to a kept config would usually be a revert
+			s.Kept = keeping(earlier...)
+			s.Node.Active = got.Config // a return to a kept config would usually be a revert
 			check.EqualIn(t, "in sync after one operation", true, assess.Assess(*s).InSync)
 		}
 	}
@@ -93,7 +95,8 @@ func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
 
 	s := nodeRunningBundle(nodeopstest.NextCAPhase(accepting, request), onControlPlane)
 	s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
-	s.Kept, s.TakeBack = keeping(lastGood), true
+	s.Kept = keeping(lastGood)
+	s.TakeBack = true
 
 	got := assess.Assess(*s)
 	newKey := base64.StdEncoding.EncodeToString(s.Input.Bundle.Certs.OS.Key)
@@ -124,7 +127,8 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 		for _, controlPlane := range []bool{true, false} {
 			between := func(running, desired int) *assess.Subject {
 				s := nodeRunningBundle(phases[running], controlPlane)
-				s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
+				s.Node.Version = talos
+				s.Input.ClusterConfig.Spec.Talos.Version = talos
 				s.Input.Contract = must(version.ParseTalos(talos)).Contract()
 				s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
 				s.Input.Bundle, s.Input.CARotation = nodeopstest.OpenBundle(phases[desired])
@@ -151,9 +155,11 @@ func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *te
 
 			check.EqualIn(t, talos+": skipping phases", controlplanev1.ConfigNotApplicableReason, assess.Assess(*between(initial, drop)).Problem.Reason)
 
-			s, lastGood := between(drop, drop), withDebug(between(accept, accept).Node.Active) // a take-back to an earlier phase keeps the current CAs
+			s := between(drop, drop)
+			lastGood := withDebug(between(accept, accept).Node.Active) // a take-back to an earlier phase keeps the current CAs
 			s.History.Trial = nodeops.Trial{Rollout: "r", Goal: assess.Assess(*s).Goals[nodeops.KindConfig], Previous: nodeops.Hash(lastGood)}
-			s.Kept, s.TakeBack = keeping(lastGood), true
+			s.Kept = keeping(lastGood)
+			s.TakeBack = true
 
 			if got := assess.Assess(*s); got.Work.Summary != "take back the config changes at Config:/debug" || got.Irreversible != "" {
 				t.Errorf("%s, control plane %t: work %q, irreversible %q", talos, controlPlane, got.Work.Summary, got.Irreversible)

@@ -19,11 +19,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// config returns the next config change that the node needs, or what blocks it. It also sets the assessment's config fields, such as InSync.
+// config returns the next config change that the node needs, or what blocks it. It also sets the assessment's config
+// fields, such as InSync.
 func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	rendered, err := a.render(a.running)
 	if err != nil {
-		// The node's progress in a Kubernetes upgrade is unknown. Report the first component as pending, so that no other node gets ahead.
+		// The node's progress in a Kubernetes upgrade is unknown. Report the first component as pending, so that no other
+		// node gets ahead.
 		a.Component = configchange.APIServer
 
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
@@ -52,7 +54,8 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	a.InSync = a.changes.Effect() == configchange.None || a.keepsAdoptedConfig()
 	a.Component = a.changes.NextComponent()
 
-	// When the user reverts a change, the inputs match the annotation again while the node still runs the config that Ichor sent. That is no drift.
+	// When the user reverts a change, the inputs match the annotation again while the node still runs the config that
+	// Ichor sent. That is no drift.
 	ownConfig := a.History.Applied == nodeops.Hash(a.Node.Active) && !asApplied
 	a.Drifted = sameInputs && !a.InSync && !ownConfig
 
@@ -74,8 +77,8 @@ func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	return work, nodeops.Blocker{}
 }
 
-// keepsAdoptedConfig reports whether an adopted node's config counts as in sync although its installer image differs. talosctl upgrade leaves that
-// image outdated, and no running node reads it.
+// keepsAdoptedConfig reports whether an adopted node's config counts as in sync although its installer image differs.
+// talosctl upgrade leaves that image outdated, and no running node reads it.
 func (a *assessor) keepsAdoptedConfig() bool {
 	status := &a.Input.TalosConfig.Status
 	foreignBootstrapData := status.DataSecretName != "" && status.RenderedHash == ""
@@ -83,8 +86,9 @@ func (a *assessor) keepsAdoptedConfig() bool {
 	return foreignBootstrapData && a.History.Applied == "" && a.changes.OnlyInstallerImage()
 }
 
-// compare parses the desired config, and sets the changes that lead to it. If only the config for the next boot differs, as after a canceled staged
-// change, those changes count as immediate, because overwriting that config interrupts nothing.
+// compare parses the desired config, and sets the changes that lead to it. If only the config for the next boot
+// differs, as after a canceled staged change, those changes count as immediate, because overwriting that config
+// interrupts nothing.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	desired, err := configchange.Parse(rendered)
 	if err != nil {
@@ -109,7 +113,8 @@ func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	return desired, nil
 }
 
-// nextStageWork returns the work for the next batch (stage) of the changes, and sets a.Config. If a disk key must be enrolled first, it returns that reboot.
+// nextStageWork returns the work for the next batch (stage) of the changes, and sets a.Config. If a disk key must be
+// enrolled first, it returns that reboot.
 func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, error) {
 	stage, config, err := a.nextStage(desired)
 	if err != nil {
@@ -130,7 +135,9 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	effect := stage.Effect()
 	work := a.configWork(stage, config)
 	risk := health.RiskOf(stage, a.Input.Machine.ControlPlane)
-	work.Contained, work.Probes, work.Elected = risk.Contained, risk.Probes, risk.Elected
+	work.Contained = risk.Contained
+	work.Probes = risk.Probes
+	work.Elected = risk.Elected
 	work.Volumes = stage.Volumes()
 	work.CorrectsVolume = len(work.Volumes) > 0 && a.Node.Volumes.Failed()
 	work.Erases = a.volumesOf(stage.Erasing())
@@ -140,7 +147,8 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 		a.Placement = configchange.DiffPlacement(a.active, desired)
 	}
 
-	// A revert may skip the preconditions. So neither a Kubernetes upgrade, which has an order, nor a reinstall, which needs a drain, counts as one.
+	// A revert may skip the preconditions. So neither a Kubernetes upgrade, which has an order, nor a reinstall, which
+	// needs a drain, counts as one.
 	mayCountAsRevert := effect < configchange.Reinstall && len(work.Erases) == 0 && stage.NextComponent() == configchange.NoComponent
 
 	switch {
@@ -165,14 +173,16 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 	return work, err
 }
 
-// setKubernetesUpgrade sets the components, summary and images of work that is a stage of a Kubernetes upgrade. The stage must change an image.
+// setKubernetesUpgrade sets the components, summary and images of work that is a stage of a Kubernetes upgrade. The
+// stage must change an image.
 func (a *assessor) setKubernetesUpgrade(work *nodeops.Work, stage configchange.Changes, desired configchange.Config) {
 	var names []string
 	for _, component := range slices.Sorted(maps.Keys(stage.Images(desired))) {
 		names = append(names, component.String())
 	}
 
-	work.Component, work.Along = names[0], append([]string(nil), names[1:]...)
+	work.Component = names[0]
+	work.Along = append([]string(nil), names[1:]...)
 	work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", strings.Join(names, ", "), a.Input.Machine.KubernetesVersion) + notes(stage)
 	work.Images = map[string]string{}
 
@@ -181,8 +191,8 @@ func (a *assessor) setKubernetesUpgrade(work *nodeops.Work, stage configchange.C
 	}
 }
 
-// setIntroducedImages records the images that the node needs only with a config, such as another pause image. The summary names them,
-// and so does a failure.
+// setIntroducedImages records the images that the node needs only with a config, such as another pause image. The
+// summary names them, and so does a failure.
 func (a *assessor) setIntroducedImages(work *nodeops.Work, config []byte) {
 	defaults := version.ImagesOf(a.Node.Version)
 	before, beforeErr := machineconfig.BootNeedsOf(a.Node.Active, defaults)
@@ -207,7 +217,8 @@ func (a *assessor) configWork(stage configchange.Changes, config []byte) nodeops
 	}
 
 	if a.Input.Machine.ControlPlane {
-		work.Manifests, work.ExtraManifests = stage.Manifests(), a.changedManifests(config)
+		work.Manifests = stage.Manifests()
+		work.ExtraManifests = a.changedManifests(config)
 		work.SparesAPIServer = effect == configchange.Restart && health.SparesAPIServer(stage)
 	}
 
@@ -274,9 +285,9 @@ func notes(changes configchange.Changes) string {
 // stateVolume is the ID of the volume that holds the machine config.
 const stateVolume = "STATE"
 
-// keyEnrollmentReboot returns the reboot that must precede a stage that removes a disk encryption key, if the remaining keys may not be enrolled.
-// Talos enrolls keys only when it opens a volume. It opens STATE with the keys of the previous boot, so a key reaches STATE one boot later
-// than the other volumes.
+// keyEnrollmentReboot returns the reboot that must precede a stage that removes a disk encryption key, if the remaining
+// keys may not be enrolled. Talos enrolls keys only when it opens a volume. It opens STATE with the keys of the
+// previous boot, so a key reaches STATE one boot later than the other volumes.
 func (a *assessor) keyEnrollmentReboot(stage configchange.Changes, desired configchange.Config) nodeops.Work {
 	hash := nodeops.Hash(a.Node.Active)
 	id := nodeops.WorkKey(nodeops.Digest("enroll", string(hash)))

@@ -37,7 +37,8 @@ type Forecast struct {
 	Remarks []string
 }
 
-// ForecastOf predicts the node's config change and upgrade together. It evaluates them as Assess does, in the order in which they would run.
+// ForecastOf predicts the node's config change and upgrade together. It evaluates them as Assess does, in the order in
+// which they would run.
 func ForecastOf(subject Subject) Forecast {
 	a := newAssessor(subject)
 	if a.Problem.Blocks() {
@@ -57,7 +58,7 @@ func ForecastOf(subject Subject) Forecast {
 	}
 
 	f := Forecast{Target: a.Current, Changes: a.changes, Effect: a.changes.Effect(), Remarks: a.remarks}
-	f.Reboot = upgrade.Pending() || config.Pending() && f.Effect >= configchange.Reboot
+	f.Reboot = upgrade.Pending() || (config.Pending() && f.Effect >= configchange.Reboot)
 	f.InterruptsAPIServer = a.Input.Machine.ControlPlane && (f.Reboot || health.RestartsAPIServer(f.Changes, a.running))
 	f.Problems = slices.DeleteFunc([]nodeops.Blocker{upgradeProblem, configProblem, a.checkStops()}, func(b nodeops.Blocker) bool { return !b.Blocks() })
 
@@ -92,7 +93,8 @@ func unlessIn(problems []nodeops.Blocker, warnings []string) []string {
 	})
 }
 
-// checkStops checks that the node's config and installer suit each intermediate version of its upgrade path, and returns the first problem.
+// checkStops checks that the node's config and installer suit each intermediate version of its upgrade path, and
+// returns the first problem.
 func (a *assessor) checkStops() nodeops.Blocker {
 	if a.InputErr != nil || len(a.Stops) == 0 {
 		return nodeops.Blocker{}
@@ -122,7 +124,8 @@ func (a *assessor) checkStops() nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// timeRemarks warns if the upgrade makes the default time server use NTS, which needs another port and which the running Talos cannot test.
+// timeRemarks warns if the upgrade makes the default time server use NTS, which needs another port and which the
+// running Talos cannot test.
 func (a *assessor) timeRemarks(target nodeops.System) []string {
 	from, _ := version.ParseTalos(a.Current.Version)
 	to, _ := version.ParseTalos(target.Version)

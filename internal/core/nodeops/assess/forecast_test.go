@@ -19,14 +19,18 @@ import (
 func TestForecastHasTheCombinedEffectOfAllPendingOperations(t *testing.T) {
 	type change = func(*assess.Subject)
 
-	runWithDebug := func(s *assess.Subject) { s.Node.Active, s.Node.Persistent = withDebug(s.Node.Active), nil }
+	runWithDebug := func(s *assess.Subject) {
+		s.Node.Active = withDebug(s.Node.Active)
+		s.Node.Persistent = nil
+	}
 	stageDebug := func(s *assess.Subject) { s.Node.Persistent = withDebug(s.Node.Active) }
 	unlistedExtension := func(s *assess.Subject) { s.Node.Extensions = []string{"tailscale"} }
 	unsupported := func(s *assess.Subject) { s.Node.Version = "v1.2.0" }
 	include := func(part string) OmegaMatcher { return ContainElement(ContainSubstring(part)) }
 	kubeFromTo := func(from, to string) change {
 		return func(s *assess.Subject) {
-			s.KubeletVersion, s.Input.Machine.KubernetesVersion = from, from
+			s.KubeletVersion = from
+			s.Input.Machine.KubernetesVersion = from
 			bootWithDesiredConfig(s)
 			s.Input.Machine.KubernetesVersion = to
 		}
@@ -52,20 +56,23 @@ func TestForecastHasTheCombinedEffectOfAllPendingOperations(t *testing.T) {
 		"Talos goes first":          {changes: []change{kubeFromTo("v1.36.0", "v1.37.0"), raiseTalos}, finalTalos: target, effect: configchange.Reinstall, reboot: true, paths: include("kubelet")},
 		"unsupported release":       {changes: []change{unsupported}, finalTalos: nodeops.System{Version: "v1.2.0"}, effect: configchange.Impossible, problem: "unsupported release"},
 	} {
-		subject := upToDate(bundle)
-		for _, change := range test.changes {
-			change(subject)
-		}
+		t.Run(name, func(t *testing.T) {
+			subject := upToDate(bundle)
+			for _, change := range test.changes {
+				change(subject)
+			}
 
-		g, f := NewWithT(t), assess.ForecastOf(*subject)
-		g.Expect(f).To(And(HaveField("Target.String()", test.finalTalos.String()), HaveField("Effect", test.effect), HaveField("Reboot", test.reboot)), name)
+			g := NewWithT(t)
+			f := assess.ForecastOf(*subject)
+			g.Expect(f).To(And(HaveField("Target.String()", test.finalTalos.String()), HaveField("Effect", test.effect), HaveField("Reboot", test.reboot)), name)
 
-		if test.problem == "" {
-			g.Expect(f.Problems).To(BeEmpty(), name)
-			g.Expect(f.Changes.Paths()).To(test.paths, name)
-		} else {
-			g.Expect(fmt.Sprint(f.Problems)).To(MatchRegexp(test.problem), name)
-		}
+			if test.problem == "" {
+				g.Expect(f.Problems).To(BeEmpty(), name)
+				g.Expect(f.Changes.Paths()).To(test.paths, name)
+			} else {
+				g.Expect(fmt.Sprint(f.Problems)).To(MatchRegexp(test.problem), name)
+			}
+		})
 	}
 }
 

@@ -24,18 +24,21 @@ func TestNodeIsNotReinstalledOnlyForKernelArgumentsThatItIgnores(t *testing.T) {
 	oldBundle := must(secrets.NewBundle(secrets.NewFixedClock(now), config.TalosVersion1_11, secrets.WithECDSAServiceAccountKey()))
 
 	oldContract := func(s *assess.Subject) {
-		s.Input.Contract, s.Input.Bundle = must(version.ParseContract("v1.11")), oldBundle
+		s.Input.Contract = must(version.ParseContract("v1.11"))
+		s.Input.Bundle = oldBundle
 	}
 	cloudImage := func(s *assess.Subject) {
 		s.Input.TalosConfig.Spec.Install = bootstrapv1.InstallSpec{}
-		s.Input.ClusterConfig.Spec.Talos.Installer.Platform, s.Node.Platform = "nocloud", "nocloud"
+		s.Input.ClusterConfig.Spec.Talos.Installer.Platform = "nocloud"
+		s.Node.Platform = "nocloud"
 	}
 	withExtension := func(s *assess.Subject) {
 		s.Input.ClusterConfig.Spec.Talos.Schematic.Extensions = []string{"siderolabs/i915"}
 	}
 	booted := func(s *assess.Subject) {
 		content := &s.Input.ClusterConfig.Spec.Talos.Schematic
-		s.Node.Schematic, s.Node.SchematicYAML = schematic.ID(content), string(schematic.Canonical(content))
+		s.Node.Schematic = schematic.ID(content)
+		s.Node.SchematicYAML = string(schematic.Canonical(content))
 	}
 	inSchematic := func(s *assess.Subject) {
 		s.Input.ClusterConfig.Spec.Talos.Schematic.ExtraKernelArgs = []string{"intel_iommu=on"}
@@ -70,13 +73,15 @@ func TestNodeIsNotReinstalledOnlyForKernelArgumentsThatItIgnores(t *testing.T) {
 				change(s)
 			}
 
-			s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+			s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+			s.Node.Persistent = nil
 
 			for _, change := range test.edit {
 				change(s)
 			}
 
-			got, forecast := assess.Assess(*s), assess.ForecastOf(*s)
+			got := assess.Assess(*s)
+			forecast := assess.ForecastOf(*s)
 			check.Equal(t, test.reboots, forecast.Reboot)
 			check.Equal(t, test.problem != "", got.Problem.Blocks())
 			check.Contains(t, got.Problem.Message, test.problem)

@@ -22,7 +22,8 @@ const hostLabel = "node.cluster.x-k8s.io/esxi-host"
 // onTalos returns a worker with a Talos version and its contract.
 func onTalos(talos string) *assess.Subject {
 	s := upToDate(bundle)
-	s.Node.Version, s.Input.ClusterConfig.Spec.Talos.Version = talos, talos
+	s.Node.Version = talos
+	s.Input.ClusterConfig.Spec.Talos.Version = talos
 	s.Input.Contract = must(version.ParseTalos(talos)).Contract()
 	bootWithDesiredConfig(s)
 
@@ -31,7 +32,8 @@ func onTalos(talos string) *assess.Subject {
 
 // bootWithDesiredConfig gives the node the config of a new Machine.
 func bootWithDesiredConfig(s *assess.Subject) {
-	s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
+	s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+	s.Node.Persistent = nil
 }
 
 func fingerprint(s *assess.Subject) string {
@@ -50,7 +52,8 @@ func expectNoChange(g Gomega, s *assess.Subject) {
 
 // vSphere updates the host label of a Machine whenever its VM moves.
 func TestMovingAVirtualMachineChangesNoNode(t *testing.T) {
-	g, s := NewWithT(t), onTalos(target.Version)
+	g := NewWithT(t)
+	s := onTalos(target.Version)
 	recorded := fingerprint(s)
 
 	for _, host := range []string{"esx1", "esx2"} {
@@ -65,28 +68,33 @@ func TestMovingAVirtualMachineChangesNoNode(t *testing.T) {
 
 func TestHostLabelOfAnEarlierReleaseStaysUntilItIsWrong(t *testing.T) {
 	for _, talos := range []string{before.Version, target.Version} {
-		g, s := NewWithT(t), onTalos(talos)
+		t.Run(talos, func(t *testing.T) {
+			g := NewWithT(t)
+			s := onTalos(talos)
 
-		// Earlier releases of Ichor rendered vSphere's host label into the config, like any other label.
-		s.Input.Machine.Labels = map[string]string{hostLabel + "-other": "esx1"}
-		bootWithDesiredConfig(s)
-		s.Node.Active = bytes.ReplaceAll(s.Node.Active, []byte(hostLabel+"-other"), []byte(hostLabel))
-		s.Input.Machine.Labels = map[string]string{hostLabel: "esx1"}
-		expectNoChange(g, s)
+			// Earlier releases of Ichor rendered vSphere's host label into the config, like any other label.
+			s.Input.Machine.Labels = map[string]string{hostLabel + "-other": "esx1"}
+			bootWithDesiredConfig(s)
+			s.Node.Active = bytes.ReplaceAll(s.Node.Active, []byte(hostLabel+"-other"), []byte(hostLabel))
+			s.Input.Machine.Labels = map[string]string{hostLabel: "esx1"}
+			expectNoChange(g, s)
 
-		recorded := fingerprint(s)
-		s.Input.Machine.Labels[hostLabel] = "esx2"
-		g.Expect(fingerprint(s)).NotTo(Equal(recorded))
+			recorded := fingerprint(s)
+			s.Input.Machine.Labels[hostLabel] = "esx2"
+			g.Expect(fingerprint(s)).NotTo(Equal(recorded))
 
-		removal := assess.Assess(*s)
-		g.Expect(removal.Work.Light()).To(BeTrue(), removal.Work.Summary)
+			removal := assess.Assess(*s)
+			g.Expect(removal.Work.Light()).To(BeTrue(), removal.Work.Summary)
 
-		s.Node.Active, s.Input.Machine.Labels[hostLabel] = removal.Config, "esx1"
-		expectNoChange(g, s)
+			s.Node.Active = removal.Config
+			s.Input.Machine.Labels[hostLabel] = "esx1"
+			expectNoChange(g, s)
+		})
 	}
 }
 
-// Tinkerbell replaces the placeholder in the bootstrap data. Each case has the ID of the Machine, that in its node's config, and the desired one.
+// Tinkerbell replaces the placeholder in the bootstrap data. Each case has the ID of the Machine, that in its node's
+// config, and the desired one.
 func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 	const id, placeholder = "tinkerbell://tink/host-1.lab", "PROVIDER_ID"
 
@@ -101,11 +109,13 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 		"another provider":              {machine: "vsphere://1", node: "edited", want: placeholder},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, s := NewWithT(t), onTalos(before.Version)
+			g := NewWithT(t)
+			s := onTalos(before.Version)
 			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID}}}}}`)(s)
 			bootWithDesiredConfig(s)
 
-			s.ProviderID, s.Node.Active = test.machine, bytes.ReplaceAll(s.Node.Active, []byte(placeholder), []byte(test.node))
+			s.ProviderID = test.machine
+			s.Node.Active = bytes.ReplaceAll(s.Node.Active, []byte(placeholder), []byte(test.node))
 			g.Expect(assess.Assess(*s).InSync).To(Equal(test.inSync))
 
 			patch(`{kind: Config, config: {machine: {kubelet: {extraArgs: {provider-id: PROVIDER_ID, v: "2"}}}}}`)(s)
@@ -114,7 +124,8 @@ func TestSubstitutedProviderIDIsNotDrift(t *testing.T) {
 	}
 }
 
-// A vSphere node runs the guest agent, which the new schematic lacks. An upgrade that does not start names the annotation that allows the loss.
+// A vSphere node runs the guest agent, which the new schematic lacks. An upgrade that does not start names the
+// annotation that allows the loss.
 func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllowed(t *testing.T) {
 	const agent = "vmtoolsd-guest-agent"
 
@@ -125,7 +136,8 @@ func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllo
 	}
 	useSchematicID := func(id string) func(*assess.Subject) {
 		return func(s *assess.Subject) {
-			s.Input.ClusterConfig.Spec.Talos.Schematic, s.Input.ClusterConfig.Spec.Talos.SchematicID = bootstrapv1.Schematic{}, id
+			s.Input.ClusterConfig.Spec.Talos.Schematic = bootstrapv1.Schematic{}
+			s.Input.ClusterConfig.Spec.Talos.SchematicID = id
 		}
 	}
 	pin := func(s *assess.Subject) {
@@ -149,34 +161,40 @@ func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllo
 		"never had it":             {change: func(s *assess.Subject) { s.Node.Extensions = nil }, starts: true},
 		"another provider":         {change: func(s *assess.Subject) { s.Input.Cluster.Spec.InfrastructureRef.Kind = "" }, starts: true},
 	} {
-		s := onTalos(before.Version)
-		s.Node.Schematic, s.Node.Extensions = strings.Repeat("a", 64), []string{agent}
-		s.Input.Cluster.Spec.InfrastructureRef.Kind = "VSphereCluster"
-		s.Input.ClusterConfig.Spec.Talos.Schematic = bootstrapv1.Schematic{Extensions: []string{"siderolabs/iscsi-tools"}}
-		raiseTalos(s)
-		test.change(s)
+		t.Run(name, func(t *testing.T) {
+			s := onTalos(before.Version)
+			s.Node.Schematic = strings.Repeat("a", 64)
+			s.Node.Extensions = []string{agent}
+			s.Input.Cluster.Spec.InfrastructureRef.Kind = "VSphereCluster"
+			s.Input.ClusterConfig.Spec.Talos.Schematic = bootstrapv1.Schematic{Extensions: []string{"siderolabs/iscsi-tools"}}
+			raiseTalos(s)
+			test.change(s)
 
-		if got := assess.Assess(*s); got.Work.Pending() != test.starts || strings.Contains(got.Problem.Message, "drop-extension="+agent) == test.starts {
-			t.Errorf("%s: got work %q and problem %q", name, got.Work.Summary, got.Problem.Message)
-		}
+			if got := assess.Assess(*s); got.Work.Pending() != test.starts || strings.Contains(got.Problem.Message, "drop-extension="+agent) == test.starts {
+				t.Errorf("%s: got work %q and problem %q", name, got.Work.Summary, got.Problem.Message)
+			}
+		})
 	}
 }
 
 func TestOnlyNewNodesGetTheEndpointsInTheirCertificates(t *testing.T) {
 	for _, talos := range []string{before.Version, target.Version} {
-		g, s := NewWithT(t), onTalos(talos)
-		s.Input.Machine.ControlPlane = true
-		patch(`{kind: Config, config: {machine: {certSANs: [patched.example.com]}}}`)(s)
-		bootWithDesiredConfig(s) // as an earlier release did, whatever the endpoints were
+		t.Run(talos, func(t *testing.T) {
+			g := NewWithT(t)
+			s := onTalos(talos)
+			s.Input.Machine.ControlPlane = true
+			patch(`{kind: Config, config: {machine: {certSANs: [patched.example.com]}}}`)(s)
+			bootWithDesiredConfig(s) // as an earlier release did, whatever the endpoints were
 
-		s.Input.ClusterConfig.Spec.TalosAPI.Endpoints = []string{"lb.example.com", "lb.example.com:50001", "[fd00::1]:50000", "patched.example.com"}
-		expectNoChange(g, s)
+			s.Input.ClusterConfig.Spec.TalosAPI.Endpoints = []string{"lb.example.com", "lb.example.com:50001", "[fd00::1]:50000", "patched.example.com"}
+			expectNoChange(g, s)
 
-		bootWithDesiredConfig(s) // as a new node
-		expectNoChange(g, s)
+			bootWithDesiredConfig(s) // as a new node
+			expectNoChange(g, s)
 
-		for _, host := range []string{"lb.example.com", "fd00::1", "patched.example.com"} {
-			g.Expect(strings.Count(string(s.Node.Active), "- "+host+"\n")).To(Equal(1), "%s is listed once", host)
-		}
+			for _, host := range []string{"lb.example.com", "fd00::1", "patched.example.com"} {
+				g.Expect(strings.Count(string(s.Node.Active), "- "+host+"\n")).To(Equal(1), "%s is listed once", host)
+			}
+		})
 	}
 }

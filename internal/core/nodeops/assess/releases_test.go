@@ -20,7 +20,9 @@ import (
 // upgrading returns a worker that runs one release with an extension, and is to run another.
 func upgrading(from, to, extension string) *assess.Subject {
 	s := upToDate(bundle)
-	s.Node.Version, s.Node.Schematic, s.Node.Extensions = from, machineconfig.VanillaSchematic, []string{extension}
+	s.Node.Version = from
+	s.Node.Schematic = machineconfig.VanillaSchematic
+	s.Node.Extensions = []string{extension}
 	s.Input.ClusterConfig.Spec.Talos.Version = to
 
 	return s
@@ -35,18 +37,20 @@ func TestUpgradeWaitsForAKnownDefectThatAffectsTheNodeUntilItIsAccepted(t *testi
 	for id, s := range map[string]*assess.Subject{
 		"iscsi": upgrading("v1.13.7", "v1.13.8", "iscsi-tools"), "drbd": upgrading("v1.13.9", "v1.14.3", "drbd"), "usb-disk": onUSB,
 	} {
-		g := NewWithT(t)
+		t.Run(id, func(t *testing.T) {
+			g := NewWithT(t)
 
-		blocked := assess.Assess(*s)
-		g.Expect(blocked.Problem.Reason).To(Equal(controlplanev1.KnownDefectReason), id)
-		g.Expect(blocked.Problem.Message).To(ContainSubstring("add %s to spec.talos.acceptedDefects", id))
-		g.Expect(blocked.Work.Target).To(BeZero(), id)
+			blocked := assess.Assess(*s)
+			g.Expect(blocked.Problem.Reason).To(Equal(controlplanev1.KnownDefectReason), id)
+			g.Expect(blocked.Problem.Message).To(ContainSubstring("add %s to spec.talos.acceptedDefects", id))
+			g.Expect(blocked.Work.Target).To(BeZero(), id)
 
-		s.Input.ClusterConfig.Spec.Talos.AcceptedDefects = []string{id}
-		accepted := assess.Assess(*s)
-		g.Expect(accepted.Problem).To(BeZero(), id)
-		g.Expect(accepted.Work.Target.Version).To(Equal(s.Input.ClusterConfig.Spec.Talos.Version))
-		g.Expect(accepted.Warnings).To(HaveLen(1), id)
+			s.Input.ClusterConfig.Spec.Talos.AcceptedDefects = []string{id}
+			accepted := assess.Assess(*s)
+			g.Expect(accepted.Problem).To(BeZero(), id)
+			g.Expect(accepted.Work.Target.Version).To(Equal(s.Input.ClusterConfig.Spec.Talos.Version))
+			g.Expect(accepted.Warnings).To(HaveLen(1), id)
+		})
 	}
 }
 
@@ -59,15 +63,19 @@ func TestDefectDoesNotHoldANodeThatItSparesOrThatAlreadyHasIt(t *testing.T) {
 		"both have the flaw": upgrading("v1.14.2", "v1.14.3", "drbd"),
 		"only the schematic": newSchematic,
 	} {
-		g, got := NewWithT(t), assess.Assess(*s)
-		g.Expect(got.Problem).To(BeZero(), name)
-		g.Expect(got.Warnings).To(BeEmpty(), name)
-		g.Expect(got.Work.Target).NotTo(BeZero(), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			got := assess.Assess(*s)
+			g.Expect(got.Problem).To(BeZero(), name)
+			g.Expect(got.Warnings).To(BeEmpty(), name)
+			g.Expect(got.Work.Target).NotTo(BeZero(), name)
+		})
 	}
 }
 
 func TestDefectOfALaterHopIsReportedInAdvance(t *testing.T) {
-	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.13.9", "v1.35.4"), nodeopstest.Versions("v1.15.0", "v1.35.4"))
+	g := NewWithT(t)
+	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.13.9", "v1.35.4"), nodeopstest.Versions("v1.15.0", "v1.35.4"))
 	s := upgrading("v1.13.9", "v1.15.0", "drbd")
 
 	s.Path = *j.Path()
@@ -83,7 +91,8 @@ func TestDefectOfALaterHopIsReportedInAdvance(t *testing.T) {
 }
 
 func TestNodeOnTheNextMinorIsManagedOnlyWhileThatIsAllowed(t *testing.T) {
-	g, next := NewWithT(t), version.NextMinor()
+	g := NewWithT(t)
+	next := version.NextMinor()
 	s := upgrading(next+".0", next+".1", "other")
 
 	g.Expect(assess.Assess(*s).Problem.Message).To(ContainSubstring("set spec.talos.allowUnknownMinor of the TalosClusterConfig to " + next))
@@ -96,13 +105,17 @@ func TestNodeOnTheNextMinorIsManagedOnlyWhileThatIsAllowed(t *testing.T) {
 
 func TestGRUBTakesTheImagesArgumentsWithoutAnInstallSectionFromTalos114On(t *testing.T) {
 	for release, ignored := range map[string]bool{"v1.14.0-rc.1": true, "v1.14.7": false} {
-		s := upToDate(bundle)
-		s.Input.Contract = version.Newest()
-		s.Input.TalosConfig.Spec = bootstrapv1.TalosConfigSpec{Platform: bootstrapv1.PlatformCloud}
-		s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = release, release
-		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
-		s.Input.ClusterConfig.Spec.Talos.Schematic.ExtraKernelArgs = []string{"quiet"}
+		t.Run(release, func(t *testing.T) {
+			s := upToDate(bundle)
+			s.Input.Contract = version.Newest()
+			s.Input.TalosConfig.Spec = bootstrapv1.TalosConfigSpec{Platform: bootstrapv1.PlatformCloud}
+			s.Input.ClusterConfig.Spec.Talos.Version = release
+			s.Node.Version = release
+			s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+			s.Node.Persistent = nil
+			s.Input.ClusterConfig.Spec.Talos.Schematic.ExtraKernelArgs = []string{"quiet"}
 
-		NewWithT(t).Expect(assess.Assess(*s).Problem.Blocks()).To(Equal(ignored), release)
+			NewWithT(t).Expect(assess.Assess(*s).Problem.Blocks()).To(Equal(ignored), release)
+		})
 	}
 }

@@ -19,8 +19,8 @@ func (a *assessor) kept() [][]byte {
 	return a.Kept()
 }
 
-// reverts reports whether the stage only restores values from a config that the node ran earlier. Later stages are not considered, so that a patch
-// that waits for a reboot does not hold up the deletion of a harmful patch.
+// reverts reports whether the stage only restores values from a config that the node ran earlier. Later stages are not
+// considered, so that a patch that waits for a reboot does not hold up the deletion of a harmful patch.
 func (a *assessor) reverts(stage configchange.Changes, desired configchange.Config) bool {
 	return slices.ContainsFunc(a.kept(), func(kept []byte) bool {
 		previous, err := configchange.Parse(kept)
@@ -72,7 +72,8 @@ func (a *assessor) takeBack() {
 	}
 }
 
-// lastGood returns the config that the node ran before its last change. The result is false if that config is not stored, or cannot be parsed.
+// lastGood returns the config that the node ran before its last change. The result is false if that config is not
+// stored, or cannot be parsed.
 func (a *assessor) lastGood() (configchange.Config, bool) {
 	for _, kept := range append([][]byte{a.Node.Active}, a.kept()...) {
 		if nodeops.Hash(kept) == a.History.Trial.Previous {

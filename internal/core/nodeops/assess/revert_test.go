@@ -28,7 +28,8 @@ func TestTakeBackRestoresTheKeptLastGoodConfigAndIsImpossibleWithoutIt(t *testin
 		t.Errorf("with the kept config: work %+v, in sync %t", got.Work, got.InSync)
 	}
 
-	s.Node.Active, s.Node.Persistent = good, good
+	s.Node.Active = good
+	s.Node.Persistent = good
 
 	if got := assess.Assess(*s); !got.TakenBack || got.Work.GoesBack() {
 		t.Errorf("afterwards: taken back %t, work %+v", got.TakenBack, got.Work)

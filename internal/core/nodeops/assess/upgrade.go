@@ -28,7 +28,8 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 
 	a.Warnings = a.releaseWarnings(settings)
 
-	// While the node waits for a later hop, a.Goals gets no upgrade entry. A different entry would cancel its operation and clear its failure.
+	// While the node waits for a later hop, a.Goals gets no upgrade entry. A different entry would cancel its operation
+	// and clear its failure.
 	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
 	if waits {
 		return nodeops.Work{}, nodeops.Blocker{}
@@ -85,7 +86,8 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 	}, nodeops.Blocker{}
 }
 
-// upgradeImpact chooses Talos' legacy Upgrade call before Talos 1.13, and if the config has kernel arguments for a node without a UKI.
+// upgradeImpact chooses Talos' legacy Upgrade call before Talos 1.13, and if the config has kernel arguments for a node
+// without a UKI.
 func (a *assessor) upgradeImpact() nodeops.Impact {
 	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
 	if !a.running.Contract().AtLeast(13) || needsKernelArgs {
@@ -97,7 +99,8 @@ func (a *assessor) upgradeImpact() nodeops.Impact {
 
 func describeUpgrade(from, to nodeops.System, earlier bool) string {
 	if from.Schematic == to.Schematic {
-		from.Schematic, to.Schematic = "", ""
+		from.Schematic = ""
+		to.Schematic = ""
 	}
 
 	if earlier {
@@ -107,7 +110,8 @@ func describeUpgrade(from, to nodeops.System, earlier bool) string {
 	return fmt.Sprintf("upgrade Talos from %s to %s", from, to)
 }
 
-// checkPath parses the desired Talos version, and checks that the node can go there directly. Installers before Talos 1.14 do not check that.
+// checkPath parses the desired Talos version, and checks that the node can go there directly. Installers before Talos
+// 1.14 do not check that.
 func (a *assessor) checkPath(settings machineconfig.Talos) (version.Talos, error) {
 	target, err := version.ParseAllowedTalos(a.Target.Version, settings.AllowUnknownMinor)
 	if err != nil {
@@ -133,8 +137,9 @@ func (a *assessor) checkPath(settings machineconfig.Talos) (version.Talos, error
 	return target, nil
 }
 
-// installer returns the installer image for the target. The node keeps its platform, Secure Boot state and, unless one is specified, its schematic.
-// An image that the user put into the config overrides all of these, and installer then sets target.Schematic to that image's schematic.
+// installer returns the installer image for the target. The node keeps its platform, Secure Boot state and, unless one
+// is specified, its schematic. An image that the user put into the config overrides all of these, and installer then
+// sets target.Schematic to that image's schematic.
 func (a *assessor) installer(config []byte, target *nodeops.System) (string, error) {
 	desired, err := configchange.Parse(config)
 	if err != nil {
@@ -178,7 +183,8 @@ func (a *assessor) installer(config []byte, target *nodeops.System) (string, err
 	return settings.InstallerImage()
 }
 
-// providerExtensions are the extensions through which a provider learns a running node's addresses, by kind of infrastructure cluster.
+// providerExtensions are the extensions through which a provider learns a running node's addresses, by kind of
+// infrastructure cluster.
 var providerExtensions = map[string]string{
 	"VSphereCluster": "vmtoolsd-guest-agent", // Source: cluster-api-provider-vsphere, reconcileNetwork.
 }
@@ -189,7 +195,7 @@ func (a *assessor) checkProviderExtension(settings machineconfig.Talos, schemati
 	mustKeep := slices.Contains(a.Node.Extensions, needed) && a.Annotations[controlplanev1.DropExtensionAnnotation] != needed
 
 	contentKnown := settings.Schematic != nil && settings.SchematicID == schematicID
-	drops := schematicID == machineconfig.VanillaSchematic || contentKnown && !listsExtension(settings.Schematic, needed)
+	drops := schematicID == machineconfig.VanillaSchematic || (contentKnown && !listsExtension(settings.Schematic, needed))
 
 	if !mustKeep || !drops {
 		return nil
@@ -243,8 +249,8 @@ func (p PinnedInstaller) CheckVersion(target string) error {
 const argumentsIgnoredByGRUB = "a node that boots with GRUB ignores extraKernelArgs of the schematic with this config; " +
 	"set machine.install.grubUseUKICmdline to true in a patch, or move the arguments to machine.install.extraKernelArgs"
 
-// ignoredArguments reports whether the target's schematic changes kernel arguments that the node's boot loader will not use, and whether
-// the upgrade changes nothing else. Both are false unless the content of both schematics is known.
+// ignoredArguments reports whether the target's schematic changes kernel arguments that the node's boot loader will not
+// use, and whether the upgrade changes nothing else. Both are false unless the content of both schematics is known.
 func (a *assessor) ignoredArguments(settings machineconfig.Talos, config []byte, target version.Talos) (ignored, only bool) {
 	desired, err := configchange.Parse(config)
 	if err != nil || a.Node.UKI || desired.GRUBUsesImageArgs(target) {

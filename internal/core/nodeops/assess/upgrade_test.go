@@ -28,8 +28,11 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 
 	assessOn := func(running string) nodeops.Assessment {
 		s := upToDate(bundle)
-		s.Input.Contract, s.Input.ClusterConfig.Spec.Talos.Version = must(version.ParseContract("v1.12")), "v1.14.1"
-		s.Node.Version, s.Node.Active, s.Node.Persistent = running, must(machineconfig.Render(s.Input)).Bytes, nil
+		s.Input.Contract = must(version.ParseContract("v1.12"))
+		s.Input.ClusterConfig.Spec.Talos.Version = "v1.14.1"
+		s.Node.Version = running
+		s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+		s.Node.Persistent = nil
 		s.Path = *j.Path()
 
 		g.Expect(must(configchange.Parse(s.Node.Active)).KubeletVersion().String()).To(Equal("v1.35.4"))
@@ -44,7 +47,8 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 	g.Expect(waiting.Work.Pending()).To(BeFalse())
 	g.Expect(waiting.Supersedes(nodeops.KindUpgrade, first.Work.Goal)).To(BeFalse(), "waiting must not clear a failure")
 
-	j.ControlPlane.Runs, j.Worker.Runs = nodeopstest.Versions("v1.13.12", "v1.35.4"), nodeopstest.Versions("v1.13.12", "v1.35.4")
+	j.ControlPlane.Runs = nodeopstest.Versions("v1.13.12", "v1.35.4")
+	j.Worker.Runs = nodeopstest.Versions("v1.13.12", "v1.35.4")
 	g.Expect(assessOn("v1.13.12").Work.Installer).To(HaveSuffix(":v1.14.1"))
 
 	j.ControlPlane.TalosUnverified = true
@@ -53,7 +57,8 @@ func TestNodeGetsOnlyTheInstallerOfTheCurrentHop(t *testing.T) {
 
 func TestConfigChangeThatOnlyUpdatesTheInstallerImageIsNotRecordedForATakeBack(t *testing.T) {
 	s := upToDate(bundle)
-	s.Input.ClusterConfig.Spec.Talos.Version, s.Node.Version = "v1.13.10", "v1.13.10" // its config still names the installer of v1.13.9
+	s.Input.ClusterConfig.Spec.Talos.Version = "v1.13.10"
+	s.Node.Version = "v1.13.10" // its config still names the installer of v1.13.9
 
 	o := steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Poll: steps.Poll{Node: s.Node, Assessment: assess.Assess(*s)}}
 	o.Granted = nodeops.OperationID(o.Assessment.Work, o.State.History)
@@ -79,15 +84,17 @@ func TestPinnedInstallerImageDeterminesWhatAnUpgradeInstalls(t *testing.T) {
 			pinned: true, upgrades: true, installs: nodeops.System{Version: "v1.13.9", Schematic: schematic},
 		},
 	} {
-		config := must(configchange.Parse([]byte("machine: {install: {image: '" + image + "'}}")))
-		got := assess.PinnedInstallerOf(config, settings)
+		t.Run(image, func(t *testing.T) {
+			config := must(configchange.Parse([]byte("machine: {install: {image: '" + image + "'}}")))
+			got := assess.PinnedInstallerOf(config, settings)
 
-		if (got.Image != "") != want.pinned || got.Installs != want.installs {
-			t.Errorf("%q: got %+v, want %+v", image, got, want)
-		}
+			if (got.Image != "") != want.pinned || got.Installs != want.installs {
+				t.Errorf("%q: got %+v, want %+v", image, got, want)
+			}
 
-		if err := got.CheckVersion(settings.Version); (err == nil) != want.upgrades {
-			t.Errorf("%q: CheckVersion returned %v", image, err)
-		}
+			if err := got.CheckVersion(settings.Version); (err == nil) != want.upgrades {
+				t.Errorf("%q: CheckVersion returned %v", image, err)
+			}
+		})
 	}
 }

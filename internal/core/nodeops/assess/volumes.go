@@ -95,7 +95,8 @@ func (a *assessor) volumeRemarks() []string {
 	return remarks
 }
 
-// lostVolumes reports the loss of a known volume. It holds a config change that reboots the node, unless that may repair the volume.
+// lostVolumes reports the loss of a known volume. It holds a config change that reboots the node, unless that may
+// repair the volume.
 func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
 	if loss.Problem == "" {
 		return nodeops.Blocker{}

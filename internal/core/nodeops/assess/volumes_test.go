@@ -31,7 +31,10 @@ func storageWith(volume bootstrapv1.StorageVolume) []bootstrapv1.TalosStorage {
 }
 
 func withDisk(s *assess.Subject, disk volumes.Disk) {
-	disk.Path, disk.ID, disk.Size, disk.Spec = "/dev/nvme0n1", "S1", 500e9, &blockapi.DiskSpec{Transport: "nvme"}
+	disk.Path = "/dev/nvme0n1"
+	disk.ID = "S1"
+	disk.Size = 500e9
+	disk.Spec = &blockapi.DiskSpec{Transport: "nvme"}
 	s.Disks = func() []volumes.Disk { return []volumes.Disk{disk} }
 }
 
@@ -82,33 +85,40 @@ func TestVolumeChangeIsClassifiedByWhatTheNodeHas(t *testing.T) {
 		"grown without limit": {node: nodeops.Node{Volumes: ready}, desired: grown(""), work: "grows from 250.0 GB to 500.0 GB"},
 		"shrunk":              {node: nodeops.Node{Volumes: ready}, desired: grown("200GB"), reason: protected},
 	} {
-		g, s := NewWithT(t), upToDate(bundle)
-		s.Input.Storages = running
-		s.Node.Active, s.Node.Persistent = must(machineconfig.Render(s.Input)).Bytes, nil
-		s.Node.Volumes, s.Node.NotReady, s.Node.VolumesUnknown = test.node.Volumes, test.node.NotReady, test.node.VolumesUnknown
-		s.Input.Storages = test.desired
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := upToDate(bundle)
+			s.Input.Storages = running
+			s.Node.Active = must(machineconfig.Render(s.Input)).Bytes
+			s.Node.Persistent = nil
+			s.Node.Volumes = test.node.Volumes
+			s.Node.NotReady = test.node.NotReady
+			s.Node.VolumesUnknown = test.node.VolumesUnknown
+			s.Input.Storages = test.desired
 
-		withDisk(s, volumes.Disk{})
+			withDisk(s, volumes.Disk{})
 
-		if s.Node.Volumes.Of("u-longhorn").Exists() {
-			partition := volumes.Partition{Label: "u-longhorn", Format: "xfs", Offset: 1 << 20, Size: 250e9}
-			if test.blank {
-				partition.Format = ""
+			if s.Node.Volumes.Of("u-longhorn").Exists() {
+				partition := volumes.Partition{Label: "u-longhorn", Format: "xfs", Offset: 1 << 20, Size: 250e9}
+				if test.blank {
+					partition.Format = ""
+				}
+
+				withDisk(s, volumes.Disk{Format: "gpt", Partitions: []volumes.Partition{partition}})
 			}
 
-			withDisk(s, volumes.Disk{Format: "gpt", Partitions: []volumes.Partition{partition}})
-		}
-
-		got := assess.Assess(*s)
-		g.Expect(got.Problem.Reason).To(Equal(test.reason), name)
-		g.Expect(got.Work.Pending()).To(Equal(test.work != ""), name)
-		g.Expect(got.Work.Summary).To(ContainSubstring(test.work), name)
-		g.Expect(got.Work.Reboots() && test.desired == nil).To(BeFalse(), name)
+			got := assess.Assess(*s)
+			g.Expect(got.Problem.Reason).To(Equal(test.reason), name)
+			g.Expect(got.Work.Pending()).To(Equal(test.work != ""), name)
+			g.Expect(got.Work.Summary).To(ContainSubstring(test.work), name)
+			g.Expect(got.Work.Reboots() && test.desired == nil).To(BeFalse(), name)
+		})
 	}
 }
 
 func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
-	g, s := NewWithT(t), upToDate(bundle)
+	g := NewWithT(t)
+	s := upToDate(bundle)
 	s.Input.Storages = storageWith(bootstrapv1.StorageVolume{DiskSelector: onNVMe})
 	withDisk(s, volumes.Disk{UnknownTable: true, Description: "/dev/nvme0n1, 500 GB"})
 
@@ -124,7 +134,8 @@ func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
 }
 
 func TestWholeDiskVolumeWithSeveralMatchesNeedsConsentForTheFirst(t *testing.T) {
-	g, s := NewWithT(t), upToDate(bundle)
+	g := NewWithT(t)
+	s := upToDate(bundle)
 	s.Input.Storages = storageWith(bootstrapv1.StorageVolume{DiskSelector: "disk.rotational"})
 	s.Input.Storages[0].Spec.Volume.Type = bootstrapv1.StorageVolumeDisk
 

@@ -40,7 +40,8 @@ type Rotation struct {
 	// KubeconfigDue is the same for the kubeconfig Secret. SelfHosted is true if the manager runs in the cluster.
 	KubeconfigDue, SelfHosted bool
 
-	// Pods reads what the workload cluster's pods trust. It is called only for the Kubernetes CA, once the control plane has CAIssue.
+	// Pods reads what the workload cluster's pods trust. It is called only for the Kubernetes CA, once the control plane
+	// has CAIssue.
 	Pods func() Pods
 
 	// Trust queries all nodes, by Machine. It is called only if nothing else holds the phase.
@@ -64,7 +65,7 @@ type Trust struct {
 func Next(state secrets.CARotation, annotations map[string]string) *Rotation {
 	for _, ca := range secrets.RotatableCAs() {
 		rotation := &Rotation{State: state, CA: ca, Request: annotations[ca.Annotations().Ask]}
-		if state.Rotates(ca) || !state.Running() && rotation.Pending() {
+		if state.Rotates(ca) || (!state.Running() && rotation.Pending()) {
 			return rotation
 		}
 	}
@@ -74,7 +75,7 @@ func Next(state secrets.CARotation, annotations map[string]string) *Rotation {
 
 // Pending reports whether a rotation is running or requested.
 func (r *Rotation) Pending() bool {
-	return r.State.Rotates(r.CA) || r.Request != "" && r.Request != r.State.RequestFor(r.CA)
+	return r.State.Rotates(r.CA) || (r.Request != "" && r.Request != r.State.RequestFor(r.CA))
 }
 
 // Decision is the next step of a rotation. The zero value means that none is pending.
@@ -119,7 +120,8 @@ func Describe(state secrets.CARotation) string {
 	}
 }
 
-// awaited returns what must happen before a rotation starts or a phase ends, as the end of the sentence "waiting for ...". It returns "" if nothing must.
+// awaited returns what must happen before a rotation starts or a phase ends, as the end of the sentence "waiting for
+// ...". It returns "" if nothing must.
 func awaited(c *schedule.Input, r *Rotation) string {
 	// No node is left behind, and no bootstrap data of an earlier phase is still to be used.
 	if unsettled := pendingMachines(c); unsettled != "" {
@@ -156,7 +158,8 @@ func Decide(c *schedule.Input, r *Rotation) Decision {
 	decision.Message = describePhase(r.CA, r.State.Phase) + ": " + decision.Message
 
 	if r.State.Running() {
-		decision.Phase, decision.Warning = Describe(r.State), stalePodsWarning(r.State)
+		decision.Phase = Describe(r.State)
+		decision.Warning = stalePodsWarning(r.State)
 	}
 
 	return decision
@@ -233,7 +236,8 @@ func rotationObstacle(c *schedule.Input, r *Rotation) string {
 	return r.BundleObstacle
 }
 
-// inPlaceObstacle returns why the settings keep Ichor from changing a node's config, or "". Locks and pauses do not count, because they only delay that.
+// inPlaceObstacle returns why the settings keep Ichor from changing a node's config, or "". Locks and pauses do not
+// count, because they only delay that.
 func inPlaceObstacle(settings *nodeops.Settings) string {
 	switch hold := settings.Hold; {
 	case settings.Replace:
@@ -247,8 +251,8 @@ func inPlaceObstacle(settings *nodeops.Settings) string {
 	}
 }
 
-// pendingMachines describes the Machines that do not have the current phase's config yet, or returns "". It prefers those with a problem to those that are
-// only waiting or working.
+// pendingMachines describes the Machines that do not have the current phase's config yet, or returns "". It prefers
+// those with a problem to those that are only waiting or working.
 func pendingMachines(c *schedule.Input) string {
 	var problems, working []string
 
@@ -327,7 +331,8 @@ func AddToPlan(p schedule.Plan, c *schedule.Input, decision Decision) schedule.P
 			"talosctl rotate-ca. Do not delete any Machine: put the CA of the nodes into the bundle, as docs/secrets.md describes"
 	case !decision.Blocks(): // no rotation is pending
 	case p.Reason == controlplanev1.PlanUpToDateReason:
-		p.Reason, p.Message = decision.Reason, decision.Message
+		p.Reason = decision.Reason
+		p.Message = decision.Message
 	default:
 		p.Message += ". " + decision.Message
 	}

@@ -52,12 +52,14 @@ func TestCARotationNamesWhatHoldsIt(t *testing.T) {
 		"old certificate":     {change: inPhase(secrets.CAIssue), reason: waiting, message: "no certificate from the new CA"},
 		"old CA accepted":     {change: inPhase(secrets.CADrop), reason: waiting, message: "still accepts the old CA"},
 	} {
-		r := newRotation(carotation.Trust{Issuer: "old", Accepted: []string{"old"}})
-		test.change(r)
+		t.Run(name, func(t *testing.T) {
+			r := newRotation(carotation.Trust{Issuer: "old", Accepted: []string{"old"}})
+			test.change(r)
 
-		if got := r.decide(); got.Advance || got.Reason != test.reason || !strings.Contains(got.Message, test.message) {
-			t.Errorf("%s: got %+v, want %s with %q", name, got, test.reason, test.message)
-		}
+			if got := r.decide(); got.Advance || got.Reason != test.reason || !strings.Contains(got.Message, test.message) {
+				t.Errorf("%s: got %+v, want %s with %q", name, got, test.reason, test.message)
+			}
+		})
 	}
 }
 
@@ -69,20 +71,24 @@ func TestPlanNamesThePhaseOfARunningCARotation(t *testing.T) {
 		issue: {CA: secrets.KubernetesCA, Phase: secrets.CAIssue},
 		issue + ", and restarts the pods in kube-system": {CA: secrets.KubernetesCA, Phase: secrets.CAIssue, Switched: nodeopstest.Now},
 	} {
-		f := nodeopstest.NewFleet()
-		rotation := &carotation.Rotation{State: state, CA: secrets.KubernetesCA, Request: "1", Pods: func() carotation.Pods { return carotation.Pods{} }}
+		t.Run(want, func(t *testing.T) {
+			f := nodeopstest.NewFleet()
+			rotation := &carotation.Rotation{State: state, CA: secrets.KubernetesCA, Request: "1", Pods: func() carotation.Pods { return carotation.Pods{} }}
 
-		plan := carotation.AddToPlan(schedule.Plan{}, &f.Input, carotation.Decide(&f.Input, rotation))
-		check.Equal(t, want, plan.CARotation)
+			plan := carotation.AddToPlan(schedule.Plan{}, &f.Input, carotation.Decide(&f.Input, rotation))
+			check.Equal(t, want, plan.CARotation)
+		})
 	}
 }
 
 func TestCAMismatchIsReportedOnlyIfEveryControlPlaneNodeHasIt(t *testing.T) {
 	for prefix, reported := range map[string]bool{"cp": true, "cp1": false, "a": false} { // cp1 and cp2, only cp1, and the workers of pool a
-		f := nodeopstest.NewFleet()
-		f.Each(prefix, func(m *nodeops.Machine) { m.OtherCA = true })
+		t.Run(prefix, func(t *testing.T) {
+			f := nodeopstest.NewFleet()
+			f.Each(prefix, func(m *nodeops.Machine) { m.OtherCA = true })
 
-		plan := carotation.AddToPlan(schedule.Plan{}, &f.Input, carotation.Decision{})
-		check.EqualIn(t, "Machines "+prefix+"*", reported, plan.Reason == controlplanev1.TalosCAMismatchReason)
+			plan := carotation.AddToPlan(schedule.Plan{}, &f.Input, carotation.Decision{})
+			check.EqualIn(t, "Machines "+prefix+"*", reported, plan.Reason == controlplanev1.TalosCAMismatchReason)
+		})
 	}
 }

@@ -13,11 +13,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// A pod reads the Kubernetes CA from the ConfigMap kube-root-ca.crt when it starts. Talos gives the controller manager only the issuing
-// CA to publish there, so no pod ever trusts both. Source: Talos, controllers/k8s/render_secrets_static_pod.go.
+// A pod reads the Kubernetes CA from the ConfigMap kube-root-ca.crt when it starts. Talos gives the controller manager
+// only the issuing CA to publish there, so no pod ever trusts both. Source: Talos,
+// controllers/k8s/render_secrets_static_pod.go.
 
-// restartTimeout is how long a workload that restarts, or rejects that, holds the rotation. One that is broken for its own reasons must not keep a leaked
-// kubeconfig valid, and dropping the old CA takes nothing more from a pod.
+// restartTimeout is how long a workload that restarts, or rejects that, holds the rotation. One that is broken for its
+// own reasons must not keep a leaked kubeconfig valid, and dropping the old CA takes nothing more from a pod.
 const restartTimeout = 5 * time.Minute
 
 // Pods is what the pods of a workload cluster trust.
@@ -45,8 +46,8 @@ type SystemWorkload struct {
 	Complete  bool
 }
 
-// decide returns what the phase that issues from the new Kubernetes CA still needs from the pods, or the zero value once those in kube-system trust that
-// CA.
+// decide returns what the phase that issues from the new Kubernetes CA still needs from the pods, or the zero value
+// once those in kube-system trust that CA.
 func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 	switch {
 	case p.Unreadable != "":
@@ -60,8 +61,8 @@ func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 	return p.restart(state.Switched, now)
 }
 
-// restart returns the workloads in kube-system to restart or to wait for, now that the API servers have switched to the new CA. Each holds the rotation for
-// at most restartTimeout. It returns the zero value once none is left.
+// restart returns the workloads in kube-system to restart or to wait for, now that the API servers have switched to the
+// new CA. Each holds the rotation for at most restartTimeout. It returns the zero value once none is left.
 func (p Pods) restart(switched, now time.Time) Decision {
 	var (
 		due   []nodeops.Workload
@@ -78,10 +79,12 @@ func (p Pods) restart(switched, now time.Time) Decision {
 			switch {
 			case w.HostNetwork != hostNetwork, rejected: // it belongs to the other round, or is given up
 			case w.Restarted.Before(switched):
-				due, names = append(due, w.Workload), append(names, w.String())
+				due = append(due, w.Workload)
+				names = append(names, w.String())
 				holdsOthers = holdsOthers || now.Sub(switched) < restartTimeout
 			case !w.Complete && now.Sub(w.Restarted) < restartTimeout:
-				names, holdsOthers = append(names, w.String()), true
+				names = append(names, w.String())
+				holdsOthers = true
 			}
 		}
 
@@ -109,7 +112,8 @@ func stalePodsWarning(state secrets.CARotation) string {
 		". To list those that remain, run " + prose.Command("rotate-ca", "--list-pods")
 }
 
-// controlPlaneUpdated reports whether there are control-plane Machines, and all have their desired config and no running operation.
+// controlPlaneUpdated reports whether there are control-plane Machines, and all have their desired config and no
+// running operation.
 func controlPlaneUpdated(c *schedule.Input) bool {
 	isControlPlane := func(m nodeops.Machine) bool { return m.ControlPlane }
 	lags := func(m nodeops.Machine) bool { return m.ControlPlane && (!m.Assessment.InSync || m.Leased) }
@@ -135,8 +139,9 @@ func (r *Rotation) BeforeSwitch() bool {
 	return r.CA == secrets.KubernetesCA && (!r.State.Running() || r.State.Phase == secrets.CAAccept)
 }
 
-// signedKubeletObstacle blocks the rotation while a control-plane kubelet has a serving certificate from the old CA. Talos verifies its kubelet with
-// the issuing CA alone, so in CAIssue the node would never be ready. Source: Talos, controllers/k8s/kubelet_static_pod.go.
+// signedKubeletObstacle blocks the rotation while a control-plane kubelet has a serving certificate from the old CA.
+// Talos verifies its kubelet with the issuing CA alone, so in CAIssue the node would never be ready. Source: Talos,
+// controllers/k8s/kubelet_static_pod.go.
 func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trust) string {
 	var names []string
 
@@ -154,7 +159,8 @@ func signedKubeletObstacle(c *schedule.Input, r *Rotation, trust map[string]Trus
 		"turn off rotate-server-certificates and serverTLSBootstrap on the control plane until the rotation has finished"
 }
 
-// kubernetesLag is lag for the Kubernetes CA. Only the last phase needs a check, because each operation has waited for its components to restart.
+// kubernetesLag is lag for the Kubernetes CA. Only the last phase needs a check, because each operation has waited for
+// its components to restart.
 func (t Trust) kubernetesLag(state secrets.CARotation) string {
 	if state.Phase == secrets.CADrop && state.HasReplaced(t.Accepted) {
 		return "it still accepts the old CA; if spec.acceptedCAsSecretRef of the TalosClusterConfig lists that CA, remove it there"

@@ -30,14 +30,18 @@ type rotation struct {
 func newRotation(trust carotation.Trust) *rotation {
 	r := &rotation{Fleet: nodeopstest.NewFleet(), trust: map[string]carotation.Trust{}}
 	r.Rotation = carotation.Rotation{Request: "1", Trust: func() map[string]carotation.Trust { return r.trust }}
-	r.Each("", func(m *nodeops.Machine) { m.Assessment.InSync, r.trust[m.Name] = true, trust })
+	r.Each("", func(m *nodeops.Machine) {
+		m.Assessment.InSync = true
+		r.trust[m.Name] = trust
+	})
 
 	return r
 }
 
 func kubernetesRotation(phase secrets.CAPhase) *rotation {
 	k := newRotation(carotation.Trust{Accepted: []string{"new"}})
-	k.CA, k.Pods = secrets.KubernetesCA, func() carotation.Pods { return k.pods }
+	k.CA = secrets.KubernetesCA
+	k.Pods = func() carotation.Pods { return k.pods }
 	k.State = secrets.CARotation{CA: secrets.KubernetesCA, Phase: phase, New: "new", Replaced: []string{"old"}}
 
 	return k
@@ -62,14 +66,16 @@ func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 		"cluster's API server":        {phase: secrets.CADrop, change: func(k *rotation) { k.Disconnected = true }},
 		"spec.acceptedCAsSecretRef":   {phase: secrets.CADrop, change: func(k *rotation) { k.trust["cp1"] = carotation.Trust{Accepted: []string{"old"}} }},
 	} {
-		k := kubernetesRotation(test.phase)
-		check.EqualIn(t, "it advances without the obstacle: "+message, true, k.decide().Advance)
+		t.Run(message, func(t *testing.T) {
+			k := kubernetesRotation(test.phase)
+			check.EqualIn(t, "it advances without the obstacle: "+message, true, k.decide().Advance)
 
-		test.change(k)
+			test.change(k)
 
-		if got := k.decide(); got.Advance || !strings.Contains(got.Message, message) {
-			t.Errorf("got %+v, want %q", got, message)
-		}
+			if got := k.decide(); got.Advance || !strings.Contains(got.Message, message) {
+				t.Errorf("got %+v, want %q", got, message)
+			}
+		})
 	}
 }
 
@@ -86,13 +92,15 @@ func TestSystemPodsRestartHostNetworkFirstAndABrokenOneOnlyDelays(t *testing.T) 
 	check.EqualIn(t, "the host network goes first, even with a node down", []nodeops.Workload{proxy.Workload}, k.decide().Restart)
 
 	k.Get("b1").Unavailable = false
-	proxy.Restarted, proxy.Complete = k.Now, false
+	proxy.Restarted = k.Now
+	proxy.Complete = false
 	check.EqualIn(t, "no restart while kube-proxy rolls out", 0, len(k.decide().Restart))
 
 	proxy.Complete = true
 	check.EqualIn(t, "the others follow", []nodeops.Workload{dns.Workload}, k.decide().Restart)
 
-	dns.Restarted, dns.Complete = k.Now, false
+	dns.Restarted = k.Now
+	dns.Complete = false
 	check.EqualIn(t, "no advance while CoreDNS rolls out", false, k.decide().Advance)
 
 	k.Now = k.Now.Add(restartTimeout)
@@ -109,7 +117,8 @@ func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
 }
 
 func TestRejectedRestartOnlyDelaysTheRotation(t *testing.T) {
-	dns, rejected := nodeops.Workload{Name: "coredns"}, nodeops.Workload{Name: "agent"}
+	dns := nodeops.Workload{Name: "coredns"}
+	rejected := nodeops.Workload{Name: "agent"}
 
 	k := kubernetesRotation(secrets.CAIssue)
 	k.State.Switched = k.Now.Add(-24 * time.Hour)

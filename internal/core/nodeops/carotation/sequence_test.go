@@ -34,7 +34,8 @@ func caPairOf(secret *corev1.Secret) caPair {
 	return pair
 }
 
-// caNode follows Talos: the API of a control-plane node has the CAs of its config, and that of a worker those of the trustd that it asked.
+// caNode follows Talos: the API of a control-plane node has the CAs of its config, and that of a worker those of the
+// trustd that it asked.
 type caNode struct {
 	name               string
 	controlPlane, down bool
@@ -54,7 +55,8 @@ func (n *caNode) use(config caPair) {
 	}
 }
 
-// caWorld is a cluster during rotations. The manager keeps nothing but the Secret, so each of its passes is that of a new process.
+// caWorld is a cluster during rotations. The manager keeps nothing but the Secret, so each of its passes is that of a
+// new process.
 type caWorld struct {
 	random  *rand.Rand
 	request string
@@ -121,7 +123,8 @@ func (w *caWorld) pass() {
 	if carotation.Decide(&c, rotation).Advance {
 		w.secret = nodeopstest.NextCAPhase(w.secret, w.request)
 		w.rotation = nodeopstest.Must(secrets.CARotationOf(w.secret))
-		w.cached, w.stored = w.stored, caPairOf(w.secret)
+		w.cached = w.stored
+		w.stored = caPairOf(w.secret)
 	}
 }
 
@@ -161,9 +164,14 @@ func (w *caWorld) injectFault() {
 	case 1: // The network fails.
 		n.down = true
 	case 2: // The power fails.
-		n.down, n.active, n.api = true, n.persistent, caPair{}
+		n.down = true
+		n.active = n.persistent
+		n.api = caPair{}
 	case 3: // The Machine is replaced, and its bootstrap data is rendered from a stale cache.
-		n.down, n.active, n.persistent, n.api = true, w.cached, w.cached, caPair{}
+		n.down = true
+		n.active = w.cached
+		n.persistent = w.cached
+		n.api = caPair{}
 	default: // The user requests a second rotation.
 		w.request = "2"
 	}

@@ -36,8 +36,8 @@ func (a APIServers) Serves(server APIServer) bool {
 	return server.PodReady
 }
 
-// Given returns the servers as they are, unless the control-plane endpoint fails. A ready pod is then no evidence that a server works, so it marks all as
-// having responded, which makes Serves require /readyz.
+// Given returns the servers as they are, unless the control-plane endpoint fails. A ready pod is then no evidence that
+// a server works, so it marks all as having responded, which makes Serves require /readyz.
 func (a APIServers) Given(endpointFails bool) APIServers {
 	if !endpointFails {
 		return a
@@ -73,8 +73,8 @@ func (a APIServers) Split(machine string) (own APIServer, others APIServers) {
 	return own, others
 }
 
-// Check returns the /readyz check of one Machine. Without a route to the API servers, a ready pod passes instead, unless there was a route before the
-// change (wasDirect), which the change may then have cut.
+// Check returns the /readyz check of one Machine. Without a route to the API servers, a ready pod passes instead,
+// unless there was a route before the change (wasDirect), which the change may then have cut.
 func (a APIServers) Check(machine string, wasDirect bool) Check {
 	check := Check{Name: CheckReadyz}
 

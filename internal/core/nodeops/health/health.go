@@ -124,8 +124,9 @@ func (h Checks) IsOutdated(component string) bool {
 	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == mirrorCheckName(component) && check.Severity == Outdated })
 }
 
-// Except leaves out the named checks, which the caller knows to have failed before a change. It keeps the check of a component that still has its old
-// config while the kubelet works, because the change is about to restart that component.
+// Except leaves out the named checks, which the caller knows to have failed before a change. It keeps the check of a
+// component that still has its old config while the kubelet works, because the change is about to restart that
+// component.
 func (h Checks) Except(names []string) Checks {
 	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {
 		aboutToRestart := check.Severity == Outdated && h.Passes(CheckKubelet)

@@ -32,12 +32,13 @@ type Kubernetes struct {
 	// Heartbeat is when the kubelet last renewed its lease, or empty if that was not read.
 	Heartbeat string
 
-	// MirrorPods holds the control-plane components by name. The kubelet replaces a mirror pod only after the previous pod has stopped.
+	// MirrorPods holds the control-plane components by name. The kubelet replaces a mirror pod only after the previous pod
+	// has stopped.
 	MirrorPods map[string]*corev1.Pod
 }
 
-// Checks compares the Node and its mirror pods with the node's boot and with the pods that Talos wants. The components in upgraded
-// must also run the given images.
+// Checks compares the Node and its mirror pods with the node's boot and with the pods that Talos wants. The components
+// in upgraded must also run the given images.
 func (k Kubernetes) Checks(bootID string, wanted map[string]StaticPod, upgraded map[string]string) Checks {
 	var checks Checks
 
@@ -87,9 +88,11 @@ func (k Kubernetes) mirrorCheck(name string, wanted StaticPod) Check {
 
 		return check
 	case !carries(pod, wanted.Versions):
-		check.Problem, check.Severity = "its kubelet has not reported a "+name+" pod with the new config", Outdated
+		check.Problem = "its kubelet has not reported a " + name + " pod with the new config"
+		check.Severity = Outdated
 	case !slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Image == wanted.Image }):
-		check.Problem, check.Severity = name+" does not run "+wanted.Image, Outdated
+		check.Problem = name + " does not run " + wanted.Image
+		check.Severity = Outdated
 	case !slices.ContainsFunc(pod.Status.Conditions, isPodReady):
 		check.Problem = name + " is not ready"
 	}
@@ -136,7 +139,8 @@ func (k Kubernetes) nodeCheck(bootID string) Check {
 
 	switch {
 	case k.Node == nil:
-		check.Problem, check.Unregistered = "its kubelet has not registered a Node", true
+		check.Problem = "its kubelet has not registered a Node"
+		check.Unregistered = true
 	case k.Node.Status.NodeInfo.BootID != bootID:
 		check.Problem = "its kubelet has not reported since the reboot"
 	case !NodeReady(k.Node):
@@ -151,7 +155,8 @@ func (k Kubernetes) kubeletVersionCheck(image string) Check {
 	check := Check{Name: "kubelet version"}
 
 	if k.Node != nil && !isTagged(image, k.Node.Status.NodeInfo.KubeletVersion) {
-		check.Problem, check.Severity = fmt.Sprintf("its kubelet still runs %s", k.Node.Status.NodeInfo.KubeletVersion), Outdated
+		check.Problem = fmt.Sprintf("its kubelet still runs %s", k.Node.Status.NodeInfo.KubeletVersion)
+		check.Severity = Outdated
 	}
 
 	return check

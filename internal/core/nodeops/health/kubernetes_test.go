@@ -3,6 +3,7 @@
 package health_test
 
 import (
+	"fmt"
 	"maps"
 	"testing"
 
@@ -64,38 +65,44 @@ func TestUnreadyOrOutdatedKubernetesComponentsFailTheHealthCheck(t *testing.T) {
 		"previous kubelet":   {change: unchanged, work: upgradeOf("kubelet", "kubelet:v1.35.41"), want: "its kubelet still runs v1.35.4"},
 		"variant of kubelet": {change: unchanged, work: upgradeOf("kubelet", "kubelet:v1.35.4-fat@sha256:0")},
 	} {
-		pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: "old"}}}}
-		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}, {Type: corev1.PodScheduled, Status: corev1.ConditionTrue}}
+		t.Run(name, func(t *testing.T) {
+			pod := &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Image: "old"}}}}
+			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}, {Type: corev1.PodScheduled, Status: corev1.ConditionTrue}}
 
-		node := &corev1.Node{}
-		node.Status.NodeInfo = corev1.NodeSystemInfo{BootID: "boot", KubeletVersion: "v1.35.4"}
-		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
+			node := &corev1.Node{}
+			node.Status.NodeInfo = corev1.NodeSystemInfo{BootID: "boot", KubeletVersion: "v1.35.4"}
+			node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 
-		found := health.Kubernetes{Node: node, MirrorPods: map[string]*corev1.Pod{apiServer: pod}}
-		test.change(&found)
+			found := health.Kubernetes{Node: node, MirrorPods: map[string]*corev1.Pod{apiServer: pod}}
+			test.change(&found)
 
-		var got string
-		for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Upgraded()) {
-			got += result.Problem
-		}
+			var got string
+			for _, result := range found.Checks("boot", map[string]health.StaticPod{apiServer: {Image: "old"}}, test.work.Upgraded()) {
+				got += result.Problem
+			}
 
-		check.EqualIn(t, name, test.want, got)
+			check.EqualIn(t, name, test.want, got)
+		})
 	}
 }
 
 func TestReadyNodeUnderPressureHasAProblem(t *testing.T) {
 	for status, want := range map[corev1.ConditionStatus]string{corev1.ConditionTrue: "its Node reports DiskPressure", corev1.ConditionFalse: ""} {
-		node := &corev1.Node{}
-		node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}, {Type: corev1.NodeDiskPressure, Status: status}}
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			node := &corev1.Node{}
+			node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}, {Type: corev1.NodeDiskPressure, Status: status}}
 
-		check.EqualIn(t, "DiskPressure "+string(status), want, health.NodeProblem(node))
+			check.EqualIn(t, "DiskPressure "+string(status), want, health.NodeProblem(node))
+		})
 	}
 }
 
 func TestOutdatedPodCannotBeExcludedFromTheChecksWhileTheKubeletRuns(t *testing.T) {
-	kubelet, node := health.Check{Name: health.CheckKubelet}, health.Check{Name: "Node", Problem: "not ready"}
+	kubelet := health.Check{Name: health.CheckKubelet}
+	node := health.Check{Name: "Node", Problem: "not ready"}
 	pod := health.Check{Name: "kube-apiserver pod", Problem: "old config", Severity: health.Outdated}
-	checks, excluded := health.Checks{kubelet, node, pod}, []string{node.Name, pod.Name}
+	checks := health.Checks{kubelet, node, pod}
+	excluded := []string{node.Name, pod.Name}
 
 	check.Equal(t, true, checks.IsOutdated("kube-apiserver"))
 	check.Equal(t, false, checks.IsOutdated("kube-scheduler"))
@@ -109,7 +116,8 @@ func TestReadyzFailsAnAPIServerOnlyIfTheManagerHasOrHadARouteToIt(t *testing.T) 
 	const hadRoute, hadNoRoute = true, false
 
 	unreachable := health.APIServer{Machine: "cp1", NotReady: "timeout", PodReady: true}
-	alone, withPeer := health.APIServers{unreachable}, health.APIServers{unreachable, {Machine: "cp2", Responded: true}} // a response shows a route
+	alone := health.APIServers{unreachable}
+	withPeer := health.APIServers{unreachable, {Machine: "cp2", Responded: true}} // a response shows a route
 
 	check.Equal(t, "", alone.Check("cp1", hadNoRoute).Problem)
 	check.Contains(t, alone.Check("cp1", hadRoute).Problem, "timeout")

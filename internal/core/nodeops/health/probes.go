@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// Names of the probes, which test what a change can break while every process stays healthy. They are stored in annotations: never
-// rename one.
+// Names of the probes, which test what a change can break while every process stays healthy. They are stored in
+// annotations: never rename one.
 const (
 	ProbeEtcdPorts     = "etcd ports"
 	ProbeTrustdPort    = "trustd port"

@@ -38,7 +38,9 @@ func TestHealthProbesAreSelectedByChangedFieldsAndMachineRole(t *testing.T) {
 		"a legacy mirror":               {change: change("Config", "machine", "registries", "mirrors", "*"), want: []string{health.ProbeImagePull}},
 		"a worker's firewall":           {change: change("NetworkRuleConfig"), want: []string{health.ProbeKubeletPort, health.ProbeFlannelPort, health.ProbePodTraffic}},
 	} {
-		check.EqualIn(t, name, c.want, health.RiskOf(configchange.Changes{c.change}, c.controlPlane).Probes)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, c.want, health.RiskOf(configchange.Changes{c.change}, c.controlPlane).Probes)
+		})
 	}
 }
 
@@ -79,15 +81,19 @@ func TestChangeNamesTheLeaderElectedComponentsThatItAffects(t *testing.T) {
 		"KubeAdmissionControlConfig":  {"kube-controller-manager"},
 		"KubeletConfig":               nil,
 	} {
-		check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, onControlPlane).Elected)
+		t.Run(kind, func(t *testing.T) {
+			check.EqualIn(t, kind, want, health.RiskOf(configchange.Changes{{Kind: kind, Effect: configchange.Restart}}, onControlPlane).Elected)
+		})
 	}
 }
 
 func TestSchedulerChangeRestartsTheAPIServerAndProxyChangeSparesIt(t *testing.T) {
 	for kind, restarts := range map[string]bool{"KubeSchedulerConfig": true, "KubeProxyConfig": false} {
-		changes := configchange.Changes{{Kind: kind, Effect: configchange.Restart}}
-		check.EqualIn(t, kind, restarts, health.RestartsAPIServerToo(changes, nodeopstest.Must(version.ParseTalos("v1.14.0-rc.1"))))
-		check.EqualIn(t, kind, false, health.RestartsAPIServerToo(changes, nodeopstest.Must(version.ParseTalos("v1.14.0"))))
-		check.EqualIn(t, kind, !restarts, health.SparesAPIServer(changes))
+		t.Run(kind, func(t *testing.T) {
+			changes := configchange.Changes{{Kind: kind, Effect: configchange.Restart}}
+			check.EqualIn(t, kind, restarts, health.RestartsAPIServerToo(changes, nodeopstest.Must(version.ParseTalos("v1.14.0-rc.1"))))
+			check.EqualIn(t, kind, false, health.RestartsAPIServerToo(changes, nodeopstest.Must(version.ParseTalos("v1.14.0"))))
+			check.EqualIn(t, kind, !restarts, health.SparesAPIServer(changes))
+		})
 	}
 }

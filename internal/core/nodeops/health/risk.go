@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Risk is what a config change can harm, and so how it is checked. The zero value gets the canary pod, the check of the node's workloads
-// and the watch period.
+// Risk is what a config change can harm, and so how it is checked. The zero value gets the canary pod, the check of the
+// node's workloads and the watch period.
 type Risk struct {
 	// Contained is true if the change alters neither how pods run nor what the cluster depends on. It gets none of those three.
 	Contained bool
@@ -39,8 +39,8 @@ var (
 // unknownRisk is that of a setting that risks lacks.
 var unknownRisk = Risk{Placement: true, Probes: allProbes, Elected: slices.Concat(controllerManager, scheduler)}
 
-// risks is the table of what each setting can harm. Its locations have the form that configchange.Changes.Touch accepts. A setting has
-// the first contained risk that lists it, or else all risks that do.
+// risks is the table of what each setting can harm. Its locations have the form that configchange.Changes.Touch
+// accepts. A setting has the first contained risk that lists it, or else all risks that do.
 var risks = []struct {
 	risk Risk
 	at   []string
@@ -131,8 +131,8 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	return sum
 }
 
-// risksOf returns the rows of the table risks that apply to one change, or unknownRisk if there are none. A Contained row overrides all others, unless a
-// whole document changes, which may hold riskier fields too.
+// risksOf returns the rows of the table risks that apply to one change, or unknownRisk if there are none. A Contained
+// row overrides all others, unless a whole document changes, which may hold riskier fields too.
 func risksOf(change configchange.Change) []Risk {
 	// A document that is added or removed as a whole has the effect of its strongest field.
 	mayHaveOtherFields := len(change.Path) == 0 && change.Effect > configchange.Immediate
@@ -156,8 +156,9 @@ func risksOf(change configchange.Change) []Risk {
 	return found
 }
 
-// RestartsAPIServerToo reports whether some changes restart the API server although they configure only the scheduler. Before v1.14.0, Talos
-// annotates the API server's pod with a version that covers the scheduler's config file. Source: Talos' k8s.RenderConfigsStaticPodController.
+// RestartsAPIServerToo reports whether some changes restart the API server although they configure only the scheduler.
+// Before v1.14.0, Talos annotates the API server's pod with a version that covers the scheduler's config file. Source:
+// Talos' k8s.RenderConfigsStaticPodController.
 func RestartsAPIServerToo(changes configchange.Changes, talos version.Talos) bool {
 	onlyScheduler := changes.Touch("/cluster/scheduler", "KubeSchedulerConfig") && !changes.Touch(slices.Concat(apiServerSettings, requestSettings)...)
 
@@ -169,7 +170,8 @@ func RestartsAPIServer(changes configchange.Changes, talos version.Talos) bool {
 	return changes.Touch(slices.Concat(apiServerSettings, requestSettings)...) || RestartsAPIServerToo(changes, talos)
 }
 
-// SparesAPIServer reports whether some changes leave the API server running, because they restart nothing but the controller manager or kube-proxy.
+// SparesAPIServer reports whether some changes leave the API server running, because they restart nothing but the
+// controller manager or kube-proxy.
 func SparesAPIServer(changes configchange.Changes) bool {
 	return !slices.ContainsFunc(changes, func(change configchange.Change) bool {
 		return change.Effect > configchange.Immediate &&

@@ -34,8 +34,8 @@ type Worker struct {
 	Unchangeable bool
 }
 
-// WorkersOf describes Machines with what the plan reports about them. A Talos version that is too old makes none unchangeable: it may
-// be about to be raised, and a replacement would have it too.
+// WorkersOf describes Machines with what the plan reports about them. A Talos version that is too old makes none
+// unchangeable: it may be about to be raised, and a replacement would have it too.
 func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
 	unchangeable := map[string]bool{}
 	for _, row := range plan.Nodes {

@@ -23,7 +23,8 @@ func TestWorkerWhoseChangesAreOnlyReportedKeepsItsWholeGroup(t *testing.T) {
 		{MachineSelector: &metav1.LabelSelector{MatchLabels: in("replaced")}, Mode: controlplanev1.PlanOnlyMode, Strategy: controlplanev1.ReplacePool},
 	}
 
-	planned, replaced := inplace.Worker{Labels: in("planned")}, inplace.Worker{Labels: in("replaced")}
+	planned := inplace.Worker{Labels: in("planned")}
+	replaced := inplace.Worker{Labels: in("replaced")}
 
 	for name, test := range map[string]struct {
 		template string
@@ -37,9 +38,11 @@ func TestWorkerWhoseChangesAreOnlyReportedKeepsItsWholeGroup(t *testing.T) {
 		"planned beside one to replace":      {workers: []inplace.Worker{replaced, planned}, accepted: true},
 		"planned beside an unchangeable one": {workers: []inplace.Worker{{Unchangeable: true}, planned}, accepted: true},
 	} {
-		spec := &bootstrapv1.TalosConfigSpec{}
-		update := inplace.Update{Current: spec, Desired: spec, Labels: in(test.template), Workers: test.workers}
-		NewWithT(t).Expect(inplace.Accepts(tcp, update)).To(Equal(test.accepted), name)
+		t.Run(name, func(t *testing.T) {
+			spec := &bootstrapv1.TalosConfigSpec{}
+			update := inplace.Update{Current: spec, Desired: spec, Labels: in(test.template), Workers: test.workers}
+			NewWithT(t).Expect(inplace.Accepts(tcp, update)).To(Equal(test.accepted), name)
+		})
 	}
 }
 
@@ -56,14 +59,17 @@ func TestOnlyTheInstallerImageOfATalosConfigChangesInPlace(t *testing.T) {
 		"contract":         {desired: bootstrapv1.TalosConfigSpec{ConfigContract: "v1.14"}},
 		"patches":          {desired: bootstrapv1.TalosConfigSpec{PatchRefs: []bootstrapv1.PatchReference{{Name: "x"}}}},
 	} {
-		update := inplace.Update{Current: &bootstrapv1.TalosConfigSpec{}, Desired: &test.desired, Workers: []inplace.Worker{{}}}
-		NewWithT(t).Expect(inplace.Accepts(&controlplanev1.TalosControlPlane{}, update)).To(Equal(test.accepted), name)
+		t.Run(name, func(t *testing.T) {
+			update := inplace.Update{Current: &bootstrapv1.TalosConfigSpec{}, Desired: &test.desired, Workers: []inplace.Worker{{}}}
+			NewWithT(t).Expect(inplace.Accepts(&controlplanev1.TalosControlPlane{}, update)).To(Equal(test.accepted), name)
+		})
 	}
 }
 
 func TestPoolWithAnInvalidSelectorGetsNoWorkerReplaced(t *testing.T) {
 	invalid := &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "pool", Operator: "Is"}}}
-	tcp, spec := &controlplanev1.TalosControlPlane{}, &bootstrapv1.TalosConfigSpec{}
+	tcp := &controlplanev1.TalosControlPlane{}
+	spec := &bootstrapv1.TalosConfigSpec{}
 	tcp.Spec.NodeOperations.Pools = []controlplanev1.NodeOperationsPool{{MachineSelector: invalid, Strategy: controlplanev1.ReplacePool}}
 
 	NewWithT(t).Expect(inplace.Accepts(tcp, inplace.Update{Current: spec, Desired: spec, Workers: []inplace.Worker{{}}})).To(BeTrue())

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// A failure outlives its Machine. TrackFailures keeps a copy of it, and Watch stores that on the Machine that would get the change next. From
-// there, a retry or an edit ends it like any other.
+// A failure outlives its Machine. TrackFailures keeps a copy of it, and Watch stores that on the Machine that would get
+// the change next. From there, a retry or an edit ends it like any other.
 
 // TrackFailures returns the cluster's FailedChanges, brought up to date with its Machines.
 func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
@@ -56,13 +56,15 @@ func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedCha
 		return known, false
 	}
 
-	// An unreachable node cannot tell whether its change is still desired, so the other Machines' goals may already be those of an edit.
+	// An unreachable node cannot tell whether its change is still desired, so the other Machines' goals may already be
+	// those of an edit.
 	sameChange := wasKnown && known.Failure.Kind == failure.Kind && known.Failure.Goal == failure.Goal
 	if !sameChange || m.Assessment.Goals[failure.Kind] == failure.Goal {
 		known = nodeops.FailedChange{Goals: goalsOf(c, failure), Revision: c.Revision}
 	}
 
-	known.Failure, known.Stuck = failure, stuck
+	known.Failure = failure
+	known.Stuck = stuck
 
 	if failure.Kind == nodeops.KindUpgrade {
 		known.Target = cmp.Or(known.Target, m.State.Record.Work.Target, m.Assessment.Target)
@@ -80,8 +82,8 @@ var stepsWithChange = []nodeops.Step{
 	nodeops.StepReboot, nodeops.StepVerify, nodeops.StepRollback, nodeops.StepRebootAgain, nodeops.StepUndo, nodeops.StepRecover, nodeops.StepHeal, nodeops.StepCanaryAfter,
 }
 
-// failureOf returns the failure of an image or a config on a Machine, or the zero value. A failed reboot concerns only its own node,
-// and so may the loss of a worker that its provider can reclaim.
+// failureOf returns the failure of an image or a config on a Machine, or the zero value. A failed reboot concerns only
+// its own node, and so may the loss of a worker that its provider can reclaim.
 func failureOf(m *nodeops.Machine) (_ nodeops.Failure, stuck bool) {
 	record := &m.State.Record
 	mayBeReclaimed := m.Interruptible || m.State.History.Trial.MayBeReclaimed()
@@ -108,10 +110,11 @@ func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []nodeops.Goal {
 	return slices.Compact(slices.Sorted(slices.Values(goals)))
 }
 
-// departed updates the change of a Machine that is being deleted or gone. Once the user insists on it, nothing is left to hand over.
+// departed updates the change of a Machine that is being deleted or gone. Once the user insists on it, nothing is left
+// to hand over.
 func departed(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
 	change.Departed = true
-	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || insisted(c) && change.Failure.Rollout != ""
+	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || (insisted(c) && change.Failure.Rollout != "")
 
 	return change
 }
@@ -166,7 +169,8 @@ func (w *watcher) inheritFailure() {
 			continue
 		}
 
-		w.BlamedMachine, w.Failure = successor.Name, inherited(name, &change, successor)
+		w.BlamedMachine = successor.Name
+		w.Failure = inherited(name, &change, successor)
 
 		if w.Failure.Rollout != "" {
 			w.FailedRollouts[w.Failure.Rollout] = true
@@ -179,14 +183,19 @@ func (w *watcher) inheritFailure() {
 // inherited returns the failure of a change as the successor of its Machine stores it.
 func inherited(machine string, change *nodeops.FailedChange, successor *nodeops.Machine) nodeops.Failure {
 	failure := change.Failure
-	failure.Goal, failure.Check, failure.Workload, failure.Retest = successor.Work().Goal, "", nodeops.Workload{}, nodeops.Retest{}
+	failure.Goal = successor.Work().Goal
+	failure.Check = ""
+	failure.Workload = nodeops.Workload{}
+	failure.Retest = nodeops.Retest{}
 
 	if hasRolloutOf(successor, change) {
-		failure.Goal, failure.Check = successor.State.History.Trial.Goal, health.CheckTalos
+		failure.Goal = successor.State.History.Trial.Goal
+		failure.Check = health.CheckTalos
 	}
 
 	if failure.From == "" {
-		failure.From, failure.Message = machine, prose.Shorten(fmt.Sprintf("on Machine %s, which has been deleted: %s", machine, failure.Message))
+		failure.From = machine
+		failure.Message = prose.Shorten(fmt.Sprintf("on Machine %s, which has been deleted: %s", machine, failure.Message))
 	}
 
 	return failure

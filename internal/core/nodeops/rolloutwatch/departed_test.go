@@ -43,16 +43,21 @@ func TestOnlyAFailedImageOrConfigOutlivesItsMachine(t *testing.T) {
 		"stuck before the change":  {state: stuckAt(nodeops.StepEvict)},
 		"perhaps reclaimed":        {state: stuckAt(nodeops.StepReboot), interruptible: true},
 	} {
-		c, failed := &nodeops.Cluster{Now: now}, wanting("w1", "a")
-		failed.State, failed.Interruptible = test.state, test.interruptible
+		t.Run(name, func(t *testing.T) {
+			c := &nodeops.Cluster{Now: now}
+			failed := wanting("w1", "a")
+			failed.State = test.state
+			failed.Interruptible = test.interruptible
 
-		NewWithT(t).Expect(pass(c, failed, wanting("w2", "b"))).To(BeEmpty(), name)
-		NewWithT(t).Expect(pass(c, wanting("w2", "b"))).To(Equal(test.successor), name)
+			NewWithT(t).Expect(pass(c, failed, wanting("w2", "b"))).To(BeEmpty(), name)
+			NewWithT(t).Expect(pass(c, wanting("w2", "b"))).To(Equal(test.successor), name)
+		})
 	}
 }
 
 func TestFailureOfADeletedMachineEndsOnlyWithARetryOrAnEdit(t *testing.T) {
-	g, failed := NewWithT(t), wanting("w1", "a")
+	g := NewWithT(t)
+	failed := wanting("w1", "a")
 	failed.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "a"}
 
 	afterFailure := func() *nodeops.Cluster {
@@ -73,8 +78,10 @@ func TestFailureOfADeletedMachineEndsOnlyWithARetryOrAnEdit(t *testing.T) {
 	g.Expect(c.FailedChanges).To(BeEmpty())
 
 	c = afterFailure()
-	successor, deleted := wanting("w2", "b"), failed
-	successor.State.Failure, deleted.Deleting = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "b"}, true
+	successor := wanting("w2", "b")
+	deleted := failed
+	successor.State.Failure = nodeops.Failure{Kind: nodeops.KindConfig, Goal: "b"}
+	deleted.Deleting = true
 	g.Expect(pass(c, deleted, successor)).To(BeEmpty())
 	g.Expect(pass(c, deleted, wanting("w2", "b"))).To(BeEmpty(), "the retry on the successor counts, although the first Machine still exists")
 	g.Expect(pass(c, wanting("w2", "b"))).To(BeEmpty())

@@ -8,14 +8,14 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// A later change does not shorten the watch of an earlier one. If the later one fails its own checks, it alone is taken back. A symptom that
-// the watch finds may stem from either, so both are.
+// A later change does not shorten the watch of an earlier one. If the later one fails its own checks, it alone is taken
+// back. A symptom that the watch finds may stem from either, so both are.
 
 // maxEarlier is how many configs a Machine keeps besides its last good one.
 const maxEarlier = 3
 
-// indexRecent notes the rollout of a trial, and of the earlier trials that it keeps, if their watch period has not ended. They need not be desired any
-// more.
+// indexRecent notes the rollout of a trial, and of the earlier trials that it keeps, if their watch period has not
+// ended. They need not be desired any more.
 func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	if trial.Reversible() && w.Now.Sub(trial.Time) < w.Timing.WatchPeriod(trial) {
 		w.recent[trial.Rollout] = true
@@ -26,13 +26,14 @@ func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	}
 }
 
-// StillWatched returns the changes of a node (a trial and the earlier ones that it keeps) that stay watched when the node gets a further change, oldest
-// first. A change that may have repaired the node drops all before it, because no take-back may return to the broken config.
+// StillWatched returns the changes of a node (a trial and the earlier ones that it keeps) that stay watched when the
+// node gets a further change, oldest first. A change that may have repaired the node drops all before it, because no
+// take-back may return to the broken config.
 func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	var watched []nodeops.Trial
 
 	for _, each := range append(slices.Clip(trial.Earlier), trial) {
-		repair := each.Final || each.RepairsDrift || len(each.Failing) > 0 || each.Reverts && !each.Contained
+		repair := each.Final || each.RepairsDrift || len(each.Failing) > 0 || (each.Reverts && !each.Contained)
 		each.Earlier = nil
 
 		switch {
@@ -46,8 +47,8 @@ func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	return watched[max(0, len(watched)-maxEarlier):]
 }
 
-// watchedEarlier returns the oldest change before this trial whose watch period has not ended. It returns nil if there is none, or if one has already
-// failed.
+// watchedEarlier returns the oldest change before this trial whose watch period has not ended. It returns nil if there
+// is none, or if one has already failed.
 func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
 	if _, failed := v.FailedEarlier(trial); failed {
 		return nil
@@ -60,7 +61,8 @@ func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
 	return nil
 }
 
-// failWithEarlier is failRollout, and also fails an earlier change of the Machine that is still watched, because either may have caused the symptom.
+// failWithEarlier is failRollout, and also fails an earlier change of the Machine that is still watched, because either
+// may have caused the symptom.
 func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 	first := w.BlamedMachine == ""
 	w.failRollout(m, cause)
@@ -71,8 +73,8 @@ func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
 	}
 }
 
-// FailedEarlier finds a change before this trial whose rollout has failed. It returns that change's trial, with the goal and the manifest records of this
-// one, so that a single take-back to its previous config undoes both changes.
+// FailedEarlier finds a change before this trial whose rollout has failed. It returns that change's trial, with the
+// goal and the manifest records of this one, so that a single take-back to its previous config undoes both changes.
 func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found bool) {
 	i := slices.IndexFunc(trial.Earlier, func(earlier nodeops.Trial) bool { return v.FailedRollouts[earlier.Rollout] })
 	if i < 0 {
@@ -81,7 +83,8 @@ func (v Verdict) FailedEarlier(trial *nodeops.Trial) (_ nodeops.Trial, found boo
 
 	failed := trial.Earlier[i]
 	failed.Goal = trial.Goal
-	failed.Manifests.Spared, failed.Manifests.RevertedObjects = trial.Manifests.Spared, trial.Manifests.RevertedObjects
+	failed.Manifests.Spared = trial.Manifests.Spared
+	failed.Manifests.RevertedObjects = trial.Manifests.RevertedObjects
 
 	if failed.Manifests.Since.IsZero() {
 		failed.Manifests = trial.Manifests

@@ -11,8 +11,9 @@ import (
 
 func reachable(m *nodeops.Machine) bool { return m.Assessment.Current.Version != "" }
 
-// evaluateInvestigations holds a rollout (by setting Suspect) while a node tests whether the change caused a failure. It fails the rollout if the same
-// workload has broken on two nodes just after the change, even though reverting did not bring it back: a revert does not repair all harm.
+// evaluateInvestigations holds a rollout (by setting Suspect) while a node tests whether the change caused a failure.
+// It fails the rollout if the same workload has broken on two nodes just after the change, even though reverting did
+// not bring it back: a revert does not repair all harm.
 func (w *watcher) evaluateInvestigations() {
 	type loss struct{ rollout, workload string }
 
@@ -44,8 +45,9 @@ func (w *watcher) evaluateInvestigations() {
 	}
 }
 
-// blame acts on a lasting symptom of a watched change, normally by failing its rollout. A spot instance may instead have been reclaimed: if it still
-// responds, it reverts the change alone as a test, and otherwise the rollout fails only once most of the changed workers (members) have failed.
+// blame acts on a lasting symptom of a watched change, normally by failing its rollout. A spot instance may instead
+// have been reclaimed: if it still responds, it reverts the change alone as a test, and otherwise the rollout fails
+// only once most of the changed workers (members) have failed.
 func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.Machine) {
 	problem := w.Symptoms[key].Problem
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()

@@ -22,8 +22,8 @@ const (
 // nodeTolerances is how many times longer than the endpoint a node or an etcd member may fail, so that a service can restart.
 const nodeTolerances = 3
 
-// NeedsControlPlane reports whether the caller must read etcd and the API servers for Watch: while a control-plane node is changing or watched, or while
-// any node has a revert pending.
+// NeedsControlPlane reports whether the caller must read etcd and the API servers for Watch: while a control-plane node
+// is changing or watched, or while any node has a revert pending.
 func NeedsControlPlane(c *nodeops.Cluster) bool {
 	return slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool {
 		due := m.Work().Kind == nodeops.KindConfig && !m.Settings.Hold.Blocks()
@@ -32,14 +32,15 @@ func NeedsControlPlane(c *nodeops.Cluster) bool {
 		changing := m.Leased || due || watched
 		mayGoBack := due && m.Work().GoesBack()
 
-		return mayGoBack || m.ControlPlane && changing
+		return mayGoBack || (m.ControlPlane && changing)
 	})
 }
 
 // SymptomKey identifies a symptom. Machine is empty for one that concerns the whole cluster.
 type SymptomKey struct{ Name, Machine string }
 
-// concernsCluster reports whether the symptom is one of the whole cluster that a Machine's config can cause. A worker's cannot harm etcd.
+// concernsCluster reports whether the symptom is one of the whole cluster that a Machine's config can cause. A worker's
+// cannot harm etcd.
 func (k SymptomKey) concernsCluster(m *nodeops.Machine) bool {
 	return k.Machine == "" && (k.Name == symptomEndpoint || m.ControlPlane)
 }
@@ -70,8 +71,8 @@ func (s Symptoms) oldestFirst() []SymptomKey {
 	})
 }
 
-// observe collects the failures of the endpoint, the nodes and the etcd members that no running operation explains. before holds those of the previous
-// call.
+// observe collects the failures of the endpoint, the nodes and the etcd members that no running operation explains.
+// before holds those of the previous call.
 func (w *watcher) observe(before Symptoms) {
 	w.Symptoms = Symptoms{}
 
@@ -121,8 +122,8 @@ func (w *watcher) etcdFails(m *nodeops.Machine) bool {
 	return read && !slices.ContainsFunc(w.Vitals.Etcd.MembersOf(m.Name), etcd.MemberState.Healthy)
 }
 
-// endpointMayPause reports whether an outage of the endpoint is expected, because Ichor is restarting an API server that it may lead to. A network
-// change excuses the outage only if the endpoint has no other API server.
+// endpointMayPause reports whether an outage of the endpoint is expected, because Ichor is restarting an API server
+// that it may lead to. A network change excuses the outage only if the endpoint has no other API server.
 func (w *watcher) endpointMayPause() bool {
 	servers := w.Vitals.APIServers
 
@@ -144,12 +145,13 @@ func (w *watcher) endpointMayPause() bool {
 	})
 }
 
-// add records a symptom, and how long it has lasted. The symptom is New, and so counts against the rollout, unless the Machine in changed had it before its
-// change, or it is cluster-wide while control-plane Machines are being replaced. It starts anew while nothing in the cluster responds.
+// add records a symptom, and how long it has lasted. The symptom is New, and so counts against the rollout, unless the
+// Machine in changed had it before its change, or it is cluster-wide while control-plane Machines are being replaced.
+// It starts anew while nothing in the cluster responds.
 func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine, problem string) {
 	symptom, known := before[key]
 	if !known {
-		predatesChange := changed == nil || onTrial(changed) && slices.Contains(changed.State.History.Trial.Failing, key.Name)
+		predatesChange := changed == nil || (onTrial(changed) && slices.Contains(changed.State.History.Trial.Failing, key.Name))
 		ofReplacement := key.Machine == "" && w.ControlPlaneChanging
 
 		symptom.Since = w.Now

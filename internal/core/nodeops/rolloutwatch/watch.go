@@ -35,15 +35,17 @@ type Verdict struct {
 	// Insisted is true if the user insists on the desired configs.
 	Insisted bool
 
-	// Repairing is true if reverting to an earlier config has repaired a node. The other nodes then get that revert, and nothing undoes it.
+	// Repairing is true if reverting to an earlier config has repaired a node. The other nodes then get that revert, and
+	// nothing undoes it.
 	Repairing bool
 
-	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted the tolerance,
-	// unless an operation explains it.
+	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted
+	// the tolerance, unless an operation explains it.
 	EndpointFails bool
 	EndpointDown  string
 
-	// Offline is true if nothing in the cluster responds, although it has several control-plane nodes. No change on one node explains that.
+	// Offline is true if nothing in the cluster responds, although it has several control-plane nodes. No change on one
+	// node explains that.
 	Offline bool
 
 	// FailedRollouts holds the rollouts that are to be taken back.
@@ -64,7 +66,8 @@ func (v Verdict) RolloutOf(change nodeops.Change) string {
 	return cmp.Or(v.rollouts[string(change.Revision)], v.rollouts[change.Paths])
 }
 
-// Baseline returns the names of the symptoms that exist before a Machine's change, and that the change is therefore not blamed for.
+// Baseline returns the names of the symptoms that exist before a Machine's change, and that the change is therefore not
+// blamed for.
 func (v Verdict) Baseline(orders Orders) []string {
 	var names []string
 
@@ -101,8 +104,9 @@ type watcher struct {
 	revertFailed time.Time
 }
 
-// Watch evaluates the config rollouts of a cluster. If something that was healthy before fails while a change rolls out, or within the watch
-// period after it, the change is taken back on every node that has it. before are the symptoms of the previous call, or nil.
+// Watch evaluates the config rollouts of a cluster. If something that was healthy before fails while a change rolls
+// out, or within the watch period after it, the change is taken back on every node that has it. before are the symptoms
+// of the previous call, or nil.
 func Watch(cluster nodeops.Cluster, before Symptoms) Verdict {
 	w := &watcher{Cluster: &cluster, watchedAndDesired: map[string]bool{}, toInvestigate: map[string]string{}}
 	w.Verdict = Verdict{Orders: map[string]Orders{}, rollouts: map[string]string{}, FailedRollouts: map[string]bool{}, recent: map[string]bool{}}
@@ -155,8 +159,8 @@ func stillChanging(m *nodeops.Machine) bool {
 	return m.State.History.Trial.Includes(&m.State.Record.Work)
 }
 
-// index notes what a Machine's last config change contributes: a stored failure, the rollout that other nodes with the same change will join, and its watch
-// period.
+// index notes what a Machine's last config change contributes: a stored failure, the rollout that other nodes with the
+// same change will join, and its watch period.
 func (w *watcher) index(m *nodeops.Machine) {
 	trial := &m.State.History.Trial
 
@@ -177,17 +181,18 @@ func (w *watcher) index(m *nodeops.Machine) {
 		w.ManifestsSince[trial.Rollout] = nodeops.Earliest(w.ManifestsSince[trial.Rollout], trial.Manifests.Since)
 	}
 
-	w.Repairing = w.Repairing || trial.Repaired && confirmed
+	w.Repairing = w.Repairing || (trial.Repaired && confirmed)
 
 	w.indexWatch(m, age)
 }
 
-// indexWatch notes the rollout of a Machine's trial as watched unless its watch has ended, and tracks the Machine that was changed last.
+// indexWatch notes the rollout of a Machine's trial as watched unless its watch has ended, and tracks the Machine that
+// was changed last.
 func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	trial := &m.State.History.Trial
 	inProgress := stillChanging(m) && !m.State.Record.Stuck
 	period := w.Timing.WatchPeriod(trial)
-	watchEnded := period == 0 || age >= period && !inProgress
+	watchEnded := period == 0 || (age >= period && !inProgress)
 
 	if nothingWatched := watchEnded && w.watchedEarlier(trial) == nil; nothingWatched || trial.Final {
 		return
@@ -200,8 +205,8 @@ func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	}
 }
 
-// indexFailure notes the rollouts that the Machine's stored failure blames, unless the user has overruled that with the insist command or has edited the
-// change. It also notes when a revert failed on a cluster that was healthy before.
+// indexFailure notes the rollouts that the Machine's stored failure blames, unless the user has overruled that with the
+// insist command or has edited the change. It also notes when a revert failed on a cluster that was healthy before.
 func (w *watcher) indexFailure(m *nodeops.Machine) {
 	failure := &m.State.Failure
 	trial := &m.State.History.Trial
@@ -228,8 +233,8 @@ func (w *watcher) suspected(m *nodeops.Machine) bool {
 	return onTrial(m) && trial.Reversible() && !w.FailedRollouts[trial.Rollout]
 }
 
-// evaluate blames watched changes for the new symptoms: a lasting one fails the rollout, and a younger one becomes the Suspect. It also sets Watching and
-// WatchEnds.
+// evaluate blames watched changes for the new symptoms: a lasting one fails the rollout, and a younger one becomes the
+// Suspect. It also sets Watching and WatchEnds.
 func (w *watcher) evaluate() {
 	var members []*nodeops.Machine
 
@@ -273,11 +278,12 @@ func (w *watcher) evaluate() {
 	}
 }
 
-// isWatched reports whether a failure can still be blamed on a trial's change, or on an earlier change that the node's config still contains.
+// isWatched reports whether a failure can still be blamed on a trial's change, or on an earlier change that the node's
+// config still contains.
 func (w *watcher) isWatched(trial *nodeops.Trial) bool {
 	inPeriod := w.watchedAndDesired[trial.Rollout] || w.recent[trial.Rollout]
 
-	return inPeriod && w.Timing.WatchPeriod(trial) > 0 || w.watchedEarlier(trial) != nil
+	return (inPeriod && w.Timing.WatchPeriod(trial) > 0) || w.watchedEarlier(trial) != nil
 }
 
 func lostInReboot(m *nodeops.Machine) bool {
@@ -325,13 +331,14 @@ func (w *watcher) ordersFor(m *nodeops.Machine) Orders {
 	return Orders{
 		TakeBack:      onTrial(m) && (w.TakesBack(trial) || earlierFailed),
 		ToInvestigate: w.toInvestigate[m.Name],
-		Urgent:        m.Assessment.Work.GoesBack() && w.urgent(m) || w.needsUrgentRepair(m),
+		Urgent:        (m.Assessment.Work.GoesBack() && w.urgent(m)) || w.needsUrgentRepair(m),
 		Failing:       failing,
 	}
 }
 
-// needsUrgentRepair reports whether the pending work may bring back the Kubernetes API, which an earlier operation on this control-plane node took down.
-// The work is a requested reboot, or a config change with one. It must skip the drain, because a drain needs the API.
+// needsUrgentRepair reports whether the pending work may bring back the Kubernetes API, which an earlier operation on
+// this control-plane node took down. The work is a requested reboot, or a config change with one. It must skip the
+// drain, because a drain needs the API.
 func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	rebootAfterInterruption := work.Kind == nodeops.KindReboot && m.State.Interrupted()
@@ -340,8 +347,9 @@ func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (rebootAfterInterruption || leftCordoned)
 }
 
-// urgent reports whether a revert or a take-back skips the usual preconditions, because the cluster is unhealthy. If it needs a reboot, the node itself
-// must be unhealthy. A symptom that the user's own revert may have caused does not make that revert urgent.
+// urgent reports whether a revert or a take-back skips the usual preconditions, because the cluster is unhealthy. If it
+// needs a reboot, the node itself must be unhealthy. A symptom that the user's own revert may have caused does not make
+// that revert urgent.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	certain := work.TakesBack() || w.Repairing
@@ -370,8 +378,8 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	return false
 }
 
-// justifiesUrgency reports whether a symptom justifies urgent work. It must have lasted. Unless the work is certain to be right, as a take-back is, the symptom
-// must also not be one that the revert itself may have caused on another node.
+// justifiesUrgency reports whether a symptom justifies urgent work. It must have lasted. Unless the work is certain to
+// be right, as a take-back is, the symptom must also not be one that the revert itself may have caused on another node.
 func (w *watcher) justifiesUrgency(symptom Symptom, certain bool) bool {
 	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
 	mayStemFromRevert := symptom.New || afterFailedRevert
@@ -379,8 +387,9 @@ func (w *watcher) justifiesUrgency(symptom Symptom, certain bool) bool {
 	return symptom.Lasting && (certain || !mayStemFromRevert)
 }
 
-// apiServerFlaps reports whether the node's API server is down again after the work was postponed. That finds API servers that keep crashing: they
-// never fail for long enough to be a lasting symptom, nor all serve for long enough to let ordinary work start.
+// apiServerFlaps reports whether the node's API server is down again after the work was postponed. That finds API
+// servers that keep crashing: they never fail for long enough to be a lasting symptom, nor all serve for long enough to
+// let ordinary work start.
 func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	postponed := !m.PostponedUntil().IsZero()
 	apiServerDown := m.ControlPlane && !w.Vitals.APIServers.ServedBy(m.Name)
@@ -388,7 +397,8 @@ func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	return apiServerDown && postponed && w.revertFailed.IsZero()
 }
 
-// TakesBack reports whether a node must revert its last change: its rollout has failed, or the node is testing whether the change caused a failure.
+// TakesBack reports whether a node must revert its last change: its rollout has failed, or the node is testing whether
+// the change caused a failure.
 func (v Verdict) TakesBack(trial *nodeops.Trial) bool {
 	investigated := trial.Investigation.Phase == nodeops.InvestigationTakingBack && !v.Insisted
 
@@ -397,11 +407,12 @@ func (v Verdict) TakesBack(trial *nodeops.Trial) bool {
 
 // IsFinal reports whether work removes a config that is known to be harmful, so that nothing may stop or reverse the work.
 func (v Verdict) IsFinal(work *nodeops.Work) bool {
-	return work.TakesBack() || work.Reverts() && v.Repairing
+	return work.TakesBack() || (work.Reverts() && v.Repairing)
 }
 
-// RunsCanary reports whether the first node of a pool runs the canary pod for some work. Upgrades do, and so do config changes that can harm pods and that
-// a failure could still take back. An empty settings.Image means that the pod is disabled.
+// RunsCanary reports whether the first node of a pool runs the canary pod for some work. Upgrades do, and so do config
+// changes that can harm pods and that a failure could still take back. An empty settings.Image means that the pod is
+// disabled.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
 	if settings.Image == "" || work.Kind != nodeops.KindConfig {
 		return settings.Image != "" && work.Kind == nodeops.KindUpgrade
@@ -420,7 +431,8 @@ type Orders struct {
 	// ToInvestigate is a symptom of the node. The node takes its change back, to see whether that is the cause.
 	ToInvestigate string
 
-	// Urgent is true if the Machine's work goes back or repairs, and the node or the cluster is too unhealthy for the ordinary steps.
+	// Urgent is true if the Machine's work goes back or repairs, and the node or the cluster is too unhealthy for the
+	// ordinary steps.
 	Urgent bool
 
 	// Failing is true if the Machine has a symptom.

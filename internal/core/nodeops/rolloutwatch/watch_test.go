@@ -3,6 +3,7 @@
 package rolloutwatch_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -25,18 +26,21 @@ func afterAMinute(c nodeops.Cluster) rolloutwatch.Verdict {
 
 func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
 	for nothingResponds, blamed := range map[bool]string{false: "cp", true: ""} { // the blamed Machine has its change taken back
-		m := nodeops.Machine{Name: "cp", ControlPlane: true, Unhealthy: "unreachable"}
-		m.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now}
+		t.Run(fmt.Sprint(nothingResponds), func(t *testing.T) {
+			m := nodeops.Machine{Name: "cp", ControlPlane: true, Unhealthy: "unreachable"}
+			m.State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now}
 
-		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{m}, Vitals: nodeops.Vitals{Endpoint: "timeout", NoResponse: nothingResponds}}
+			c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{m}, Vitals: nodeops.Vitals{Endpoint: "timeout", NoResponse: nothingResponds}}
 
-		NewWithT(t).Expect(afterAMinute(c).BlamedMachine).To(Equal(blamed))
+			NewWithT(t).Expect(afterAMinute(c).BlamedMachine).To(Equal(blamed))
+		})
 	}
 }
 
 // Three workers have a change, and w1 has been unreachable for a minute. With an empty result, the rollout goes on.
-// A trial is a node's record of the change. A contained change cannot affect pods or the cluster. A provider may reclaim an interruptible node.
-// A failure that the change may not have caused is investigated: the node undoes the change for a comparison, and then repeats it.
+// A trial is a node's record of the change. A contained change cannot affect pods or the cluster. A provider may
+// reclaim an interruptible node. A failure that the change may not have caused is investigated: the node undoes the
+// change for a comparison, and then repeats it.
 func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterruptible(t *testing.T) {
 	type (
 		edit   func(*nodeops.Cluster)
@@ -65,15 +69,20 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 			c.Machines[w1].State.Record = nodeops.Record{ID: "id", Step: step, Work: nodeops.Work{Kind: nodeops.KindConfig, Goal: "goal"}}
 		}
 	}
-	contained, interruptible := onEveryTrial(func(t *nodeops.Trial) { t.Contained = true }), onEveryTrial(func(t *nodeops.Trial) { t.Interruptible = true })
+	contained := onEveryTrial(func(t *nodeops.Trial) { t.Contained = true })
+	interruptible := onEveryTrial(func(t *nodeops.Trial) { t.Interruptible = true })
 	stuck := func(c *nodeops.Cluster) { c.Machines[w1].State.Record.Stuck = true }
 	responds := func(c *nodeops.Cluster) { c.Machines[w1].Assessment.Current.Version = "v1.14.1" }
 	healthy := func(c *nodeops.Cluster) { responds(c); c.Machines[w1].Unhealthy = "" }
 	onlyW2ChangedAManifest := func(c *nodeops.Cluster) {
-		c.Machines[w1].Interruptible, c.Machines[w1].State = true, nodeops.State{}
+		c.Machines[w1].Interruptible = true
+		c.Machines[w1].State = nodeops.State{}
 		c.Machines[w2].State.History.Trial.Manifests.Since = now
 	}
-	insists := func(c *nodeops.Cluster) { c.Insist, c.Revision = "1", "1" }
+	insists := func(c *nodeops.Cluster) {
+		c.Insist = "1"
+		c.Revision = "1"
+	}
 
 	for name, test := range map[string]struct {
 		edits []edit
@@ -99,16 +108,22 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 		"two nodes lose different workloads":  {edits: []edit{healthy, investigation(w1, nodeops.InvestigationRepeated, "web"), investigation(w2, nodeops.InvestigationUndone, "db")}, want: result{}},
 		"two nodes lose the same workload":    {edits: []edit{healthy, investigation(w1, nodeops.InvestigationRepeated, "web"), investigation(w2, nodeops.InvestigationUndone, "web")}, want: result{blamed: "w2"}},
 	} {
-		c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "gone"}, {Name: "w2"}, {Name: "w3"}}}
-		onEveryTrial(func(t *nodeops.Trial) { t.Rollout, t.Goal, t.Time = "rollout", "goal", now })(&c)
+		t.Run(name, func(t *testing.T) {
+			c := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{{Name: "w1", Unhealthy: "gone"}, {Name: "w2"}, {Name: "w3"}}}
+			onEveryTrial(func(t *nodeops.Trial) {
+				t.Rollout = "rollout"
+				t.Goal = "goal"
+				t.Time = now
+			})(&c)
 
-		for _, change := range test.edits {
-			change(&c)
-		}
+			for _, change := range test.edits {
+				change(&c)
+			}
 
-		v := afterAMinute(c)
-		got := result{blamed: v.BlamedMachine, holdsRollout: v.Suspect != "", ordersInvestigation: v.Orders["w1"].ToInvestigate != "", takesBack: v.Orders["w1"].TakeBack}
-		NewWithT(t).Expect(got).To(Equal(test.want), name)
+			v := afterAMinute(c)
+			got := result{blamed: v.BlamedMachine, holdsRollout: v.Suspect != "", ordersInvestigation: v.Orders["w1"].ToInvestigate != "", takesBack: v.Orders["w1"].TakeBack}
+			NewWithT(t).Expect(got).To(Equal(test.want), name)
+		})
 	}
 }
 
@@ -123,11 +138,13 @@ func TestManifestChangeIsBlamedOnlyForAWorkerThatWasHealthyBefore(t *testing.T) 
 		"it was unhealthy":   {manifests: nodeops.ManifestTrial{Since: now, Unhealthy: []string{"w1"}}},
 		"it was added later": {manifests: nodeops.ManifestTrial{Since: now}, created: now.Add(time.Second)},
 	} {
-		cluster := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{
-			{Name: "cp1", ControlPlane: true}, {Name: "w1", Created: test.created, Unhealthy: "its Node is not ready"},
-		}}
-		cluster.Machines[0].State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now, Manifests: test.manifests}
+		t.Run(name, func(t *testing.T) {
+			cluster := nodeops.Cluster{Now: now, Timing: nodeops.DefaultTiming(), Machines: []nodeops.Machine{
+				{Name: "cp1", ControlPlane: true}, {Name: "w1", Created: test.created, Unhealthy: "its Node is not ready"},
+			}}
+			cluster.Machines[0].State.History.Trial = nodeops.Trial{Rollout: "rollout", Goal: "goal", Time: now, Manifests: test.manifests}
 
-		NewWithT(t).Expect(afterAMinute(cluster).BlamedMachine).To(Equal(test.blamed), name)
+			NewWithT(t).Expect(afterAMinute(cluster).BlamedMachine).To(Equal(test.blamed), name)
+		})
 	}
 }

@@ -31,8 +31,8 @@ func (d Disruption) checkEtcdUnlessSpare() nodeops.Blocker {
 	return d.checkEtcd()
 }
 
-// spareMember reports whether etcd loses nothing if the node reboots. While no API server serves, that holds for an unhealthy member and for the only one.
-// Otherwise it holds for an unhealthy member of a cluster that has quorum.
+// spareMember reports whether etcd loses nothing if the node reboots. While no API server serves, that holds for an
+// unhealthy member and for the only one. Otherwise it holds for an unhealthy member of a cluster that has quorum.
 func (d Disruption) spareMember() bool {
 	healthy := slices.ContainsFunc(d.Etcd.MembersOf(d.Machine), etcd.MemberState.Healthy)
 
@@ -43,14 +43,14 @@ func (d Disruption) spareMember() bool {
 	return !healthy && d.Etcd.HasQuorum().OK
 }
 
-// checkAPIServers blocks the restart of a serving API server until all other control-plane nodes are healthy. A node that is itself not ready only needs one
-// other API server to serve.
+// checkAPIServers blocks the restart of a serving API server until all other control-plane nodes are healthy. A node
+// that is itself not ready only needs one other API server to serve.
 func (d Disruption) checkAPIServers() nodeops.Blocker {
 	serves := d.APIServers.Serves
 	own, others := d.APIServers.Split(d.Machine)
 	repair := own.NodeProblem != ""
 
-	if !serves(own) || repair && slices.ContainsFunc(others, serves) {
+	if !serves(own) || (repair && slices.ContainsFunc(others, serves)) {
 		return nodeops.Blocker{}
 	}
 

@@ -28,7 +28,8 @@ type Disruption struct {
 	// NeverServed is true until the cluster's first API server has responded. No disruption can endanger anything before that.
 	NeverServed bool
 
-	// EndpointDown is true if the last Verdict says so. A single failed request may only have reached an API server that is restarting.
+	// EndpointDown is true if the last Verdict says so. A single failed request may only have reached an API server that
+	// is restarting.
 	EndpointDown bool
 }
 
@@ -64,8 +65,8 @@ func (d Disruption) Check() nodeops.Blocker {
 	return d.firstBlocker(Rules, d.Work.Urgent())
 }
 
-// CheckRepair decides whether a node that is drained and stuck may reboot again. It needs only FactControlPlane: the other rules have let the node
-// go out of service, and their facts may be unreadable until it is back.
+// CheckRepair decides whether a node that is drained and stuck may reboot again. It needs only FactControlPlane: the
+// other rules have let the node go out of service, and their facts may be unreadable until it is back.
 func (d Disruption) CheckRepair() nodeops.Blocker {
 	return d.firstBlocker(slices.DeleteFunc(slices.Clone(Rules), func(r Rule) bool { return r.Fact != FactControlPlane }), true)
 }

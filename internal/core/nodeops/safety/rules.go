@@ -22,7 +22,8 @@ const (
 	FactOtherStorage Fact = "the storage systems other than Longhorn"
 )
 
-// Facts holds what was read. Each value describes the whole cluster, because the scheduler checks many Machines against one reading.
+// Facts holds what was read. Each value describes the whole cluster, because the scheduler checks many Machines against
+// one reading.
 type Facts struct {
 	// Readings has the state of each Fact. A rule runs only if its fact is read.
 	Readings Readings
@@ -51,13 +52,13 @@ type Rule struct {
 
 	applies func(controlPlane bool, work *nodeops.Work) bool
 
-	// check returns the zero value if the work may go on. urgent replaces it for a revert or a repair during an outage, and must protect only
-	// what the cluster still depends on. Without urgent, such work skips the rule.
+	// check returns the zero value if the work may go on. urgent replaces it for a revert or a repair during an outage,
+	// and must protect only what the cluster still depends on. Without urgent, such work skips the rule.
 	check, urgent func(Disruption) nodeops.Blocker
 }
 
-// Rules are checked by the scheduler before it grants the lease, and by the executor before the cordon, the install, the reboot and a live change.
-// The first that blocks is reported.
+// Rules are checked by the scheduler before it grants the lease, and by the executor before the cordon, the install,
+// the reboot and a live change. The first that blocks is reported.
 var Rules = []Rule{
 	// etcd must keep its quorum if the node never returns.
 	{Fact: FactControlPlane, applies: mayStopEtcd, check: Disruption.checkEtcd, urgent: Disruption.checkEtcdUnlessSpare},

@@ -23,7 +23,8 @@ func rebootOf(machine string) safety.Disruption {
 		Facts: nodeopstest.Facts(), Machine: machine, ControlPlane: machine == "cp0", Work: &nodeops.Work{Kind: nodeops.KindReboot, Impact: nodeops.ImpactReboot},
 		Request: storage.Request{Node: machine, Policy: storage.PolicyOf(nil)},
 	}
-	d.Etcd, d.APIServers = nodeopstest.Etcd(up, up, up), health.APIServers{{Machine: "cp0", Responded: true}, {Machine: "cp1", Responded: true}}
+	d.Etcd = nodeopstest.Etcd(up, up, up)
+	d.APIServers = health.APIServers{{Machine: "cp0", Responded: true}, {Machine: "cp1", Responded: true}}
 
 	return d
 }
@@ -49,19 +50,23 @@ func TestEachRuleBlocksTheRebootThatItMust(t *testing.T) {
 			d.Workers.Add("", "w2", true)
 		}},
 		"another system blocks, and Longhorn is off": {machine: "w1", given: func(d *safety.Disruption) {
-			d.Longhorn, d.Readings[safety.FactLonghorn] = nil, safety.Reading{State: safety.Off}
+			d.Longhorn = nil
+			d.Readings[safety.FactLonghorn] = safety.Reading{State: safety.Off}
 			d.OtherStorage = storage.Systems{unreadableSystem{}}
 		}, reason: controlplanev1.StorageUnsafeReason},
 	} {
-		d := rebootOf(test.machine)
-		test.given(&d)
+		t.Run(name, func(t *testing.T) {
+			d := rebootOf(test.machine)
+			test.given(&d)
 
-		NewWithT(t).Expect(d.Check().Reason).To(Equal(test.reason), name)
+			NewWithT(t).Expect(d.Check().Reason).To(Equal(test.reason), name)
+		})
 	}
 }
 
 func TestUnreadFactBlocksAndOneThatIsOffDoesNot(t *testing.T) {
-	g, needed := NewWithT(t), map[safety.Fact]bool{}
+	g := NewWithT(t)
+	needed := map[safety.Fact]bool{}
 
 	for _, machine := range []string{"w1", "cp0"} {
 		for _, fact := range safety.Needs(machine == "cp0", rebootOf(machine).Work) {
@@ -85,8 +90,10 @@ func TestUnreadFactBlocksAndOneThatIsOffDoesNot(t *testing.T) {
 }
 
 func TestFailedReadLetsOnlyTheRepairOfANodeWithoutAnAPIServerPass(t *testing.T) {
-	g, d := NewWithT(t), rebootOf("cp0")
-	d.Work.Purpose, d.Readings[safety.FactManager] = nodeops.PurposeRepair, safety.Reading{Problem: "unreachable"}
+	g := NewWithT(t)
+	d := rebootOf("cp0")
+	d.Work.Purpose = nodeops.PurposeRepair
+	d.Readings[safety.FactManager] = safety.Reading{Problem: "unreachable"}
 	g.Expect(d.Check().Message).To(Equal("unreachable"))
 
 	d.APIServers[0].NotReady = "refused"

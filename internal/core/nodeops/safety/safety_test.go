@@ -45,14 +45,16 @@ func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T
 		"without a route, ready pods count":   {own: noRoute, others: health.APIServers{noRoute, noRoute}, blocked: false},
 		"without a route, unready pods block": {own: noRoute, others: health.APIServers{noRoute, noPod}, blocked: true},
 	} {
-		test.own.Machine = "own"
-		disruption := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "own", ControlPlane: true, Work: &nodeops.Work{Kind: nodeops.KindConfig}}
-		disruption.APIServers = slices.Concat(test.others, health.APIServers{test.own})
+		t.Run(name, func(t *testing.T) {
+			test.own.Machine = "own"
+			disruption := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "own", ControlPlane: true, Work: &nodeops.Work{Kind: nodeops.KindConfig}}
+			disruption.APIServers = slices.Concat(test.others, health.APIServers{test.own})
 
-		check.EqualIn(t, name, test.blocked, disruption.Check().Blocks())
+			check.EqualIn(t, name, test.blocked, disruption.Check().Blocks())
 
-		disruption.Work.Impact = nodeops.ImpactLight
-		check.EqualIn(t, name+", without a restart", false, disruption.Check().Blocks())
+			disruption.Work.Impact = nodeops.ImpactLight
+			check.EqualIn(t, name+", without a restart", false, disruption.Check().Blocks())
+		})
 	}
 }
 
@@ -74,34 +76,38 @@ func TestUrgentRevertKeepsQuorumAndTheLastAPIServer(t *testing.T) {
 		"reboot of the only, dead node":  {members: states{up}, servers: states{down}, impact: nodeops.ImpactReboot},
 		"reboot of the only live node":   {members: states{up}, servers: states{up}, impact: nodeops.ImpactReboot, blocker: controlplanev1.DowntimeNotAllowedReason},
 	} {
-		d := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "cp0", ControlPlane: true, Request: storage.Request{Policy: storage.PolicyOf(nil)}}
-		d.Etcd = nodeopstest.Etcd(test.members...)
-		d.Work = &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: test.impact}
+		t.Run(name, func(t *testing.T) {
+			d := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "cp0", ControlPlane: true, Request: storage.Request{Policy: storage.PolicyOf(nil)}}
+			d.Etcd = nodeopstest.Etcd(test.members...)
+			d.Work = &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: test.impact}
 
-		for i, state := range test.servers {
-			server := health.APIServer{Machine: fmt.Sprint("cp", i), Responded: true}
-			if state == down {
-				server.NotReady = "/readyz returned 500"
+			for i, state := range test.servers {
+				server := health.APIServer{Machine: fmt.Sprint("cp", i), Responded: true}
+				if state == down {
+					server.NotReady = "/readyz returned 500"
+				}
+
+				d.APIServers = append(d.APIServers, server)
 			}
 
-			d.APIServers = append(d.APIServers, server)
-		}
+			check.EqualIn(t, name, test.blocker, d.Check().Reason)
 
-		check.EqualIn(t, name, test.blocker, d.Check().Reason)
-
-		d.Request.AllowDowntime = true
-		check.EqualIn(t, name+", with allowDowntime", false, d.Check().Reason == controlplanev1.DowntimeNotAllowedReason)
+			d.Request.AllowDowntime = true
+			check.EqualIn(t, name+", with allowDowntime", false, d.Check().Reason == controlplanev1.DowntimeNotAllowedReason)
+		})
 	}
 }
 
 func TestOnlyRebootsAndNetworkChangesOnTheControlPlaneWaitForEtcd(t *testing.T) {
 	for impact, waits := range map[nodeops.Impact]bool{nodeops.ImpactRestart: false, nodeops.ImpactNetwork: true, nodeops.ImpactReboot: true} {
-		d := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "cp0", Work: &nodeops.Work{Impact: impact}}
-		d.Etcd = nodeopstest.Etcd(up, up, down) // another member is down
-		check.EqualIn(t, "a worker", false, d.Check().Blocks())
+		t.Run(fmt.Sprint(impact), func(t *testing.T) {
+			d := safety.Disruption{Facts: nodeopstest.Facts(), Machine: "cp0", Work: &nodeops.Work{Impact: impact}}
+			d.Etcd = nodeopstest.Etcd(up, up, down) // another member is down
+			check.EqualIn(t, "a worker", false, d.Check().Blocks())
 
-		d.ControlPlane = true
-		check.EqualIn(t, fmt.Sprint("impact ", impact), waits, d.Check().Blocks())
+			d.ControlPlane = true
+			check.EqualIn(t, fmt.Sprint("impact ", impact), waits, d.Check().Blocks())
+		})
 	}
 }
 
@@ -119,7 +125,8 @@ func (unreadableSystem) Repair(storage.Request) storage.Verdict {
 func TestUnreadableStorageHoldsARebootExceptAnUrgentRevertOfAControlPlaneNodeWithoutAPI(t *testing.T) {
 	const unsafe, urgent = controlplanev1.StorageUnsafeReason, nodeops.PurposeUrgentRevert
 
-	absent, unreadable := longhorn.NotInstalled(), longhorn.Unreadable(errors.New("forbidden"))
+	absent := longhorn.NotInstalled()
+	unreadable := longhorn.Unreadable(errors.New("forbidden"))
 
 	for name, test := range map[string]struct {
 		longhorn                        *longhorn.State
@@ -135,18 +142,20 @@ func TestUnreadableStorageHoldsARebootExceptAnUrgentRevertOfAControlPlaneNodeWit
 		"another system, and an urgent worker": {longhorn: absent, purpose: urgent, blocker: unsafe},
 		"it restores the API":                  {longhorn: unreadable, purpose: urgent, controlPlaneWithoutAPI: true},
 	} {
-		d := safety.Disruption{Facts: nodeopstest.Facts(), ControlPlane: test.controlPlaneWithoutAPI, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
-		d.Longhorn = test.longhorn
-		d.APIServers = health.APIServers{{Responded: true, NotReady: "/readyz returned 500"}} // its own, on the control plane
-		d.Request = storage.Request{Node: "own", Policy: storage.PolicyOf(nil), Disrupted: test.disrupted, Drained: test.drained}
+		t.Run(name, func(t *testing.T) {
+			d := safety.Disruption{Facts: nodeopstest.Facts(), ControlPlane: test.controlPlaneWithoutAPI, Work: &nodeops.Work{Impact: nodeops.ImpactReboot, Purpose: test.purpose}}
+			d.Longhorn = test.longhorn
+			d.APIServers = health.APIServers{{Responded: true, NotReady: "/readyz returned 500"}} // its own, on the control plane
+			d.Request = storage.Request{Node: "own", Policy: storage.PolicyOf(nil), Disrupted: test.disrupted, Drained: test.drained}
 
-		if test.purpose == urgent {
-			d.OtherStorage = storage.Systems{unreadableSystem{}}
-		}
+			if test.purpose == urgent {
+				d.OtherStorage = storage.Systems{unreadableSystem{}}
+			}
 
-		check.EqualIn(t, name, test.blocker, d.Check().Reason)
+			check.EqualIn(t, name, test.blocker, d.Check().Reason)
 
-		d.Request.AllowDowntime = true
-		check.EqualIn(t, name+", with allowDowntime", false, d.Check().Reason == controlplanev1.DowntimeNotAllowedReason)
+			d.Request.AllowDowntime = true
+			check.EqualIn(t, name+", with allowDowntime", false, d.Check().Reason == controlplanev1.DowntimeNotAllowedReason)
+		})
 	}
 }

@@ -48,8 +48,8 @@ func (d Disruption) blockerOf(verdict storage.Verdict) nodeops.Blocker {
 	}
 }
 
-// checkLastReplicas blocks a reboot that would take a volume's last replica down. An unreadable Longhorn does not block a control-plane node
-// whose API server is down, because the reboot may be what makes it readable.
+// checkLastReplicas blocks a reboot that would take a volume's last replica down. An unreadable Longhorn does not block
+// a control-plane node whose API server is down, because the reboot may be what makes it readable.
 func (d Disruption) checkLastReplicas() nodeops.Blocker {
 	if !d.Longhorn.Installed() && d.restoresAPI() {
 		return nodeops.Blocker{}

@@ -62,9 +62,10 @@ func (w *Workers) update(pool string, change func(*usage)) {
 	w.pools[pool] = own
 }
 
-// CountsAgainstBudget reports whether a worker with some work is disrupted. Urgent work without a reboot goes to workers that the config has harmed already.
+// CountsAgainstBudget reports whether a worker with some work is disrupted. Urgent work without a reboot goes to
+// workers that the config has harmed already.
 func CountsAgainstBudget(work *nodeops.Work) bool {
-	return work.Reboots() || !work.Light() && !work.Urgent()
+	return work.Reboots() || (!work.Light() && !work.Urgent())
 }
 
 // Budget is what limits the disruption of one worker.
@@ -90,7 +91,8 @@ func (w *Workers) Admit(machine string, work *nodeops.Work, budget Budget) nodeo
 	return w.pools[budget.Pool].admit(machine, work, budget.Unavailable, budget.PoolLimit)
 }
 
-// admit applies one limit. A revert does not count the unavailable and the stuck workers, because the config that it removes may be their cause.
+// admit applies one limit. A revert does not count the unavailable and the stuck workers, because the config that it
+// removes may be their cause.
 func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
 	const named = 5
 
@@ -102,7 +104,7 @@ func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUn
 		others--
 	}
 
-	repairs := work.TakesBack() || work.Urgent() || work.Reverts() && !work.Reboots()
+	repairs := work.TakesBack() || work.Urgent() || (work.Reverts() && !work.Reboots())
 
 	switch {
 	case repairs && others-u.stuck < limit:

@@ -46,7 +46,8 @@ type Admission struct {
 	// Blocker is why its work waits.
 	Blocker nodeops.Blocker
 
-	// AwaitsDrain is true if the Machine is to be drained, and neither the user, nor a failure, nor a window has stopped its rollout.
+	// AwaitsDrain is true if the Machine is to be drained, and neither the user, nor a failure, nor a window has stopped
+	// its rollout.
 	AwaitsDrain bool
 }
 
@@ -57,7 +58,8 @@ func Admit(input Input) []Admission {
 	return admissions
 }
 
-// AdmitAndQueue is Admit, and also returns the Queue of the workers that wait only for one of the MaxLightOperations slots, or nil if none does.
+// AdmitAndQueue is Admit, and also returns the Queue of the workers that wait only for one of the MaxLightOperations
+// slots, or nil if none does.
 func AdmitAndQueue(input Input) ([]Admission, *Queue) {
 	s := newScheduler(&input)
 	admissions := make([]Admission, len(s.queue))
@@ -68,7 +70,8 @@ func AdmitAndQueue(input Input) ([]Admission, *Queue) {
 		admissions[i].AwaitsDrain = s.awaitsDrain(m)
 
 		if admissions[i].Blocker == noFreeSlot {
-			queue.waiting, queue.waits[m.Name] = append(queue.waiting, m), true
+			queue.waiting = append(queue.waiting, m)
+			queue.waits[m.Name] = true
 		}
 	}
 
@@ -236,7 +239,8 @@ func newScheduler(input *Input) *scheduler {
 	return s
 }
 
-// tierOf returns a Machine's rank in the rollout. Lower tiers go first. With one canary per pool, a worker is one until its pool has passed the change.
+// tierOf returns a Machine's rank in the rollout. Lower tiers go first. With one canary per pool, a worker is one until
+// its pool has passed the change.
 func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
 	case m.ControlPlane && m.Work().RotatesKubernetesCA():
@@ -250,9 +254,10 @@ func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	}
 }
 
-// inOrder sorts the queue. Running work goes first, then unavailable nodes, then the tiers and pools. Last in a group go the manager's own node,
-// postponed work, so that it starves no other, and the holder of the virtual IP, so that the address moves only once. Among equals, the newest
-// Machine goes first, so that one that booted an older image is upgraded before it fills with workloads.
+// inOrder sorts the queue. Running work goes first, then unavailable nodes, then the tiers and pools. Last in a group
+// go the manager's own node, postponed work, so that it starves no other, and the holder of the virtual IP, so that the
+// address moves only once. Among equals, the newest Machine goes first, so that one that booted an older image is
+// upgraded before it fills with workloads.
 func inOrder(a, b queued) int {
 	return cmp.Or(
 		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
@@ -264,12 +269,14 @@ func inOrder(a, b queued) int {
 	)
 }
 
-// awaitsSecondAttempt reports whether the node has reverted a change to test it, and is about to apply it again. No other node should get it before.
+// awaitsSecondAttempt reports whether the node has reverted a change to test it, and is about to apply it again. No
+// other node should get it before.
 func (m queued) awaitsSecondAttempt() bool {
 	return m.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone
 }
 
-// pullsAfresh reports whether the Machine is about to replace the images of a failed attempt, which other nodes may have pulled with it.
+// pullsAfresh reports whether the Machine is about to replace the images of a failed attempt, which other nodes may
+// have pulled with it.
 func (m queued) pullsAfresh() bool {
 	return m.State.History.Repull && len(m.Work().Images) > 0
 }
@@ -329,8 +336,8 @@ func (s *scheduler) hold(m queued) {
 	}
 }
 
-// holdControlPlane counts the lease entry of a control-plane Machine. The node also counts as restarting, which holds up urgent work, unless it merely
-// waits for the rest of the cluster or its work interrupts nothing.
+// holdControlPlane counts the lease entry of a control-plane Machine. The node also counts as restarting, which holds
+// up urgent work, unless it merely waits for the rest of the cluster or its work interrupts nothing.
 func (s *scheduler) holdControlPlane(m queued) {
 	s.leasedControlPlane = m.Name
 
@@ -345,8 +352,8 @@ func (s *scheduler) holdControlPlane(m queued) {
 	}
 }
 
-// indexOrder notes whom later Machines must wait for: the first Machine of each class of work, and a Machine that is about to retry a change that no node
-// of its pool has passed yet.
+// indexOrder notes whom later Machines must wait for: the first Machine of each class of work, and a Machine that is
+// about to retry a change that no node of its pool has passed yet.
 func (s *scheduler) indexOrder(m queued) {
 	enter := func(c class) {
 		if first, ok := s.first[c]; !ok || m.tier < first.tier {
@@ -403,8 +410,9 @@ func (s *scheduler) indexBlockers(m queued) {
 	}
 }
 
-// stop records that a Machine's failed or stuck operation stops all work of its kind. A failed config change also stops the reverts of
-// other nodes, unless it has made its node unreachable: that failure cannot clear, and the other nodes still need the revert.
+// stop records that a Machine's failed or stuck operation stops all work of its kind. A failed config change also stops
+// the reverts of other nodes, unless it has made its node unreachable: that failure cannot clear, and the other nodes
+// still need the revert.
 func (s *scheduler) stop(m queued, kind nodeops.Kind) {
 	s.stopped[kind] = m.Machine
 

@@ -20,11 +20,14 @@ import (
 // The workers are a1 and a2 in pool a, and b1 and b2 in pool b. They go in the order of their names.
 func TestNoMoreWorkersAreDisruptedThanTheLimitsAllow(t *testing.T) {
 	grants{
-		"one worker by default":                      {given: unchanged, granted: []string{"a1"}},
-		"percentage rounds down":                     {given: func(f *fleet) { f.maxUnavailable("70%") }, granted: []string{"a1", "a2"}},
-		"unavailable worker":                         {given: func(f *fleet) { f.finished("b2", upgrade); f.Get("b2").Unavailable = true }, granted: nil, message: "already unavailable (b2)"},
-		"unavailable workers go first, one by one":   {given: func(f *fleet) { f.Each("b", func(m *nodeops.Machine) { m.Unavailable = true }) }, granted: []string{"b1"}},
-		"deletion holds the lease":                   {given: func(f *fleet) { f.Get("b2").Deleting, f.Get("b2").Leased = true, true }, granted: nil, message: "Machine b2 is being deleted"},
+		"one worker by default":                    {given: unchanged, granted: []string{"a1"}},
+		"percentage rounds down":                   {given: func(f *fleet) { f.maxUnavailable("70%") }, granted: []string{"a1", "a2"}},
+		"unavailable worker":                       {given: func(f *fleet) { f.finished("b2", upgrade); f.Get("b2").Unavailable = true }, granted: nil, message: "already unavailable (b2)"},
+		"unavailable workers go first, one by one": {given: func(f *fleet) { f.Each("b", func(m *nodeops.Machine) { m.Unavailable = true }) }, granted: []string{"b1"}},
+		"deletion holds the lease": {given: func(f *fleet) {
+			f.Get("b2").Deleting = true
+			f.Get("b2").Leased = true
+		}, granted: nil, message: "Machine b2 is being deleted"},
 		"a lease holder gets no second entry":        {given: func(f *fleet) { f.maxUnavailable("2"); f.Get("a1").Leased = true }, granted: []string{"a2"}},
 		"a light change leaves the budget to others": {given: func(f *fleet) { f.needs("a1", lightChange); f.Get("a1").Leased = true }, granted: []string{"a2"}},
 		"pool a allows only one": {given: func(f *fleet) {
@@ -40,7 +43,8 @@ func TestNoMoreWorkersAreDisruptedThanTheLimitsAllow(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
-// The fleet has cp1, cp2 and the pools a (a1, a2) and b (b1, b2). By default, one worker goes at a time, in the order of their names.
+// The fleet has cp1, cp2 and the pools a (a1, a2) and b (b1, b2). By default, one worker goes at a time, in the order
+// of their names.
 func TestMachinesGoInOrderAndLockedOrDeletedWorkersAreSkipped(t *testing.T) {
 	grants{
 		"control plane first": {given: func(f *fleet) { f.maxUnavailable("4"); f.needs("cp", upgrade) }, granted: []string{"cp1"}},
@@ -61,12 +65,14 @@ func TestMachinesGoInOrderAndLockedOrDeletedWorkersAreSkipped(t *testing.T) {
 		"kubelets wait for a locked API server": {given: func(f *fleet) {
 			f.needs(everyMachine, nodeops.Work{Kind: nodeops.KindConfig, Component: "kubelet"})
 			f.Each(everyMachine, func(m *nodeops.Machine) { m.Assessment.Component = configchange.Kubelet })
-			f.Get("cp2").Assessment.Component, f.Get("cp2").Settings.Hold = configchange.APIServer, blocked
+			f.Get("cp2").Assessment.Component = configchange.APIServer
+			f.Get("cp2").Settings.Hold = blocked
 		}, granted: nil, message: blockerMessage},
 	}.check(t, workersNeed(upgrade))
 }
 
-// Unless a case sets other work, the workers a1, a2, b1 and b2 need an upgrade. A repair is work on a node that is itself unavailable.
+// Unless a case sets other work, the workers a1, a2, b1 and b2 need an upgrade. A repair is work on a node that is
+// itself unavailable.
 func TestUnstableControlPlaneHoldsOnlyTheWorkThatDependsOnIt(t *testing.T) {
 	grants{
 		"control plane is scaling":                 {given: func(f *fleet) { f.needs("cp", upgrade); f.ControlPlaneChanging = true }, granted: nil, message: "being added"},
@@ -74,7 +80,10 @@ func TestUnstableControlPlaneHoldsOnlyTheWorkThatDependsOnIt(t *testing.T) {
 		"scaling holds no other live change":       {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.ControlPlaneChanging = true }, granted: []string{"cp1"}},
 		"control plane is down":                    {given: func(f *fleet) { f.Get("cp2").Unavailable = true }, granted: nil, message: "cp2 is unavailable"},
 		"a light change ignores the control plane": {given: func(f *fleet) { f.needs("a1", lightChange); f.Get("cp2").Unavailable = true }, granted: []string{"a1"}},
-		"a repair ignores the control plane":       {given: func(f *fleet) { f.Get("b1").Unavailable, f.Get("cp2").Unavailable = true, true }, granted: []string{"b1"}},
+		"a repair ignores the control plane": {given: func(f *fleet) {
+			f.Get("b1").Unavailable = true
+			f.Get("cp2").Unavailable = true
+		}, granted: []string{"b1"}},
 		"another member's etcd is too old": {given: func(f *fleet) {
 			f.needs("cp1", upgrade)
 			f.Get("cp2").Assessment.Current.Version = "v1.13.0" // its etcd is too old to run beside that of the target
@@ -97,7 +106,8 @@ func TestRolloutWidensOnlyAfterItsFirstNodesHavePassed(t *testing.T) {
 		}, granted: nil, message: "Machine b1: it broke. The rollout is stopped"},
 		"stuck operation": {given: func(f *fleet) {
 			f.maxUnavailable("4")
-			f.Get("b1").Leased, f.Get("b1").State.Record = true, nodeops.Record{ID: "id", Work: upgrade, Stuck: true, Message: "it hangs"}
+			f.Get("b1").Leased = true
+			f.Get("b1").State.Record = nodeops.Record{ID: "id", Work: upgrade, Stuck: true, Message: "it hangs"}
 		}, granted: nil, message: "it hangs"},
 	}.check(t, workersNeed(upgrade))
 }
@@ -105,16 +115,23 @@ func TestRolloutWidensOnlyAfterItsFirstNodesHavePassed(t *testing.T) {
 // Unless a case sets other work, the workers a1, a2, b1 and b2 need an upgrade. One Machine goes at a time.
 func TestGatesSnapshotsAndSchematicsHoldOnlyTheWorkThatNeedsThem(t *testing.T) {
 	grants{
-		"closed gate":                                {given: func(f *fleet) { f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
-		"a Node that is down passes a gate":          {given: func(f *fleet) { f.Checks.Gates, f.Get("b1").Unavailable, f.Get("b1").NodeDown = blocked, true, true }, granted: []string{"b1"}},
-		"a gate holds a live change":                 {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
-		"unavailable, but not down: a gate holds it": {given: func(f *fleet) { f.Get("a1").Unavailable, f.Checks.Gates = true, blocked }, granted: nil, message: blockerMessage},
-		"a control-plane upgrade needs a snapshot":   {given: func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
-		"a Kubernetes upgrade needs the snapshot":    {given: func(f *fleet) { f.onlyNeeds("cp", apiServerUpgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
-		"a config change needs no snapshot":          {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.Checks.Snapshot = blocked }, granted: []string{"cp1"}},
-		"a worker needs no snapshot":                 {given: func(f *fleet) { f.Checks.Snapshot = blocked }, granted: []string{"a1"}},
-		"an upgrade needs its schematic":             {given: func(f *fleet) { f.Checks.Schematics = blocked }, granted: nil, message: blockerMessage},
-		"a config change needs no schematic":         {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.Checks.Schematics = blocked }, granted: []string{"a1"}},
+		"closed gate": {given: func(f *fleet) { f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
+		"a Node that is down passes a gate": {given: func(f *fleet) {
+			f.Checks.Gates = blocked
+			f.Get("b1").Unavailable = true
+			f.Get("b1").NodeDown = true
+		}, granted: []string{"b1"}},
+		"a gate holds a live change": {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.Checks.Gates = blocked }, granted: nil, message: blockerMessage},
+		"unavailable, but not down: a gate holds it": {given: func(f *fleet) {
+			f.Get("a1").Unavailable = true
+			f.Checks.Gates = blocked
+		}, granted: nil, message: blockerMessage},
+		"a control-plane upgrade needs a snapshot": {given: func(f *fleet) { f.needs("cp", upgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
+		"a Kubernetes upgrade needs the snapshot":  {given: func(f *fleet) { f.onlyNeeds("cp", apiServerUpgrade); f.Checks.Snapshot = blocked }, granted: nil, message: blockerMessage},
+		"a config change needs no snapshot":        {given: func(f *fleet) { f.onlyNeeds("cp", serviceRestart); f.Checks.Snapshot = blocked }, granted: []string{"cp1"}},
+		"a worker needs no snapshot":               {given: func(f *fleet) { f.Checks.Snapshot = blocked }, granted: []string{"a1"}},
+		"an upgrade needs its schematic":           {given: func(f *fleet) { f.Checks.Schematics = blocked }, granted: nil, message: blockerMessage},
+		"a config change needs no schematic":       {given: func(f *fleet) { f.onlyNeeds("a", serviceRestart); f.Checks.Schematics = blocked }, granted: []string{"a1"}},
 	}.check(t, workersNeed(upgrade))
 }
 
@@ -135,7 +152,8 @@ func TestWithoutTheKubernetesAPIOnlyABrokenControlPlaneOrUnjoinedNodeGetsWorkTha
 }
 
 func TestMaintenanceWindowsFollowDaylightSavingTime(t *testing.T) {
-	// Berlin skips 02:00 to 03:00 on 29 March 2026, and repeats it on 25 October. Each window lasts 30 minutes, and is open unless closed has a message.
+	// Berlin skips 02:00 to 03:00 on 29 March 2026, and repeats it on 25 October. Each window lasts 30 minutes, and is
+	// open unless closed has a message.
 	for _, test := range []struct{ cron, now, closed string }{
 		{cron: "0 4 * * *", now: "2026-03-28T03:00:00Z"},                                                     // as it opens
 		{cron: "0 4 * * *", now: "2026-03-28T03:30:00Z", closed: "opens at 2026-03-29T04:00:00+02:00"},       // as it closes
@@ -147,12 +165,14 @@ func TestMaintenanceWindowsFollowDaylightSavingTime(t *testing.T) {
 		{cron: "15 2 * * *", now: "2026-10-25T02:20:00+01:00"},                                               // the second 02:15
 		{cron: "0 0 30 2 *", now: "2026-03-01T00:00:00Z", closed: "correct the cron expression"},             // 30 February
 	} {
-		windows := []controlplanev1.MaintenanceWindow{{Name: "night", Cron: test.cron, DurationMinutes: 30, TimeZone: "Europe/Berlin"}}
+		t.Run(test.cron, func(t *testing.T) {
+			windows := []controlplanev1.MaintenanceWindow{{Name: "night", Cron: test.cron, DurationMinutes: 30, TimeZone: "Europe/Berlin"}}
 
-		got := schedule.CheckWindows(windows, nodeopstest.Must(time.Parse(time.RFC3339, test.now)))
-		if got.Blocks() != (test.closed != "") || !strings.HasSuffix(got.Message, test.closed) {
-			t.Errorf("%q at %s: got %q, want %q", test.cron, test.now, got.Message, test.closed)
-		}
+			got := schedule.CheckWindows(windows, nodeopstest.Must(time.Parse(time.RFC3339, test.now)))
+			if got.Blocks() != (test.closed != "") || !strings.HasSuffix(got.Message, test.closed) {
+				t.Errorf("%q at %s: got %q, want %q", test.cron, test.now, got.Message, test.closed)
+			}
+		})
 	}
 }
 
@@ -168,11 +188,14 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 		"a dead Machine waits for nothing": {b: schedule.Deletion{Held: true, Dead: true}, rebooting: "c", next: "b"},
 		"b has the lease that a needs":     {a: schedule.Deletion{NeedsLease: true}, b: schedule.Deletion{Held: true, Leased: true}, next: "b"},
 	} {
-		test.a.Machine, test.b.Machine = "a", "b"
+		t.Run(name, func(t *testing.T) {
+			test.a.Machine = "a"
+			test.b.Machine = "b"
 
-		next, awaited := schedule.NextDeletion([]schedule.Deletion{test.a, test.b}, test.rebooting)
-		check.EqualIn(t, name, test.next, next)
-		check.EqualIn(t, name, test.awaited, awaited)
+			next, awaited := schedule.NextDeletion([]schedule.Deletion{test.a, test.b}, test.rebooting)
+			check.EqualIn(t, name, test.next, next)
+			check.EqualIn(t, name, test.awaited, awaited)
+		})
 	}
 }
 
@@ -180,8 +203,10 @@ func TestBlockedMachineDeletionsAreReleasedOneAtATime(t *testing.T) {
 func TestNodeThatIsDrainedLaterIsTaintedWhileItsRolloutProgresses(t *testing.T) {
 	type byNode = map[string]bool
 
-	first, later := &nodeops.Machine{NodeName: "a1"}, schedule.Admission{Machine: &nodeops.Machine{NodeName: "a2"}, AwaitsDrain: true}
-	starts, queued := schedule.Admission{Machine: first, AwaitsDrain: true, Granted: true}, schedule.Admission{Machine: first, AwaitsDrain: true}
+	first := &nodeops.Machine{NodeName: "a1"}
+	later := schedule.Admission{Machine: &nodeops.Machine{NodeName: "a2"}, AwaitsDrain: true}
+	starts := schedule.Admission{Machine: first, AwaitsDrain: true, Granted: true}
+	queued := schedule.Admission{Machine: first, AwaitsDrain: true}
 	postponed := schedule.Admission{Machine: first, AwaitsDrain: true, Blocker: nodeops.Blocker{Reason: controlplanev1.OperationPostponedReason}}
 
 	check.EqualIn(t, "a1 starts", byNode{"a2": true}, schedule.TaintChanges([]schedule.Admission{starts, later}, byNode{"a1": false, "a2": false}))

@@ -22,8 +22,9 @@ type Deletion struct {
 	Dead bool
 }
 
-// NextDeletion returns the Machine whose deletion hook to remove once the gates are open. awaited is a Machine whose deletion or reboot must finish first,
-// so that the gates see one disruption at a time. A dead Machine waits for none, because the others may be waiting for its removal.
+// NextDeletion returns the Machine whose deletion hook to remove once the gates are open. awaited is a Machine whose
+// deletion or reboot must finish first, so that the gates see one disruption at a time. A dead Machine waits for none,
+// because the others may be waiting for its removal.
 func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string) {
 	deletions = slices.SortedFunc(slices.Values(deletions), func(a, b Deletion) int {
 		return cmp.Or(trueFirst(a.Held, b.Held), trueFirst(a.Dead, b.Dead), trueFirst(a.Leased, b.Leased), strings.Compare(a.Machine, b.Machine))

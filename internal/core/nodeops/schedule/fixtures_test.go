@@ -122,7 +122,8 @@ func grantedIn(admissions []schedule.Admission) (names []string) {
 // runs gives a Machine a lease entry and a running operation, and returns its record.
 func (f *fleet) runs(name string, work nodeops.Work) *nodeops.Record {
 	m := f.Get(name)
-	m.Leased, m.State.Record = true, nodeops.Record{ID: "id", Work: work}
+	m.Leased = true
+	m.State.Record = nodeops.Record{ID: "id", Work: work}
 
 	return &m.State.Record
 }

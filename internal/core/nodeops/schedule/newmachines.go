@@ -11,14 +11,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// newMachineWarnings reports that the replacement of a failed Machine gets the change that has failed. A stopped rollout holds only running nodes.
+// newMachineWarnings reports that the replacement of a failed Machine gets the change that has failed. A stopped
+// rollout holds only running nodes.
 func newMachineWarnings(c *Input) (warnings []string) {
 	for name, change := range c.FailedChanges {
-		if !change.Departed || change.HandedOver && !change.HeldIn(c.Machines) {
+		if !change.Departed || (change.HandedOver && !change.HeldIn(c.Machines)) {
 			continue
 		}
 
-		failedOn, remedy := cmp.Or(change.Failure.From, name), "if the change was not the cause, run "+prose.Command("retry")
+		failedOn := cmp.Or(change.Failure.From, name)
+		remedy := "if the change was not the cause, run " + prose.Command("retry")
 
 		if change.Failure.Kind == nodeops.KindUpgrade {
 			warnings = append(warnings, fmt.Sprintf("A new Machine installs Talos %s, which failed on Machine %s, unless its disk image has another version. Correct the version; %s",

@@ -127,15 +127,18 @@ func NewPlan(admissions []Admission) Plan {
 	plan.Warnings = warningsOf(admissions)
 	plan.Total = len(plan.Nodes)
 	plan.TalosVersion = oldest.String()
-	plan.Reason, plan.Message = controlplanev1.PlanUpToDateReason, "All nodes are up to date"
+	plan.Reason = controlplanev1.PlanUpToDateReason
+	plan.Message = "All nodes are up to date"
 
 	if plan.Total == 0 {
-		plan.Reason, plan.Message = controlplanev1.NodesUnknownReason, "The Cluster has no Machines"
+		plan.Reason = controlplanev1.NodesUnknownReason
+		plan.Message = "The Cluster has no Machines"
 	}
 
 	if plan.UpToDate < plan.Total {
 		row := slices.MaxFunc(plan.Nodes, func(a, b Row) int { return cmp.Compare(reasons.Of(a.Reason).Urgency, reasons.Of(b.Reason).Urgency) })
-		plan.Reason, plan.Message = row.Reason, row.Sentence()
+		plan.Reason = row.Reason
+		plan.Message = row.Sentence()
 	}
 
 	return plan
@@ -187,7 +190,8 @@ func warningsOf(admissions []Admission) []string {
 }
 
 func warningsAbout(m *nodeops.Machine) (warnings []string) {
-	history, reboot := &m.State.History, prose.Command("reboot", m.Name)
+	history := &m.State.History
+	reboot := prose.Command("reboot", m.Name)
 
 	if history.Warnings() != "" && !m.Deleting {
 		warnings = append(warnings, history.Warnings())
@@ -216,7 +220,8 @@ func deletionRow(m *nodeops.Machine) Row {
 	return Row{Machine: m.Name, Node: m.NodeName, ControlPlane: m.ControlPlane, Operation: operationDelete, Description: "delete the Machine", Blocker: m.Deletion}
 }
 
-// rowOf describes a Machine's running or next operation. Its Blocker is the first that applies of: stuck, failed, running, waiting, up to date.
+// rowOf describes a Machine's running or next operation. Its Blocker is the first that applies of: stuck, failed,
+// running, waiting, up to date.
 func rowOf(admission Admission) Row {
 	m := admission.Machine
 	record := &m.State.Record
@@ -226,7 +231,8 @@ func rowOf(admission Admission) Row {
 	}
 
 	if m.State.Running() && row.Current.Version == "" {
-		row.Current, row.Target = record.Before.System, cmp.Or(record.Work.Target, record.Before.System)
+		row.Current = record.Before.System
+		row.Target = cmp.Or(record.Work.Target, record.Before.System)
 	}
 
 	recovering := record.Step == nodeops.StepUndo || record.Step == nodeops.StepRecover || m.Work().TakesBack()
@@ -256,16 +262,19 @@ func hasCurrentFailure(m *nodeops.Machine) bool {
 	return m.State.Failed() && !m.Assessment.Supersedes(m.State.Failure.Kind, m.State.Failure.Goal)
 }
 
-// fail marks the row as failed. recovery says what Ichor is doing about the failure. If it is empty, the message gives the user's remedy instead.
+// fail marks the row as failed. recovery says what Ichor is doing about the failure. If it is empty, the message gives
+// the user's remedy instead.
 func (r *Row) fail(m *nodeops.Machine, recovery string) {
 	remedy := "The rollout is stopped: correct the desired version or config, or run " + m.State.Failure.RetryAdvice(m.Name)
 
-	r.Failure, r.Recovery = m.State.Failure.Message, recovery
+	r.Failure = m.State.Failure.Message
+	r.Recovery = recovery
 	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
 }
 
-// deferredCleanup reports a node that is still cordoned because the Kubernetes API was down when its operation ended, so that it does not count as up to
-// date. It reports nothing if a config change or a reboot is pending, whose own blocker says more.
+// deferredCleanup reports a node that is still cordoned because the Kubernetes API was down when its operation ended,
+// so that it does not count as up to date. It reports nothing if a config change or a reboot is pending, whose own
+// blocker says more.
 func deferredCleanup(m *nodeops.Machine) nodeops.Blocker {
 	repairPending := m.Work().Pending() && m.Work().Kind != nodeops.KindUpgrade
 	if m.State.History.DeferredCleanup == nil || repairPending {
@@ -330,8 +339,8 @@ func (r Row) Sentence() string {
 	return sentence
 }
 
-// WithPath adds the upgrade path to a plan, with warnings about the releases ahead and about workers that nothing would replace.
-// While the upgrade waits, package unblock has those replaced, or warns itself.
+// WithPath adds the upgrade path to a plan, with warnings about the releases ahead and about workers that nothing would
+// replace. While the upgrade waits, package unblock has those replaced, or warns itself.
 func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine, upgradeWaits bool) Plan {
 	p.Path = path.Route
 
@@ -361,8 +370,8 @@ func (p Plan) WithPath(path *upgradepath.Path, machines []nodeops.Machine, upgra
 	return p
 }
 
-// WithHealth adds to the summary what the rows do not show: how far a failed change has been taken back, unhealthy nodes, and a dead
-// endpoint.
+// WithHealth adds to the summary what the rows do not show: how far a failed change has been taken back, unhealthy
+// nodes, and a dead endpoint.
 func (p Plan) WithHealth(c *Input) Plan {
 	p.TakingBack = len(c.Verdict.FailedRollouts) > 0 &&
 		slices.ContainsFunc(c.Machines, func(m nodeops.Machine) bool { return c.Verdict.Orders[m.Name].TakeBack })
@@ -410,7 +419,8 @@ func (p Plan) WithHealth(c *Input) Plan {
 	return p
 }
 
-// revertedObjects returns which manifest objects were restored, deleted or left when a change was taken back, until the user edits or retries that change.
+// revertedObjects returns which manifest objects were restored, deleted or left when a change was taken back, until the
+// user edits or retries that change.
 func revertedObjects(c *Input) (all nodeops.RevertedObjects) {
 	for i := range c.Machines {
 		m := &c.Machines[i]
@@ -422,7 +432,8 @@ func revertedObjects(c *Input) (all nodeops.RevertedObjects) {
 	return all
 }
 
-// undoResult reports whether a failed change's node has recovered since the revert. It returns "" if the failed check has not been repeated yet.
+// undoResult reports whether a failed change's node has recovered since the revert. It returns "" if the failed check
+// has not been repeated yet.
 func undoResult(c *Input) string {
 	i := slices.IndexFunc(c.Machines, func(m nodeops.Machine) bool { return !m.Deleting && m.State.Failure.Retest != nodeops.Retest{} })
 	if i < 0 {
@@ -445,7 +456,8 @@ func undoResult(c *Input) string {
 	}
 }
 
-// takeBackProgress returns sentences on the parts of a failed change that cannot be reverted, and on the nodes that still have the change.
+// takeBackProgress returns sentences on the parts of a failed change that cannot be reverted, and on the nodes that
+// still have the change.
 func takeBackProgress(c *Input) []string {
 	var pending, sentences []string
 

@@ -40,12 +40,15 @@ func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 		"back":                            {machine: nodeops.Machine{State: running, Assessment: nodeops.Assessment{Current: target}}, want: target},
 		"without an operation":            {machine: nodeops.Machine{Assessment: nodeops.Assessment{Current: target}}, want: target},
 	} {
-		check.EqualIn(t, name, test.want, schedule.NewPlan([]schedule.Admission{{Machine: &test.machine}}).Nodes[0].Current)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, schedule.NewPlan([]schedule.Admission{{Machine: &test.machine}}).Nodes[0].Current)
+		})
 	}
 }
 
 func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
-	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
+	g := NewWithT(t)
+	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
 	worker := nodeops.Machine{Name: "w", Assessment: nodeops.Assessment{Warnings: []string{"Talos v1.13.8 is bad"}}}
 	warnings := func(machines ...nodeops.Machine) []string {
 		return schedule.Plan{}.WithPath(j.Path(), machines, false).Warnings
@@ -53,7 +56,8 @@ func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 
 	g.Expect(warnings(worker, worker)).To(ConsistOf("Talos v1.13.8 is bad"))
 
-	worker.Assessment.Warnings, worker.Unavailable = nil, true
+	worker.Assessment.Warnings = nil
+	worker.Unavailable = true
 	g.Expect(warnings(worker)).To(ConsistOf(MatchRegexp(`To replace w now, set the Kubernetes version .* to v1.35.4,`)), "a lost worker whose replacement would be too new")
 	g.Expect(schedule.Plan{}.WithPath(j.Path(), []nodeops.Machine{worker}, true).Warnings).To(BeEmpty(), "the upgrade waits, so workers are replaced")
 
@@ -77,7 +81,10 @@ func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T)
 
 	work := nodeops.Work{Kind: nodeops.KindConfig, Summary: "change it"}
 	failedAt := func(step nodeops.Step) func(*fleet) {
-		return func(f *fleet) { f.runs("a1", work).Step, f.Get("a1").State.Failure.Message = step, "it broke" }
+		return func(f *fleet) {
+			f.runs("a1", work).Step = step
+			f.Get("a1").State.Failure.Message = "it broke"
+		}
 	}
 
 	for name, test := range map[string]struct {
@@ -97,11 +104,13 @@ func TestPlanReportsTheRunningOperationOrElseTheHealthOfTheCluster(t *testing.T)
 			change: func(f *fleet) { f.Verdict.EndpointDown = "it is down" }, reason: controlplanev1.EndpointDownReason, message: "All nodes are up to date. However, it is down",
 		},
 	} {
-		f := newFleet(test.change)
+		t.Run(name, func(t *testing.T) {
+			f := newFleet(test.change)
 
-		plan := schedule.NewPlan(schedule.Admit(f.Input)).WithHealth(&f.Input)
-		check.EqualIn(t, name, test.reason, plan.Reason)
-		check.EqualIn(t, name, test.message, plan.Message)
+			plan := schedule.NewPlan(schedule.Admit(f.Input)).WithHealth(&f.Input)
+			check.EqualIn(t, name, test.reason, plan.Reason)
+			check.EqualIn(t, name, test.message, plan.Message)
+		})
 	}
 }
 
@@ -123,13 +132,15 @@ func TestPlanReportsHowFarAFailedChangeIsUndone(t *testing.T) {
 			f.runs("a1", serviceRestart).Step = nodeops.StepRetest
 		},
 	} {
-		f := newFleet(workersNeed(upgrade))
-		f.Verdict.FailedRollouts = map[string]bool{"rollout": true}
-		f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Rollout = "rollout" })
-		f.Get("a1").State.Failure.Retest.Passed = true
-		change(f)
+		t.Run(want, func(t *testing.T) {
+			f := newFleet(workersNeed(upgrade))
+			f.Verdict.FailedRollouts = map[string]bool{"rollout": true}
+			f.Each("a", func(m *nodeops.Machine) { m.State.History.Trial.Rollout = "rollout" })
+			f.Get("a1").State.Failure.Retest.Passed = true
+			change(f)
 
-		check.Equal(t, want, schedule.Plan{}.WithHealth(&f.Input).Aftermath)
+			check.Equal(t, want, schedule.Plan{}.WithHealth(&f.Input).Aftermath)
+		})
 	}
 }
 
@@ -138,8 +149,10 @@ func TestPlanCountsDeletedMachinesAsNotUpToDateAndReportsABlockedDeletionFirst(t
 	f.onlyNeeds("a", upgrade)
 
 	draining, held := f.Get("a1"), f.Get("a2")
-	draining.Deleting, draining.Deletion = true, nodeops.Blocked(controlplanev1.PlanMachineDeletingReason, "draining")
-	held.Deleting, held.Deletion = true, nodeops.Blocked(controlplanev1.StorageEvacuationBlockedReason, "a volume blocks it")
+	draining.Deleting = true
+	draining.Deletion = nodeops.Blocked(controlplanev1.PlanMachineDeletingReason, "draining")
+	held.Deleting = true
+	held.Deletion = nodeops.Blocked(controlplanev1.StorageEvacuationBlockedReason, "a volume blocks it")
 
 	plan := schedule.NewPlan(schedule.Admit(f.Input))
 	check.Equal(t, len(f.Machines), plan.Total)
@@ -150,7 +163,8 @@ func TestPlanCountsDeletedMachinesAsNotUpToDateAndReportsABlockedDeletionFirst(t
 func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	const pending = "its manifests are still to be applied: no response"
 
-	g, input := NewWithT(t), &schedule.Input{Cluster: nodeops.Cluster{Revision: "1f", Machines: []nodeops.Machine{{Name: "cp1"}}}}
+	g := NewWithT(t)
+	input := &schedule.Input{Cluster: nodeops.Cluster{Revision: "1f", Machines: []nodeops.Machine{{Name: "cp1"}}}}
 	m := &input.Machines[0]
 	plan := func() schedule.Plan { return schedule.NewPlan([]schedule.Admission{{Machine: m}}).WithHealth(input) }
 
@@ -167,7 +181,8 @@ func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	g.Expect(plan().Message).To(ContainSubstring("run 'clusterctl ichor retry'. To insist"))
 
 	m.State.Failure.Message = "the cause"
-	m.Leased, m.State.Record.Step = true, nodeops.StepRecover
+	m.Leased = true
+	m.State.Record.Step = nodeops.StepRecover
 
 	g.Expect(plan().Nodes).To(ConsistOf(HaveField("Recovery", "Waiting for the node to recover: no response")))
 }

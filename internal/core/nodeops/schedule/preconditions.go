@@ -23,11 +23,12 @@ import (
 // MaxLightOperations is how many workers apply a change at once that interrupts nothing.
 const MaxLightOperations = 16
 
-// precondition returns the zero value if the Machine's work may start. It is not checked again: what must hold until a reboot belongs in safety.Rules.
+// precondition returns the zero value if the Machine's work may start. It is not checked again: what must hold until a
+// reboot belongs in safety.Rules.
 type precondition func(*scheduler, queued) nodeops.Blocker
 
-// preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips those that its own
-// repair would otherwise wait for.
+// preconditions must all pass before an operation starts. The first that blocks is reported. An unavailable node skips
+// those that its own repair would otherwise wait for.
 var preconditions = []precondition{
 	(*scheduler).notHeld,              // Node operations must be activated, and no mode, strategy or lock label may forbid them.
 	(*scheduler).notStopped,           // A change that has failed on one node must not reach another.
@@ -53,7 +54,8 @@ var preconditions = []precondition{
 	(*scheduler).snapshotTaken,        // If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.
 }
 
-// urgentPreconditions replace preconditions for urgent work. None of them depends on anything that a harmful config can break for good.
+// urgentPreconditions replace preconditions for urgent work. None of them depends on anything that a harmful config can
+// break for good.
 var urgentPreconditions = []precondition{
 	(*scheduler).notHeld,          // No mode, strategy or lock label may forbid node operations.
 	(*scheduler).repairNotStopped, // A reboot without a drain, to bring the Kubernetes API back, must not start while a failure has stopped the rollout.
@@ -64,10 +66,11 @@ var urgentPreconditions = []precondition{
 
 func (*scheduler) notHeld(m queued) nodeops.Blocker { return m.Settings.Hold }
 
-// urgentInTurn keeps urgent work from interrupting two control-plane nodes at once, and a worker's reboot waiting until the control plane is repaired.
+// urgentInTurn keeps urgent work from interrupting two control-plane nodes at once, and a worker's reboot waiting until
+// the control plane is repaired.
 func (s *scheduler) urgentInTurn(m queued) nodeops.Blocker {
 	work := m.Work()
-	interrupts := work.Reboots() || !work.Light() && s.Vitals.APIServers.Given(s.Verdict.EndpointDown != "").ServedBy(m.Name)
+	interrupts := work.Reboots() || (!work.Light() && s.Vitals.APIServers.Given(s.Verdict.EndpointDown != "").ServedBy(m.Name))
 
 	switch {
 	case m.ControlPlane && interrupts && s.controlPlaneRestarting != "":
@@ -100,7 +103,8 @@ func holdsLease(machine string) nodeops.Blocker {
 	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
 }
 
-// notStopped blocks work while an operation of the same kind has failed or is stuck. Work that removes a config known to be harmful is exempt.
+// notStopped blocks work while an operation of the same kind has failed or is stuck. Work that removes a config known
+// to be harmful is exempt.
 func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	stopped := s.stopped[m.Work().Kind]
 	if m.Work().Reverts() {
@@ -139,14 +143,14 @@ func (s *scheduler) notSuspected(m queued) nodeops.Blocker {
 
 // connected blocks work while the Kubernetes API is unreachable, unless the work may fix this node and needs no drain.
 func (s *scheduler) connected(m queued) nodeops.Blocker {
-	mayRepair := m.Unjoined || m.ControlPlane && m.Unavailable
+	mayRepair := m.Unjoined || (m.ControlPlane && m.Unavailable)
 	needsAPI := m.Work().Reboots() && !s.NeverServed
 
 	return blockIf(s.Disconnected && (!mayRepair || needsAPI), apiUnreachable)
 }
 
-// notPostponed blocks postponed work until its retry is due. Postponed reboots all wait for the last of them, so that blocked drains do not take
-// turns at evicting pods without a pause.
+// notPostponed blocks postponed work until its retry is due. Postponed reboots all wait for the last of them, so that
+// blocked drains do not take turns at evicting pods without a pause.
 func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	postponed := m.State.History.Postponed
 	until := m.PostponedUntil()
@@ -232,7 +236,8 @@ func (s *scheduler) componentInOrder(m queued) nodeops.Blocker {
 	}
 }
 
-// inTurn makes a Machine wait for those of a lower tier that have the same class of work. Work that may fix something does not wait.
+// inTurn makes a Machine wait for those of a lower tier that have the same class of work. Work that may fix something
+// does not wait.
 func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	switch first := s.first[class{m.Work().Kind, m.Work().Reboots()}]; {
 	case m.Unavailable, m.Work().TakesBack(), s.mayReopenGates(m):
@@ -246,7 +251,8 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	}
 }
 
-// managerLast makes the manager's own node wait while another node of its pool runs the same change, unless it needs a repair or a take-back.
+// managerLast makes the manager's own node wait while another node of its pool runs the same change, unless it needs a
+// repair or a take-back.
 func (s *scheduler) managerLast(m queued) nodeops.Blocker {
 	if ahead := s.ahead[m.Proof(m.Work().Signature)]; m.RunsManager && ahead != "" && !m.Unavailable && !m.Work().TakesBack() {
 		return nodeops.Queued("it runs Ichor's manager, so Machine %s goes first", ahead)
@@ -282,7 +288,8 @@ func (s *scheduler) runsCanary(m queued) bool {
 	return !m.Deleting && !s.proofs[m.Proof(m.Work().Signature)] && s.Verdict.RunsCanary(m.Settings.Canary, m.Work())
 }
 
-// controlPlaneStable lets one control-plane node work at a time, and blocks disruptions while one is down. Unavailable nodes may still be repaired.
+// controlPlaneStable lets one control-plane node work at a time, and blocks disruptions while one is down. Unavailable
+// nodes may still be repaired.
 func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	rebootsOrUpgrades := m.Work().Reboots() || m.Work().Component != ""
 
@@ -300,7 +307,8 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	}
 }
 
-// apiStaysUpForWorkers keeps the reboot of the only control-plane node apart from workers' config changes, whose checks need the Kubernetes API.
+// apiStaysUpForWorkers keeps the reboot of the only control-plane node apart from workers' config changes, whose checks
+// need the Kubernetes API.
 func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 	if s.sole == nil || !s.sole.Work().Reboots() {
 		return nodeops.Blocker{}
@@ -320,8 +328,9 @@ func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 
 var noFreeSlot = nodeops.Queued("other workers go first")
 
-// withinBudget limits how many workers work at once: MaxLightOperations if the work interrupts nothing, else maxUnavailableWorkers of the cluster and of
-// the pool. The second is one of safety.Rules. It is applied here too, so that it counts the grants of this pass, and spares the costly reads.
+// withinBudget limits how many workers work at once: MaxLightOperations if the work interrupts nothing, else
+// maxUnavailableWorkers of the cluster and of the pool. The second is one of safety.Rules. It is applied here too, so
+// that it counts the grants of this pass, and spares the costly reads.
 func (s *scheduler) withinBudget(m queued) nodeops.Blocker {
 	if m.ControlPlane {
 		return nodeops.Blocker{}
@@ -344,7 +353,8 @@ func (s *scheduler) gatesOpen(m queued) nodeops.Blocker {
 	return blockIf(!exempt, s.Checks.Gates)
 }
 
-// mayReopenGates reports whether work reverts a change that may have closed the gates, because they have not been open since this node got the change.
+// mayReopenGates reports whether work reverts a change that may have closed the gates, because they have not been open
+// since this node got the change.
 func (s *scheduler) mayReopenGates(m queued) bool {
 	return s.Checks.Gates.Blocks() && m.Work().GoesBack() && !s.GatesOpenAt.IsZero() && m.State.History.Changed.After(s.GatesOpenAt)
 }
@@ -373,8 +383,8 @@ func (m queued) urgentWithoutReboot() bool { return m.Work().Urgent() && !m.Work
 // tierAfterWorkers is the control plane's tier while the Kubernetes CA is rotated.
 const tierAfterWorkers = math.MaxInt
 
-// trustdUpdated makes workers wait for the control plane in a rotation of the Talos CA. A worker requests its new certificate and CAs from any
-// control-plane node, and keeps the response for hours.
+// trustdUpdated makes workers wait for the control plane in a rotation of the Talos CA. A worker requests its new
+// certificate and CAs from any control-plane node, and keeps the response for hours.
 func (s *scheduler) trustdUpdated(m queued) nodeops.Blocker {
 	rotatesTalosCA := m.Work().Purpose == nodeops.PurposeRotateCA && !m.Work().RotatesKubernetesCA()
 
@@ -385,8 +395,9 @@ func (s *scheduler) trustdUpdated(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// kubeletsUpdated makes the control plane wait for the workers in a rotation of the Kubernetes CA. A kubelet keeps its client certificate until its
-// own node drops the old CA, so an API server must not drop it first. Source: Talos, refreshKubeletCerts in controllers/k8s/kubelet_service.go.
+// kubeletsUpdated makes the control plane wait for the workers in a rotation of the Kubernetes CA. A kubelet keeps its
+// client certificate until its own node drops the old CA, so an API server must not drop it first. Source: Talos,
+// refreshKubeletCerts in controllers/k8s/kubelet_service.go.
 func (s *scheduler) kubeletsUpdated(m queued) nodeops.Blocker {
 	if m.tier != tierAfterWorkers || s.completesCASwitch(m) {
 		return nodeops.Blocker{}
@@ -401,8 +412,8 @@ func (s *scheduler) kubeletsUpdated(m queued) nodeops.Blocker {
 	return nodeops.Blocker{}
 }
 
-// completesCASwitch reports whether the work gives a control-plane node the Kubernetes CAs that another already has. Such work must not wait: while the API
-// servers differ, no pod can reach all of them, which may itself close a gate.
+// completesCASwitch reports whether the work gives a control-plane node the Kubernetes CAs that another already has.
+// Such work must not wait: while the API servers differ, no pod can reach all of them, which may itself close a gate.
 func (s *scheduler) completesCASwitch(m queued) bool {
 	return m.tier == tierAfterWorkers && slices.ContainsFunc(s.queue, func(other queued) bool { return other.ControlPlane && other.Assessment.InSync })
 }

@@ -48,15 +48,20 @@ func TestUpgradesWaitUntilSchematicsAreRegistered(t *testing.T) {
 		"rejected by the factory": {config: config(metav1.ConditionFalse, currentGeneration), blocker: "TalosClusterConfig c: no such extension"},
 		"current list registered": {config: config(metav1.ConditionTrue, currentGeneration)},
 	} {
-		check.EqualIn(t, name, test.blocker, schedule.CheckSchematics(test.config).Message)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.blocker, schedule.CheckSchematics(test.config).Message)
+		})
 	}
 }
 
-// a1 got a change an hour ago, and b2 just now. The gates are closed, and were last open at openAt. Every Machine has the same work.
+// a1 got a change an hour ago, and b2 just now. The gates are closed, and were last open at openAt. Every Machine has
+// the same work.
 func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 	withReboot := nodeops.Work{Kind: nodeops.KindConfig, Signature: "module", Impact: nodeops.ImpactReboot}
-	revert, takenBack := withReboot, withReboot
-	revert.Purpose, takenBack.Purpose = nodeops.PurposeRevert, nodeops.PurposeTakeBack
+	revert := withReboot
+	takenBack := withReboot
+	revert.Purpose = nodeops.PurposeRevert
+	takenBack.Purpose = nodeops.PurposeTakeBack
 
 	for name, test := range map[string]struct {
 		work    nodeops.Work
@@ -69,12 +74,16 @@ func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 		"the gates have been open since": {work: revert, openAt: now.Add(time.Minute), granted: nil},
 		"the gates have no record":       {work: revert, openAt: time.Time{}, granted: nil},
 	} {
-		f := newFleet()
-		f.needs(everyMachine, test.work)
-		f.Get("a1").State.History.Changed, f.Get("b2").State.History.Changed = now.Add(-time.Hour), now
-		f.GatesOpenAt, f.Checks.Gates = test.openAt, nodeops.Blocked("GateClosed", "Ceph is not healthy")
+		t.Run(name, func(t *testing.T) {
+			f := newFleet()
+			f.needs(everyMachine, test.work)
+			f.Get("a1").State.History.Changed = now.Add(-time.Hour)
+			f.Get("b2").State.History.Changed = now
+			f.GatesOpenAt = test.openAt
+			f.Checks.Gates = nodeops.Blocked("GateClosed", "Ceph is not healthy")
 
-		check.EqualIn(t, name, test.granted, f.granted())
+			check.EqualIn(t, name, test.granted, f.granted())
+		})
 	}
 }
 
@@ -82,7 +91,8 @@ func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
 	a1Drains := func(canary nodeops.CanaryRecord) func(*fleet) {
 		return func(f *fleet) {
 			record := f.runs("a1", upgrade)
-			record.Step, record.Canary = nodeops.StepDrain, canary
+			record.Step = nodeops.StepDrain
+			record.Canary = canary
 		}
 	}
 	a1Passed := func(f *fleet) {
@@ -115,12 +125,18 @@ func TestWorkersGetTalosCAsOnlyAfterEveryControlPlaneNode(t *testing.T) {
 
 func TestControlPlaneGetsKubernetesCAsOnlyAfterEveryWorker(t *testing.T) {
 	grants{
-		"all workers have them":       {given: unchanged, granted: []string{"cp1"}},
-		"a worker lacks them":         {given: func(f *fleet) { f.Get("a1").Assessment.InSync = false }, granted: nil},
-		"a worker is being checked":   {given: func(f *fleet) { f.Get("a1").Leased = true }, granted: nil},
-		"a deleted worker lacks them": {given: func(f *fleet) { f.Get("a1").Assessment.InSync, f.Get("a1").Deleting = false, true }, granted: []string{"cp1"}},
+		"all workers have them":     {given: unchanged, granted: []string{"cp1"}},
+		"a worker lacks them":       {given: func(f *fleet) { f.Get("a1").Assessment.InSync = false }, granted: nil},
+		"a worker is being checked": {given: func(f *fleet) { f.Get("a1").Leased = true }, granted: nil},
+		"a deleted worker lacks them": {given: func(f *fleet) {
+			f.Get("a1").Assessment.InSync = false
+			f.Get("a1").Deleting = true
+		}, granted: []string{"cp1"}},
 		"a gate holds the first node": {given: func(f *fleet) { f.Checks.Gates = blocked }, granted: nil},
-		"a gate holds no later node":  {given: func(f *fleet) { f.Checks.Gates, f.Get("cp2").Assessment.InSync = blocked, true }, granted: []string{"cp1"}},
+		"a gate holds no later node": {given: func(f *fleet) {
+			f.Checks.Gates = blocked
+			f.Get("cp2").Assessment.InSync = true
+		}, granted: []string{"cp1"}},
 	}.check(t, func(f *fleet) {
 		f.onlyConfig("cp1", nodeops.PurposeRotateCA, nodeops.ImpactRestart)
 		f.Each(everyMachine, func(m *nodeops.Machine) { m.Assessment.InSync = !m.ControlPlane }) // in sync means that it has the new CAs
@@ -129,7 +145,8 @@ func TestControlPlaneGetsKubernetesCAsOnlyAfterEveryWorker(t *testing.T) {
 
 // The work of a1 was postponed. The other work, on b1, is postponed for another hour. The default work is a live change.
 func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
-	due, notDue := nodeops.Postponed{Until: now}, nodeops.Postponed{Until: now.Add(time.Minute)}
+	due := nodeops.Postponed{Until: now}
+	notDue := nodeops.Postponed{Until: now.Add(time.Minute)}
 
 	for name, test := range map[string]struct {
 		purpose   nodeops.Purpose
@@ -145,13 +162,15 @@ func TestPostponedWorkWaitsForItsRetry(t *testing.T) {
 		"the work has become urgent":     {purpose: nodeops.PurposeUrgentRevert, postponed: notDue, granted: []string{"a1"}},
 		"the work was already urgent":    {purpose: nodeops.PurposeUrgentRevert, postponed: nodeops.Postponed{Until: notDue.Until, Urgent: true}, granted: nil},
 	} {
-		f := newFleet()
-		f.onlyConfig("a1", test.purpose, test.impact)
-		f.needs("b1", test.other)
-		f.Get("a1").State.History.Postponed = &test.postponed
-		f.Get("b1").State.History.Postponed = &nodeops.Postponed{Until: now.Add(time.Hour)}
+		t.Run(name, func(t *testing.T) {
+			f := newFleet()
+			f.onlyConfig("a1", test.purpose, test.impact)
+			f.needs("b1", test.other)
+			f.Get("a1").State.History.Postponed = &test.postponed
+			f.Get("b1").State.History.Postponed = &nodeops.Postponed{Until: now.Add(time.Hour)}
 
-		check.EqualIn(t, name, test.granted, f.granted())
+			check.EqualIn(t, name, test.granted, f.granted())
+		})
 	}
 }
 
@@ -189,7 +208,8 @@ func TestGatesAreRecheckedAfterAConfigChangeUntilTheyAreRecordedAsOpen(t *testin
 	check.EqualIn(t, "open since", false, f.AwaitsOpenGates())
 }
 
-// The first example in docs/how-to/upgrade-controls.md requires healthy CloudNativePG clusters without a switchover, and at least one.
+// The first example in docs/how-to/upgrade-controls.md requires healthy CloudNativePG clusters without a switchover,
+// and at least one.
 func TestDocumentedGateExamplesOpenAndCloseAsDescribed(t *testing.T) {
 	_, recipes, _ := strings.Cut(string(nodeopstest.Must(os.ReadFile("../../../../docs/how-to/upgrade-controls.md"))), "```yaml\ngates:")
 	recipes, _, _ = strings.Cut(recipes, "```")
@@ -209,11 +229,13 @@ func TestDocumentedGateExamplesOpenAndCloseAsDescribed(t *testing.T) {
 		"a switchover":    {objects: []string{strings.Replace(healthy, "targetPrimary: a", "targetPrimary: b", 1)}, open: false},
 		"no object":       {objects: nil, open: false},
 	} {
-		objects := make([]unstructured.Unstructured, len(test.objects))
-		for i, text := range test.objects {
-			nodeopstest.Must(0, yaml.Unmarshal([]byte("kind: Any\n"+text), &objects[i]))
-		}
+		t.Run(name, func(t *testing.T) {
+			objects := make([]unstructured.Unstructured, len(test.objects))
+			for i, text := range test.objects {
+				nodeopstest.Must(0, yaml.Unmarshal([]byte("kind: Any\n"+text), &objects[i]))
+			}
 
-		check.EqualIn(t, name, test.open, !schedule.CheckGate(gates[0], objects).Blocks())
+			check.EqualIn(t, name, test.open, !schedule.CheckGate(gates[0], objects).Blocks())
+		})
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// Queue holds the workers whose work interrupts nothing (light work) and waits for a slot, in their order. It continues a call of Admit without reading all Machines
-// again, and is valid only while nothing changes but the progress of light work.
+// Queue holds the workers whose work interrupts nothing (light work) and waits for a slot, in their order. It continues
+// a call of Admit without reading all Machines again, and is valid only while nothing changes but the progress of light
+// work.
 type Queue struct {
 	scheduler *scheduler
 	waiting   []queued
@@ -18,8 +19,8 @@ type Queue struct {
 	waits map[string]bool
 }
 
-// Update takes the new state of a Machine, and frees its slot if its work is done. It returns false for any other change, after which the caller must drop
-// the Queue and read all Machines again.
+// Update takes the new state of a Machine, and frees its slot if its work is done. It returns false for any other
+// change, after which the caller must drop the Queue and read all Machines again.
 func (q *Queue) Update(m *nodeops.Machine) bool {
 	hasSlot := q.scheduler.light[m.Name]
 	healthy := !m.Unavailable && m.Unhealthy == "" && !m.Assessment.Problem.Blocks()
@@ -45,7 +46,8 @@ func (q *Queue) HasFreeSlot() bool { return len(q.scheduler.light) < MaxLightOpe
 // Admit fills the free slots, and reports whether the Queue is still valid. Each Machine passes all preconditions again.
 func (q *Queue) Admit(now time.Time, gates nodeops.Blocker) (granted []Admission, valid bool) {
 	s := q.scheduler
-	s.Now, s.Checks.Gates = now, gates
+	s.Now = now
+	s.Checks.Gates = gates
 	clear(s.windows)
 
 	for len(q.waiting) > 0 && q.HasFreeSlot() {
@@ -54,7 +56,8 @@ func (q *Queue) Admit(now time.Time, gates nodeops.Blocker) (granted []Admission
 			return granted, false
 		}
 
-		granted, q.waiting = append(granted, admission), q.waiting[1:]
+		granted = append(granted, admission)
+		q.waiting = q.waiting[1:]
 		delete(q.waits, admission.Machine.Name)
 	}
 

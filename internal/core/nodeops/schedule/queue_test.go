@@ -63,12 +63,15 @@ var setbacks = map[string]func(*nodeops.Machine){
 	"stuck":        func(m *nodeops.Machine) { m.State.Record = nodeops.Record{ID: "id", Work: lightChange, Stuck: true} },
 }
 
-// w00 to w15 run a light change, w16 to w47 wait in the queue, and a1 has finished. Update reports whether the queue is still valid.
+// w00 to w15 run a light change, w16 to w47 wait in the queue, and a1 has finished. Update reports whether the queue is
+// still valid.
 func TestOnlyTheProgressOfLightWorkKeepsAQueueValid(t *testing.T) {
 	for name, setback := range setbacks {
-		f, queue := newQueue()
-		setback(f.Get("w00"))
-		check.EqualIn(t, name, false, queue.Update(f.Get("w00")))
+		t.Run(name, func(t *testing.T) {
+			f, queue := newQueue()
+			setback(f.Get("w00"))
+			check.EqualIn(t, name, false, queue.Update(f.Get("w00")))
+		})
 	}
 
 	f, queue := newQueue()
@@ -83,14 +86,17 @@ func TestOnlyTheProgressOfLightWorkKeepsAQueueValid(t *testing.T) {
 	check.EqualIn(t, "a control-plane Machine changes", false, queue.Update(f.Get("cp1")))
 }
 
-// The queue fills the slots for light changes without reading all Machines again. It must agree with Admit for as long as it is valid.
+// The queue fills the slots for light changes without reading all Machines again. It must agree with Admit for as long
+// as it is valid.
 func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
 	for seed := range uint64(200) {
-		g, random := NewWithT(t), rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // The runs must be reproducible.
+		g := NewWithT(t)
+		random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // The runs must be reproducible.
 		f, queue := newQueue()
 
 		for valid := true; valid; {
-			m, event := &f.Machines[random.IntN(len(f.Machines))], f.finish
+			m := &f.Machines[random.IntN(len(f.Machines))]
+			event := f.finish
 
 			switch rare := random.IntN(100); {
 			case rare == 0:

@@ -22,8 +22,8 @@ type SnapshotRecord struct {
 	// Upgrade identifies the upgrade that the last snapshots were taken for.
 	Upgrade string `json:"upgrade,omitempty"`
 
-	// Pinned names the first and the latest snapshot that were taken for Upgrade. Retention keeps them. The first is the only one that
-	// is certain to precede all of an upgrade that takes hours.
+	// Pinned names the first and the latest snapshot that were taken for Upgrade. Retention keeps them. The first is the
+	// only one that is certain to precede all of an upgrade that takes hours.
 	Pinned []string `json:"pinned,omitempty"`
 }
 
@@ -58,14 +58,16 @@ func (r SnapshotRecord) Covers(upgrade string, now time.Time) bool {
 	return r.Upgrade == upgrade && now.Sub(r.LastSuccessTime.Time) < maxSnapshotAge
 }
 
-// Due reports whether a cron schedule in UTC has fired since the last snapshot. The first is due at once, to prove that the target works.
+// Due reports whether a cron schedule in UTC has fired since the last snapshot. The first is due at once, to prove that
+// the target works.
 func (r SnapshotRecord) Due(schedule string, now time.Time) bool {
 	next, scheduled := r.NextDue(schedule)
 
 	return scheduled && !next.After(now)
 }
 
-// NextDue returns when a cron schedule first fires after the last snapshot. It returns false if there is no schedule or it never fires.
+// NextDue returns when a cron schedule first fires after the last snapshot. It returns false if there is no schedule or
+// it never fires.
 func (r SnapshotRecord) NextDue(schedule string) (time.Time, bool) {
 	parsed, err := cron.ParseStandard(schedule)
 	if err != nil {

@@ -28,15 +28,16 @@ func RolloutOf(tcp *controlplanev1.TalosControlPlane) string {
 	return "rollout to " + tcp.Spec.Version + " on " + tcp.Spec.MachineTemplate.Spec.InfrastructureRef.Name
 }
 
-// Condition returns EtcdSnapshotsCurrentCondition. The first snapshot is due when the control plane was initialized, which is the zero
-// time until then.
+// Condition returns EtcdSnapshotsCurrentCondition. The first snapshot is due when the control plane was initialized,
+// which is the zero time until then.
 func (r SnapshotRecord) Condition(cron string, initialized, now time.Time) metav1.Condition {
 	condition := metav1.Condition{Type: controlplanev1.EtcdSnapshotsCurrentCondition, Status: metav1.ConditionFalse}
 	due, scheduled := r.NextDue(cron)
 	last := "The last one that succeeded is from " + r.LastSuccessTime.UTC().Format(time.RFC3339)
 
 	if r.LastSuccessTime.IsZero() {
-		due, last = initialized, "None has succeeded yet"
+		due = initialized
+		last = "None has succeeded yet"
 	}
 
 	switch {
@@ -47,7 +48,8 @@ func (r SnapshotRecord) Condition(cron string, initialized, now time.Time) metav
 		condition.Reason = controlplanev1.SnapshotOverdueReason
 		condition.Message = fmt.Sprintf("The etcd snapshot of %s is overdue; check the control-plane manager's log. %s", due.UTC().Format(time.RFC3339), last)
 	default:
-		condition.Status, condition.Reason = metav1.ConditionTrue, controlplanev1.SnapshotsCurrentReason
+		condition.Status = metav1.ConditionTrue
+		condition.Reason = controlplanev1.SnapshotsCurrentReason
 	}
 
 	return condition

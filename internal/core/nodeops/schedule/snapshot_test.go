@@ -27,7 +27,9 @@ func TestEtcdSnapshotIsDueAccordingToItsSchedule(t *testing.T) {
 	record.LastSuccessTime.Time = now // noon
 
 	for cron, dueAnHourLater := range map[string]bool{hourly: true, atMidnight: false, onFebruary30: false, noSchedule: false} {
-		check.EqualIn(t, "schedule "+cron, dueAnHourLater, record.Due(cron, now.Add(time.Hour)))
+		t.Run(cron, func(t *testing.T) {
+			check.EqualIn(t, "schedule "+cron, dueAnHourLater, record.Due(cron, now.Add(time.Hour)))
+		})
 	}
 }
 
@@ -77,6 +79,8 @@ func TestFailedOrOverdueEtcdSnapshotIsReported(t *testing.T) {
 		"the first is late": {none, hourly, now, 20 * time.Minute, "SnapshotOverdue"},
 		"no etcd yet":       {none, hourly, time.Time{}, 20 * time.Minute, "SnapshotsCurrent"},
 	} {
-		check.EqualIn(t, name, test.want, test.record.Condition(test.cron, test.initialized, now.Add(test.after)).Reason)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, test.record.Condition(test.cron, test.initialized, now.Add(test.after)).Reason)
+		})
 	}
 }

@@ -20,9 +20,9 @@ func (s *scheduler) awaitsDrain(m queued) bool {
 	}
 }
 
-// TaintChanges returns the Nodes that are to gain (true) or lose (false) the taint that steers evicted pods away from nodes that are
-// drained later. They gain it when another node's operation starts, and keep it between two operations unless work is postponed.
-// tainted has an entry for each existing Node.
+// TaintChanges returns the Nodes that are to gain (true) or lose (false) the taint that steers evicted pods away from
+// nodes that are drained later. They gain it when another node's operation starts, and keep it between two operations
+// unless work is postponed. tainted has an entry for each existing Node.
 func TaintChanges(admissions []Admission, tainted map[string]bool) map[string]bool {
 	operates := func(a Admission) bool { return a.Granted || a.Machine.Leased }
 	drainAhead := slices.ContainsFunc(admissions, func(a Admission) bool { return operates(a) && a.AwaitsDrain })

@@ -14,12 +14,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// cp1 holds the lease and is restarting, which may take 5 minutes. The Machine of each case has an urgent take-back with some impact.
-// A worker's reboot waits instead for the Kubernetes API, and for urgent work on the control plane. By default, cp2 serves the API.
+// cp1 holds the lease and is restarting, which may take 5 minutes. The Machine of each case has an urgent take-back
+// with some impact. A worker's reboot waits instead for the Kubernetes API, and for urgent work on the control plane.
+// By default, cp2 serves the API.
 func TestUrgentWorkWaitsForARestartingControlPlaneNodeOnlyIfItInterruptsAnotherOne(t *testing.T) {
 	holder := func(change func(*nodeops.Machine)) func(*fleet) { return func(f *fleet) { f.Each("cp1", change) } }
 	holderAt := func(step nodeops.Step, age time.Duration) func(*fleet) {
-		return holder(func(m *nodeops.Machine) { m.State.Record.Step, m.State.Record.Since = step, now.Add(-age) })
+		return holder(func(m *nodeops.Machine) {
+			m.State.Record.Step = step
+			m.State.Record.Since = now.Add(-age)
+		})
 	}
 	cp2Down := func(f *fleet) { f.Vitals.APIServers[0].NotReady = "down" }
 	holderIsLight := holder(func(m *nodeops.Machine) { m.State.Record.Work = lightChange })
@@ -57,14 +61,18 @@ func TestUrgentWorkWaitsForARestartingControlPlaneNodeOnlyIfItInterruptsAnotherO
 		"the endpoint is down":            {machine: "cp2", impact: nodeops.ImpactRestart, change: endpointDown, granted: false},
 		"the deletion needs the endpoint": {machine: "cp2", impact: nodeops.ImpactRestart, change: func(f *fleet) { holderDeleted(f); endpointDown(f) }, granted: true},
 	} {
-		f := newFleet()
-		f.onlyNeeds(test.machine, nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeTakeBack, Impact: test.impact})
-		f.Timing, f.Vitals.APIServers = nodeops.DefaultTiming(), health.APIServers{{Machine: "cp2", Responded: true}}
-		f.Verdict.Orders = map[string]rolloutwatch.Orders{test.machine: {Urgent: true}}
-		f.Get("cp1").Leased, f.Get("cp1").State.Record = true, nodeops.Record{ID: "id", Work: serviceRestart, Step: nodeops.StepTry, Since: now}
-		test.change(f)
+		t.Run(name, func(t *testing.T) {
+			f := newFleet()
+			f.onlyNeeds(test.machine, nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeTakeBack, Impact: test.impact})
+			f.Timing = nodeops.DefaultTiming()
+			f.Vitals.APIServers = health.APIServers{{Machine: "cp2", Responded: true}}
+			f.Verdict.Orders = map[string]rolloutwatch.Orders{test.machine: {Urgent: true}}
+			f.Get("cp1").Leased = true
+			f.Get("cp1").State.Record = nodeops.Record{ID: "id", Work: serviceRestart, Step: nodeops.StepTry, Since: now}
+			test.change(f)
 
-		check.EqualIn(t, name, test.granted, slices.Contains(f.granted(), test.machine))
+			check.EqualIn(t, name, test.granted, slices.Contains(f.granted(), test.machine))
+		})
 	}
 }
 
@@ -98,8 +106,9 @@ func TestFailedConfigChangeStopsTheRevertsOfOtherNodesUnlessItHasCutItsNodeOff(t
 	}.check(t, func(f *fleet) { f.onlyConfig("a1", nodeops.PurposeRevert, nodeops.ImpactRestart) })
 }
 
-// A revert is the user's return to an earlier config, and a take-back is Ichor's after a failed rollout. Either is urgent if the cluster is
-// too unhealthy for the ordinary steps. To pass an obstacle is to start despite it. Only one worker may be unavailable.
+// A revert is the user's return to an earlier config, and a take-back is Ichor's after a failed rollout. Either is
+// urgent if the cluster is too unhealthy for the ordinary steps. To pass an obstacle is to start despite it. Only one
+// worker may be unavailable.
 func TestWorkThatGoesBackPassesWhatTheChangeMayHaveCaused(t *testing.T) {
 	workerDown := func(f *fleet) { f.Get("b1").Unavailable = true }
 	workerBusy := func(f *fleet) { f.runs("b1", reboot) }

@@ -33,7 +33,8 @@ func CheckWindows(windows []controlplanev1.MaintenanceWindow, now time.Time) nod
 		case !opens.After(now):
 			return nodeops.Blocker{}
 		case next.IsZero() || opens.Before(next):
-			next, name = opens, window.Name
+			next = opens
+			name = window.Name
 		}
 	}
 

@@ -15,8 +15,8 @@ type Action interface{ isAction() }
 
 // These actions can be repeated.
 type (
-	// Pull pulls the images of the work. Before an upgrade, it also tests what else the next boot needs. Afresh first removes the
-	// copies that an earlier attempt has pulled.
+	// Pull pulls the images of the work. Before an upgrade, it also tests what else the next boot needs. Afresh first
+	// removes the copies that an earlier attempt has pulled.
 	Pull struct{ Afresh bool }
 
 	// EvictReplicas asks Longhorn to move the node's replicas.
@@ -25,8 +25,8 @@ type (
 	// Drain cordons the Node and evicts the pods that are due.
 	Drain struct{}
 
-	// MoveVIP makes the node hand its virtual IPs to another one. WithLeadership first moves etcd leadership, because the election
-	// runs in etcd and favors a leader that its peers cannot reach.
+	// MoveVIP makes the node hand its virtual IPs to another one. WithLeadership first moves etcd leadership, because the
+	// election runs in etcd and favors a leader that its peers cannot reach.
 	MoveVIP struct{ WithLeadership bool }
 
 	// RestartKubelet restarts the kubelet, so that it registers its Node again, and starts the static pods that it has rejected.
@@ -63,8 +63,8 @@ type (
 	StopCanary struct{}
 )
 
-// These actions must not be repeated. The executor stores the Decision's state first, and only the manager whose write succeeds calls
-// the node.
+// These actions must not be repeated. The executor stores the Decision's state first, and only the manager whose write
+// succeeds calls the node.
 type (
 	// Install installs the image for the next boot.
 	Install struct{}

@@ -9,7 +9,8 @@ type Result struct {
 	// Error is why it failed. It holds no secrets.
 	Error string
 
-	// Rejected is true if the node responded that the call failed. After any other error, the call may or may not have had its effect.
+	// Rejected is true if the node responded that the call failed. After any other error, the call may or may not have had
+	// its effect.
 	Rejected bool
 
 	// Permanent is true if the node would reject the call again.
@@ -25,9 +26,10 @@ type Result struct {
 	RevertedObjects nodeops.RevertedObjects
 }
 
-// After returns the state to store once the executor has performed d.Action. o.State is the state that is stored on the Machine now, and d.State is
-// the state that Next proposed with the action. They differ unless the executor stored d.State before the call, as it does for an action that must
-// not be repeated. If the result is Expired, o.State must be the state from before that.
+// After returns the state to store once the executor has performed d.Action. o.State is the state that is stored on the
+// Machine now, and d.State is the state that Next proposed with the action. They differ unless the executor stored
+// d.State before the call, as it does for an action that must not be repeated. If the result is Expired, o.State must
+// be the state from before that.
 func After(o Operation, d Decision, result Result) nodeops.State {
 	previous := o.State.Record
 	manifests := &d.State.History.Trial.Manifests
@@ -44,7 +46,8 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 	return completeIfEnded(&o, &previous, afterFailure(&o, d, result))
 }
 
-// afterExpiry stays at the step that decided on the call, which then checks again. The step's deadline ends a series of such attempts.
+// afterExpiry stays at the step that decided on the call, which then checks again. The step's deadline ends a series of
+// such attempts.
 func afterExpiry(o *Operation, problem string) nodeops.State {
 	waiting := o.wait("%s", problem)
 	if overdue := enforceDeadline(o, waiting); overdue.Action == nil {
@@ -57,7 +60,8 @@ func afterExpiry(o *Operation, problem string) nodeops.State {
 // afterFailure handles the failures that a specific action treats in its own way, and leaves all others to retryUntilDeadline.
 func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	// MoveVIP and RestartKubelet may have restarted the kubelet although the call failed, so the attempt counts toward their limits.
-	o.State.Record.Handovers, o.State.Record.Readmissions = d.State.Record.Handovers, d.State.Record.Readmissions
+	o.State.Record.Handovers = d.State.Record.Handovers
+	o.State.Record.Readmissions = d.State.Record.Readmissions
 	o.State.Record.Registrations = d.State.Record.Registrations
 
 	switch {
@@ -73,8 +77,8 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	case actionIs[StartCanary](d.Action) && o.State.Record.Step == nodeops.StepCanaryBefore:
 		return skipCanary(o, result.Error)
 	case actionIs[Confirm](d.Action) && o.State.Record.Harm == (nodeops.Harm{}) && !o.State.Record.Work.Reverts():
-		// The confirmation needs a new connection, which the new config's firewall may block although the probes pass. A revert is not
-		// blamed, because the node accepted new connections when it last ran that config.
+		// The confirmation needs a new connection, which the new config's firewall may block although the probes pass. A
+		// revert is not blamed, because the node accepted new connections when it last ran that config.
 		o.State.Record.Harm.Problem = "the node did not accept the confirmation of the new config: " + result.Error
 	}
 
@@ -85,7 +89,8 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	return retryUntilDeadline(o, result.Error)
 }
 
-// retryUntilDeadline stays at the step with the error as its message. Once the step's deadline has passed, it applies the step's consequence.
+// retryUntilDeadline stays at the step with the error as its message. Once the step's deadline has passed, it applies
+// the step's consequence.
 func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 	if !o.State.Running() {
 		return o.State // the call that would have started the operation was not recorded
@@ -102,7 +107,8 @@ func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
-		// While an installed upgrade awaits its reboot, the pull leaves out the installer, so a later pull must still fetch that afresh.
+		// While an installed upgrade awaits its reboot, the pull leaves out the installer, so a later pull must still fetch
+		// that afresh.
 		if !o.upgradeInstalled() {
 			o.State.History.Repull = false
 		}
@@ -128,7 +134,8 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 	return d.State
 }
 
-// afterRejection postpones or fails the work if the node has rejected an install, a reboot or a config. If final is false, the call can be repeated.
+// afterRejection postpones or fails the work if the node has rejected an install, a reboot or a config. If final is
+// false, the call can be repeated.
 func afterRejection(o *Operation, d Decision, result Result) (state nodeops.State, final bool) {
 	work := &d.State.Record.Work
 	storedBeforeCall := o.State.Record.Step == d.State.Record.Step

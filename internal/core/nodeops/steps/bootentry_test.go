@@ -16,7 +16,8 @@ import (
 func backOnTheOldImage(entry nodeops.DefaultEntry) event {
 	return func(o *steps.Operation) {
 		o.State.History.Replaced = nodeops.Replaced{System: before, BootID: "first"}
-		o.Node.BootID, o.DefaultEntry = "second", entry
+		o.Node.BootID = "second"
+		o.DefaultEntry = entry
 	}
 }
 
@@ -46,11 +47,15 @@ func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
 func TestTalosDoesNotFallBackToAnImageThatCannotReadEtcd(t *testing.T) {
 	converted := all(upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
 		o.Node.NotReady = "Talos is in stage booting"
-		o.Etcd, o.EtcdWrites = steps.EtcdVersions{Server: "3.7.1", Storage: "3.7.0"}, etcd.Written
+		o.Etcd = steps.EtcdVersions{Server: "3.7.1", Storage: "3.7.0"}
+		o.EtcdWrites = etcd.Written
 	})
 	dropped := func(o *steps.Operation) { o.State.Record.FallbackDropped = true }
 	oldPeer := func(o *steps.Operation) { o.EtcdPeers = []steps.EtcdVersions{{Server: "3.6.12", Storage: "3.6.0"}} }
-	noMemberResponds := func(o *steps.Operation) { o.Etcd, o.EtcdPeers = steps.EtcdVersions{}, []steps.EtcdVersions{{}} }
+	noMemberResponds := func(o *steps.Operation) {
+		o.Etcd = steps.EtcdVersions{}
+		o.EtcdPeers = []steps.EtcdVersions{{}}
+	}
 	wentBack := all(ownAndPeerEtcd(down), nodeNotReady, pastDeadline, func(o *steps.Operation) { o.State.Record.EtcdWritten = true })
 
 	transitions{
@@ -73,10 +78,15 @@ func TestRollbackIsNotUndone(t *testing.T) {
 	byIchor.State = steps.After(*byIchor, steps.Decision{State: byIchor.State, Action: steps.Rollback{}}, steps.Result{})
 
 	for name, o := range map[string]*steps.Operation{"with talosctl": byHand, "by Ichor, before a power cycle": byIchor} {
-		o.Node.System, o.Node.BootID, o.DefaultEntry, o.State.Record.Stuck = before, "third", nodeops.DefaultIsOther, true
+		t.Run(name, func(t *testing.T) {
+			o.Node.System = before
+			o.Node.BootID = "third"
+			o.DefaultEntry = nodeops.DefaultIsOther
+			o.State.Record.Stuck = true
 
-		d := steps.Next(*o)
-		check.EqualIn(t, name, nodeops.StepRecover, d.State.Record.Step)
-		check.EqualIn(t, name, false, d.State.History.Replaced.NotDefault)
+			d := steps.Next(*o)
+			check.EqualIn(t, name, nodeops.StepRecover, d.State.Record.Step)
+			check.EqualIn(t, name, false, d.State.History.Replaced.NotDefault)
+		})
 	}
 }

@@ -35,8 +35,8 @@ var (
 	canaryUnserved = Consequence{"A change to the scheduler or the controller manager is taken back after the try timeout. Any other operation is stuck", handleCanaryUnavailable}
 )
 
-// handleCanaryUnavailable handles a canary pod that cannot be created or read. That counts against a change of the scheduler or the controller
-// manager once it has lasted for the try timeout. Any other operation is stuck.
+// handleCanaryUnavailable handles a canary pod that cannot be created or read. That counts against a change of the
+// scheduler or the controller manager once it has lasted for the try timeout. Any other operation is stuck.
 func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	s := o.State
 	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
@@ -51,14 +51,16 @@ func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	return failInService(o, s, nodeops.Harm{Problem: cause, Check: nodeops.CanaryStart})
 }
 
-// needsCanary reports whether the work is tested with the canary pod, which normally runs on the first node of each pool. A revert of a recent
-// change, or on a failing node, is not tested: the node is probably broken, so the run before the change would only time out.
+// needsCanary reports whether the work is tested with the canary pod, which normally runs on the first node of each
+// pool. A revert of a recent change, or on a failing node, is not tested: the node is probably broken, so the run
+// before the change would only time out.
 func needsCanary(o *Operation, work *nodeops.Work) bool {
 	justChanged := o.Now.Sub(o.State.History.Trial.Time) < rolloutwatch.RolloutGap && work.ConfigHash == o.State.History.Trial.Previous
 	repairs := work.Reverts() && (justChanged || o.Orders.Failing)
 
-	// Only the leaders of the scheduler and the controller manager do work, and any node may lead. So a change to them is tested on every
-	// control-plane node. A Kubernetes upgrade tests them only on the last node, when every possible leader has the new version.
+	// Only the leaders of the scheduler and the controller manager do work, and any node may lead. So a change to them is
+	// tested on every control-plane node. A Kubernetes upgrade tests them only on the last node, when every possible
+	// leader has the new version.
 	testsLeaders := len(work.Elected) > 0 && (work.Component == "" || o.LastToUpgrade)
 	untested := !o.ProvenInPool || testsLeaders
 
@@ -109,7 +111,8 @@ func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) n
 	return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 }
 
-// canaryAfterStep runs the canary pod on the changed node, unless the change is about to be replaced or the canary no longer applies.
+// canaryAfterStep runs the canary pod on the changed node, unless the change is about to be replaced or the canary no
+// longer applies.
 func canaryAfterStep(o *Operation) Decision {
 	s := o.State
 
@@ -170,7 +173,8 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 	}
 
 	if canary.Cause == "" {
-		canary.Cause, canary.Lost = result[lost].Problem, result[lost].Name
+		canary.Cause = result[lost].Problem
+		canary.Lost = result[lost].Name
 	}
 
 	if canary.Runs <= maxCanaryRuns {
@@ -180,8 +184,8 @@ func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck)
 	return failInService(o, s, nodeops.Harm{Problem: canary.Cause, Check: canary.Lost})
 }
 
-// runCanary advances one run of the canary pod by one stage: it starts the Jobs, waits for them, stores their result, deletes them, waits until their
-// volume is deleted, and then passes the result to ended.
+// runCanary advances one run of the canary pod by one stage: it starts the Jobs, waits for them, stores their result,
+// deletes them, waits until their volume is deleted, and then passes the result to ended.
 func runCanary(o *Operation, ended canaryEvaluation) Decision {
 	s := o.State
 	step := s.Record.Step
@@ -208,7 +212,8 @@ func runCanary(o *Operation, ended canaryEvaluation) Decision {
 
 		return store(s.At(step, o.Now))
 	case o.Canary.Incomplete:
-		// The peer is the canary's pod on another node. If it is slow to start, this node is not to blame, so the run continues without it.
+		// The peer is the canary's pod on another node. If it is slow to start, this node is not to blame, so the run
+		// continues without it.
 		return Decision{s, StartCanary{WithoutPeer: o.elapsed() > o.Settings.Canary.Timeout/3}}
 	default:
 		return o.wait("%s", prose.JoinNonEmpty(", which failed before: ", "waiting for the canary pod", s.Record.Canary.Cause))

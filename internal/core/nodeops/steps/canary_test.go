@@ -3,6 +3,7 @@
 package steps_test
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -53,10 +54,13 @@ type canaryNode struct {
 
 func newCanaryNode(work nodeops.Work, runs ...canaryRun) *canaryNode {
 	n := &canaryNode{Operation: *upgradeAt(idle), runs: runs, jobs: map[string]canaryRun{}, eachDecision: func(*canaryNode) {}}
-	n.Settings.Canary, n.Settings.WorkloadsTimeout = defaultCanary, workloadsTimeout
-	n.Assessment.Work, n.Assessment.Goals = work, map[nodeops.Kind]nodeops.Goal{work.Kind: work.Goal}
+	n.Settings.Canary = defaultCanary
+	n.Settings.WorkloadsTimeout = workloadsTimeout
+	n.Assessment.Work = work
+	n.Assessment.Goals = map[nodeops.Kind]nodeops.Goal{work.Kind: work.Goal}
 	n.Disruption.Facts = nodeopstest.Facts()
-	n.Granted, n.Disruption.Work = nodeops.OperationID(work, nodeops.History{}), &work
+	n.Granted = nodeops.OperationID(work, nodeops.History{})
+	n.Disruption.Work = &work
 	n.Node.Active, n.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
 
 	return n
@@ -94,7 +98,8 @@ func (n *canaryNode) perform(action steps.Action) {
 	case "Revert":
 		n.Node.Active, n.Node.Persistent = []byte(oldConfig), []byte(oldConfig)
 	case "Reboot":
-		n.Node.System, n.Node.BootID = target, "second"
+		n.Node.System = target
+		n.Node.BootID = "second"
 	}
 }
 
@@ -128,7 +133,8 @@ func (n *canaryNode) run(g Gomega) int {
 			g.Expect(steps.RulesOf(from).Next).To(ContainElement(to), string(from))
 		}
 
-		n.State, n.Now = must(nodeops.StateOf(machine)), n.Now.Add(tick)
+		n.State = must(nodeops.StateOf(machine))
+		n.Now = n.Now.Add(tick)
 		n.steps = slices.Compact(append(n.steps, n.State.Record.Step))
 
 		if !n.State.Running() || n.State.Record.Stuck {
@@ -141,7 +147,8 @@ func (n *canaryNode) run(g Gomega) int {
 	return 0
 }
 
-// The canary runs once before the change, and after it until it passes or has failed three times. The manager is killed at each decision in turn.
+// The canary runs once before the change, and after it until it passes or has failed three times. The manager is killed
+// at each decision in turn.
 func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 	for name, test := range map[string]struct {
 		work             nodeops.Work
@@ -190,22 +197,26 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 }
 
 func TestCanaryAfterAnUpgradeIsSkippedWithAWarningOnACordonedLonghornNode(t *testing.T) {
-	beforeUpgrade, afterUpgrade := passes, fails("volume")
+	beforeUpgrade := passes
+	afterUpgrade := fails("volume")
 
 	for cordoned, wantRunsAfterUpgrade := range map[bool]int{true: 0, false: 3} { // by the user, since before the upgrade
-		g, n := NewWithT(t), newCanaryNode(upgrade, beforeUpgrade, afterUpgrade)
-		n.eachDecision = func(n *canaryNode) {
-			if n.State.Record.Step == nodeops.StepDrain {
-				n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
+		t.Run(fmt.Sprint(cordoned), func(t *testing.T) {
+			g := NewWithT(t)
+			n := newCanaryNode(upgrade, beforeUpgrade, afterUpgrade)
+			n.eachDecision = func(n *canaryNode) {
+				if n.State.Record.Step == nodeops.StepDrain {
+					n.State.Record.Storage = &longhorn.Baseline{Ready: true, Cordoned: cordoned}
+				}
 			}
-		}
-		n.run(g)
+			n.run(g)
 
-		g.Expect(n.State.Running()).To(BeFalse())
-		g.Expect(n.canaryRuns).To(Equal(1 + wantRunsAfterUpgrade))
-		g.Expect(n.State.Failed()).To(Equal(!cordoned), n.State.Failure.Message)
-		g.Expect(n.State.History.Verified).To(BeEmpty(), "a verified upgrade would spare the pool's next node its canary")
-		g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(cordoned))
+			g.Expect(n.State.Running()).To(BeFalse())
+			g.Expect(n.canaryRuns).To(Equal(1 + wantRunsAfterUpgrade))
+			g.Expect(n.State.Failed()).To(Equal(!cordoned), n.State.Failure.Message)
+			g.Expect(n.State.History.Verified).To(BeEmpty(), "a verified upgrade would spare the pool's next node its canary")
+			g.Expect(strings.Contains(n.State.History.Warning, "cordoned Node")).To(Equal(cordoned))
+		})
 	}
 }
 
@@ -223,7 +234,8 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, n := NewWithT(t), newCanaryNode(kubeletChange, passes)
+			g := NewWithT(t)
+			n := newCanaryNode(kubeletChange, passes)
 			change(n)
 			n.run(g)
 
@@ -284,16 +296,22 @@ func TestChangeToALeaderElectedComponentRunsTheCanaryEvenIfItsPoolHasPassed(t *t
 			runs: []canaryRun{passes}, untested: []string{"kube-scheduler"}, warning: "the canary pod could not test these components, whose leader is on an unchanged node: kube-scheduler",
 		},
 	} {
-		work := kubeletChange
-		work.Elected = []string{"kube-scheduler"}
+		t.Run(name, func(t *testing.T) {
+			work := kubeletChange
+			work.Elected = []string{"kube-scheduler"}
 
-		g, n := NewWithT(t), newCanaryNode(work, test.runs...)
-		n.ProvenInPool = true
-		n.eachDecision = func(n *canaryNode) { n.Canary.PassedElsewhere, n.Canary.Untested = test.passedElsewhere, test.untested }
-		n.run(g)
+			g := NewWithT(t)
+			n := newCanaryNode(work, test.runs...)
+			n.ProvenInPool = true
+			n.eachDecision = func(n *canaryNode) {
+				n.Canary.PassedElsewhere = test.passedElsewhere
+				n.Canary.Untested = test.untested
+			}
+			n.run(g)
 
-		g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
-		g.Expect(n.State.History.Warning).To(Equal(test.warning), name)
+			g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
+			g.Expect(n.State.History.Warning).To(Equal(test.warning), name)
+		})
 	}
 }
 
@@ -302,29 +320,33 @@ func TestFailingCanaryRequestsAfterAManagerOutageFailASchedulerChangeOnlyIfTheyP
 	work.Elected = []string{"kube-scheduler"} // any other change would get stuck instead
 
 	for failingRequests, changeFails := range map[int]bool{2: false, 100: true} { // one request every 5 s, and failures count after a minute
-		n := newCanaryNode(work, passes)
-		resumed := false
-		n.eachDecision = func(n *canaryNode) {
-			if n.State.Record.Step != nodeops.StepCanaryAfter || failingRequests == 0 {
-				return
+		t.Run(fmt.Sprint(failingRequests), func(t *testing.T) {
+			n := newCanaryNode(work, passes)
+			resumed := false
+			n.eachDecision = func(n *canaryNode) {
+				if n.State.Record.Step != nodeops.StepCanaryAfter || failingRequests == 0 {
+					return
+				}
+
+				if !resumed {
+					n.Now = n.Now.Add(time.Hour)
+					resumed = true // the outage
+				}
+
+				n.Canary = nodeops.Canary{Obstacle: "not connected"}
+				failingRequests--
 			}
 
-			if !resumed {
-				n.Now, resumed = n.Now.Add(time.Hour), true // the outage
-			}
-
-			n.Canary = nodeops.Canary{Obstacle: "not connected"}
-			failingRequests--
-		}
-
-		g := NewWithT(t)
-		n.run(g)
-		g.Expect(n.State.Failed()).To(Equal(changeFails))
+			g := NewWithT(t)
+			n.run(g)
+			g.Expect(n.State.Failed()).To(Equal(changeFails))
+		})
 	}
 }
 
 func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
-	g, n := NewWithT(t), newCanaryNode(kubeletChange, passes)
+	g := NewWithT(t)
+	n := newCanaryNode(kubeletChange, passes)
 	n.eachDecision = func(n *canaryNode) {
 		switch record := &n.State.Record; {
 		case record.Step != nodeops.StepTry: // the node is healthy without the change
@@ -365,10 +387,12 @@ func TestCanaryGetsThreeTimesAsLongForAnUpgrade(t *testing.T) {
 
 func TestCanaryWaitsAThirdOfItsTimeoutForItsPeer(t *testing.T) {
 	for elapsed, want := range map[time.Duration]steps.StartCanary{20 * time.Second: {WithoutPeer: false}, 21 * time.Second: {WithoutPeer: true}} {
-		o := changeAt(nodeops.StepCanaryBefore, after(elapsed))
-		o.Settings.Canary = nodeops.CanarySettings{Image: "image", Timeout: 60 * time.Second}
-		o.Canary = nodeops.Canary{Exists: true, Incomplete: true} // its peer, a pod on another node, has no address yet
+		t.Run(fmt.Sprint(elapsed), func(t *testing.T) {
+			o := changeAt(nodeops.StepCanaryBefore, after(elapsed))
+			o.Settings.Canary = nodeops.CanarySettings{Image: "image", Timeout: 60 * time.Second}
+			o.Canary = nodeops.Canary{Exists: true, Incomplete: true} // its peer, a pod on another node, has no address yet
 
-		NewWithT(t).Expect(steps.Next(*o).Action).To(Equal(want), "after %s", elapsed)
+			NewWithT(t).Expect(steps.Next(*o).Action).To(Equal(want), "after %s", elapsed)
+		})
 	}
 }

@@ -13,15 +13,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// Every live change goes through Talos' try mode. The node itself then undoes a change that is not confirmed, whether or not the
-// manager runs and can reach it.
+// Every live change goes through Talos' try mode. The node itself then undoes a change that is not confirmed, whether
+// or not the manager runs and can reach it.
 
 // runsNewConfig reports whether the work's config is active.
 func (o *Operation) runsNewConfig() bool {
 	return o.Unreachable == "" && nodeops.Hash(o.Node.Active) == o.State.Record.Work.ConfigHash
 }
 
-// keepsNewConfig reports whether the work's config is both active and persistent, so that it survives the end of try mode and a reboot.
+// keepsNewConfig reports whether the work's config is both active and persistent, so that it survives the end of try
+// mode and a reboot.
 func (o *Operation) keepsNewConfig() bool {
 	inTryMode := o.State.Record.Step == nodeops.StepTry || o.State.Record.Step == nodeops.StepUndo
 	bootedWithIt := o.Node.Persistent == nil && (!inTryMode || o.rebooted()) // Persistent is nil until a config is persisted in this boot
@@ -29,11 +30,11 @@ func (o *Operation) keepsNewConfig() bool {
 	return o.runsNewConfig() && (bootedWithIt || bytes.Equal(o.Node.Active, o.Node.Persistent))
 }
 
-// tryTimeout is how long Talos keeps the work's config in try mode. It is longer if something may restart, if a volume is formatted, and in a second
-// attempt, in which a slow application gets the time to start.
+// tryTimeout is how long Talos keeps the work's config in try mode. It is longer if something may restart, if a volume
+// is formatted, and in a second attempt, in which a slow application gets the time to start.
 func (o *Operation) tryTimeout() time.Duration {
 	work := &o.State.Record.Work
-	restartsNothing := work.Light() || work.Impact == nodeops.ImpactNetwork && !o.Disruption.ControlPlane
+	restartsNothing := work.Light() || (work.Impact == nodeops.ImpactNetwork && !o.Disruption.ControlPlane)
 
 	if restartsNothing && !o.isSecondAttempt() && len(work.Volumes) == 0 {
 		return o.Timing.TryTimeout
@@ -42,7 +43,8 @@ func (o *Operation) tryTimeout() time.Duration {
 	return o.Timing.RestartTimeout
 }
 
-// applyStep records the node's health and workloads, and then starts try mode. A node that holds a virtual IP hands that over first.
+// applyStep records the node's health and workloads, and then starts try mode. A node that holds a virtual IP hands
+// that over first.
 func applyStep(o *Operation) Decision {
 	if o.keepsNewConfig() {
 		return store(o.State.At(nodeops.StepVerify, o.Now))
@@ -54,7 +56,8 @@ func applyStep(o *Operation) Decision {
 
 	s := withWorkloads(o, withBaseline(o), o.Workloads)
 
-	// Talos gives up the virtual IP only while it has the API server's pod status. If the API server is down, no client is interrupted anyway.
+	// Talos gives up the virtual IP only while it has the API server's pod status. If the API server is down, no client is
+	// interrupted anyway.
 	checks := o.allChecks()
 	canResign := checks.Passes(health.CheckKubelet) && checks.Passes(health.CheckAPIServer) && checks.Passes(health.CheckReadyz)
 
@@ -68,8 +71,8 @@ func applyStep(o *Operation) Decision {
 // maxHandovers is how often one operation tries to move a virtual IP.
 const maxHandovers = 2
 
-// moveVIPStep hands the virtual IP to another node before the change. Each attempt restarts the kubelet, so it waits for the node in between. If the
-// address keeps returning, the change fails, unless it is a revert or the user insists.
+// moveVIPStep hands the virtual IP to another node before the change. Each attempt restarts the kubelet, so it waits
+// for the node in between. If the address keeps returning, the change fails, unless it is a revert or the user insists.
 func moveVIPStep(o *Operation) Decision {
 	s := o.State
 
@@ -93,11 +96,13 @@ func startTry(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepTry, o.Now), Try{Timeout: o.tryTimeout()}}
 }
 
-// tryStep watches a node in try mode. It confirms the config once the node has stayed healthy, and undoes the config if it harms the node.
+// tryStep watches a node in try mode. It confirms the config once the node has stayed healthy, and undoes the config if
+// it harms the node.
 func tryStep(o *Operation) Decision {
 	problem := o.worstProblem()
 
-	// A change that the user insists on is confirmed despite problems, but only after half the timeout, so that nodes do not restart together.
+	// A change that the user insists on is confirmed despite problems, but only after half the timeout, so that nodes do
+	// not restart together.
 	insisted := o.Verdict.Insisted && o.runsNewConfig() && o.elapsed() > o.tryTimeout()/2
 
 	switch {
@@ -128,8 +133,8 @@ func tryStep(o *Operation) Decision {
 	return store(s)
 }
 
-// handleProblemInTry records a problem that the node did not have before the change. It undoes the change at once for a crash or a failed probe, and
-// otherwise waits, because most problems pass once the components have restarted.
+// handleProblemInTry records a problem that the node did not have before the change. It undoes the change at once for a
+// crash or a failed probe, and otherwise waits, because most problems pass once the components have restarted.
 func handleProblemInTry(o *Operation, problem health.Check) Decision {
 	problem.Severity = severityOf(o, problem)
 	s, probeFails := trackProbes(o, whileUnhealthy(o, "%s", problem.Problem))
@@ -160,8 +165,8 @@ func handleProblemInTry(o *Operation, problem health.Check) Decision {
 	}
 }
 
-// severityOf returns the severity of a problem, but does not count an expected crash as one. When the kubelet restarts together with the static pods,
-// the new pods exit until it has stopped the previous ones, which hold their ports.
+// severityOf returns the severity of a problem, but does not count an expected crash as one. When the kubelet restarts
+// together with the static pods, the new pods exit until it has stopped the previous ones, which hold their ports.
 func severityOf(o *Operation, problem health.Check) health.Severity {
 	work := &o.State.Record.Work
 	portInUse := slices.Contains(work.Along, health.CheckKubelet) && strings.Contains(problem.Problem, "address already in use")
@@ -173,8 +178,9 @@ func severityOf(o *Operation, problem health.Check) health.Severity {
 	return problem.Severity
 }
 
-// trackProbes records since when failing probes have been the node's only problem, and reports whether that has lasted for Timing.Tolerance. While
-// other checks fail too, a restarting component may explain the probes. An unavailable workload cannot explain them, so it is ignored.
+// trackProbes records since when failing probes have been the node's only problem, and reports whether that has lasted
+// for Timing.Tolerance. While other checks fail too, a restarting component may explain the probes. An unavailable
+// workload cannot explain them, so it is ignored.
 func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 	checks := o.requiredChecks()
 	probeProblem := slices.ContainsFunc(checks, func(check health.Check) bool { return check.Problem != "" && check.Probe })
@@ -182,7 +188,8 @@ func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 		return check.Problem != "" && !check.Probe && check.Name != health.CheckWorkloads
 	})
 
-	// If a ready API server rejects writes, the kubelet cannot report its status. The failed write probe is then the cause of the other problems.
+	// If a ready API server rejects writes, the kubelet cannot report its status. The failed write probe is then the cause
+	// of the other problems.
 	rejectsWrites := checks.Passes(health.CheckReadyz) && slices.ContainsFunc(checks, func(check health.Check) bool {
 		return check.Name == health.ProbeWrites && check.Problem != "" && check.Severity == health.Failing
 	})
@@ -199,7 +206,8 @@ func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 	return s, o.Now.Sub(s.Record.ProbeFailed) >= o.Timing.Tolerance
 }
 
-// handleOtherConfig handles a node that should be trying the config, but runs another: the call has not arrived, or Talos has undone the change.
+// handleOtherConfig handles a node that should be trying the config, but runs another: the call has not arrived, or
+// Talos has undone the change.
 func handleOtherConfig(o *Operation) Decision {
 	switch neverArrived := o.State.Record.Harm == (nodeops.Harm{}) && o.elapsed() < o.tryTimeout() && !o.rebooted(); {
 	case o.elapsed() <= o.Timing.Grace:
@@ -214,8 +222,9 @@ func handleOtherConfig(o *Operation) Decision {
 // maxUnconfirmed is how often a node gets a change that the manager then fails to confirm.
 const maxUnconfirmed = 3
 
-// undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is investigated or blamed. If not, it is
-// retried up to maxUnconfirmed, except on a control-plane node, where the change may have stopped a manager that runs in the cluster.
+// undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is
+// investigated or blamed. If not, it is retried up to maxUnconfirmed, except on a control-plane node, where the change
+// may have stopped a manager that runs in the cluster.
 func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	if cause := likeliestHarm(o); cause.Problem != "" {
 		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
@@ -239,8 +248,9 @@ func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	return s.At(nodeops.StepUndo, o.Now)
 }
 
-// likeliestHarm returns the best explanation of why a config in try mode did not pass, or the zero value. It prefers a recorded crash, then a current
-// problem, then a lesser recorded one. If Talos undid the change while the manager was away, only a crash counts: the rest may have ended.
+// likeliestHarm returns the best explanation of why a config in try mode did not pass, or the zero value. It prefers a
+// recorded crash, then a current problem, then a lesser recorded one. If Talos undid the change while the manager was
+// away, only a crash counts: the rest may have ended.
 func likeliestHarm(o *Operation) nodeops.Harm {
 	recorded := o.State.Record.Harm
 	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsNewConfig()
@@ -257,12 +267,14 @@ func likeliestHarm(o *Operation) nodeops.Harm {
 	}
 }
 
-// undoStep ends try mode. It applies the node's persistent config if that is what the node ran before, and otherwise waits for Talos' own timer.
+// undoStep ends try mode. It applies the node's persistent config if that is what the node ran before, and otherwise
+// waits for Talos' own timer.
 func undoStep(o *Operation) Decision {
 	previous := o.State.Record.Before.ConfigHash
 	trial := &o.State.History.Trial
 
-	// An interruptible node that is still unreachable after Talos' own undo was probably reclaimed. Ending the operation lets Cluster API replace it.
+	// An interruptible node that is still unreachable after Talos' own undo was probably reclaimed. Ending the operation
+	// lets Cluster API replace it.
 	reclaimed := trial.Interruptible && trial.Investigation.AwaitsComparison() && o.elapsed() > o.Timing.TryTimeout
 
 	switch {

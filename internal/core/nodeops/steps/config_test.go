@@ -37,7 +37,8 @@ func (l *liveChange) fails(name, problem string, severity health.Severity) {
 	l.Health = append(l.Health, health.Check{Name: name, Problem: problem, Severity: severity})
 }
 
-// runControlPlaneChange makes one decision per simulated second until the operation ends. Before each, eachSecond sets what the manager observes.
+// runControlPlaneChange makes one decision per simulated second until the operation ends. Before each, eachSecond sets
+// what the manager observes.
 func runControlPlaneChange(t *testing.T, given event, eachSecond func(*liveChange)) *liveChange {
 	t.Helper()
 
@@ -45,11 +46,13 @@ func runControlPlaneChange(t *testing.T, given event, eachSecond func(*liveChang
 
 	for range 3600 {
 		if l.Now = l.Now.Add(time.Second); !l.undoAt.IsZero() && l.Now.After(l.undoAt) {
-			l.Node.Active, l.undoAt = l.Node.Persistent, time.Time{}
+			l.Node.Active = l.Node.Persistent
+			l.undoAt = time.Time{}
 			l.log("Talos undoes")
 		}
 
-		l.Unreachable, l.Health = "", health.Checks{{Name: health.CheckKubelet}, {Name: health.CheckAPIServer}}
+		l.Unreachable = ""
+		l.Health = health.Checks{{Name: health.CheckKubelet}, {Name: health.CheckAPIServer}}
 		l.Disruption.APIServers = nil
 
 		for i := range 3 {
@@ -77,16 +80,21 @@ func (l *liveChange) log(what string) {
 func (l *liveChange) decide(t *testing.T) {
 	t.Helper()
 
-	from, d := l.State.Record.Step, steps.Next(l.Operation)
+	from := l.State.Record.Step
+	d := steps.Next(l.Operation)
 
 	switch action := d.Action.(type) {
 	case steps.Try:
-		l.State, l.Node.Active = d.State, []byte(newConfig)
-		l.triedAt, l.undoAt = l.Now, l.Now.Add(action.Timeout)
+		l.State = d.State
+		l.Node.Active = []byte(newConfig)
+		l.triedAt = l.Now
+		l.undoAt = l.Now.Add(action.Timeout)
 	case steps.Confirm:
-		l.Node.Persistent, l.undoAt = l.Node.Active, time.Time{}
+		l.Node.Persistent = l.Node.Active
+		l.undoAt = time.Time{}
 	case steps.Undo:
-		l.Node.Active, l.undoAt = l.Node.Persistent, time.Time{}
+		l.Node.Active = l.Node.Persistent
+		l.undoAt = time.Time{}
 	case steps.MoveVIP:
 		l.HoldsVIP = false
 	case steps.Pull, steps.EvictReplicas, steps.Drain, steps.Install, steps.Reboot, steps.RebootAgain, steps.Rollback, steps.Revert,
@@ -107,8 +115,8 @@ func (l *liveChange) decide(t *testing.T) {
 	}
 }
 
-// afterAPIServerRestart returns a function for runControlPlaneChange. For 20 seconds after the Try, the API server keeps its old config, and
-// for 10 more it restarts. From then on, effect sets what the manager observes.
+// afterAPIServerRestart returns a function for runControlPlaneChange. For 20 seconds after the Try, the API server
+// keeps its old config, and for 10 more it restarts. From then on, effect sets what the manager observes.
 func afterAPIServerRestart(effect func(*liveChange)) func(*liveChange) {
 	return func(l *liveChange) {
 		switch age := l.sinceTry(); {
@@ -210,7 +218,8 @@ func TestAPIServerRestartsOnlyOnceOthersCanTakeItsTraffic(t *testing.T) {
 	}.check(t)
 }
 
-// A restart takes 30 s from the Try, and the node must then stay healthy for 30 s. "Abandoned" is neither a success nor a failure.
+// A restart takes 30 s from the Try, and the node must then stay healthy for 30 s. "Abandoned" is neither a success nor
+// a failure.
 func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *testing.T) {
 	liveChanges{
 		"an earlier problem is not blamed on the change": {
@@ -234,8 +243,8 @@ func TestLiveChangeThatCannotBeVerifiedIsConfirmedButDoesNotCountAsASuccess(t *t
 	}.check(t)
 }
 
-// The node is cp0, whose restart takes 30 s from the Try. Ichor undoes a crash at once, a failing probe after 10 s, and other problems
-// after 280 s, which is 20 s before Talos would.
+// The node is cp0, whose restart takes 30 s from the Try. Ichor undoes a crash at once, a failing probe after 10 s, and
+// other problems after 280 s, which is 20 s before Talos would.
 func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 	liveChanges{
 		"a crashing API server is undone at once": {
@@ -252,7 +261,8 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 		"a firewall that cuts off all API servers is undone": {
 			eachSecond: afterAPIServerRestart(func(l *liveChange) {
 				for i := range l.Disruption.APIServers {
-					l.Disruption.APIServers[i].Responded, l.Disruption.APIServers[i].NotReady = false, "no response"
+					l.Disruption.APIServers[i].Responded = false
+					l.Disruption.APIServers[i].NotReady = "no response"
 				}
 			}),
 			timeline: "Try at 2s, Undo at 284s, Failed", cause: "no response",
@@ -314,7 +324,8 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 	legacy := impact(nodeops.ImpactLegacyUpgrade)
 	impossible := steps.Result{Error: "no", Rejected: true, Permanent: true}
-	timedOut, rejected := steps.Result{Error: "timed out"}, steps.Result{Error: "no", Rejected: true}
+	timedOut := steps.Result{Error: "timed out"}
+	rejected := steps.Result{Error: "no", Rejected: true}
 
 	transitions{
 		"a failed pull is postponed":               {from: "Pull", called: steps.Pull{}, result: timedOut, to: idle, postponed: true},
@@ -334,8 +345,8 @@ func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
-// If the call that confirms a config in try mode fails, the change is recorded as harmful: a new firewall rule can block that call while
-// the health probes still pass.
+// If the call that confirms a config in try mode fails, the change is recorded as harmful: a new firewall rule can
+// block that call while the health probes still pass.
 func TestFailureToConfirmATryModeConfigMarksItAsHarmful(t *testing.T) {
 	o := changeAt(nodeops.StepTry)
 	confirm := steps.Decision{State: o.State, Action: steps.Confirm{}}

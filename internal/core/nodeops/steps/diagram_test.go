@@ -57,7 +57,8 @@ func (l *life) note() {
 func (l *life) attempt(harmed ...nodeops.Workload) {
 	l.eachDecision = func(*canaryNode) {
 		l.note()
-		l.Workloads, l.Outages = []nodeops.Workload{webApp, cniDaemonSet}, nil
+		l.Workloads = []nodeops.Workload{webApp, cniDaemonSet}
+		l.Outages = nil
 
 		for _, workload := range harmed {
 			l.failIf(l.changed(), cannotStartOnNode(workload))
@@ -82,7 +83,8 @@ func (l *life) staysUnhealthy() {
 		l.Verdict = rolloutwatch.Watch(nodeops.Cluster{Now: l.Now, Timing: l.Timing, Machines: []nodeops.Machine{machine}}, l.Verdict.Symptoms)
 	}
 
-	l.Orders, l.State.Failure = l.Verdict.Orders["w1"], l.Verdict.Failure
+	l.Orders = l.Verdict.Orders["w1"]
+	l.State.Failure = l.Verdict.Failure
 	l.decide()
 }
 
@@ -94,7 +96,8 @@ func (l *life) goesBack() {
 }
 
 func TestDiagramOfAConfigChangeHasExactlyTheTransitionsThatTheCodeMakes(t *testing.T) {
-	g, made := NewWithT(t), sets.New[string]()
+	g := NewWithT(t)
+	made := sets.New[string]()
 
 	for _, story := range []func(*life){
 		func(l *life) { l.Stranded = []string{webApp.String()}; l.attempt() },

@@ -10,7 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// prepareStep repeats the safety checks, because the pull may have taken long, and records the state that the node must return to after its reboot.
+// prepareStep repeats the safety checks, because the pull may have taken long, and records the state that the node must
+// return to after its reboot.
 func prepareStep(o *Operation) Decision {
 	if o.Node.Platform == "container" {
 		return store(o.fail("cannot %s: Talos cannot reboot in a container; replace the Machine", o.State.Record.Work.Summary))
@@ -73,8 +74,9 @@ func drainStep(o *Operation) Decision {
 	}
 }
 
-// registerNode restarts the kubelet of a node whose Node has been deleted, because a kubelet registers only when it starts. If that does not help,
-// the operation goes on once Kubernetes has removed the Node's pods, which leaves nothing to drain.
+// registerNode restarts the kubelet of a node whose Node has been deleted, because a kubelet registers only when it
+// starts. If that does not help, the operation goes on once Kubernetes has removed the Node's pods, which leaves
+// nothing to drain.
 func registerNode(o *Operation) Decision {
 	s := o.State.WithMessage("its Node has been deleted; restarting the kubelet, so that it registers again")
 
@@ -94,7 +96,8 @@ func registerNode(o *Operation) Decision {
 
 func podsRemain(o *Operation) bool { return o.DrainWaitsFor != "" }
 
-// evictPods evicts the remaining pods. Once the drain is overdue, it keeps the last message instead, which may name a blocking PodDisruptionBudget.
+// evictPods evicts the remaining pods. Once the drain is overdue, it keeps the last message instead, which may name a
+// blocking PodDisruptionBudget.
 func evictPods(o *Operation) Decision {
 	overdue := o.elapsed() > o.Settings.DrainTimeout
 	causeRecorded := o.State.Record.Message != ""
@@ -106,7 +109,8 @@ func evictPods(o *Operation) Decision {
 	return Decision{o.State.WithMessage("%s", o.DrainWaitsFor), Drain{}}
 }
 
-// stopStorageStep evicts Longhorn's pods as long as it is safe to take the node's replicas offline, and then starts the install or the reboot.
+// stopStorageStep evicts Longhorn's pods as long as it is safe to take the node's replicas offline, and then starts the
+// install or the reboot.
 func stopStorageStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned, o.NodeMissing && podsRemain(o):

@@ -10,17 +10,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Talos falls back to the previous image by itself if a boot fails, after at most 70 minutes. It removes that fallback once the node is ready.
+// Talos falls back to the previous image by itself if a boot fails, after at most 70 minutes. It removes that fallback
+// once the node is ready.
 
-// fallbackEndangersEtcd reports whether the node stays unready, and Talos would fall back to an image that may not read etcd's data.
+// fallbackEndangersEtcd reports whether the node stays unready, and Talos would fall back to an image that may not read
+// etcd's data.
 func fallbackEndangersEtcd(o *Operation) bool {
 	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
 
 	return o.VerifiesEtcdUpgrade() && lingers && !o.State.Record.FallbackDropped && !previousImageReadsEtcd(o)
 }
 
-// mustDropFallback reports whether to remove the fallback now. That may overwrite the previous image, so it needs a sign that etcd has converted
-// its data: a member reports the new storage version, or the only one has run.
+// mustDropFallback reports whether to remove the fallback now. That may overwrite the previous image, so it needs a
+// sign that etcd has converted its data: a member reports the new storage version, or the only one has run.
 func mustDropFallback(o *Operation) bool {
 	record := &o.State.Record
 	hasNewData := func(member EtcdVersions) bool { return member.hasDataNewerThan(previousEtcd(o)) }
@@ -28,14 +30,17 @@ func mustDropFallback(o *Operation) bool {
 	converted := hasNewData(o.Etcd) || slices.ContainsFunc(o.EtcdPeers, hasNewData) || onlyMemberHasRun
 
 	kept := record.FallbackKept
-	due := kept.Problem == "" || !kept.Retry.IsZero() && o.Now.After(kept.Retry)
+	due := kept.Problem == "" || (!kept.Retry.IsZero() && o.Now.After(kept.Retry))
 
 	return fallbackEndangersEtcd(o) && converted && due
 }
 
-// dropFallback keeps Talos from booting the previous image by itself. It also forgets that image, so that Ichor never makes it the default.
+// dropFallback keeps Talos from booting the previous image by itself. It also forgets that image, so that Ichor never
+// makes it the default.
 func dropFallback(s nodeops.State) Decision {
-	s.Record.FallbackDropped, s.Record.FallbackKept, s.History.Replaced = true, nodeops.FallbackKept{}, nodeops.Replaced{}
+	s.Record.FallbackDropped = true
+	s.Record.FallbackKept = nodeops.FallbackKept{}
+	s.History.Replaced = nodeops.Replaced{}
 
 	return Decision{s, DropFallback{}}
 }

@@ -21,25 +21,30 @@ func TestFallbackThatRemainsIsReportedAndRetriedOnlyIfThatCanHelp(t *testing.T) 
 		"denied":            {steps.Result{Error: "denied the call"}, Equal(1)},
 		"the install fails": {steps.Result{Error: "failed to pull", Rejected: true, Temporary: true}, BeNumerically("~", 10, 5)},
 	} {
-		g, calls := NewWithT(t), 0
-		o := upgradeAt(nodeops.StepVerify, upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
-			o.Node.NotReady, o.Timing.Backoff = "Talos is in stage booting", 5*time.Minute
-			o.Etcd, o.EtcdWrites = steps.EtcdVersions{Server: "3.7.1", Storage: "3.7.0"}, etcd.Written
-		})
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			calls := 0
+			o := upgradeAt(nodeops.StepVerify, upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
+				o.Node.NotReady = "Talos is in stage booting"
+				o.Timing.Backoff = 5 * time.Minute
+				o.Etcd = steps.EtcdVersions{Server: "3.7.1", Storage: "3.7.0"}
+				o.EtcdWrites = etcd.Written
+			})
 
-		for minute := range 66 {
-			o.Now = now.Add(time.Duration(minute) * time.Minute)
+			for minute := range 66 {
+				o.Now = now.Add(time.Duration(minute) * time.Minute)
 
-			if d := steps.Next(*o); d.Action == (steps.DropFallback{}) {
-				calls++
-				o.State = steps.After(*o, d, test.result)
-			} else {
-				o.State = d.State
+				if d := steps.Next(*o); d.Action == (steps.DropFallback{}) {
+					calls++
+					o.State = steps.After(*o, d, test.result)
+				} else {
+					o.State = d.State
+				}
 			}
-		}
 
-		g.Expect(calls).To(test.calls, name)
-		g.Expect(o.State.Record.Message).To(MatchRegexp("70 minutes.*Only if the node is back on Talos v1.*'talosctl rollback --nodes 192.0.2.1'.*"+test.result.Error), name)
+			g.Expect(calls).To(test.calls, name)
+			g.Expect(o.State.Record.Message).To(MatchRegexp("70 minutes.*Only if the node is back on Talos v1.*'talosctl rollback --nodes 192.0.2.1'.*"+test.result.Error), name)
+		})
 	}
 }
 
@@ -47,8 +52,10 @@ func TestPreviousImageIsKeptWhileEtcdHasNotConvertedItsData(t *testing.T) {
 	for storage, drops := range map[string]bool{"3.6.0": false, "3.7.0": true} {
 		t.Run(storage, func(t *testing.T) {
 			o := upgradeAt(nodeops.StepVerify, upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
-				o.Node.NotReady, o.Now = "Talos is in stage booting", now.Add(10*time.Minute)
-				o.Etcd, o.EtcdPeers = steps.EtcdVersions{Server: "3.7.1", Storage: storage}, make([]steps.EtcdVersions, 2)
+				o.Node.NotReady = "Talos is in stage booting"
+				o.Now = now.Add(10 * time.Minute)
+				o.Etcd = steps.EtcdVersions{Server: "3.7.1", Storage: storage}
+				o.EtcdPeers = make([]steps.EtcdVersions, 2)
 			})
 
 			NewWithT(t).Expect(steps.Next(*o).Action == steps.DropFallback{}).To(Equal(drops))

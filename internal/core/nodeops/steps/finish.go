@@ -27,8 +27,9 @@ func (o *Operation) fail(format string, args ...any) nodeops.State {
 	return o.abandon(o.State.WithFailure(format, args...))
 }
 
-// failInService handles harm that shows once the node is back in service, and ends the operation. A config change is investigated or taken back. An
-// upgrade or a reboot only stops the rollout, because a rollback would reboot a node that runs workloads again.
+// failInService handles harm that shows once the node is back in service, and ends the operation. A config change is
+// investigated or taken back. An upgrade or a reboot only stops the rollout, because a rollback would reboot a node
+// that runs workloads again.
 func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	const remedy = "cordon the Node if its workloads are affected"
 
@@ -46,7 +47,8 @@ func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.Sta
 	return s.End()
 }
 
-// abandon gives up the work and returns the node to service. It skips the wait for storage, and the tests that follow a successful change.
+// abandon gives up the work and returns the node to service. It skips the wait for storage, and the tests that follow a
+// successful change.
 func (o *Operation) abandon(s nodeops.State) nodeops.State {
 	s.Record.Storage = nil
 	s.Record.Passed = false
@@ -72,8 +74,9 @@ func finishWithHook(o *Operation, s nodeops.State) nodeops.State {
 	return finishWithTests(o, s)
 }
 
-// finishWithTests starts the test that is still due (retest, comparison, canary pod or wait for workloads), or else ends the operation. The tests
-// come after the uncordon, because Longhorn starts no instance manager on a cordoned Node.
+// finishWithTests starts the test that is still due (retest, comparison, canary pod or wait for workloads), or else
+// ends the operation. The tests come after the uncordon, because Longhorn starts no instance manager on a cordoned
+// Node.
 func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 	switch {
 	case mustRetest(o, s):
@@ -103,8 +106,9 @@ func backOff(o *Operation, format string, args ...any) nodeops.State {
 // restoreGrace is how long step Restore runs before an abort skips it.
 const restoreGrace = 30 * time.Second
 
-// abort ends the operation at the user's request, and stops the rollout so that the work does not start again. It still undoes a config in try mode,
-// uncordons the Node and runs the after-reboot hook. It skips the uncordon or the hook only if that hangs while the Kubernetes API is up.
+// abort ends the operation at the user's request, and stops the rollout so that the work does not start again. It still
+// undoes a config in try mode, uncordons the Node and runs the after-reboot hook. It skips the uncordon or the hook
+// only if that hangs while the Kubernetes API is up.
 func abort(o *Operation) nodeops.State {
 	s := o.State
 	if !s.Record.Cleanup {
@@ -146,7 +150,8 @@ func abort(o *Operation) nodeops.State {
 
 func restoreStep(o *Operation) Decision { return Decision{o.State, Restore{}} }
 
-// afterRestore continues once the Node is uncordoned: first with the after-reboot hook, then with the wait for Longhorn, then with the tests.
+// afterRestore continues once the Node is uncordoned: first with the after-reboot hook, then with the wait for
+// Longhorn, then with the tests.
 func afterRestore(o *Operation) nodeops.State {
 	if o.State.Record.Hooks.Open() || o.State.Record.Storage == nil || o.Deleting {
 		return finishWithHook(o, o.State)
@@ -164,7 +169,8 @@ func healStep(o *Operation) Decision {
 
 	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.Storage)
 
-	// Longhorn may need the node's next work, or another Machine's deletion, which both wait for this operation. Each gets its own storage check.
+	// Longhorn may need the node's next work, or another Machine's deletion, which both wait for this operation. Each gets
+	// its own storage check.
 	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.Backoff
 	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
 
@@ -184,7 +190,8 @@ func healStep(o *Operation) Decision {
 	}
 }
 
-// withProgress restarts the step's deadline if Longhorn has made progress: it has less left to copy than ever before, or has found more volumes.
+// withProgress restarts the step's deadline if Longhorn has made progress: it has less left to copy than ever before,
+// or has found more volumes.
 func withProgress(o *Operation, verdict storage.Verdict) nodeops.State {
 	s := o.State
 	best := s.Record.Progress

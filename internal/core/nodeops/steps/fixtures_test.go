@@ -68,27 +68,34 @@ func installed(o *steps.Operation) {
 
 func upgraded(o *steps.Operation) {
 	rebooted(o)
-	o.Node.System, o.Assessment.Work = target, nodeops.Work{}
+	o.Node.System = target
+	o.Assessment.Work = nodeops.Work{}
 }
 
 var newImageNeverReady = all(upgraded, nodeNotReady, pastDeadline) // on the new image
 
 func targetChanged(o *steps.Operation) {
-	o.Assessment.Goals[nodeops.KindUpgrade], o.Assessment.Work = "other", nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
+	o.Assessment.Goals[nodeops.KindUpgrade] = "other"
+	o.Assessment.Work = nodeops.Work{Kind: nodeops.KindUpgrade, Key: "other"}
 }
 
 func unreachable(o *steps.Operation) {
-	o.Unreachable, o.Node, o.Assessment = "unreachable", nodeops.Node{}, nodeops.Assessment{}
+	o.Unreachable = "unreachable"
+	o.Node = nodeops.Node{}
+	o.Assessment = nodeops.Assessment{}
 }
 
 // ownAndPeerEtcd makes the node the first member of an etcd cluster.
 func ownAndPeerEtcd(states ...nodeopstest.Health) event {
 	return func(o *steps.Operation) {
-		o.Disruption.Machine, o.Disruption.ControlPlane, o.Disruption.Etcd = "cp0", true, nodeopstest.Etcd(states...)
+		o.Disruption.Machine = "cp0"
+		o.Disruption.ControlPlane = true
+		o.Disruption.Etcd = nodeopstest.Etcd(states...)
 	}
 }
 
-// healthyAfter starts the period for which the node must stay healthy, and advances the clock by ten seconds, which a worker needs.
+// healthyAfter starts the period for which the node must stay healthy, and advances the clock by ten seconds, which a
+// worker needs.
 func healthyAfter(delay time.Duration) event {
 	return func(o *steps.Operation) {
 		o.Disruption.APIServers = health.APIServers{{Machine: "cp0", Responded: true}}
@@ -232,7 +239,10 @@ func impact(i nodeops.Impact) event {
 
 // needsNext gives the node other work than the running one.
 func needsNext(p nodeops.Purpose) event {
-	return func(o *steps.Operation) { o.Assessment.Work.Purpose, o.Assessment.Work.Key = p, "next" }
+	return func(o *steps.Operation) {
+		o.Assessment.Work.Purpose = p
+		o.Assessment.Work.Key = "next"
+	}
 }
 
 // grantedFor gives an idle Machine a lease entry. Only its ID tells whether the work is urgent.

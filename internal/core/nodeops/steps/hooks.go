@@ -38,7 +38,8 @@ func awaitedJob(o *Operation) nodeops.Job {
 	return o.Jobs[nodeops.HookAfterReboot]
 }
 
-// beforeHookStep runs the Job of hooks.beforeDrain. It precedes StepPrepare, so that a slow Job does not outdate the safety checks.
+// beforeHookStep runs the Job of hooks.beforeDrain. It precedes StepPrepare, so that a slow Job does not outdate the
+// safety checks.
 func beforeHookStep(o *Operation) Decision {
 	switch {
 	case !o.State.Record.Hooks.Open():
@@ -50,7 +51,8 @@ func beforeHookStep(o *Operation) Decision {
 	}
 }
 
-// openHooks records the hooks of the operation, once both CronJobs are usable. The first Job must not start unless the second can be created too.
+// openHooks records the hooks of the operation, once both CronJobs are usable. The first Job must not start unless the
+// second can be created too.
 func openHooks(o *Operation) Decision {
 	s := o.State
 
@@ -69,7 +71,8 @@ func openHooks(o *Operation) Decision {
 	return store(s.At(nodeops.StepBeforeHook, o.Now))
 }
 
-// afterHookStep runs the Job of hooks.afterReboot. It first stops the before-drain Job, whose Pods could otherwise redo what this one undoes.
+// afterHookStep runs the Job of hooks.afterReboot. It first stops the before-drain Job, whose Pods could otherwise redo
+// what this one undoes.
 func afterHookStep(o *Operation) Decision {
 	if o.State.Record.Hooks.BeforeDrain.IsDefined() {
 		switch first := o.Jobs[nodeops.HookBeforeDrain]; first.Phase {

@@ -25,7 +25,8 @@ func TestClusterThatHasNeverServedRunsNoHooks(t *testing.T) {
 func TestOperationWaitsForTheJobOfEachHook(t *testing.T) {
 	template := controlplanev1.CronJobReference{Namespace: "ops", Name: "hook"}
 	noTemplate := func(o *steps.Operation) {
-		o.Settings.Hooks.BeforeDrain, o.TemplateProblem = template, "no such CronJob"
+		o.Settings.Hooks.BeforeDrain = template
+		o.TemplateProblem = "no such CronJob"
 	}
 	onlyAfterReboot := func(o *steps.Operation) {
 		o.State.Record.Hooks = nodeops.HookRecord{Started: now, AfterReboot: template}

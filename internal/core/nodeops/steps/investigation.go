@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// An application or an interruptible node can fail at any time, so a change is blamed only if the symptom follows it: the symptom ends
-// when the change is undone on that node, and returns with a second attempt.
+// An application or an interruptible node can fail at any time, so a change is blamed only if the symptom follows it:
+// the symptom ends when the change is undone on that node, and returns with a second attempt.
 
 // isSecondAttempt reports whether the running work is the second attempt of an investigation into failed applications.
 func (o *Operation) isSecondAttempt() bool {
@@ -20,8 +20,9 @@ func (o *Operation) isSecondAttempt() bool {
 	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
-// relevantOutages returns the outages of workloads that count against the operation. In try mode, all known ones do, because an undo is cheap. In a
-// second attempt, an application counts only if it failed in the first and recovered without the change.
+// relevantOutages returns the outages of workloads that count against the operation. In try mode, all known ones do,
+// because an undo is cheap. In a second attempt, an application counts only if it failed in the first and recovered
+// without the change.
 func (o *Operation) relevantOutages() nodeops.Outages {
 	record := &o.State.Record
 
@@ -39,8 +40,9 @@ func (o *Operation) relevantOutages() nodeops.Outages {
 	})
 }
 
-// investigationOf returns the investigation to run before the change is blamed for the harm, or the zero value if it is blamed at once. Two kinds of
-// harm may have another cause: the loss of an interruptible node, and the first failure of applications on an otherwise healthy node.
+// investigationOf returns the investigation to run before the change is blamed for the harm, or the zero value if it is
+// blamed at once. Two kinds of harm may have another cause: the loss of an interruptible node, and the first failure of
+// applications on an otherwise healthy node.
 func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	record := &o.State.Record
 	investigation := nodeops.Investigation{Phase: nodeops.InvestigationTakingBack, Problem: harm.Problem}
@@ -57,7 +59,8 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	case nodeLost && record.Trial.MayBeReclaimed():
 		return investigation
 	case onlyApplications && !o.isSecondAttempt():
-		investigation.Key, investigation.Suspects = record.Work.Key, o.relevantOutages().Workloads()
+		investigation.Key = record.Work.Key
+		investigation.Suspects = o.relevantOutages().Workloads()
 
 		return investigation
 	default:
@@ -65,7 +68,8 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	}
 }
 
-// investigateOrBlame starts an investigation if the harm may have another cause, and otherwise has the change taken back on all nodes.
+// investigateOrBlame starts an investigation if the harm may have another cause, and otherwise has the change taken
+// back on all nodes.
 func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	if investigation := investigationOf(o, harm); investigation.Started() {
 		s.History.Trial.Investigation = investigation
@@ -85,7 +89,8 @@ func mustCompare(o *Operation, s nodeops.State) bool {
 	return (undone || takenBack) && trial.Goal == s.Record.Work.Goal && !o.State.Abort
 }
 
-// startCompare starts to wait for the suspects, which are the workloads that failed with the change. Each leaves the record once it has recovered.
+// startCompare starts to wait for the suspects, which are the workloads that failed with the change. Each leaves the
+// record once it has recovered.
 func startCompare(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Canary = nodeops.CanaryRecord{}
 	s.Record.Workloads = s.History.Trial.Investigation.Suspects
@@ -108,8 +113,9 @@ func compareStep(o *Operation) Decision {
 	}
 }
 
-// endComparison ends the operation, after which the scheduler grants the second attempt. Workloads that still fail without the change move to
-// Unexplained. Those that have recovered, or cannot be read, stay in Suspects, and the second attempt checks them.
+// endComparison ends the operation, after which the scheduler grants the second attempt. Workloads that still fail
+// without the change move to Unexplained. Those that have recovered, or cannot be read, stay in Suspects, and the
+// second attempt checks them.
 func endComparison(o *Operation, _ string) nodeops.State {
 	s := o.State
 	investigation := &s.History.Trial.Investigation
@@ -128,7 +134,8 @@ func endComparison(o *Operation, _ string) nodeops.State {
 	return s.Awaiting(o.Outages.Known()).End()
 }
 
-// withSuspects makes a second attempt also check the workloads that failed in the first. The record lists only available ones, so it may lack them.
+// withSuspects makes a second attempt also check the workloads that failed in the first. The record lists only
+// available ones, so it may lack them.
 func withSuspects(o *Operation, s nodeops.State) nodeops.State {
 	if !o.isSecondAttempt() {
 		return s
@@ -140,8 +147,9 @@ func withSuspects(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. If the investigation needs a take-back
-// but the node has nothing that can be taken back, the change cannot be tested, and the rollout stops.
+// withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. If the
+// investigation needs a take-back but the node has nothing that can be taken back, the change cannot be tested, and the
+// rollout stops.
 func withCurrentInvestigation(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	untestable := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack

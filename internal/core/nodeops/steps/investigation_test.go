@@ -57,7 +57,10 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 	n := &busyNode{canaryNode: newCanaryNode(work)}
 	n.Settings.Canary = nodeops.CanarySettings{}
 	n.eachDecision = func(*canaryNode) {
-		n.Workloads, n.Outages, n.Health, n.Unreachable = nil, nil, nil, ""
+		n.Workloads = nil
+		n.Outages = nil
+		n.Health = nil
+		n.Unreachable = ""
 		if n.Reads().Has(steps.ReadsWorkloads) {
 			n.Workloads = []nodeops.Workload{webApp, dbApp, cniDaemonSet}
 		}
@@ -65,7 +68,7 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 		world(n)
 	}
 
-	for n.attempt == 0 || n.attempt < 5 && n.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone {
+	for n.attempt == 0 || (n.attempt < 5 && n.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone) {
 		n.attempt++
 		n.Granted = nodeops.OperationID(work, n.State.History)
 		n.run(g)
@@ -74,8 +77,9 @@ func rollOut(g Gomega, work nodeops.Work, world func(*busyNode)) *busyNode {
 	return n
 }
 
-// A worker gets a change for a minute in try mode. If only an application fails, or an interruptible (spot) node is lost, the change is
-// undone for a comparison and gets a second attempt of 5 minutes. Other harm fails it at once. "Abandoned" is neither success nor failure.
+// A worker gets a change for a minute in try mode. If only an application fails, or an interruptible (spot) node is
+// lost, the change is undone for a comparison and gets a second attempt of 5 minutes. Other harm fails it at once.
+// "Abandoned" is neither success nor failure.
 func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing.T) {
 	const always = true
 
@@ -119,7 +123,8 @@ func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing
 		},
 		"another node has passed meanwhile": {given: func(n *busyNode) {
 			if n.attempt == 2 {
-				n.Proven, n.Workloads = true, nil
+				n.Proven = true
+				n.Workloads = nil
 			}
 
 			n.failIf(n.changed(), cannotStartOnNode(webApp))
@@ -170,15 +175,18 @@ func TestChangeIsBlamedForAnApplicationOutageThatItMayHaveCausedTwice(t *testing
 	}
 }
 
-// A change is under investigation while it is undone to test whether it caused a symptom. A provider may reclaim an interruptible node at any time.
+// A change is under investigation while it is undone to test whether it caused a symptom. A provider may reclaim an
+// interruptible node at any time.
 func TestUndoOfAnInvestigatedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTheTryTimeout(t *testing.T) {
 	interruptible := func(o *steps.Operation) { o.State.History.Trial.Interruptible = true }
 	investigation := func(phase nodeops.InvestigationPhase) event {
 		return func(o *steps.Operation) {
-			o.State.Record.Work, o.State.History.Trial.Investigation.Phase = sysctlChange, phase
+			o.State.Record.Work = sysctlChange
+			o.State.History.Trial.Investigation.Phase = phase
 		}
 	}
-	investigated, failedAgain := investigation(nodeops.InvestigationUndoing), investigation(nodeops.InvestigationRepeated)
+	investigated := investigation(nodeops.InvestigationUndoing)
+	failedAgain := investigation(nodeops.InvestigationRepeated)
 	gone := func(o *steps.Operation) { o.Unreachable = "gone" }
 	tryTimeout := nodeops.DefaultTiming().TryTimeout
 
@@ -192,12 +200,15 @@ func TestUndoOfAnInvestigatedChangeEndsOnceAnInterruptibleNodeIsUnreachableForTh
 		"it failed a second time": {given: all(interruptible, failedAgain, gone, pastDeadline), next: nodeops.StepUndo},
 		"an ordinary node":        {given: all(investigated, gone, pastDeadline), next: nodeops.StepUndo},
 	} {
-		check.EqualIn(t, name, test.next, steps.Next(*upgradeAt(nodeops.StepUndo, test.given)).State.Record.Step)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.next, steps.Next(*upgradeAt(nodeops.StepUndo, test.given)).State.Record.Step)
+		})
 	}
 }
 
-// An investigation tests whether a change has caused a symptom. The node gets its last good config back (phase TakingBack), and step Compare observes
-// it without the change (then phase Undone). Each case starts in phase TakingBack. Heal is the last step of the take-back's operation.
+// An investigation tests whether a change has caused a symptom. The node gets its last good config back (phase
+// TakingBack), and step Compare observes it without the change (then phase Undone). Each case starts in phase
+// TakingBack. Heal is the last step of the take-back's operation.
 func TestInvestigatedChangeIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsImpossible(t *testing.T) {
 	type result struct {
 		Step                    nodeops.Step               // empty if the Machine is idle
@@ -210,7 +221,8 @@ func TestInvestigatedChangeIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsI
 	}
 
 	onlyOrdered := func(o *steps.Operation) {
-		o.State.History.Trial.Investigation, o.Orders.ToInvestigate = nodeops.Investigation{}, "not ready"
+		o.State.History.Trial.Investigation = nodeops.Investigation{}
+		o.Orders.ToInvestigate = "not ready"
 	}
 	nodeWentBack := func(o *steps.Operation) { o.Assessment.TakenBack = true }
 	inPart := func(o *steps.Operation) { o.Assessment.Irreversible = "a volume" } // so no comparison is possible
@@ -234,13 +246,16 @@ func TestInvestigatedChangeIsTakenBackToCompareTheNodeWithoutItAndFailsIfThatIsI
 		"the comparison ends":           {step: nodeops.StepCompare, given: nodeWentBack, want: result{Phase: nodeops.InvestigationUndone, RecordsTakeBack: true}},
 		"a failure ends the comparison": {step: nodeops.StepCompare, given: all(nodeWentBack, rolloutFailed), want: result{Phase: nodeops.InvestigationTakingBack}},
 	} {
-		s := steps.Next(*upgradeAt(test.step, withoutLease, investigated, test.given)).State
+		t.Run(name, func(t *testing.T) {
+			s := steps.Next(*upgradeAt(test.step, withoutLease, investigated, test.given)).State
 
-		check.EqualIn(t, name, test.want, result{Step: s.Record.Step, Phase: s.History.Trial.Investigation.Phase, Failed: s.Failed(), RecordsTakeBack: s.History.Trial.TakenBack})
+			check.EqualIn(t, name, test.want, result{Step: s.Record.Step, Phase: s.History.Trial.Investigation.Phase, Failed: s.Failed(), RecordsTakeBack: s.History.Trial.TakenBack})
+		})
 	}
 }
 
-// A change under investigation may have caused a symptom. It is undone (phases Undoing and Undone) and applied again (Repeated). Each case starts work.
+// A change under investigation may have caused a symptom. It is undone (phases Undoing and Undone) and applied again
+// (Repeated). Each case starts work.
 func TestInvestigationLastsOnlyForTheSecondAttempt(t *testing.T) {
 	for name, test := range map[string]struct {
 		trialGoal            nodeops.Goal
@@ -253,11 +268,13 @@ func TestInvestigationLastsOnlyForTheSecondAttempt(t *testing.T) {
 		"an aborted comparison": {trialGoal: kubeletChange.Goal, phase: nodeops.InvestigationUndoing, continues: false},
 		"another change":        {trialGoal: "other", phase: nodeops.InvestigationUndone, continues: false},
 	} {
-		n := newCanaryNode(kubeletChange)
-		n.State.History.Trial = nodeops.Trial{Goal: test.trialGoal, Time: now, TakenBack: test.takenBack, Contained: true, Investigation: nodeops.Investigation{Phase: test.phase}}
+		t.Run(name, func(t *testing.T) {
+			n := newCanaryNode(kubeletChange)
+			n.State.History.Trial = nodeops.Trial{Goal: test.trialGoal, Time: now, TakenBack: test.takenBack, Contained: true, Investigation: nodeops.Investigation{Phase: test.phase}}
 
-		trial := steps.Next(n.Operation).State.Record.Trial
-		check.EqualIn(t, name, test.continues, trial.Investigation.Phase == nodeops.InvestigationRepeated)
-		check.EqualIn(t, name+": inherits Contained", false, trial.Contained)
+			trial := steps.Next(n.Operation).State.Record.Trial
+			check.EqualIn(t, name, test.continues, trial.Investigation.Phase == nodeops.InvestigationRepeated)
+			check.EqualIn(t, name+": inherits Contained", false, trial.Contained)
+		})
 	}
 }

@@ -11,17 +11,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// A sync is pending from the moment that a node keeps a config with other manifests, until it has succeeded. New manifests are applied in
-// StepSync, after the node has passed its checks. Restored ones cannot wait for that, because the node may need them to recover.
+// A sync is pending from the moment that a node keeps a config with other manifests, until it has succeeded. New
+// manifests are applied in StepSync, after the node has passed its checks. Restored ones cannot wait for that, because
+// the node may need them to recover.
 
 // PendingSync returns what a sync has to do now.
 func (o *Operation) PendingSync() nodeops.ManifestSync { return withPendingSync(o).History.Sync }
 
-// withPendingSync updates the record of what the cluster needs to match the node's manifests: those to apply once the node keeps the new config, and
-// the objects to revert once the change has been undone.
+// withPendingSync updates the record of what the cluster needs to match the node's manifests: those to apply once the
+// node keeps the new config, and the objects to revert once the change has been undone.
 func withPendingSync(o *Operation) nodeops.State {
 	s := o.State
-	record, work := &s.Record, &s.Record.Work
+	record := &s.Record
+	work := &s.Record.Work
 	sync := nodeops.ManifestSync{Since: nodeops.Stamp(o.Now), Introduced: s.History.Trial.Manifests.Since}
 
 	switch {
@@ -29,7 +31,8 @@ func withPendingSync(o *Operation) nodeops.State {
 	case o.keepsNewConfig(), record.Step == nodeops.StepSync:
 		sync.Manifests, sync.ExtraManifests, sync.Before = work.Manifests, work.ExtraManifests, record.Before.Manifests
 		if work.TakesBack() {
-			sync.ToRevert, sync.Before.Objects = objectsToRevert(o, &s, sync.Before.Objects), nil
+			sync.ToRevert = objectsToRevert(o, &s, sync.Before.Objects)
+			sync.Before.Objects = nil
 		}
 
 		record.Manifests = nodeops.ManifestProgress{Noted: work.Key}
@@ -39,11 +42,13 @@ func withPendingSync(o *Operation) nodeops.State {
 		record.Manifests.Tried = o.Manifests.Objects
 	case record.Step == nodeops.StepRecover && len(record.Manifests.Tried) > 0:
 		tried := nodeops.Without(record.Manifests.Tried, record.Before.Manifests.Objects)
-		sync.ToRevert, record.Manifests.Tried = objectsToRevert(o, &s, tried), nil
+		sync.ToRevert = objectsToRevert(o, &s, tried)
+		record.Manifests.Tried = nil
 	}
 
 	if trial := &s.History.Trial; o.Verdict.FailedRollouts[trial.Rollout] || o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) {
-		sync.ToRevert, trial.Manifests.Spared = slices.Concat(sync.ToRevert, trial.Manifests.Spared), nil
+		sync.ToRevert = slices.Concat(sync.ToRevert, trial.Manifests.Spared)
+		trial.Manifests.Spared = nil
 	}
 
 	if len(sync.ToRevert) > 0 {
@@ -53,7 +58,8 @@ func withPendingSync(o *Operation) nodeops.State {
 	return s
 }
 
-// objectsToRevert returns the objects to revert now. During an investigation it returns none, and lists them in the trial's Spared for later.
+// objectsToRevert returns the objects to revert now. During an investigation it returns none, and lists them in the
+// trial's Spared for later.
 func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
 	if trial := &s.History.Trial; trial.Investigation.AwaitsComparison() {
 		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)
@@ -64,8 +70,8 @@ func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef
 	return objects
 }
 
-// failIfAddedObjectsRemain fails the rollout if the undo for an investigation left objects of the change in the cluster. Callers have seen
-// the problem outlast that undo, so those objects may be its cause.
+// failIfAddedObjectsRemain fails the rollout if the undo for an investigation left objects of the change in the
+// cluster. Callers have seen the problem outlast that undo, so those objects may be its cause.
 func failIfAddedObjectsRemain(s nodeops.State, problem string) nodeops.State {
 	if trial := &s.History.Trial; len(trial.Manifests.Spared) > 0 {
 		s.Failure = cmp.Or(s.Failure, trial.Failure(problem))
@@ -74,7 +80,8 @@ func failIfAddedObjectsRemain(s nodeops.State, problem string) nodeops.State {
 	return s
 }
 
-// syncDue reports whether to attempt a pending sync now, outside StepSync. It first gives Talos time to render and download the manifests.
+// syncDue reports whether to attempt a pending sync now, outside StepSync. It first gives Talos time to render and
+// download the manifests.
 func syncDue(o *Operation) bool {
 	sync := &o.State.History.Sync
 	if !sync.Pending() || o.Now.Before(sync.Retry) {
@@ -88,7 +95,8 @@ func syncDue(o *Operation) bool {
 	return configIsSettled(o) && !prevented && !rendering && !downloading
 }
 
-// configIsSettled reports whether the node's config is here to stay: it is not outdated, still being checked, or known to have failed.
+// configIsSettled reports whether the node's config is here to stay: it is not outdated, still being checked, or known
+// to have failed.
 func configIsSettled(o *Operation) bool {
 	switch s := &o.State; s.Record.Step {
 	case nodeops.StepRecover, nodeops.StepRetest:
@@ -96,7 +104,7 @@ func configIsSettled(o *Operation) bool {
 	case nodeops.StepVerify:
 		return s.Record.Final()
 	case nodeops.StepEnd:
-		return s.History.Trial.TakenBack || o.Assessment.InSync && !s.Failed()
+		return s.History.Trial.TakenBack || (o.Assessment.InSync && !s.Failed())
 	default:
 		return false
 	}
@@ -137,11 +145,15 @@ func afterSync(o *Operation, s nodeops.State) nodeops.State {
 	}
 }
 
-// afterFailedSync keeps what the next attempt needs from the failed one, which may have updated some workloads, and schedules that attempt.
+// afterFailedSync keeps what the next attempt needs from the failed one, which may have updated some workloads, and
+// schedules that attempt.
 func afterFailedSync(o *Operation, attempted nodeops.State, problem string) nodeops.State {
 	s := o.State
-	s.Record.Workloads, s.Record.Manifests = attempted.Record.Workloads, attempted.Record.Manifests
-	s.History.Sync, s.History.Trial, s.History.Awaited = attempted.History.Sync, attempted.History.Trial, attempted.History.Awaited
+	s.Record.Workloads = attempted.Record.Workloads
+	s.Record.Manifests = attempted.Record.Manifests
+	s.History.Sync = attempted.History.Sync
+	s.History.Trial = attempted.History.Trial
+	s.History.Awaited = attempted.History.Awaited
 
 	if s.Record.Step != nodeops.StepSync {
 		s.History.Sync.Problem = prose.Shorten(problem)
@@ -154,8 +166,8 @@ func afterFailedSync(o *Operation, attempted nodeops.State, problem string) node
 // downloadPeriod is how long Talos may take to replace the content of a manifest whose URL has changed.
 const downloadPeriod = 30 * time.Second
 
-// unchangedDownloads names the manifests that Talos may not have downloaded again. It keeps the old content until that succeeds, which
-// looks the same as a new URL with equal content.
+// unchangedDownloads names the manifests that Talos may not have downloaded again. It keeps the old content until that
+// succeeds, which looks the same as a new URL with equal content.
 func unchangedDownloads(o *Operation) []string {
 	var names []string
 
@@ -170,8 +182,9 @@ func unchangedDownloads(o *Operation) []string {
 	return names
 }
 
-// withManifestWorkloads records the workloads that the manifests update, before the first sync changes them. The operation does not wait for a
-// workload that had no available pod. The first node with the change checks such a workload after its operation instead.
+// withManifestWorkloads records the workloads that the manifests update, before the first sync changes them. The
+// operation does not wait for a workload that had no available pod. The first node with the change checks such a
+// workload after its operation instead.
 func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	recorded := slices.ContainsFunc(s.Record.Workloads, func(w nodeops.Workload) bool { return w.InManifests })
 
@@ -187,10 +200,12 @@ func withManifestWorkloads(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// manifestTrialOf returns the part of a trial that tracks manifests: that of an earlier stage, or a new one if the work changes manifests. A plain
-// Kubernetes upgrade gets none, so that the failure of a node that it has not reached yet does not take the upgrade back.
+// manifestTrialOf returns the part of a trial that tracks manifests: that of an earlier stage, or a new one if the work
+// changes manifests. A plain Kubernetes upgrade gets none, so that the failure of a node that it has not reached yet
+// does not take the upgrade back.
 func manifestTrialOf(o *Operation, work nodeops.Work, rollout string, earlier nodeops.ManifestTrial) nodeops.ManifestTrial {
-	earlier.Spared, earlier.RevertedObjects = nil, nodeops.RevertedObjects{}
+	earlier.Spared = nil
+	earlier.RevertedObjects = nodeops.RevertedObjects{}
 
 	onlyUpgrades := work.Component != "" && len(work.ExtraManifests) == 0
 	if !earlier.Since.IsZero() || !work.SyncsManifests() || onlyUpgrades {

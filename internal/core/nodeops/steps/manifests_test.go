@@ -16,7 +16,8 @@ import (
 
 var cniObjects, succeeds = []nodeops.ObjectRef{{Kind: "DaemonSet", Name: "cni"}}, steps.Result{}
 
-// manifestWorkAt returns an operation that changes the manifest 99-cni, which had cniObjects. Its node has persisted the new config.
+// manifestWorkAt returns an operation that changes the manifest 99-cni, which had cniObjects. Its node has persisted
+// the new config.
 func manifestWorkAt(step nodeops.Step, purpose nodeops.Purpose) *steps.Operation {
 	o := &steps.Operation{Now: now, Timing: nodeops.DefaultTiming(), Granted: "id"}
 	o.Settings.ReadyTimeout = 15 * time.Minute
@@ -46,8 +47,10 @@ func attemptsSync(o *steps.Operation, result steps.Result) bool {
 
 func TestTakeBackRestoresManifestsOnceWithoutWaitingForAHealthyNode(t *testing.T) {
 	for _, result := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} { // healthy, unhealthy and unknown
-		g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
-		o.Health, o.Now = health.Checks{result}, now.Add(time.Minute)
+		g := NewWithT(t)
+		o := manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
+		o.Health = health.Checks{result}
+		o.Now = now.Add(time.Minute)
 
 		g.Expect(attemptsSync(o, succeeds)).To(BeTrue())
 		g.Expect(o.State.Record).To(And(HaveField("Step", nodeops.StepRecover), HaveField("Since", BeTemporally("==", o.Now))), "the step starts over")
@@ -61,7 +64,8 @@ func TestTakeBackRestoresManifestsOnceWithoutWaitingForAHealthyNode(t *testing.T
 }
 
 func TestFailingManifestSyncOutlivesItsOperationAndIsRetried(t *testing.T) {
-	g, o := NewWithT(t), manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
+	g := NewWithT(t)
+	o := manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
 	o.Health = health.Checks{{Problem: "its Node is not ready"}}
 
 	for range 200 { // seconds, which outlasts the step
@@ -78,8 +82,8 @@ func TestFailingManifestSyncOutlivesItsOperationAndIsRetried(t *testing.T) {
 	g.Expect(o.State.Record).To(BeZero())
 }
 
-// Each case starts with an idle, up-to-date node and the pending sync of a manifest whose download was "old". Talos gets 10 s to render its
-// own manifests, and 30 s to download another.
+// Each case starts with an idle, up-to-date node and the pending sync of a manifest whose download was "old". Talos
+// gets 10 s to render its own manifests, and 30 s to download another.
 func TestPendingManifestSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifests(t *testing.T) {
 	at := func(step nodeops.Step, purpose nodeops.Purpose) event {
 		return func(o *steps.Operation) { o.State.Record = manifestWorkAt(step, purpose).State.Record }
@@ -121,14 +125,18 @@ func TestPendingManifestSyncWaitsUntilTheNodeHasItsFinalConfigAndCurrentManifest
 		"it has awaited that in vain":      {given: []event{atStepSync, downloaded("old"), after(30 * time.Second)}, syncs: true, warns: true},
 		"that change is to be taken back":  {given: []event{atStepSync, func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }}},
 	} {
-		g, o := NewWithT(t), manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
-		o.State.History.Sync = o.PendingSync()
-		o.State, o.Assessment.InSync = o.State.End(), true
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			o := manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
+			o.State.History.Sync = o.PendingSync()
+			o.State = o.State.End()
+			o.Assessment.InSync = true
 
-		all(test.given...)(o)
+			all(test.given...)(o)
 
-		g.Expect(attemptsSync(o, succeeds)).To(Equal(test.syncs), name)
-		g.Expect(o.State.History.Warning != "").To(Equal(test.warns), name)
+			g.Expect(attemptsSync(o, succeeds)).To(Equal(test.syncs), name)
+			g.Expect(o.State.History.Warning != "").To(Equal(test.warns), name)
+		})
 	}
 }
 
@@ -150,25 +158,32 @@ func TestUndoneTryAppliesNoManifestsAndRevertsItsObjectsUnlessAnotherNodeHasPass
 		"a later node":   {objects: cniObjects, proven: true},
 		"no objects":     {},
 	} {
-		g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
-		o.Node.Persistent, o.Proven, o.State.History.Trial.Manifests.Since = []byte("previous"), test.proven, now
-		o.State.Record.Before.Manifests.Objects = nil
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			o := manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
+			o.Node.Persistent = []byte("previous")
+			o.Proven = test.proven
+			o.State.History.Trial.Manifests.Since = now
+			o.State.Record.Before.Manifests.Objects = nil
 
-		for _, seen := range [][]nodeops.ObjectRef{test.objects, nil} { // in try mode, the objects appear and vanish again
-			o.Manifests.Objects = seen
-			g.Expect(attemptsSync(o, succeeds)).To(BeFalse(), name)
+			for _, seen := range [][]nodeops.ObjectRef{test.objects, nil} { // in try mode, the objects appear and vanish again
+				o.Manifests.Objects = seen
+				g.Expect(attemptsSync(o, succeeds)).To(BeFalse(), name)
+				g.Expect(o.PendingSync()).To(BeZero(), name)
+			}
+
+			o.Node.Active = o.Node.Persistent
+			o.State.Record.Step = nodeops.StepRecover // the undo
+			g.Expect(o.PendingSync()).To(Equal(test.want), name)
+			g.Expect(attemptsSync(o, succeeds)).To(Equal(test.want.Pending()), name)
 			g.Expect(o.PendingSync()).To(BeZero(), name)
-		}
-
-		o.Node.Active, o.State.Record.Step = o.Node.Persistent, nodeops.StepRecover // the undo
-		g.Expect(o.PendingSync()).To(Equal(test.want), name)
-		g.Expect(attemptsSync(o, succeeds)).To(Equal(test.want.Pending()), name)
-		g.Expect(o.PendingSync()).To(BeZero(), name)
+		})
 	}
 }
 
 func TestWorkloadsOfManifestsAreRecordedOnlyBeforeTheFirstSyncAttempt(t *testing.T) {
-	g, o := NewWithT(t), manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
+	g := NewWithT(t)
+	o := manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)
 	g.Expect(attemptsSync(o, succeeds)).To(BeFalse(), "the first decision only enters step SyncManifests")
 
 	for _, generation := range []int64{1, 2} { // two rejected attempts, between which the workload changes
@@ -178,10 +193,12 @@ func TestWorkloadsOfManifestsAreRecordedOnlyBeforeTheFirstSyncAttempt(t *testing
 	}
 }
 
-// A trial is the record of one config change on a node. Talos' own manifests do not count as a change during a Kubernetes upgrade.
+// A trial is the record of one config change on a node. Talos' own manifests do not count as a change during a
+// Kubernetes upgrade.
 func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 	ids := []string{"id"}
-	w1Unhealthy, earlier := nodeops.ManifestTrial{Since: nodeops.Stamp(now), Unhealthy: []string{"w1"}}, nodeops.ManifestTrial{Since: now.Add(-time.Minute)}
+	w1Unhealthy := nodeops.ManifestTrial{Since: nodeops.Stamp(now), Unhealthy: []string{"w1"}}
+	earlier := nodeops.ManifestTrial{Since: now.Add(-time.Minute)}
 
 	for name, test := range map[string]struct {
 		work          nodeops.Work
@@ -194,17 +211,22 @@ func TestStartOfAManifestChangeRecordsTheUnhealthyMachines(t *testing.T) {
 		"an inline one in an upgrade":    {work: nodeops.Work{ExtraManifests: ids, Component: "kubelet"}, want: w1Unhealthy},
 		"a later stage keeps the record": {work: nodeops.Work{ExtraManifests: ids}, earlier: earlier, want: earlier},
 	} {
-		test.work.Kind, test.work.Goal, test.work.Key = nodeops.KindConfig, "goal", "key"
+		t.Run(name, func(t *testing.T) {
+			test.work.Kind = nodeops.KindConfig
+			test.work.Goal = "goal"
+			test.work.Key = "key"
 
-		o := steps.Operation{Now: now, Granted: nodeops.OperationID(test.work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: test.work}}}
-		o.State.History.Trial = nodeops.Trial{Goal: "goal", Time: now, Manifests: test.earlier}
-		o.Verdict.Orders = map[string]rolloutwatch.Orders{"w1": {Failing: true}, "w2": {Urgent: true}}
+			o := steps.Operation{Now: now, Granted: nodeops.OperationID(test.work, nodeops.History{}), Poll: steps.Poll{Assessment: nodeops.Assessment{Work: test.work}}}
+			o.State.History.Trial = nodeops.Trial{Goal: "goal", Time: now, Manifests: test.earlier}
+			o.Verdict.Orders = map[string]rolloutwatch.Orders{"w1": {Failing: true}, "w2": {Urgent: true}}
 
-		NewWithT(t).Expect(steps.Next(o).State.Record.Trial.Manifests).To(Equal(test.want), name)
+			NewWithT(t).Expect(steps.Next(o).State.Record.Trial.Manifests).To(Equal(test.want), name)
+		})
 	}
 }
 
-// The change is undone to test whether it broke an application. Its new objects stay, so a problem that outlasts the undo fails the change.
+// The change is undone to test whether it broke an application. Its new objects stay, so a problem that outlasts the
+// undo fails the change.
 func TestManifestObjectsOfAnUndoneChangeAreRevertedOnlyOnceItsRolloutHasFailed(t *testing.T) {
 	for name, test := range map[string]struct {
 		withoutChange event
@@ -214,24 +236,30 @@ func TestManifestObjectsOfAnUndoneChangeAreRevertedOnlyOnceItsRolloutHasFailed(t
 		"it still fails":           {withoutChange: suffers(startingOnNode(webApp)), fails: true},
 		"the node fails too":       {withoutChange: reports(health.Check{Name: "Node", Problem: "its Node is not ready"}), fails: true},
 	} {
-		g, o := NewWithT(t), changeAt(nodeops.StepTry, onControlPlane, impact(nodeops.ImpactLight), changeInTryMode, suffers(startingOnNode(webApp)))
-		o.State.Record.Work.ExtraManifests, o.Manifests.Objects = []string{"99-cni"}, cniObjects
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			o := changeAt(nodeops.StepTry, onControlPlane, impact(nodeops.ImpactLight), changeInTryMode, suffers(startingOnNode(webApp)))
+			o.State.Record.Work.ExtraManifests = []string{"99-cni"}
+			o.Manifests.Objects = cniObjects
 
-		for ; o.State.Running() && !o.State.Failed() && o.Now.Before(now.Add(time.Hour)); o.Now = o.Now.Add(tick) {
-			d := steps.Next(*o)
-			o.State = d.State
-			g.Expect(o.State.History.Sync.ToRevert).To(BeEmpty(), name)
+			for ; o.State.Running() && !o.State.Failed() && o.Now.Before(now.Add(time.Hour)); o.Now = o.Now.Add(tick) {
+				d := steps.Next(*o)
+				o.State = d.State
+				g.Expect(o.State.History.Sync.ToRevert).To(BeEmpty(), name)
 
-			if d.Action == (steps.Undo{}) { // the comparison begins
-				o.Node.Active, o.Manifests, o.Outages = o.Node.Persistent, nodeops.ManifestState{}, nil
-				test.withoutChange(o)
+				if d.Action == (steps.Undo{}) { // the comparison begins
+					o.Node.Active = o.Node.Persistent
+					o.Manifests = nodeops.ManifestState{}
+					o.Outages = nil
+					test.withoutChange(o)
+				}
 			}
-		}
 
-		g.Expect(o.State.Failure.Rollout == o.State.History.Trial.Rollout).To(Equal(test.fails), name)
+			g.Expect(o.State.Failure.Rollout == o.State.History.Trial.Rollout).To(Equal(test.fails), name)
 
-		rolloutFailed(o)
-		g.Expect(o.PendingSync().ToRevert).To(Equal(cniObjects), name)
+			rolloutFailed(o)
+			g.Expect(o.PendingSync().ToRevert).To(Equal(cniObjects), name)
+		})
 	}
 }
 
@@ -247,12 +275,16 @@ func TestPendingDownloadIsAppliedWithTheNextChangeOnceItsContentIsNew(t *testing
 		"its download had failed": {earlierDownloads: map[string]string{"add-on": "v2"}, nextChange: "99-crds", syncsAtOnce: false},
 		"its URL changes again":   {earlierDownloads: map[string]string{"add-on": "v1"}, nextChange: "99-add-on", syncsAtOnce: false},
 	} {
-		g, o := NewWithT(t), manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
-		o.Manifests.Downloads = map[string]string{"add-on": "v2"}
-		o.State.Record.Work.ExtraManifests, o.State.Record.Before.Manifests = []string{test.nextChange}, o.Manifests
-		o.State.History.Sync = nodeops.ManifestSync{Since: now, ExtraManifests: []string{"99-add-on"}, Before: nodeops.ManifestState{Downloads: test.earlierDownloads}}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			o := manifestWorkAt(nodeops.StepSync, nodeops.PurposeUpdate)
+			o.Manifests.Downloads = map[string]string{"add-on": "v2"}
+			o.State.Record.Work.ExtraManifests = []string{test.nextChange}
+			o.State.Record.Before.Manifests = o.Manifests
+			o.State.History.Sync = nodeops.ManifestSync{Since: now, ExtraManifests: []string{"99-add-on"}, Before: nodeops.ManifestState{Downloads: test.earlierDownloads}}
 
-		g.Expect(attemptsSync(o, succeeds)).To(Equal(test.syncsAtOnce), name)
-		g.Expect(o.State.History.Warning).To(BeEmpty(), name)
+			g.Expect(attemptsSync(o, succeeds)).To(Equal(test.syncsAtOnce), name)
+			g.Expect(o.State.History.Warning).To(BeEmpty(), name)
+		})
 	}
 }

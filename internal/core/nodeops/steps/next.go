@@ -48,8 +48,9 @@ func Next(o Operation) Decision {
 	return d
 }
 
-// completeIfEnded updates the history if s ends the operation whose record is previous, and otherwise returns s. If final work, such as a take-back,
-// did not change the node's config, it is postponed with a growing delay, because nothing else would keep it from looping.
+// completeIfEnded updates the history if s ends the operation whose record is previous, and otherwise returns s. If
+// final work, such as a take-back, did not change the node's config, it is postponed with a growing delay, because
+// nothing else would keep it from looping.
 func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) nodeops.State {
 	s.History.Repull = s.History.Repull || s.Failure.PulledImages()
 
@@ -64,7 +65,8 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 		s.History.Warned = nodeops.Stamp(o.Now)
 	}
 
-	// History.Changed lets a revert pass the gates that a change may have closed. A live revert must not open them for a later stage that reboots.
+	// History.Changed lets a revert pass the gates that a change may have closed. A live revert must not open them for a
+	// later stage that reboots.
 	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
 	if reachedNode && (!work.Reverts() || work.Reboots()) {
 		s.History.Changed = nodeops.Stamp(o.Now)
@@ -123,18 +125,21 @@ func managerIsOffline(o *Operation) bool {
 	return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline)
 }
 
-// waitForNetwork waits without a deadline while the manager is offline. It forgets any harm short of a crash, which the lost network may explain.
+// waitForNetwork waits without a deadline while the manager is offline. It forgets any harm short of a crash, which the
+// lost network may explain.
 func waitForNetwork(o *Operation) Decision {
 	if o.State.Record.Harm.Severity < health.Restarting {
 		o.State.Record.Harm = nodeops.Harm{}
 	}
 
-	o.State.Record.Healthy, o.State.Record.ProbeFailed = nodeops.Healthy{}, time.Time{}
+	o.State.Record.Healthy = nodeops.Healthy{}
+	o.State.Record.ProbeFailed = time.Time{}
 
 	return o.wait("Ichor cannot reach any node; check the network of the computer that it runs on")
 }
 
-// enforceDeadline applies the step's Overdue consequence if d keeps waiting past the deadline. A decision that leaves or restarts the step stands.
+// enforceDeadline applies the step's Overdue consequence if d keeps waiting past the deadline. A decision that leaves
+// or restarts the step stands.
 func enforceDeadline(o *Operation, d Decision) Decision {
 	before, after := &o.State.Record, &d.State.Record
 	if after.Step != before.Step || !after.Since.Equal(before.Since) {
@@ -164,7 +169,8 @@ func enforceDeadline(o *Operation, d Decision) Decision {
 	}
 }
 
-// onlyNeedsToStayHealthy reports whether a node became healthy before the deadline. It may then finish its healthy period, except in try mode.
+// onlyNeedsToStayHealthy reports whether a node became healthy before the deadline. It may then finish its healthy
+// period, except in try mode.
 func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	record := &d.State.Record
 	if record.Step == nodeops.StepTry || record.Healthy.Since.IsZero() {
@@ -174,7 +180,8 @@ func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
 }
 
-// isCanceled reports whether the work is no longer wanted or allowed. Work that has already happened by other means is not canceled.
+// isCanceled reports whether the work is no longer wanted or allowed. Work that has already happened by other means is
+// not canceled.
 func isCanceled(o *Operation) bool {
 	record := &o.State.Record
 

@@ -70,7 +70,10 @@ func TestUpgradeWaitsWhileItsInstallOrRebootMayStillRun(t *testing.T) {
 }
 
 func TestNodeRebootsOnlyIfTheLastCheckFindsThatSafe(t *testing.T) {
-	unassessed := func(o *steps.Operation) { o.Unassessed, o.Assessment = "forbidden", nodeops.Assessment{} }
+	unassessed := func(o *steps.Operation) {
+		o.Unassessed = "forbidden"
+		o.Assessment = nodeops.Assessment{}
+	}
 
 	transitions{
 		"etcd healthy":             {from: "Recheck", given: ownAndPeerEtcd(up, up, up), to: "Reboot", calls: steps.Reboot{}},
@@ -157,7 +160,8 @@ func TestTalosReadinessSufficesAsHealthCheckOnlyForAWorkerThatRestartsNothing(t 
 	check.EqualIn(t, "the control plane", false, changeAt(idle, onControlPlane).NeedsOnlyPoll(sysctlChange))
 }
 
-// A gate, a condition that operations wait for, may have been closed by such a change. The operation ends now, unless a workload is down.
+// A gate, a condition that operations wait for, may have been closed by such a change. The operation ends now, unless a
+// workload is down.
 func TestEndTimeIsRecordedForAChangeThatReachedTheNodeUnlessItIsALiveRevert(t *testing.T) {
 	reachedNode := func(o *steps.Operation) { o.State.History.Applied = kubeletChange.ConfigHash }
 	revert := purpose(nodeops.PurposeRevert)
@@ -172,7 +176,9 @@ func TestEndTimeIsRecordedForAChangeThatReachedTheNodeUnlessItIsALiveRevert(t *t
 		"a live revert":          {events: []event{reachedNode, revert}},
 		"a revert with a reboot": {events: []event{reachedNode, revert, impact(nodeops.ImpactReboot)}, recorded: now},
 	} {
-		check.EqualIn(t, name, test.recorded, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.Changed)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.recorded, steps.Next(*changeAt(nodeops.StepWorkloads, test.events...)).State.History.Changed)
+		})
 	}
 }
 
@@ -211,12 +217,15 @@ func TestIdleMachineRemembersItsLastOperation(t *testing.T) {
 
 func TestStartOfAnUpgradeRecordsTheNodeAndForgetsTheLastUpgrade(t *testing.T) {
 	for notReady, ready := range map[string]bool{"": true, "etcd is not healthy": false} {
-		o := upgradeAt(idle)
-		o.Node.NotReady, o.State.History.Upgraded = notReady, "earlier"
+		t.Run(notReady, func(t *testing.T) {
+			o := upgradeAt(idle)
+			o.Node.NotReady = notReady
+			o.State.History.Upgraded = "earlier"
 
-		s := steps.Next(*o).State
-		check.Equal(t, nodeops.Before{System: before, BootID: o.Node.BootID, Ready: ready}, s.Record.Before)
-		check.EqualIn(t, "the last upgrade", "", s.History.Upgraded)
+			s := steps.Next(*o).State
+			check.Equal(t, nodeops.Before{System: before, BootID: o.Node.BootID, Ready: ready}, s.Record.Before)
+			check.EqualIn(t, "the last upgrade", "", s.History.Upgraded)
+		})
 	}
 }
 
@@ -230,11 +239,13 @@ func TestInsistedOrUrgentWorkSkipsProbesAndARepairIsNeverTakenBack(t *testing.T)
 		"a revert that repairs nodes": {events: []event{grantedFor(nodeops.PurposeRevert), repairing}, probed: true, final: true},
 		"an urgent revert":            {events: []event{grantedFor(nodeops.PurposeUrgentRevert)}, final: true},
 	} {
-		o := changeAt(idle, test.events...)
-		o.Assessment.Work.Probes = []string{health.ProbeResolver}
+		t.Run(name, func(t *testing.T) {
+			o := changeAt(idle, test.events...)
+			o.Assessment.Work.Probes = []string{health.ProbeResolver}
 
-		record := steps.Next(*o).State.Record
-		check.EqualIn(t, name+": probed", test.probed, len(record.Work.Probes) > 0)
-		check.EqualIn(t, name+": final", test.final, record.Final())
+			record := steps.Next(*o).State.Record
+			check.EqualIn(t, name+": probed", test.probed, len(record.Work.Probes) > 0)
+			check.EqualIn(t, name+": final", test.final, record.Final())
+		})
 	}
 }

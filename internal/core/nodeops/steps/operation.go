@@ -178,8 +178,8 @@ func (o *Operation) Needs(reads Reads) (facts []safety.Fact) {
 	return facts
 }
 
-// Interrupts reports whether a call that still runs in the background must be canceled: the decision ends the operation, or the step
-// that made the call has passed its deadline.
+// Interrupts reports whether a call that still runs in the background must be canceled: the decision ends the
+// operation, or the step that made the call has passed its deadline.
 func (o *Operation) Interrupts(d Decision) bool {
 	step := o.State.Record.Step
 	overdue := (step == nodeops.StepInstall || step == nodeops.StepReboot) && o.elapsed() > RulesOf(step).Deadline.of(o)
@@ -204,8 +204,9 @@ func (o *Operation) NeedsOnlyPoll(work nodeops.Work) bool {
 	return work.Light() && !o.Disruption.ControlPlane && len(work.Probes) == 0
 }
 
-// NeedsFreshStorage reports whether the decision must be made again from a live read of Longhorn: it used cached data, and it leaves the step or
-// evicts pods. evictsPods is true if the drain has pods left to evict. StepDrain is exempt, because the steps around it check the storage.
+// NeedsFreshStorage reports whether the decision must be made again from a live read of Longhorn: it used cached data,
+// and it leaves the step or evicts pods. evictsPods is true if the drain has pods left to evict. StepDrain is exempt,
+// because the steps around it check the storage.
 func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	step := o.State.Record.Step
 	if o.Disruption.Longhorn == nil || !o.Disruption.Longhorn.Cached() || step == nodeops.StepDrain {
@@ -214,10 +215,11 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 
 	advances := decision.State.Record.Step != step
 
-	return advances || actionIs[Drain](decision.Action) && evictsPods
+	return advances || (actionIs[Drain](decision.Action) && evictsPods)
 }
 
-// Disrupts reports whether the decision's action rests on the safety rules, and so needs recent facts. evictsPods is as in NeedsFreshStorage.
+// Disrupts reports whether the decision's action rests on the safety rules, and so needs recent facts. evictsPods is as
+// in NeedsFreshStorage.
 func (o *Operation) Disrupts(decision Decision, evictsPods bool) bool {
 	switch any(decision.Action).(type) {
 	case Install, Reboot, RebootAgain, Rollback, Try, MoveVIP, Revert:

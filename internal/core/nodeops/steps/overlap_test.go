@@ -16,7 +16,10 @@ import (
 
 func TestDeletedNodeIsRegisteredAgainOrLeftOnceItHasNoPods(t *testing.T) {
 	missing := func(restarts int) event {
-		return func(o *steps.Operation) { o.NodeMissing, o.State.Record.Registrations = true, restarts }
+		return func(o *steps.Operation) {
+			o.NodeMissing = true
+			o.State.Record.Registrations = restarts
+		}
 	}
 	unregistered := all(upgraded, reports(health.Check{Name: "Node", Problem: "no Node", Unregistered: true}), twoMinutesLater)
 	neverHadOne := func(o *steps.Operation) { o.State.Record.Before.Failing = []string{"Node"} }

@@ -26,22 +26,25 @@ func TestChangeIsCheckedInProportionToItsRisk(t *testing.T) {
 		"a sysctl in the next pool": {work: sysctlChange, provenAnywhere: true, awaitsStableHealth: true, checksCanaryAndWorkloads: true},
 		"a sysctl on the next node": {work: sysctlChange, provenAnywhere: true, provenInPool: true},
 	} {
-		var awaitsStableHealth, readsWorkloads bool
+		t.Run(name, func(t *testing.T) {
+			var awaitsStableHealth, readsWorkloads bool
 
-		test.work.Contained = test.contained
+			test.work.Contained = test.contained
 
-		n := newCanaryNode(test.work, passes)
-		n.Proven, n.ProvenInPool = test.provenAnywhere, test.provenInPool
-		n.eachDecision = func(n *canaryNode) {
-			awaitsStableHealth = awaitsStableHealth || n.State.Record.Healthy.Since != time.Time{}
-			readsWorkloads = readsWorkloads || n.Reads().Has(steps.ReadsWorkloads)
-		}
-		n.run(NewWithT(t))
+			n := newCanaryNode(test.work, passes)
+			n.Proven = test.provenAnywhere
+			n.ProvenInPool = test.provenInPool
+			n.eachDecision = func(n *canaryNode) {
+				awaitsStableHealth = awaitsStableHealth || n.State.Record.Healthy.Since != time.Time{}
+				readsWorkloads = readsWorkloads || n.Reads().Has(steps.ReadsWorkloads)
+			}
+			n.run(NewWithT(t))
 
-		check.EqualIn(t, name+": waits for stable health", test.awaitsStableHealth, awaitsStableHealth)
-		check.EqualIn(t, name+": runs the canary", test.checksCanaryAndWorkloads, n.canaryRuns > 0)
-		check.EqualIn(t, name+": checks workloads", test.checksCanaryAndWorkloads, readsWorkloads)
-		check.EqualIn(t, name+": contained", test.contained, n.State.History.Trial.Contained)
+			check.EqualIn(t, name+": waits for stable health", test.awaitsStableHealth, awaitsStableHealth)
+			check.EqualIn(t, name+": runs the canary", test.checksCanaryAndWorkloads, n.canaryRuns > 0)
+			check.EqualIn(t, name+": checks workloads", test.checksCanaryAndWorkloads, readsWorkloads)
+			check.EqualIn(t, name+": contained", test.contained, n.State.History.Trial.Contained)
+		})
 	}
 }
 
@@ -59,15 +62,19 @@ func TestChangeThatStrandsAWorkloadStartsOnlyIfTheUserInsists(t *testing.T) {
 		"the user insists":               {stranded: []string{"ingress"}, insisted: true, warning: stranded},
 		"the API is down":                {unknown: "timeout", warning: "the new labels and taints are not checked: timeout"},
 	} {
-		n := newCanaryNode(kubeletChange)
-		n.Stranded, n.PlacementUnknown, n.Verdict.Insisted = test.stranded, test.unknown, test.insisted
-		check.EqualIn(t, name+": is about to start", true, n.StartsChange())
+		t.Run(name, func(t *testing.T) {
+			n := newCanaryNode(kubeletChange)
+			n.Stranded = test.stranded
+			n.PlacementUnknown = test.unknown
+			n.Verdict.Insisted = test.insisted
+			check.EqualIn(t, name+": is about to start", true, n.StartsChange())
 
-		n.State = steps.Next(n.Operation).State
-		check.EqualIn(t, name, test.failure, n.State.Failure.Message)
-		check.EqualIn(t, name, test.warning, n.State.History.Warning)
-		check.EqualIn(t, name+": runs", test.failure == "", n.State.Running())
-		check.EqualIn(t, name+": starts again", false, n.StartsChange())
+			n.State = steps.Next(n.Operation).State
+			check.EqualIn(t, name, test.failure, n.State.Failure.Message)
+			check.EqualIn(t, name, test.warning, n.State.History.Warning)
+			check.EqualIn(t, name+": runs", test.failure == "", n.State.Running())
+			check.EqualIn(t, name+": starts again", false, n.StartsChange())
+		})
 	}
 
 	check.EqualIn(t, "an upgrade counts as a change", false, upgradeAt(idle).StartsChange())

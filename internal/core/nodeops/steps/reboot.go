@@ -21,7 +21,8 @@ func (o *Operation) upgradeInstalled() bool {
 // stillUp reports whether the node shows no sign of a reboot.
 func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.GoingDown }
 
-// installStep waits for an installer whose progress stream was lost. The call is never repeated: the reboot shows whether it succeeded.
+// installStep waits for an installer whose progress stream was lost. The call is never repeated: the reboot shows
+// whether it succeeded.
 func installStep(o *Operation) Decision {
 	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.Grace
 
@@ -101,7 +102,8 @@ func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepVerify, o.Now)
 }
 
-// afterInstall records that the next boot starts the new image, and goes on to StepRecheck. confirmed is false if the installer's result is unknown.
+// afterInstall records that the next boot starts the new image, and goes on to StepRecheck. confirmed is false if the
+// installer's result is unknown.
 func afterInstall(o *Operation, s nodeops.State, confirmed bool) nodeops.State {
 	s.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
 

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// A repair needs nothing that the failure may have broken. A stuck operation reboots its drained node on request, and gives way to a
-// corrected config or an abort. Whatever it cannot clean up without the Kubernetes API is deferred.
+// A repair needs nothing that the failure may have broken. A stuck operation reboots its drained node on request, and
+// gives way to a corrected config or an abort. Whatever it cannot clean up without the Kubernetes API is deferred.
 
 // repairHint returns what the user can do about a node that is stuck.
 func (o *Operation) repairHint() string {
@@ -28,11 +28,12 @@ func (o *Operation) repairHint() string {
 	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), etcdConvertedHint(o))
 }
 
-// bootTimeout shortens the wait for a rebooted node if waiting cannot help: a service has failed for good (-1, overdue at once), etcd crashes, or the
-// Kubernetes API is down and either the node's clock is not in sync or a repair is waiting.
+// bootTimeout shortens the wait for a rebooted node if waiting cannot help: a service has failed for good (-1, overdue
+// at once), etcd crashes, or the Kubernetes API is down and either the node's clock is not in sync or a repair is
+// waiting.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
-		return check.GivenUp || check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
+		return check.GivenUp || (check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack())
 	}
 	etcdCrashes := func(check health.Check) bool {
 		return check.Name == health.CheckEtcd && check.Severity == health.Crashing
@@ -53,9 +54,11 @@ func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	}
 }
 
-// nextWorkMayRepair reports whether the user has made a change that may repair the node, and that needs this operation to end first.
+// nextWorkMayRepair reports whether the user has made a change that may repair the node, and that needs this operation
+// to end first.
 func (o *Operation) nextWorkMayRepair() bool {
-	next, record := &o.Assessment.Work, &o.State.Record
+	next := &o.Assessment.Work
+	record := &o.State.Record
 	ownReboot := next.Kind == nodeops.KindReboot && record.AwaitsReadiness()
 	changesNode := next.Pending() && next.Purpose != nodeops.PurposeInstallerImage
 
@@ -84,7 +87,8 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 	return Decision{s.At(nodeops.StepRebootAgain, o.Now), RebootAgain{}}
 }
 
-// rebootAgainStep waits for a requested reboot of a stuck node. If the call was lost, it moves on all the same, and the request stays pending.
+// rebootAgainStep waits for a requested reboot of a stuck node. If the call was lost, it moves on all the same, and the
+// request stays pending.
 func rebootAgainStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
@@ -105,8 +109,8 @@ func rebootAgainStep(o *Operation) Decision {
 	return store(s.At(nodeops.StepVerify, o.Now))
 }
 
-// mustDeferCleanup reports whether the uncordon or the after-reboot hook must be left for later. Both need the Kubernetes API. While the API is down,
-// waiting for them would hold up an abort, or the change that repairs the API.
+// mustDeferCleanup reports whether the uncordon or the after-reboot hook must be left for later. Both need the
+// Kubernetes API. While the API is down, waiting for them would hold up an abort, or the change that repairs the API.
 func mustDeferCleanup(o *Operation) bool {
 	record := &o.State.Record
 	cleansUp := record.Step == nodeops.StepRestore || record.Step == nodeops.StepAfterHook
@@ -116,7 +120,8 @@ func mustDeferCleanup(o *Operation) bool {
 	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.Cleanup || repairWaits)
 }
 
-// deferCleanup ends the operation, and stores what StepRestore and the after-reboot hook need later. That includes the ID, which names the Jobs.
+// deferCleanup ends the operation, and stores what StepRestore and the after-reboot hook need later. That includes the
+// ID, which names the Jobs.
 func deferCleanup(o *Operation) nodeops.State {
 	s := o.State
 	s.Record.Verified = false
@@ -129,14 +134,16 @@ func deferCleanup(o *Operation) nodeops.State {
 	return s.End()
 }
 
-// resumeCleanup restarts a deferred cleanup once the Kubernetes API is back. It needs no lease entry, because it disrupts nothing.
+// resumeCleanup restarts a deferred cleanup once the Kubernetes API is back. It needs no lease entry, because it
+// disrupts nothing.
 func resumeCleanup(o *Operation, s nodeops.State) nodeops.State {
 	possible := !o.Verdict.EndpointFails || o.Deleting
 	if s.History.DeferredCleanup == nil || !possible {
 		return s
 	}
 
-	s.Record, s.History.DeferredCleanup = *s.History.DeferredCleanup, nil
+	s.Record = *s.History.DeferredCleanup
+	s.History.DeferredCleanup = nil
 
 	return s.At(nodeops.StepRestore, o.Now)
 }

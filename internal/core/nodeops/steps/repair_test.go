@@ -38,7 +38,10 @@ func TestNodeThatIsStuckAfterItsBootRebootsOnRequestOrGivesWayToAChange(t *testi
 }
 
 func TestCleanupIsDeferredOnlyWhileTheAPIIsDownAndHoldsUpAnAbortOrARepair(t *testing.T) {
-	apiDown := func(o *steps.Operation) { o.Verdict.EndpointFails, o.Verdict.EndpointDown = true, "it is down" }
+	apiDown := func(o *steps.Operation) {
+		o.Verdict.EndpointFails = true
+		o.Verdict.EndpointDown = "it is down"
+	}
 	wasAborted := func(o *steps.Operation) { o.State.Record.Aborted = true }
 	notReady := func(o *steps.Operation) { o.Node.NotReady = "not ready" }
 	patched := nextIs(nodeops.KindConfig, nodeops.PurposeUpdate)
@@ -58,12 +61,15 @@ func TestCleanupIsDeferredOnlyWhileTheAPIIsDownAndHoldsUpAnAbortOrARepair(t *tes
 		"a change of a worker":       {step: nodeops.StepRestore, given: all(apiDown, notReady, patched)},
 		"no change for a broken one": {step: nodeops.StepRestore, given: all(apiDown, onControlPlane, notReady)},
 	} {
-		next := steps.Next(*upgradeAt(test.step, test.given)).State
-		NewWithT(t).Expect(next.History.DeferredCleanup != nil).To(Equal(test.deferred), name)
+		t.Run(name, func(t *testing.T) {
+			next := steps.Next(*upgradeAt(test.step, test.given)).State
+			NewWithT(t).Expect(next.History.DeferredCleanup != nil).To(Equal(test.deferred), name)
+		})
 	}
 
 	owed := func(o *steps.Operation) {
-		o.Granted, o.State.History.DeferredCleanup = "", &nodeops.Record{ID: "id", Cleanup: true}
+		o.Granted = ""
+		o.State.History.DeferredCleanup = &nodeops.Record{ID: "id", Cleanup: true}
 	}
 
 	transitions{
@@ -77,7 +83,8 @@ func TestBootMenuIsRecommendedOnlyWhileTheNewImageMayBeWhatHangs(t *testing.T) {
 		return steps.Next(*upgradeAt(step, unreachable, pastDeadline, given)).State.Record.Message
 	}
 
-	g, bootMenu := NewWithT(t), ContainSubstring("boot menu")
+	g := NewWithT(t)
+	bootMenu := ContainSubstring("boot menu")
 	g.Expect(advice(nodeops.StepReboot, nil)).To(bootMenu)
 	g.Expect(advice(nodeops.StepRollback, nil)).To(And(ContainSubstring("power-cycle"), Not(bootMenu)))
 	g.Expect(advice(nodeops.StepRecover, nil)).To(And(ContainSubstring("power-cycle"), Not(bootMenu)))

@@ -28,14 +28,16 @@ var (
 	}}
 )
 
-// mustRetest reports whether the work's change failed a check on this node and has been removed again, so that the check is to be repeated.
+// mustRetest reports whether the work's change failed a check on this node and has been removed again, so that the
+// check is to be repeated.
 func mustRetest(o *Operation, s nodeops.State) bool {
 	failedHere := s.Failure.Check != "" && s.Failure.Goal == s.Record.Work.Goal
 
 	return failedHere && wentBack(o, &s) && !o.State.Abort && !o.superseded()
 }
 
-// wentBack reports whether the node is back on its last good config, as far as that is possible. Without a trial, any config but the new one counts.
+// wentBack reports whether the node is back on its last good config, as far as that is possible. Without a trial, any
+// config but the new one counts.
 func wentBack(o *Operation, s *nodeops.State) bool {
 	if withoutTrial := s.Record.Trial == nil && !s.Record.Work.TakesBack(); withoutTrial {
 		return o.Node.Active != nil && !o.runsNewConfig()
@@ -94,7 +96,8 @@ func remainingProblem(o *Operation) string {
 	return o.Outages[0].String()
 }
 
-// evaluateRetest ends the retest if the canary pod passes the check that had failed, and otherwise runs the pod again until the restart timeout.
+// evaluateRetest ends the retest if the canary pod passes the check that had failed, and otherwise runs the pod again
+// until the restart timeout.
 func evaluateRetest(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	if slices.Contains(result, nodeops.CanaryCheck{Name: s.Failure.Check}) {
 		return endRetest(s, "")

@@ -3,6 +3,7 @@
 package steps_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
@@ -38,10 +39,13 @@ func TestRetestIncludesTheFailedWorkloadOnce(t *testing.T) {
 	var none nodeops.Workload
 
 	for failed, want := range map[nodeops.Workload][]nodeops.Workload{none: {webApp}, webApp: {webApp}, dbApp: {webApp, dbApp}} {
-		o := changeAt(nodeops.StepRecover, failedCheck(health.CheckWorkloads), stayedHealthy)
-		o.State.Record.Workloads, o.State.Failure.Workload = []nodeops.Workload{webApp}, failed
+		t.Run(fmt.Sprint(failed), func(t *testing.T) {
+			o := changeAt(nodeops.StepRecover, failedCheck(health.CheckWorkloads), stayedHealthy)
+			o.State.Record.Workloads = []nodeops.Workload{webApp}
+			o.State.Failure.Workload = failed
 
-		check.EqualIn(t, failed.Name, want, steps.Next(*o).State.Record.Workloads)
+			check.EqualIn(t, failed.Name, want, steps.Next(*o).State.Record.Workloads)
+		})
 	}
 }
 

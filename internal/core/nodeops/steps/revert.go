@@ -12,7 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 )
 
-// Urgent work goes back to a config that the node has run before, or repairs an outage. It needs only the node's Talos API, and is never taken back.
+// Urgent work goes back to a config that the node has run before, or repairs an outage. It needs only the node's Talos
+// API, and is never taken back.
 
 // revertStep applies urgent work: with a reboot if it needs one, in try mode if it changes the network, and otherwise directly.
 func revertStep(o *Operation) Decision {
@@ -39,8 +40,8 @@ func revertStep(o *Operation) Decision {
 	}
 }
 
-// goBack replaces the running work with the revert or take-back that the node needs. A drained node does that within this operation, and stays
-// drained. On any other node, the operation ends, and the scheduler grants the new work.
+// goBack replaces the running work with the revert or take-back that the node needs. A drained node does that within
+// this operation, and stays drained. On any other node, the operation ends, and the scheduler grants the new work.
 func goBack(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Verified = false
 	s.Record.Passed = false
@@ -63,11 +64,12 @@ func goBack(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRevert, o.Now)
 }
 
-// mustGoBack reports whether the running step must give way to a revert or a take-back, without which the step could wait forever.
+// mustGoBack reports whether the running step must give way to a revert or a take-back, without which the step could
+// wait forever.
 func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
-	due := (next.TakesBack() || next.Reverts() && o.Orders.Urgent) && !record.Cleanup
+	due := (next.TakesBack() || (next.Reverts() && o.Orders.Urgent)) && !record.Cleanup
 
 	switch record.Step {
 	case nodeops.StepRecover:
@@ -92,7 +94,8 @@ func (o *Operation) mustYieldToRevert() bool {
 	return next.TakesBack() || mustRevert
 }
 
-// withRepairNoted sets Trial.Repaired if a revert has made this node healthy again. Call it only once the node has passed its checks.
+// withRepairNoted sets Trial.Repaired if a revert has made this node healthy again. Call it only once the node has
+// passed its checks.
 func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 
@@ -103,12 +106,14 @@ func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// TakesBack reports whether the node's last change is to be taken back. It also checks the current trial, because the orders may predate that trial.
+// TakesBack reports whether the node's last change is to be taken back. It also checks the current trial, because the
+// orders may predate that trial.
 func (o *Operation) TakesBack() bool {
 	return o.Verdict.TakesBack(&o.State.History.Trial) && o.Orders.TakeBack
 }
 
-// MustKeepActiveConfig reports whether the executor must save the active config as the last good config before it performs the decision's action.
+// MustKeepActiveConfig reports whether the executor must save the active config as the last good config before it
+// performs the decision's action.
 func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	trial := d.State.Record.Trial
 	appliesConfig := actionIs[Try](d.Action) || actionIs[Reboot](d.Action)
@@ -116,12 +121,14 @@ func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
 }
 
-// canTakeBack reports whether Ichor may take the running work back: it has a trial, is not final, and the user does not insist on it.
+// canTakeBack reports whether Ichor may take the running work back: it has a trial, is not final, and the user does not
+// insist on it.
 func (o *Operation) canTakeBack() bool {
 	return o.State.Record.Trial != nil && !o.State.Record.Final() && !o.Verdict.Insisted
 }
 
-// blameChange stops the rollout of the running work. If the change can be taken back, it marks the rollout as failed, so that all nodes go back.
+// blameChange stops the rollout of the running work. If the change can be taken back, it marks the rollout as failed,
+// so that all nodes go back.
 func blameChange(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	s = withFailedCheck(o, s, harm)
 	if o.canTakeBack() {
@@ -147,12 +154,14 @@ func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.S
 	return s
 }
 
-// withTrialTakenBack marks the node's last change as taken back. The node then no longer counts as evidence that the change is harmless.
+// withTrialTakenBack marks the node's last change as taken back. The node then no longer counts as evidence that the
+// change is harmless.
 func withTrialTakenBack(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible
 	s.History.Repull = s.History.Repull || s.History.Trial.IntroducedImages // The change may have failed on another node.
-	s.History.Canary, s.History.Warning = "", ""
+	s.History.Canary = ""
+	s.History.Warning = ""
 	s.History.Verified = maps.Clone(s.History.Verified)
 	delete(s.History.Verified, nodeops.KindConfig)
 

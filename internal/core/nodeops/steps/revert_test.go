@@ -3,6 +3,7 @@
 package steps_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -15,7 +16,8 @@ import (
 func TestPullInstallAndRebootCallsAreInterruptedAtTheStepDeadline(t *testing.T) {
 	for _, step := range []nodeops.Step{nodeops.StepPull, nodeops.StepInstall, nodeops.StepReboot} {
 		o := upgradeAt(step)
-		o.Installing, o.Node.GoingDown = true, step == nodeops.StepReboot
+		o.Installing = true
+		o.Node.GoingDown = step == nodeops.StepReboot
 		twoMinutesLater(o)
 		check.EqualIn(t, string(step)+" before its deadline", false, o.Interrupts(steps.Next(*o)))
 
@@ -43,10 +45,12 @@ func TestUnconfirmedControlPlaneChangeFailsWithoutATakeBackUnlessTheManagerIsExt
 
 func TestImagePullProbeIsSkippedOnceAnotherNodeHasPassedWithTheChange(t *testing.T) {
 	for proven, want := range map[bool][]string{false: {health.ProbeResolver, health.ProbeImagePull}, true: {health.ProbeResolver}} {
-		work := nodeops.Work{Kind: nodeops.KindConfig, Key: "k", Impact: nodeops.ImpactNetwork, Probes: []string{health.ProbeResolver, health.ProbeImagePull}}
-		o := steps.Operation{Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}}, Granted: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
+		t.Run(fmt.Sprint(proven), func(t *testing.T) {
+			work := nodeops.Work{Kind: nodeops.KindConfig, Key: "k", Impact: nodeops.ImpactNetwork, Probes: []string{health.ProbeResolver, health.ProbeImagePull}}
+			o := steps.Operation{Poll: steps.Poll{Assessment: nodeops.Assessment{Work: work}}, Granted: nodeops.OperationID(work, nodeops.History{}), Proven: proven}
 
-		check.Equal(t, want, steps.Next(o).State.Record.Work.Probes)
+			check.Equal(t, want, steps.Next(o).State.Record.Work.Probes)
+		})
 	}
 }
 
@@ -66,7 +70,8 @@ func TestCARotationIsNotRecordedAsAChangeThatCanBeTakenBack(t *testing.T) {
 
 // In a revert, the user goes back to an earlier config. In a take-back, Ichor does so after a failed rollout.
 func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
-	revert, network := purpose(nodeops.PurposeUrgentRevert), impact(nodeops.ImpactNetwork)
+	revert := purpose(nodeops.PurposeUrgentRevert)
+	network := impact(nodeops.ImpactNetwork)
 
 	transitions{
 		"a revert of the network":    {from: "Revert", given: all(revert, network), to: "Try", calls: steps.Try{}},
@@ -75,10 +80,13 @@ func TestUrgentWorkUsesTryModeOnlyToRevertNetworkSettings(t *testing.T) {
 	}.check(t, changeAt)
 }
 
-// An operation yields by ending, or by going to step Revert if its node is drained. Ichor orders a take-back, and the user a revert.
+// An operation yields by ending, or by going to step Revert if its node is drained. Ichor orders a take-back, and the
+// user a revert.
 func TestOperationYieldsToATakeBackOrAnUrgentRevert(t *testing.T) {
-	takeBackIsNext, revertIsNext := needsNext(nodeops.PurposeTakeBack), needsNext(nodeops.PurposeRevert)
-	broken, drained := all(changePersisted, nodeNotReady), impact(nodeops.ImpactReboot)
+	takeBackIsNext := needsNext(nodeops.PurposeTakeBack)
+	revertIsNext := needsNext(nodeops.PurposeRevert)
+	broken := all(changePersisted, nodeNotReady)
+	drained := impact(nodeops.ImpactReboot)
 	runsTakeBack := purpose(nodeops.PurposeUrgentTakeBack)
 	cordoned := func(o *steps.Operation) { o.State.Record.Cordoned = true }
 	sameWorkIsNext := func(o *steps.Operation) { o.Assessment.Work.Purpose = nodeops.PurposeTakeBack }
@@ -107,20 +115,24 @@ func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 		"another member was failing":      {events: []event{changePersisted}, symptom: "etcd member of cp2", repaired: false},
 		"it recovered without the revert": {symptom: "node", repaired: false},
 	} {
-		o := changeAt(nodeops.StepRecover, all(test.events...), purpose(nodeops.PurposeUrgentRevert), stayedHealthy)
-		o.State.History.Trial.Failing = []string{test.symptom}
+		t.Run(name, func(t *testing.T) {
+			o := changeAt(nodeops.StepRecover, all(test.events...), purpose(nodeops.PurposeUrgentRevert), stayedHealthy)
+			o.State.History.Trial.Failing = []string{test.symptom}
 
-		check.EqualIn(t, name, test.repaired, steps.Next(*o).State.History.Trial.Repaired)
+			check.EqualIn(t, name, test.repaired, steps.Next(*o).State.History.Trial.Repaired)
+		})
 	}
 }
 
 func TestActiveConfigIsSavedAsLastGoodOnlyBeforeTheFirstStageOfAChangeIsApplied(t *testing.T) {
 	for action, keepsConfig := range map[steps.Action]bool{steps.Try{}: true, steps.Reboot{}: true, steps.Drain{}: false} {
-		o := changeAt(nodeops.StepApply)
-		d := steps.Decision{State: o.State, Action: action}
-		check.EqualIn(t, nameOf(action), keepsConfig, o.MustKeepActiveConfig(d))
+		t.Run(fmt.Sprint(action), func(t *testing.T) {
+			o := changeAt(nodeops.StepApply)
+			d := steps.Decision{State: o.State, Action: action}
+			check.EqualIn(t, nameOf(action), keepsConfig, o.MustKeepActiveConfig(d))
 
-		changePersisted(o) // the node no longer runs its last good config
-		check.EqualIn(t, nameOf(action)+" in a later stage", false, o.MustKeepActiveConfig(d))
+			changePersisted(o) // the node no longer runs its last good config
+			check.EqualIn(t, nameOf(action)+" in a later stage", false, o.MustKeepActiveConfig(d))
+		})
 	}
 }

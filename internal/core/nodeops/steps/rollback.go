@@ -16,7 +16,8 @@ import (
 // EtcdVersions are those of a member's server and data, such as 3.7.1 and 3.6.0. Both are empty unless it responds.
 type EtcdVersions struct{ Server, Storage string }
 
-// hasDataNewerThan reports whether the member has responded with data that a server, whose version may be unknown, is not known to read.
+// hasDataNewerThan reports whether the member has responded with data that a server, whose version may be unknown, is
+// not known to read.
 func (m EtcdVersions) hasDataNewerThan(server string) bool {
 	return m.Storage != "" && (server == "" || !version.EtcdReads(server, m.Storage))
 }
@@ -31,7 +32,8 @@ func (o *Operation) VerifiesEtcdUpgrade() bool {
 // rollbackStep waits until the node has rebooted after the Rollback call.
 func rollbackStep(o *Operation) Decision {
 	if o.rebooted() {
-		// The reboot shows that the call has switched the default entry, unless the step was stuck, in which case the user may have rebooted.
+		// The reboot shows that the call has switched the default entry, unless the step was stuck, in which case the user
+		// may have rebooted.
 		if !o.State.Record.Stuck {
 			o.State.History.Replaced = nodeops.Replaced{}
 		}
@@ -42,7 +44,8 @@ func rollbackStep(o *Operation) Decision {
 	return store(o.State)
 }
 
-// rollbackObstacle returns "" if the work is an upgrade that can be rolled back now. If not, it returns advice for the user, the reason, or both.
+// rollbackObstacle returns "" if the work is an upgrade that can be rolled back now. If not, it returns advice for the
+// user, the reason, or both.
 func rollbackObstacle(o *Operation) string {
 	record := &o.State.Record
 	upgraded := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == "" && o.Node.Meets(record.Work.Target)
@@ -61,8 +64,9 @@ func rollbackObstacle(o *Operation) string {
 	}
 }
 
-// previousImageReadsEtcd reports whether the previous image is certain to read etcd's data. etcd raises its storage version on all members, within
-// seconds after the last of them has run a newer minor version. Source: etcd, server/etcdserver/version.
+// previousImageReadsEtcd reports whether the previous image is certain to read etcd's data. etcd raises its storage
+// version on all members, within seconds after the last of them has run a newer minor version. Source: etcd,
+// server/etcdserver/version.
 func previousImageReadsEtcd(o *Operation) bool {
 	record := &o.State.Record
 	previous := previousEtcd(o)
@@ -102,25 +106,29 @@ func previousEtcd(o *Operation) string {
 	return cmp.Or(version.EtcdOf(previous), before.EtcdServer)
 }
 
-// RecordsEtcd reports whether the node's etcd version is yet to be recorded, because it is upgraded from a Talos that Ichor has no facts about.
+// RecordsEtcd reports whether the node's etcd version is yet to be recorded, because it is upgraded from a Talos that
+// Ichor has no facts about.
 func (o *Operation) RecordsEtcd() bool {
 	record := &o.State.Record
 
 	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && o.Node.BootID == record.Before.BootID && previousEtcd(o) == ""
 }
 
-// A node has two boot entries. An install keeps the default one, whichever runs, and Talos' Rollback call swaps the default. Choosing an
-// entry in the boot menu leaves the default as it is. Source: Talos, internal/app/machined/pkg/runtime/v1alpha1/bootloader.
+// A node has two boot entries. An install keeps the default one, whichever runs, and Talos' Rollback call swaps the
+// default. Choosing an entry in the boot menu leaves the default as it is. Source: Talos,
+// internal/app/machined/pkg/runtime/v1alpha1/bootloader.
 
-// ReadsDefaultEntry reports whether the node has booted the image that an upgrade was to replace, and its default entry is yet to be read.
+// ReadsDefaultEntry reports whether the node has booted the image that an upgrade was to replace, and its default entry
+// is yet to be read.
 func (o *Operation) ReadsDefaultEntry() bool {
 	replaced := &o.State.History.Replaced
 
 	return o.Node.BootID != "" && o.Node.System == replaced.System && o.Node.BootID != replaced.BootID
 }
 
-// currentReplaced returns History.Replaced, updated with what the node shows now. That record names the image that the last upgrade was to replace.
-// It is cleared once the default boot entry is known to be right. Its NotDefault is set if the node runs the old image but would boot the new one.
+// currentReplaced returns History.Replaced, updated with what the node shows now. That record names the image that the
+// last upgrade was to replace. It is cleared once the default boot entry is known to be right. Its NotDefault is set if
+// the node runs the old image but would boot the new one.
 func currentReplaced(o *Operation) nodeops.Replaced {
 	replaced := o.State.History.Replaced
 
@@ -141,8 +149,8 @@ func currentReplaced(o *Operation) nodeops.Replaced {
 	return replaced
 }
 
-// restoreDefaultFirst replaces an install or a reboot with a rollback if the running image is not the default boot entry. The scheduler grants the
-// original work again afterwards.
+// restoreDefaultFirst replaces an install or a reboot with a rollback if the running image is not the default boot
+// entry. The scheduler grants the original work again afterwards.
 func restoreDefaultFirst(o *Operation, d Decision) Decision {
 	usesDefault := actionIs[Install](d.Action) || actionIs[Reboot](d.Action) || actionIs[RebootAgain](d.Action)
 	if !usesDefault || !o.State.History.Replaced.NotDefault {
@@ -158,10 +166,12 @@ func startRollback(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepRollback, o.Now), Rollback{}}
 }
 
-// handleWrongImage handles a node that did not boot the image of its upgrade. It stops the rollout, unless the installer may never have run. If the
-// user chose the old image in the boot menu, it makes the old image the default while the node is still drained.
+// handleWrongImage handles a node that did not boot the image of its upgrade. It stops the rollout, unless the
+// installer may never have run. If the user chose the old image in the boot menu, it makes the old image the default
+// while the node is still drained.
 func handleWrongImage(o *Operation) Decision {
-	s, target := o.State, o.State.Record.Work.Target
+	s := o.State
+	target := o.State.Record.Work.Target
 
 	switch {
 	case o.ReadsDefaultEntry():
@@ -179,7 +189,8 @@ func handleWrongImage(o *Operation) Decision {
 	return store(s.At(nodeops.StepRecover, o.Now))
 }
 
-// adviceIfDefaultUnknown returns a sentence to append if Ichor could not tell whether the running, old image is the default boot entry, or else "".
+// adviceIfDefaultUnknown returns a sentence to append if Ichor could not tell whether the running, old image is the
+// default boot entry, or else "".
 func adviceIfDefaultUnknown(o *Operation) string {
 	if o.State.History.Replaced == (nodeops.Replaced{}) {
 		return ""

@@ -31,7 +31,10 @@ func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 			states = append(states, stateOf[peer])
 		}
 
-		return all(downtimeAllowed, ownAndPeerEtcd(states...), func(o *steps.Operation) { o.Etcd, o.EtcdPeers = own, peers })
+		return all(downtimeAllowed, ownAndPeerEtcd(states...), func(o *steps.Operation) {
+			o.Etcd = own
+			o.EtcdPeers = peers
+		})
 	}
 	unwritten := func(o *steps.Operation) { o.EtcdWrites = etcd.Unwritten } // since the last boot
 	writtenEarlier := func(o *steps.Operation) { o.State.Record.EtcdWritten = true }
@@ -50,11 +53,15 @@ func TestUpgradeIsRolledBackOnlyIfThePreviousEtcdCanReadTheData(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
-// The ready timeout is 20 minutes. It shrinks to one minute while etcd keeps exiting, and to five if the API is down for lack of a time sync.
+// The ready timeout is 20 minutes. It shrinks to one minute while etcd keeps exiting, and to five if the API is down
+// for lack of a time sync.
 func TestUpgradeDoesNotWaitOutItsTimeoutForAFailedService(t *testing.T) {
 	givenUp := reports(health.Check{Name: health.CheckKubelet, Problem: "it has failed", GivenUp: true})
 	noTimeSyncFor6m := all(reports(health.Check{Name: health.CheckTime, Problem: "no time"}), ownAndPeerEtcd(down), downtimeAllowed, after(6*time.Minute))
-	endpointDown := func(o *steps.Operation) { o.Verdict.EndpointFails, o.EtcdWrites = true, etcd.Unwritten }
+	endpointDown := func(o *steps.Operation) {
+		o.Verdict.EndpointFails = true
+		o.EtcdWrites = etcd.Unwritten
+	}
 	exits := func(service string) event {
 		return reports(health.Check{Name: service, Problem: "it exits", Severity: health.Crashing})
 	}
@@ -89,7 +96,8 @@ func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
 
 func TestBootAfterAFailedInstallerServesARequestedReboot(t *testing.T) {
 	o := upgradeAt(nodeops.StepReboot, installed, rebooted)
-	o.State.History.InstalledUpgrade.Failed, o.Assessment.Goals[nodeops.KindReboot] = true, "request"
+	o.State.History.InstalledUpgrade.Failed = true
+	o.Assessment.Goals[nodeops.KindReboot] = "request"
 
 	check.EqualIn(t, "the served request", "request", steps.Next(*o).State.History.Rebooted)
 }

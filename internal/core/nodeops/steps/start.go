@@ -40,7 +40,8 @@ func refreshedState(o *Operation) nodeops.State {
 	return s
 }
 
-// rolledBackLater reports whether the node was upgraded successfully to the image that is still desired, but now runs another image.
+// rolledBackLater reports whether the node was upgraded successfully to the image that is still desired, but now runs
+// another image.
 func rolledBackLater(o *Operation) bool {
 	goal := o.State.History.Upgraded
 
@@ -49,7 +50,8 @@ func rolledBackLater(o *Operation) bool {
 
 // decideWhileIdle decides for a Machine on which no operation runs.
 func decideWhileIdle(o *Operation) Decision {
-	// An earlier change has failed, so its trial becomes the current one. The assessment was made for the later trial, so decide nothing else now.
+	// An earlier change has failed, so its trial becomes the current one. The assessment was made for the later trial, so
+	// decide nothing else now.
 	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
 		o.State.History.Trial = trial
 
@@ -69,7 +71,8 @@ func decideWhileIdle(o *Operation) Decision {
 func takeGrant(o *Operation, s nodeops.State) Decision {
 	work := o.Assessment.Work
 
-	// The scheduler decides whether work is urgent, which changes the operation's ID. If the granted ID differs, test the urgent variant below.
+	// The scheduler decides whether work is urgent, which changes the operation's ID. If the granted ID differs, test the
+	// urgent variant below.
 	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
 
 	finalRevert := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)
@@ -90,7 +93,8 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 	o.State = startOperation(o, s, work)
 	o.State = checkPlacement(o)
 
-	// If StepApply needs no more than the poll, run it now instead of storing it first. That saves a write on every node of a large fleet.
+	// If StepApply needs no more than the poll, run it now instead of storing it first. That saves a write on every node
+	// of a large fleet.
 	readsWorkloads := checksWorkloads(o) && (!o.Proven || o.isSecondAttempt())
 	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !readsWorkloads {
 		o.Disruption.Work = &o.State.Record.Work
@@ -117,7 +121,8 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 		Before: nodeops.Before{System: o.Node.System, BootID: o.Node.BootID, Ready: o.Node.NotReady == ""},
 	}
 	s.History.Postponed = nil
-	s.History.Warning, s.History.Warned = "", time.Time{}
+	s.History.Warning = ""
+	s.History.Warned = time.Time{}
 
 	if needsCanary(o, &work) {
 		s.Record.Canary.Started = nodeops.Stamp(o.Now)
@@ -131,7 +136,7 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 		return s.At(nodeops.StepRevert, o.Now)
 	}
 
-	if work.Installer != "" || len(work.Images) > 0 || work.Introduces.Any() && s.History.Repull {
+	if work.Installer != "" || len(work.Images) > 0 || (work.Introduces.Any() && s.History.Repull) {
 		return s.At(nodeops.StepPull, o.Now)
 	}
 
@@ -159,15 +164,17 @@ func stepAfterCanary(o *Operation, work nodeops.Work) nodeops.Step {
 
 func pullStep(o *Operation) Decision { return Decision{o.State, Pull{Afresh: o.State.History.Repull}} }
 
-// StartsChange reports whether the next decision may start a config change with a trial. The executor then reads Interruptible and Stranded.
+// StartsChange reports whether the next decision may start a config change with a trial. The executor then reads
+// Interruptible and Stranded.
 func (o *Operation) StartsChange() bool {
 	granted := o.Granted == nodeops.OperationID(o.Assessment.Work, o.State.History)
 
 	return granted && !o.State.Running() && trialOf(o, o.Assessment.Work) != nil
 }
 
-// checkPlacement fails a change before it is applied if its labels or taints would leave a workload without a Node. It only warns if
-// the change is exempt from a take-back, as when the user has overruled its failure with the insist command.
+// checkPlacement fails a change before it is applied if its labels or taints would leave a workload without a Node. It
+// only warns if the change is exempt from a take-back, as when the user has overruled its failure with the insist
+// command.
 func checkPlacement(o *Operation) nodeops.State {
 	const problem = "with the new labels and taints, no Node can run these workloads"
 

@@ -265,7 +265,8 @@ var (
 		return o.tryTimeout() + o.Settings.ReadyTimeout
 	}}
 
-	// An unsafe reboot gets a short wait, in which volumes can reattach. A long wait could block a recovery that needs this node or the lease.
+	// An unsafe reboot gets a short wait, in which volumes can reattach. A long wait could block a recovery that needs
+	// this node or the lease.
 	drainedWait = Deadline{
 		"`drain.timeoutSeconds`. While the reboot is unsafe, at most the retry delay, or the call grace period if a deletion needs the lease",
 		func(o *Operation) time.Duration {
@@ -301,7 +302,8 @@ var (
 		},
 	}
 
-	// The next change must not start while the components still restart, or it would count their failures as older than itself and ignore them.
+	// The next change must not start while the components still restart, or it would count their failures as older than
+	// itself and ignore them.
 	recovery = Deadline{
 		"`readyTimeoutSeconds`, or the restart timeout once you have changed the desired image or config. After `Revert`, the try or restart timeout",
 		func(o *Operation) time.Duration {
@@ -333,7 +335,7 @@ var (
 
 	drainUndone = Consequence{"The drain is canceled, and the work postponed. If the drain itself timed out, the delay doubles with each attempt", func(o *Operation, cause string) nodeops.State {
 		checksRules := o.State.Record.Step != nodeops.StepDrain
-		if o.whyUnknown() != "" || checksRules && o.whyUnsafe() != "" {
+		if o.whyUnknown() != "" || (checksRules && o.whyUnsafe() != "") {
 			return o.postpone("the drain was canceled: %s", cause)
 		}
 
@@ -374,7 +376,8 @@ var (
 		handleNotReady,
 	}
 
-	// After a revert, the node may recover only once the other nodes have reverted too, so the operation ends and releases the lease.
+	// After a revert, the node may recover only once the other nodes have reverted too, so the operation ends and releases
+	// the lease.
 	notRecovered = Consequence{"Stuck until you correct the change. After `Revert`, the operation ends", func(o *Operation, cause string) nodeops.State {
 		if o.State.Record.Work.Urgent() {
 			return o.abandon(o.State)
@@ -403,7 +406,8 @@ func stuck(remedy string) Consequence {
 	}}
 }
 
-// stuckUnlessCorrected is like stuck, but fails the operation if the user has made a change that may repair the node, so that this change can start.
+// stuckUnlessCorrected is like stuck, but fails the operation if the user has made a change that may repair the node,
+// so that this change can start.
 func stuckUnlessCorrected(remedy string) Consequence {
 	return Consequence{"Stuck until you correct the change", func(o *Operation, cause string) nodeops.State {
 		if o.nextWorkMayRepair() {

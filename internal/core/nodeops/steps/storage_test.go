@@ -17,7 +17,8 @@ import (
 
 // Each case is a decision to go from one step to another with an action, made from a cached or a fresh state of Longhorn.
 func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
-	cached, fresh := longhorn.NewState(&longhorn.Objects{Cached: true}), longhorn.NewState(&longhorn.Objects{})
+	cached := longhorn.NewState(&longhorn.Objects{Cached: true})
+	fresh := longhorn.NewState(&longhorn.Objects{})
 
 	for name, test := range map[string]struct {
 		state      *longhorn.State
@@ -40,12 +41,16 @@ func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 		"already fresh":                {state: fresh, from: "Recheck", to: "Reboot", action: steps.Reboot{}, readsAgain: false},
 		"storage is not checked":       {from: "Recheck", to: "Reboot", action: steps.Reboot{}, readsAgain: false},
 	} {
-		var o steps.Operation
+		t.Run(name, func(t *testing.T) {
+			var o steps.Operation
 
-		decision := steps.Decision{Action: test.action}
-		o.Disruption.Longhorn, o.State.Record.Step, decision.State.Record.Step = test.state, test.from, test.to
+			decision := steps.Decision{Action: test.action}
+			o.Disruption.Longhorn = test.state
+			o.State.Record.Step = test.from
+			decision.State.Record.Step = test.to
 
-		check.EqualIn(t, name, test.readsAgain, o.NeedsFreshStorage(decision, test.evictsPods))
+			check.EqualIn(t, name, test.readsAgain, o.NeedsFreshStorage(decision, test.evictsPods))
+		})
 	}
 }
 
@@ -76,7 +81,8 @@ engines:
 		var objects longhorn.Objects
 
 		must(0, yaml.UnmarshalStrict(fmt.Appendf(nil, layout, percent), &objects))
-		o.Disruption.Longhorn, o.Disruption.Request.Node = longhorn.NewState(&objects), "w1"
+		o.Disruption.Longhorn = longhorn.NewState(&objects)
+		o.Disruption.Request.Node = "w1"
 	}
 }
 

@@ -9,8 +9,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 )
 
-// trialOf returns the trial, the record that lets Ichor take a config change back, which the work starts or continues. It is nil for work that is
-// never taken back. A later stage of a change inherits the rollout and the last good config from the stage before it.
+// trialOf returns the trial, the record that lets Ichor take a config change back, which the work starts or continues.
+// It is nil for work that is never taken back. A later stage of a change inherits the rollout and the last good config
+// from the stage before it.
 func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
 		return nil
@@ -26,7 +27,8 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	last := o.State.History.Trial
 	laterStage := last.Includes(&work) && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
 
-	// A final stage has replaced a harmful config. A stage that can be taken back must not inherit that config as the one to go back to.
+	// A final stage has replaced a harmful config. A stage that can be taken back must not inherit that config as the one
+	// to go back to.
 	if laterStage && (!last.Final || trial.Final) {
 		trial.Rollout = last.Rollout
 		trial.Previous = last.Previous
@@ -39,7 +41,9 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	}
 
 	if continuesInvestigation(&last, &work, laterStage) {
-		trial.Rollout, trial.Manifests, trial.Investigation = last.Rollout, last.Manifests, last.Investigation
+		trial.Rollout = last.Rollout
+		trial.Manifests = last.Manifests
+		trial.Investigation = last.Investigation
 		trial.Investigation.Phase = nodeops.InvestigationRepeated
 	}
 
@@ -57,12 +61,14 @@ func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage 
 	return last.Investigation.Phase == nodeops.InvestigationRepeated && laterStage
 }
 
-// trialsStillWatched returns the node's earlier changes that can still be taken back after it gets the work: none if the work may be a user's repair.
+// trialsStillWatched returns the node's earlier changes that can still be taken back after it gets the work: none if
+// the work may be a user's repair.
 func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
-	mayRepair := work.Urgent() || work.Reverts() && !work.Contained || o.Orders.Failing || o.Verdict.Suspect != ""
+	mayRepair := work.Urgent() || (work.Reverts() && !work.Contained) || o.Orders.Failing || o.Verdict.Suspect != ""
 
-	// If this work did harm, an earlier change of manifests could be taken back for it, which would delete needed objects, such as a new CNI.
+	// If this work did harm, an earlier change of manifests could be taken back for it, which would delete needed objects,
+	// such as a new CNI.
 	risksManifests := work.Kind == nodeops.KindConfig && !work.Contained && !last.LastManifests().Since.IsZero()
 
 	if mayRepair || risksManifests {
@@ -74,14 +80,16 @@ func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	return o.Verdict.StillWatched(last)
 }
 
-// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. An edit normally ends the watch, because it
-// supersedes the trial's goal. So the trial adopts the new goal until the edit reaches the node.
+// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. An edit normally
+// ends the watch, because it supersedes the trial's goal. So the trial adopts the new goal until the edit reaches the
+// node.
 func withCarriedTrial(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
-	undisputed := trial.TakenBack || !trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout]
+	undisputed := trial.TakenBack || (!trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout])
 
 	if undisputed && o.Assessment.Supersedes(nodeops.KindConfig, trial.Goal) && len(trialsStillWatched(o, &o.Assessment.Work)) > 0 {
-		trial.Goal, trial.Carried = o.Assessment.Goals[nodeops.KindConfig], true
+		trial.Goal = o.Assessment.Goals[nodeops.KindConfig]
+		trial.Carried = true
 		trial.Manifests.RevertedObjects = nodeops.RevertedObjects{}
 	}
 

@@ -36,8 +36,10 @@ func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T)
 		"and this one is contained":   {given: all(hadManifests, contained), watched: true},
 		"it is no longer on the node": {given: func(o *steps.Operation) { o.State.History.Trial.Previous = nodeops.Hash(o.Node.Active) }},
 	} {
-		trial := steps.Next(*changeAt(idle, stillWatched, test.given)).State.Record.Trial
-		NewWithT(t).Expect(len(trial.Earlier) > 0).To(Equal(test.watched), name)
+		t.Run(name, func(t *testing.T) {
+			trial := steps.Next(*changeAt(idle, stillWatched, test.given)).State.Record.Trial
+			NewWithT(t).Expect(len(trial.Earlier) > 0).To(Equal(test.watched), name)
+		})
 	}
 }
 
@@ -50,17 +52,24 @@ func TestWatchedChangeAdoptsTheGoalOfAnEditUnlessItIsInDispute(t *testing.T) {
 		"no edit":             {given: func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindConfig] = "earlier" }},
 		"its watch has ended": {given: func(o *steps.Operation) { o.Verdict = rolloutwatch.Verdict{} }},
 	} {
-		trial := steps.Next(*changeAt(idle, withoutLease, stillWatched, test.given)).State.History.Trial
-		NewWithT(t).Expect(trial.Carried).To(Equal(test.carried), name)
+		t.Run(name, func(t *testing.T) {
+			trial := steps.Next(*changeAt(idle, withoutLease, stillWatched, test.given)).State.History.Trial
+			NewWithT(t).Expect(trial.Carried).To(Equal(test.carried), name)
+		})
 	}
 }
 
 func TestChangeWaitsForItsOwnVolumesAndNamesThoseThatHoldThemUp(t *testing.T) {
 	adds := func(statuses ...volumes.Status) event {
-		return func(o *steps.Operation) { o.State.Record.Work.Volumes, o.Node.Volumes = []string{"u-new"}, statuses }
+		return func(o *steps.Operation) {
+			o.State.Record.Work.Volumes = []string{"u-new"}
+			o.Node.Volumes = statuses
+		}
 	}
-	ready, waiting := volumes.Status{ID: "u-new", Phase: volumes.PhaseReady}, volumes.Status{ID: "u-new", Phase: "waiting"}
-	failed, unrelated := volumes.Status{ID: "u-old", Phase: volumes.PhaseFailed}, volumes.Status{ID: "u-slow", Phase: "waiting"}
+	ready := volumes.Status{ID: "u-new", Phase: volumes.PhaseReady}
+	waiting := volumes.Status{ID: "u-new", Phase: "waiting"}
+	failed := volumes.Status{ID: "u-old", Phase: volumes.PhaseFailed}
+	unrelated := volumes.Status{ID: "u-slow", Phase: "waiting"}
 
 	next := func(statuses ...volumes.Status) nodeops.Record {
 		return steps.Next(*changeAt(nodeops.StepTry, changeInTryMode, adds(statuses...))).State.Record

@@ -12,7 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Try mode lasts 5 minutes. A revert is excused crashes for the first minute, and a change that the user insists on is confirmed halfway.
+// Try mode lasts 5 minutes. A revert is excused crashes for the first minute, and a change that the user insists on is
+// confirmed halfway.
 func TestTriedConfigIsUndoneOnlyForItsOwnHarm(t *testing.T) {
 	outdated := reports(health.Check{Name: "kube-apiserver pod", Problem: "it has its previous config", Severity: health.Outdated})
 	revert := purpose(nodeops.PurposeRevert)
@@ -37,7 +38,8 @@ func TestProbeThatKeepsFailingUndoesAChangeUnlessAnotherProblemExplainsIt(t *tes
 			o.State.Record.ProbeFailed = now.Add(-o.Timing.Tolerance)
 		}
 	}
-	resolverFails, writesFail := keepsFailing(health.ProbeResolver), keepsFailing(health.ProbeWrites)
+	resolverFails := keepsFailing(health.ProbeResolver)
+	writesFail := keepsFailing(health.ProbeWrites)
 	acceptsWrites := reports(health.Check{Name: health.ProbeWrites, Probe: true})
 	notServing := func(o *steps.Operation) { o.Disruption.APIServers[0].NotReady = "it is starting" }
 
@@ -82,7 +84,8 @@ func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
 func TestUpgradeOfSeveralKubernetesComponentsExcusesAPortInUseAndBlamesTheOneThatFails(t *testing.T) {
 	inUse := health.Check{Name: health.CheckAPIServer, Problem: "bind: address already in use", Severity: health.Crashing}
 	o := changeAt(nodeops.StepTry, onControlPlane, changeInTryMode, reports(inUse))
-	o.State.Record.Work.Component, o.State.Record.Work.Along = health.CheckAPIServer, []string{"kube-scheduler", health.CheckKubelet} // all three restart
+	o.State.Record.Work.Component = health.CheckAPIServer
+	o.State.Record.Work.Along = []string{"kube-scheduler", health.CheckKubelet} // all three restart
 
 	o.State = steps.Next(*o).State
 	check.EqualIn(t, "the previous API server may hold the port", nodeops.StepTry, o.State.Record.Step)
@@ -90,6 +93,7 @@ func TestUpgradeOfSeveralKubernetesComponentsExcusesAPortInUseAndBlamesTheOneTha
 	o.Health = health.Checks{{Name: health.CheckAPIServer, Problem: "unknown flag", Severity: health.Crashing}}
 	check.EqualIn(t, "any other crash is undone at once", nodeops.StepUndo, steps.Next(*o).State.Record.Step)
 
-	o.Health, o.Now = health.Checks{{Name: "kube-scheduler", Problem: "it is not ready"}}, now.Add(o.Timing.RestartTimeout-10*time.Second) // past the deadline
+	o.Health = health.Checks{{Name: "kube-scheduler", Problem: "it is not ready"}}
+	o.Now = now.Add(o.Timing.RestartTimeout - 10*time.Second) // past the deadline
 	check.EqualIn(t, "the excused crash is not blamed later", "kube-scheduler", steps.Next(*o).State.Failure.Check)
 }

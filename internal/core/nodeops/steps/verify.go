@@ -46,7 +46,8 @@ func (o *Operation) requiredChecks() health.Checks {
 	}
 }
 
-// worstProblem returns the most severe failure among the required checks. Its Problem is empty if the node is reachable and passes them all.
+// worstProblem returns the most severe failure among the required checks. Its Problem is empty if the node is reachable
+// and passes them all.
 func (o *Operation) worstProblem() health.Check {
 	if o.Unreachable != "" {
 		return health.Check{Problem: o.Unreachable}
@@ -57,7 +58,8 @@ func (o *Operation) worstProblem() health.Check {
 
 // healthyPeriod is how long the node must pass its checks without a restart.
 func healthyPeriod(o *Operation) time.Duration {
-	// A node that runs the canary pod, such as the first of its pool, may have other workloads than the node that is healthy with the change.
+	// A node that runs the canary pod, such as the first of its pool, may have other workloads than the node that is
+	// healthy with the change.
 	proven := o.Proven && !o.State.Record.Canary.Wanted()
 
 	switch work := &o.State.Record.Work; {
@@ -78,7 +80,8 @@ func healthyPeriod(o *Operation) time.Duration {
 	}
 }
 
-// trackHealthyPeriod reports whether the node has passed its checks for long enough. Call it only while they pass. A restart begins a new period.
+// trackHealthyPeriod reports whether the node has passed its checks for long enough. Call it only while they pass. A
+// restart begins a new period.
 func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	s := o.State
 
@@ -105,7 +108,8 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	return s, true
 }
 
-// afterPassing continues after the node has passed its required checks. Only a fully healthy node is Verified, which gives later nodes fewer checks.
+// afterPassing continues after the node has passed its required checks. Only a fully healthy node is Verified, which
+// gives later nodes fewer checks.
 func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
 	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
@@ -178,15 +182,15 @@ func recoverStep(o *Operation) Decision {
 // maxKubeletRestarts is how often one operation restarts the kubelet for one purpose.
 const maxKubeletRestarts = 3
 
-// restartKubeletIfPodEnded restarts the kubelet, a few times, if it has rejected a static pod. A starting kubelet admits pods by its Node's status,
-// which may still have the allocatable resources of the harmful config, and it never looks at a rejected pod again. The same goes for a Node that was
-// deleted during the operation.
+// restartKubeletIfPodEnded restarts the kubelet, a few times, if it has rejected a static pod. A starting kubelet
+// admits pods by its Node's status, which may still have the allocatable resources of the harmful config, and it never
+// looks at a rejected pod again. The same goes for a Node that was deleted during the operation.
 func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 	attempt := s.Record.Readmissions + 1
 	due := attempt <= maxKubeletRestarts && o.elapsed() >= time.Duration(attempt)*o.Timing.Stability
 
 	needsRestart := func(check health.Check) bool {
-		return check.Ended || check.Unregistered && !slices.Contains(s.Record.Before.Failing, check.Name)
+		return check.Ended || (check.Unregistered && !slices.Contains(s.Record.Before.Failing, check.Name))
 	}
 
 	if !due || !slices.ContainsFunc(o.Health, needsRestart) {
@@ -198,7 +202,8 @@ func restartKubeletIfPodEnded(o *Operation, s nodeops.State) Decision {
 	return Decision{s, RestartKubelet{}}
 }
 
-// handleNotReady handles a node that did not pass StepVerify in time: it rolls an upgrade back, has a config change taken back, or leaves it stuck.
+// handleNotReady handles a node that did not pass StepVerify in time: it rolls an upgrade back, has a config change
+// taken back, or leaves it stuck.
 func handleNotReady(o *Operation, cause string) nodeops.State {
 	problem := o.worstProblem().Problem
 	if problem == "" {

@@ -58,7 +58,8 @@ func TestKubeletIsRestartedAFewTimesIfAStaticPodStaysEndedAfterAnUndo(t *testing
 
 		for ; o.Now.Before(now.Add(5 * time.Minute)); o.Now = o.Now.Add(10 * time.Second) {
 			if d := steps.Next(*o); d.Action == (steps.RestartKubelet{}) {
-				o.State, restarts = steps.After(*o, d, result), append(restarts, o.Now.Sub(now))
+				o.State = steps.After(*o, d, result)
+				restarts = append(restarts, o.Now.Sub(now))
 			}
 		}
 

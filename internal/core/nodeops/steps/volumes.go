@@ -61,8 +61,8 @@ func lostOtherVolume(o *Operation) bool {
 	return work.Kind == nodeops.KindConfig && work.Reboots() && !work.Urgent() && o.State.Volumes.Loss(unedited, o.Disruption.Machine).Problem != ""
 }
 
-// volumesCheck fails until the node has the volumes that the work adds or edits, and after a reboot, those that it had before. It applies
-// to every node, because each node has its own disks.
+// volumesCheck fails until the node has the volumes that the work adds or edits, and after a reboot, those that it had
+// before. It applies to every node, because each node has its own disks.
 func volumesCheck(o *Operation) health.Check {
 	work := &o.State.Record.Work
 	if work.Urgent() {

@@ -13,9 +13,11 @@ import (
 )
 
 func TestWorkloadWarningEndsOnRecoveryAndOtherWarningsAfterADay(t *testing.T) {
-	g, o := NewWithT(t), changeAt(idle, withoutLease)
+	g := NewWithT(t)
+	o := changeAt(idle, withoutLease)
 	o.State = o.State.Awaiting(nodeops.Outages{cannotStartOnNode(webApp)})
-	o.State.History.Warning, o.State.History.Warned = "no canary", now
+	o.State.History.Warning = "no canary"
+	o.State.History.Warned = now
 
 	warnings := func() string {
 		o.State = steps.Next(*o).State
@@ -43,11 +45,13 @@ func TestRevertOfARecentChangeOrOnAnUnhealthyNodeSkipsTheCanary(t *testing.T) {
 		"an unhealthy node":             {changedAgo: 48 * time.Hour, unhealthy: true, firstStep: nodeops.StepApply},
 		"an old change, a healthy node": {changedAgo: 48 * time.Hour, firstStep: nodeops.StepCanaryBefore},
 	} {
-		o := &newCanaryNode(kubeletChange).Operation
-		o.State.History.Trial = nodeops.Trial{Time: now.Add(-test.changedAgo), Previous: kubeletChange.ConfigHash}
-		o.Orders.Failing = test.unhealthy
-		grantedFor(nodeops.PurposeRevert)(o)
+		t.Run(name, func(t *testing.T) {
+			o := &newCanaryNode(kubeletChange).Operation
+			o.State.History.Trial = nodeops.Trial{Time: now.Add(-test.changedAgo), Previous: kubeletChange.ConfigHash}
+			o.Orders.Failing = test.unhealthy
+			grantedFor(nodeops.PurposeRevert)(o)
 
-		NewWithT(t).Expect(steps.Next(*o).State.Record.Step).To(Equal(test.firstStep), name)
+			NewWithT(t).Expect(steps.Next(*o).State.Record.Step).To(Equal(test.firstStep), name)
+		})
 	}
 }

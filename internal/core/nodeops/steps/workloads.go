@@ -27,8 +27,9 @@ var (
 // checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
 func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
 
-// workloadsCheck fails for an outage that needs no further evidence, such as of a static pod. An application counts only in try mode, and only if
-// none of its pods is starting. StepWorkloads waits for the rest, so that busy applications cannot keep a node from ever being healthy.
+// workloadsCheck fails for an outage that needs no further evidence, such as of a static pod. An application counts
+// only in try mode, and only if none of its pods is starting. StepWorkloads waits for the rest, so that busy
+// applications cannot keep a node from ever being healthy.
 func workloadsCheck(o *Operation) health.Check {
 	return checkOfOutages(slices.DeleteFunc(o.relevantOutages(), func(outage nodeops.Outage) bool {
 		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry
@@ -54,11 +55,13 @@ func confirmWithWorkloads(o *Operation, s nodeops.State) Decision {
 	return store(s.WithMessage("%s", s.Record.Harm.Problem))
 }
 
-// checkOfOutages returns a check that fails with the worst outage. If no pod is starting, the check gets only the short tolerance of a probe.
+// checkOfOutages returns a check that fails with the worst outage. If no pod is starting, the check gets only the short
+// tolerance of a probe.
 func checkOfOutages(outages nodeops.Outages) health.Check {
 	check := health.Check{Name: health.CheckWorkloads}
 	if outage, found := outages.Worst(); found {
-		check.Problem, check.Probe = outage.String(), outage.Stalled
+		check.Problem = outage.String()
+		check.Probe = outage.Stalled
 	}
 
 	return check
@@ -117,16 +120,17 @@ func workloadsStep(o *Operation) Decision {
 	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
 }
 
-// mayRepairWorkloads reports whether the running change may have caused an outage, and the user has since edited or deleted that change.
+// mayRepairWorkloads reports whether the running change may have caused an outage, and the user has since edited or
+// deleted that change.
 func mayRepairWorkloads(o *Operation) bool {
 	return len(o.relevantOutages()) > 0 && o.superseded()
 }
 
-// giveUpOnWorkloads ends the wait for workloads. It stops the rollout if the operation explains an outage. Otherwise the plan only names them, and
-// their PodDisruptionBudgets protect them from the next drain.
+// giveUpOnWorkloads ends the wait for workloads. It stops the rollout if the operation explains an outage. Otherwise
+// the plan only names them, and their PodDisruptionBudgets protect them from the next drain.
 func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 	s := o.State
-	neverStopped := s.Record.Final() || s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted
+	neverStopped := s.Record.Final() || (s.Record.Work.Kind == nodeops.KindConfig && o.Verdict.Insisted)
 
 	if check := checkOfOutages(o.relevantOutages()); check.Problem != "" && !neverStopped {
 		return failInService(o, s, nodeops.HarmOf(check))
@@ -136,7 +140,8 @@ func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 		s.Record.Verified = false
 	}
 
-	// There is no third attempt to find out whether the change caused these outages. It stays unverified, so the next node gets all checks.
+	// There is no third attempt to find out whether the change caused these outages. It stays unverified, so the next node
+	// gets all checks.
 	if investigation := &s.History.Trial.Investigation; o.isSecondAttempt() {
 		investigation.Unexplained = sets.List(sets.New(investigation.Unexplained...).Insert(o.Outages.Known().Names()...))
 		s.Record.Verified = false
@@ -166,7 +171,8 @@ func (o *Operation) AwaitedWorkloads() []nodeops.Workload {
 // withCurrentWarnings drops an idle Machine's warning once it has expired, and its awaited workloads once they are available.
 func withCurrentWarnings(o *Operation, s nodeops.State) nodeops.State {
 	if s.History.WarningExpired(o.Now) {
-		s.History.Warning, s.History.Warned = "", time.Time{}
+		s.History.Warning = ""
+		s.History.Warned = time.Time{}
 	}
 
 	var remaining []nodeops.Awaited

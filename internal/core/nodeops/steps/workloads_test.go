@@ -3,6 +3,7 @@
 package steps_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -25,7 +26,8 @@ func losingNodeAgent(work nodeops.Work, outage nodeops.Outage, lasts time.Durati
 
 	n := newCanaryNode(work, passes)
 	n.eachDecision = func(n *canaryNode) {
-		n.Workloads, n.Outages = []nodeops.Workload{cniDaemonSet}, nil
+		n.Workloads = []nodeops.Workload{cniDaemonSet}
+		n.Outages = nil
 
 		if !n.Reads().Has(steps.ReadsOutages) || len(n.State.Record.Workloads) == 0 {
 			return
@@ -67,16 +69,19 @@ func TestOperationAwaitsAWorkloadThatWasAvailableAndFailsOnlyIfItIsDownOnTheNode
 			failure: "since the upgrade to Talos v1.14.1, " + cniIsDown + "; cordon the Node if its workloads are affected",
 		},
 	} {
-		g, n := NewWithT(t), losingNodeAgent(test.work, test.outage, test.lasts)
-		n.Settings.Canary = nodeops.CanarySettings{}
-		n.run(g)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			n := losingNodeAgent(test.work, test.outage, test.lasts)
+			n.Settings.Canary = nodeops.CanarySettings{}
+			n.run(g)
 
-		g.Expect(n.State.Running()).To(BeFalse(), name)
-		g.Expect(string(n.Node.Persistent) == newConfig).To(Equal(test.persistsChange), name)
-		g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
-		g.Expect(n.State.History.Warnings()).To(Equal(test.warning), name)
-		g.Expect(len(n.State.History.Verified) > 0).To(Equal(test.verified), name)
-		g.Expect(n.Now.Sub(now)).To(BeNumerically(">=", test.waitsAtLeast), name)
+			g.Expect(n.State.Running()).To(BeFalse(), name)
+			g.Expect(string(n.Node.Persistent) == newConfig).To(Equal(test.persistsChange), name)
+			g.Expect(n.State.Failure.Message).To(Equal(test.failure), name)
+			g.Expect(n.State.History.Warnings()).To(Equal(test.warning), name)
+			g.Expect(len(n.State.History.Verified) > 0).To(Equal(test.verified), name)
+			g.Expect(n.Now.Sub(now)).To(BeNumerically(">=", test.waitsAtLeast), name)
+		})
 	}
 }
 
@@ -88,11 +93,14 @@ func TestFailedWorkloadCheckIsRepeatedAfterTheUndoUntilItPassesOrTimesOut(t *tes
 		"it passes later": {lasts: 2 * time.Minute, waitsAtLeast: 2 * time.Minute, want: nodeops.Retest{Passed: true}},
 		"it never does":   {lasts: time.Hour, waitsAtLeast: nodeops.DefaultTiming().RestartTimeout, want: nodeops.Retest{Problem: cniIsDown}},
 	} {
-		g, n := NewWithT(t), losingNodeAgent(kubeletChange, cannotStartOnNode(cniDaemonSet), test.lasts)
-		n.run(g)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			n := losingNodeAgent(kubeletChange, cannotStartOnNode(cniDaemonSet), test.lasts)
+			n.run(g)
 
-		g.Expect(n.State.Failure.Retest).To(Equal(test.want), name)
-		g.Expect(n.Now.Sub(now)).To(BeNumerically(">=", test.waitsAtLeast), name)
+			g.Expect(n.State.Failure.Retest).To(Equal(test.want), name)
+			g.Expect(n.Now.Sub(now)).To(BeNumerically(">=", test.waitsAtLeast), name)
+		})
 	}
 }
 
@@ -102,52 +110,62 @@ func TestFailedProbeIsRepeatedWithThePreviousConfig(t *testing.T) {
 		{Problem: "a pod does not respond"}: {Problem: "a pod does not respond"},
 		{Problem: "the check could not be repeated: pod traffic: no baseline"}: {Skipped: "no baseline"},
 	} {
-		g, n := NewWithT(t), newCanaryNode(kubeletChange, passes)
-		n.eachDecision = func(n *canaryNode) {
-			n.Health = nil
+		t.Run(fmt.Sprint(want), func(t *testing.T) {
+			g := NewWithT(t)
+			n := newCanaryNode(kubeletChange, passes)
+			n.eachDecision = func(n *canaryNode) {
+				n.Health = nil
 
-			if record := &n.State.Record; record.Step == nodeops.StepTry {
-				n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "a pod does not respond"}}
-			} else if record.Step == nodeops.StepRetest {
-				g.Expect(record.Work.Probes).To(ConsistOf(health.ProbePodTraffic))
-				n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: repeatedProbe.Problem, Skipped: repeatedProbe.Skipped}}
+				if record := &n.State.Record; record.Step == nodeops.StepTry {
+					n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: "a pod does not respond"}}
+				} else if record.Step == nodeops.StepRetest {
+					g.Expect(record.Work.Probes).To(ConsistOf(health.ProbePodTraffic))
+					n.Health = health.Checks{{Name: health.ProbePodTraffic, Probe: true, Problem: repeatedProbe.Problem, Skipped: repeatedProbe.Skipped}}
+				}
 			}
-		}
-		n.run(g)
+			n.run(g)
 
-		g.Expect(n.State.Failure.Retest).To(Equal(want))
+			g.Expect(n.State.Failure.Retest).To(Equal(want))
+		})
 	}
 }
 
-// The first run precedes the change, the next three fail it, and the others follow the take-back. Only the failed check counts in those.
+// The first run precedes the change, the next three fail it, and the others follow the take-back. Only the failed check
+// counts in those.
 func TestFailedCanaryIsRepeatedAfterTheTakeBack(t *testing.T) {
 	for want, runs := range map[nodeops.Retest][]canaryRun{
 		{Passed: true}:         {passes, fails("dns"), fails("dns"), fails("dns"), fails("dns"), fails("dns"), fails("log")},
 		{Problem: "dns fails"}: {passes, fails("dns")},
 	} {
-		g, n := NewWithT(t), newCanaryNode(kubeletChange, runs...)
-		n.run(g)
-		g.Expect(n.State.Failure.Retest).To(BeZero(), "the node still has the change")
+		t.Run(fmt.Sprint(want), func(t *testing.T) {
+			g := NewWithT(t)
+			n := newCanaryNode(kubeletChange, runs...)
+			n.run(g)
+			g.Expect(n.State.Failure.Retest).To(BeZero(), "the node still has the change")
 
-		work := &n.Assessment.Work // becomes the take-back
-		work.Key, work.Purpose, work.ConfigHash = "back", nodeops.PurposeUrgentTakeBack, nodeops.Hash([]byte(oldConfig))
-		n.Granted = nodeops.OperationID(*work, n.State.History)
-		work.SetUrgent(false) // only the ID of the grant marks it as urgent
+			work := &n.Assessment.Work // becomes the take-back
+			work.Key = "back"
+			work.Purpose = nodeops.PurposeUrgentTakeBack
+			work.ConfigHash = nodeops.Hash([]byte(oldConfig))
+			n.Granted = nodeops.OperationID(*work, n.State.History)
+			work.SetUrgent(false) // only the ID of the grant marks it as urgent
 
-		n.eachDecision = func(n *canaryNode) {
-			if string(n.Node.Active) == oldConfig {
-				n.Assessment.Work = kubeletChange
+			n.eachDecision = func(n *canaryNode) {
+				if string(n.Node.Active) == oldConfig {
+					n.Assessment.Work = kubeletChange
+				}
 			}
-		}
-		n.run(g)
+			n.run(g)
 
-		g.Expect(n.State.Failure.Retest).To(Equal(want))
-		g.Expect(n.jobs).To(BeEmpty())
+			g.Expect(n.State.Failure.Retest).To(Equal(want))
+			g.Expect(n.jobs).To(BeEmpty())
+		})
 	}
 }
 
 func TestLostWorkloadFailsAChangeAtTheDeadlineUnlessItIsCorrectedInsistedOnOrATakeBack(t *testing.T) {
-	lost, takeBack := all(changePersisted, suffers(cannotStartOnNode(cniDaemonSet))), purpose(nodeops.PurposeTakeBack) // Ichor reverses a failed change
+	lost := all(changePersisted, suffers(cannotStartOnNode(cniDaemonSet)))
+	takeBack := purpose(nodeops.PurposeTakeBack) // Ichor reverses a failed change
 
 	transitions{
 		"no workloads":                       {from: "Try", given: changePersisted, to: idle},

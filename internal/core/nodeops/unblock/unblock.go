@@ -89,7 +89,7 @@ func (in *Input) decideOn(set *clusterv1.MachineSet, d *Decision) {
 	}
 
 	switch {
-	case !held || ptr.Deref(set.Spec.Replicas, 0) == 0 || setByUser && in.suffices(checks):
+	case !held || ptr.Deref(set.Spec.Replicas, 0) == 0 || (setByUser && in.suffices(checks)):
 	case !releasable:
 		d.Warnings = append(d.Warnings, heldWarning(set, in.remedyFor(set)))
 	case setByUser:
@@ -102,7 +102,7 @@ func (in *Input) suffices(checks string) bool {
 	skips := func(check clusterv1.MachineSetPreflightCheck) bool { return strings.Contains(checks, string(check)) }
 	mayLag := !in.Cluster.Spec.Topology.IsDefined() || skips(clusterv1.MachineSetPreflightCheckControlPlaneVersionSkew)
 
-	return skips(clusterv1.MachineSetPreflightCheckAll) || skips(clusterv1.MachineSetPreflightCheckControlPlaneIsStable) && mayLag
+	return skips(clusterv1.MachineSetPreflightCheckAll) || (skips(clusterv1.MachineSetPreflightCheckControlPlaneIsStable) && mayLag)
 }
 
 // waits is false for a control plane without Machines, which has no upgrade.
@@ -135,14 +135,15 @@ func isOlder(a, b string) bool {
 
 // failsPreflight follows SkippedChecks in Cluster API's machineset_preflight.go.
 func (in *Input) failsPreflight(set *clusterv1.MachineSet) bool {
-	topology, wanted := &in.Cluster.Spec.Topology, in.ControlPlane.Spec.Version
+	topology := &in.Cluster.Spec.Topology
+	wanted := in.ControlPlane.Spec.Version
 	pending := topology.Version != wanted && in.Cluster.Annotations[clusterv1.ClusterTopologyUpgradeStepAnnotation] != wanted
 
-	return in.controlPlaneUpgrades() || topology.IsDefined() && (pending || set.Spec.Template.Spec.Version != wanted)
+	return in.controlPlaneUpgrades() || (topology.IsDefined() && (pending || set.Spec.Template.Spec.Version != wanted))
 }
 
-// mayJoin reports whether the kubelet of a new Machine would be within the skew policy. A Machine without a version gets that of the
-// control plane's spec.
+// mayJoin reports whether the kubelet of a new Machine would be within the skew policy. A Machine without a version
+// gets that of the control plane's spec.
 func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
 	own := set.Spec.Template.Spec.Version
 	if own == "" {
@@ -155,8 +156,9 @@ func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
 	return kubeletErr == nil && runningErr == nil && version.CheckSkew(running, kubelet) == nil
 }
 
-// receivesRollout reports whether a set would replace the Machines of an earlier one. That is planned work, which stays held.
-// Going back to an older version is not: it is the remedy for workers that are ahead, and needs the missing Machines to make progress.
+// receivesRollout reports whether a set would replace the Machines of an earlier one. That is planned work, which stays
+// held. Going back to an older version is not: it is the remedy for workers that are ahead, and needs the missing
+// Machines to make progress.
 func (in *Input) receivesRollout(set *clusterv1.MachineSet) bool {
 	deployment := set.Labels[clusterv1.MachineDeploymentNameLabel]
 
@@ -168,7 +170,8 @@ func (in *Input) receivesRollout(set *clusterv1.MachineSet) bool {
 	})
 }
 
-// replacesOnDelete reports whether a MachineDeployment replaces only the Machines that are deleted, so that no rollout runs by itself.
+// replacesOnDelete reports whether a MachineDeployment replaces only the Machines that are deleted, so that no rollout
+// runs by itself.
 func (in *Input) replacesOnDelete(name string) bool {
 	return slices.ContainsFunc(in.Deployments, func(deployment clusterv1.MachineDeployment) bool {
 		return deployment.Name == name && deployment.Spec.Rollout.Strategy.Type == clusterv1.OnDeleteMachineDeploymentStrategyType
@@ -201,7 +204,8 @@ func heldWarning(set *clusterv1.MachineSet, remedy string) string {
 	return fmt.Sprintf("Cluster API adds and remediates no Machine of %s until Kubernetes is upgraded. If you need one sooner, %s", owner, remedy)
 }
 
-// followTopology scales the MachineDeployments that the topology controller leaves as they are, and warns of what else that holds.
+// followTopology scales the MachineDeployments that the topology controller leaves as they are, and warns of what else
+// that holds.
 func (in *Input) followTopology(d *Decision) {
 	topology := &in.Cluster.Spec.Topology
 

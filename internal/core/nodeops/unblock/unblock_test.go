@@ -23,7 +23,9 @@ func machineSet(name, revision, version string, replicas int32) clusterv1.Machin
 	set := clusterv1.MachineSet{ObjectMeta: metav1.ObjectMeta{
 		Name: name, Labels: map[string]string{clusterv1.MachineDeploymentNameLabel: "md"}, Annotations: map[string]string{clusterv1.RevisionAnnotation: revision},
 	}}
-	set.Spec.Replicas, set.Status.Replicas, set.Spec.Template.Spec.Version = &replicas, &replicas, version
+	set.Spec.Replicas = &replicas
+	set.Status.Replicas = &replicas
+	set.Spec.Template.Spec.Version = version
 
 	return set
 }
@@ -31,13 +33,15 @@ func machineSet(name, revision, version string, replicas int32) clusterv1.Machin
 // waitingUpgrade has no class, a control plane whose upgrade waits for its window, and a MachineDeployment that is unchanged.
 func waitingUpgrade() *unblock.Input {
 	tcp := &controlplanev1.TalosControlPlane{}
-	tcp.Spec.Version, tcp.Status.Version = nextMinor, running
+	tcp.Spec.Version = nextMinor
+	tcp.Status.Version = running
 	tcp.Spec.NodeOperations.Windows = []controlplanev1.MaintenanceWindow{{Name: "saturday", Cron: "0 4 * * 6", DurationMinutes: 60}}
 
 	deployment := clusterv1.MachineDeployment{ObjectMeta: metav1.ObjectMeta{
 		Name: "md", Labels: map[string]string{clusterv1.ClusterTopologyMachineDeploymentNameLabel: "workers"},
 	}}
-	deployment.Spec.Replicas, deployment.Spec.Template.Spec.Version = new(int32(2)), running
+	deployment.Spec.Replicas = new(int32(2))
+	deployment.Spec.Template.Spec.Version = running
 
 	return &unblock.Input{
 		Cluster: &clusterv1.Cluster{}, ControlPlane: tcp, Now: time.Date(2026, 11, 30, 8, 0, 0, 0, time.UTC),
@@ -81,7 +85,8 @@ func onDelete(in *unblock.Input) {
 }
 
 func firstOfTwoSteps(in *unblock.Input) {
-	in.ControlPlane.Name, in.Cluster.Spec.Topology.Version = "cp", "v1.37.0"
+	in.ControlPlane.Name = "cp"
+	in.Cluster.Spec.Topology.Version = "v1.37.0"
 	in.Cluster.Annotations = map[string]string{clusterv1.ClusterTopologyUpgradeStepAnnotation: nextMinor}
 }
 
@@ -105,7 +110,8 @@ func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 
 	const removeAnnotation = "remove its annotation " + clusterv1.MachineSetSkipPreflightChecksAnnotation
 
-	old, scaled := map[string]bool{"old": true}, topology("workers", new(int32(5)))
+	old := map[string]bool{"old": true}
+	scaled := topology("workers", new(int32(5)))
 
 	for name, test := range map[string]struct {
 		edits    []edit
@@ -145,19 +151,22 @@ func TestOnlyWhatIsNoPartOfAWaitingUpgradeIsReleased(t *testing.T) {
 		"it has another step ahead":          {edits: []edit{topology("workers", nil), firstOfTwoSteps}, skip: old, warning: "make it in TalosControlPlane cp too"},
 		"a topology's new MachineDeployment": {edits: []edit{topology("gpu", nil)}, skip: old, warning: "raise the replicas of an existing one"},
 	} {
-		g, in := NewWithT(t), waitingUpgrade()
-		for _, change := range test.edits {
-			change(in)
-		}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			in := waitingUpgrade()
+			for _, change := range test.edits {
+				change(in)
+			}
 
-		d := unblock.Decide(in)
-		g.Expect(maps.Equal(d.Skip, test.skip)).To(BeTrue(), "%s: %v", name, d.Skip)
-		g.Expect(d.Replicas["md"]).To(Equal(test.replicas), name)
+			d := unblock.Decide(in)
+			g.Expect(maps.Equal(d.Skip, test.skip)).To(BeTrue(), "%s: %v", name, d.Skip)
+			g.Expect(d.Replicas["md"]).To(Equal(test.replicas), name)
 
-		if test.warning == "" {
-			g.Expect(d.Warnings).To(BeEmpty(), name)
-		} else {
-			g.Expect(d.Warnings).To(ConsistOf(HaveSuffix(test.warning)), name)
-		}
+			if test.warning == "" {
+				g.Expect(d.Warnings).To(BeEmpty(), name)
+			} else {
+				g.Expect(d.Warnings).To(ConsistOf(HaveSuffix(test.warning)), name)
+			}
+		})
 	}
 }

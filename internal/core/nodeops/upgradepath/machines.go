@@ -16,7 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Of derives a Cluster's upgrade path from its Machines, so that all controllers and the CLI agree on the next upgrade. The config may be nil.
+// Of derives a Cluster's upgrade path from its Machines, so that all controllers and the CLI agree on the next upgrade.
+// The config may be nil.
 func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machines []clusterv1.Machine) Path {
 	if !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
 		return Path{}
@@ -36,8 +37,8 @@ func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterC
 	return New(&tcp.Spec, nodes)
 }
 
-// KubernetesOf returns the Kubernetes version that a Machine specifies. One without a version, such as an adopted worker, follows its
-// control plane. The control plane may be nil.
+// KubernetesOf returns the Kubernetes version that a Machine specifies. One without a version, such as an adopted
+// worker, follows its control plane. The control plane may be nil.
 func KubernetesOf(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) string {
 	if tcp == nil {
 		return machine.Spec.Version
@@ -74,7 +75,8 @@ func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.Talos
 	n.Wants.Talos, _ = version.ParseTalos(settings.Version)
 	n.Wants.Kubernetes, _ = version.ParseKubernetes(KubernetesOf(tcp, machine))
 
-	work, runs := &state.Record.Work, n.Runs.Talos.String()
+	work := &state.Record.Work
+	runs := n.Runs.Talos.String()
 	verifying := work.Kind == nodeops.KindUpgrade && work.Target.Version == runs
 	failed := state.Failure.Kind == nodeops.KindUpgrade && state.Failure.Goal == nodeops.UpgradeGoal(runs, settings.SchematicID)
 
@@ -88,7 +90,8 @@ func pathNodeOf(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.Talos
 	return n
 }
 
-// followControlPlane sets a control-plane node's Kubernetes versions. An in-place upgrade sets the hop annotation first, and spec.version last.
+// followControlPlane sets a control-plane node's Kubernetes versions. An in-place upgrade sets the hop annotation
+// first, and spec.version last.
 func (n *Node) followControlPlane(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) {
 	specified, _ := version.ParseKubernetes(machine.Spec.Version)
 	hop, _ := version.ParseKubernetes(machine.Annotations[controlplanev1.KubernetesHopAnnotation])

@@ -32,8 +32,8 @@ type Node struct {
 	// Unreported is true if the node exists, and its versions are not known.
 	Unreported bool
 
-	// TalosUnverified is true if the upgrade to Runs.Talos is still running or has failed. ConfigUnverified is true if the upgrade of a
-	// Kubernetes component is running, or a config change has failed.
+	// TalosUnverified is true if the upgrade to Runs.Talos is still running or has failed. ConfigUnverified is true if the
+	// upgrade of a Kubernetes component is running, or a config change has failed.
 	TalosUnverified, ConfigUnverified bool
 }
 
@@ -74,8 +74,8 @@ func (r Route) String() string {
 	return strings.Join(parts, " -> ")
 }
 
-// Path leads a cluster to its desired versions, one minor version at a time. It is derived from the nodes, so nothing has to advance it.
-// The zero value is that of a cluster that has not opted in, and limits nothing.
+// Path leads a cluster to its desired versions, one minor version at a time. It is derived from the nodes, so nothing
+// has to advance it. The zero value is that of a cluster that has not opted in, and limits nothing.
 type Path struct {
 	Route
 
@@ -104,7 +104,8 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	w := &walk{spec: spec, nodes: slices.Clone(nodes)}
 	p := Path{enabled: true, controlPlane: w.oldestControlPlane(), workers: w.oldestControlPlane(), stops: map[string][]Versions{}, leftShort: map[string]bool{}}
 
-	// A Kubernetes upgrade that an API server has begun stays allowed, even if another hop is now first, so that no API server is downgraded.
+	// A Kubernetes upgrade that an API server has begun stays allowed, even if another hop is now first, so that no API
+	// server is downgraded.
 	if next, err := w.controlPlaneLeg(); err == nil && next.begun {
 		p.controlPlane = next.Kubernetes
 	}
@@ -134,7 +135,8 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	return p
 }
 
-// CheckLateWorkers blocks the path if it cannot finish while the late workers keep their Kubernetes version until the control plane is done.
+// CheckLateWorkers blocks the path if it cannot finish while the late workers keep their Kubernetes version until the
+// control plane is done.
 func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node, late []string) {
 	nodes = slices.Clone(nodes)
 
@@ -151,7 +153,8 @@ func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, node
 	}
 }
 
-// permit allows nodes to get the version of the current hop. If a node may not have finished the previous hop, it sets p.hold to the reason instead.
+// permit allows nodes to get the version of the current hop. If a node may not have finished the previous hop, it sets
+// p.hold to the reason instead.
 func (p *Path) permit(current leg, nodes []Node) {
 	if current.begun {
 		return // New has already allowed the version
@@ -196,8 +199,8 @@ func (p *Path) TalosFor(running version.Talos, desired string, controlPlane bool
 	return next.String(), next.Equal(running)
 }
 
-// ControlPlaneSpec returns the spec with the Kubernetes version that a control-plane Machine is to have now. current is the Machine's
-// spec.version, or empty for a new Machine. The result shares memory with spec.
+// ControlPlaneSpec returns the spec with the Kubernetes version that a control-plane Machine is to have now. current is
+// the Machine's spec.version, or empty for a new Machine. The result shares memory with spec.
 func (p *Path) ControlPlaneSpec(spec *controlplanev1.TalosControlPlaneSpec, current string) *controlplanev1.TalosControlPlaneSpec {
 	wants, _ := version.ParseKubernetes(spec.Version)
 	has, _ := version.ParseKubernetes(current)
@@ -213,8 +216,8 @@ func (p *Path) ControlPlaneSpec(spec *controlplanev1.TalosControlPlaneSpec, curr
 	return &limited
 }
 
-// KubeletFor returns the Kubernetes version that a worker is to get now: none that an API server has not reached, and none that its Talos
-// does not support.
+// KubeletFor returns the Kubernetes version that a worker is to get now: none that an API server has not reached, and
+// none that its Talos does not support.
 func (p *Path) KubeletFor(runs Versions, desired string) string {
 	wants, _ := version.ParseKubernetes(desired)
 	if p.workers.IsZero() || runs.Kubernetes.IsZero() || wants.Compare(runs.Kubernetes) <= 0 {
@@ -234,7 +237,8 @@ func (p *Path) KubeletFor(runs Versions, desired string) string {
 // OldestAPIServer returns the Kubernetes version that the whole control plane runs. It is empty without the opt-in.
 func (p *Path) OldestAPIServer() string { return p.workers.String() }
 
-// Revise adds the Kubernetes versions that the path allows now to the revision of a cluster's inputs, because configs are rendered from them.
+// Revise adds the Kubernetes versions that the path allows now to the revision of a cluster's inputs, because configs
+// are rendered from them.
 func (p *Path) Revise(revision nodeops.Revision) nodeops.Revision {
 	if !p.enabled {
 		return revision
@@ -280,7 +284,8 @@ func ReleasesAhead(current, target nodeops.System, stops []Versions) []version.T
 	return releases
 }
 
-// LostWorkersWarning explains how to replace unavailable workers if the path keeps Cluster API from doing that. Otherwise it is empty.
+// LostWorkersWarning explains how to replace unavailable workers if the path keeps Cluster API from doing that.
+// Otherwise it is empty.
 func (p *Path) LostWorkersWarning(lost []string) string {
 	if len(lost) == 0 || !p.controlPlaneLags {
 		return ""

@@ -13,10 +13,13 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// Talos 1.12 supports Kubernetes 1.30 to 1.35, 1.13 supports 1.31 to 1.36, and 1.14 supports 1.32 to 1.37. A hop is the built-in release of its minor.
+// Talos 1.12 supports Kubernetes 1.30 to 1.35, 1.13 supports 1.31 to 1.36, and 1.14 supports 1.32 to 1.37. A hop is the
+// built-in release of its minor.
 func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
-	recent, old := nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.12.11", "v1.30.4")
-	newest, modest := nodeopstest.Versions("v1.14.1", "v1.37.0"), nodeopstest.Versions("v1.14.1", "v1.33.1")
+	recent := nodeopstest.Versions("v1.12.11", "v1.35.4")
+	old := nodeopstest.Versions("v1.12.11", "v1.30.4")
+	newest := nodeopstest.Versions("v1.14.1", "v1.37.0")
+	modest := nodeopstest.Versions("v1.14.1", "v1.33.1")
 
 	for name, test := range map[string]struct {
 		runs, wants upgradepath.Versions
@@ -58,17 +61,20 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 		"a worker asks for more than the control plane": {runs: modest, wants: modest, change: func(j *nodeopstest.Journey) { j.Worker.Wants = newest }, path: `^blocked: w: .*raise spec.version`},
 		"replacements would skip Talos hops":            {runs: old, wants: modest, change: func(j *nodeopstest.Journey) { j.Spec.Rollout.Strategy.Type = "" }, path: `^blocked: .*to InPlace$`},
 	} {
-		j := nodeopstest.NewJourney(test.runs, test.wants)
-		if test.change != nil {
-			test.change(j)
-		}
+		t.Run(name, func(t *testing.T) {
+			j := nodeopstest.NewJourney(test.runs, test.wants)
+			if test.change != nil {
+				test.change(j)
+			}
 
-		NewWithT(t).Expect(j.Path().String()).To(MatchRegexp(test.path), name)
+			NewWithT(t).Expect(j.Path().String()).To(MatchRegexp(test.path), name)
+		})
 	}
 }
 
 func TestMachinesKeepTheirKubernetesVersionDuringATalosHop(t *testing.T) {
-	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.34.3"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
+	g := NewWithT(t)
+	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.34.3"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
 	path := j.Path() // its first hop is Talos v1.13.12
 
 	g.Expect(path.ControlPlaneSpec(&j.Spec, "v1.34.3").Version).To(Equal("v1.34.3"))
@@ -80,7 +86,8 @@ func TestMachinesKeepTheirKubernetesVersionDuringATalosHop(t *testing.T) {
 
 // The etcd of Talos v1.13.0 is too old to run beside that of v1.14.1, so the path has a hop at v1.13.12.
 func TestOnlyControlPlaneNodesGetThePatchReleaseForTheirEtcd(t *testing.T) {
-	g, j := NewWithT(t), nodeopstest.NewJourney(nodeopstest.Versions("v1.13.0", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.35.4"))
+	g := NewWithT(t)
+	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.13.0", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.35.4"))
 
 	controlPlane, _ := j.Path().TalosFor(j.ControlPlane.Runs.Talos, "v1.14.1", j.ControlPlane.ControlPlane)
 	_, workerWaits := j.Path().TalosFor(j.Worker.Runs.Talos, "v1.14.1", j.Worker.ControlPlane)

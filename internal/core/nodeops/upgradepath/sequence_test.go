@@ -36,8 +36,8 @@ type node struct {
 	finish func()
 }
 
-// model is a 3 + 2 cluster whose nodes each take whatever the path allows, in any order. The path is derived from the Machines for
-// each decision, as if the manager restarted before it.
+// model is a 3 + 2 cluster whose nodes each take whatever the path allows, in any order. The path is derived from the
+// Machines for each decision, as if the manager restarted before it.
 type model struct {
 	*testing.T
 
@@ -51,7 +51,8 @@ type model struct {
 	hop   int
 }
 
-// Five nodes upgrade Talos and Kubernetes in any order that the path allows. No minor is skipped, and no hop begins before the last has ended.
+// Five nodes upgrade Talos and Kubernetes in any order that the path allows. No minor is skipped, and no hop begins
+// before the last has ended.
 func TestRandomSequencesOfUpgradePathsStaySupportedAndArrive(t *testing.T) {
 	for seed := range tier.Pick[uint64](30, 1000) {
 		t.Run(fmt.Sprint(seed+1), func(test *testing.T) {
@@ -103,12 +104,16 @@ func newModel(test *testing.T, seed uint64) *model {
 
 	for _, name := range []string{"cp1", "cp2", "cp3", "w1", "w2"} {
 		n := &node{Versions: start}
-		n.machine.Name, n.machine.Annotations = name, map[string]string{}
-		n.machine.Spec.ProviderID, n.machine.Spec.Version = name, t.tcp.Spec.Version
-		n.machine.Spec.Bootstrap.ConfigRef.APIGroup, n.machine.Spec.Bootstrap.ConfigRef.Kind = bootstrapv1.GroupVersion.Group, machineconfig.KindTalosConfig
+		n.machine.Name = name
+		n.machine.Annotations = map[string]string{}
+		n.machine.Spec.ProviderID = name
+		n.machine.Spec.Version = t.tcp.Spec.Version
+		n.machine.Spec.Bootstrap.ConfigRef.APIGroup = bootstrapv1.GroupVersion.Group
+		n.machine.Spec.Bootstrap.ConfigRef.Kind = machineconfig.KindTalosConfig
 
 		if strings.HasPrefix(name, "cp") {
-			n.apiServer, n.machine.Spec.Version = start.Kubernetes, start.Kubernetes.String()
+			n.apiServer = start.Kubernetes
+			n.machine.Spec.Version = start.Kubernetes.String()
 			n.machine.Labels = map[string]string{clusterv1.MachineControlPlaneLabel: ""}
 		}
 
@@ -148,7 +153,8 @@ func (t *model) move() {
 func (t *model) fail(n *node) {
 	if work := n.state.Record.Work; n.state.Running() {
 		t.Log(n.machine.Name, "fails")
-		n.state, n.finish = nodeops.State{Failure: nodeops.Failure{Kind: work.Kind, Goal: work.Goal, Message: "injected"}}, nil
+		n.state = nodeops.State{Failure: nodeops.Failure{Kind: work.Kind, Goal: work.Goal, Message: "injected"}}
+		n.finish = nil
 	}
 }
 
@@ -189,7 +195,8 @@ func (t *model) start(n *node) {
 }
 
 func (t *model) startKubernetes(n *node, target version.Kubernetes) {
-	hop, work := upgradepath.Hop{Kubernetes: target.String()}, nodeops.Work{Kind: nodeops.KindConfig, Component: "any"}
+	hop := upgradepath.Hop{Kubernetes: target.String()}
+	work := nodeops.Work{Kind: nodeops.KindConfig, Component: "any"}
 	controlPlane := !n.apiServer.IsZero()
 
 	t.never(target.Compare(n.Kubernetes) < 0 || target.Compare(n.apiServer) < 0, "%s goes back to Kubernetes %s", n.machine.Name, target)
@@ -225,7 +232,8 @@ func (t *model) begin(n *node, hop upgradepath.Hop, work nodeops.Work, finish fu
 		}
 	}
 
-	n.state.Record, n.finish = nodeops.Record{ID: "operation", Work: work}, finish
+	n.state.Record = nodeops.Record{ID: "operation", Work: work}
+	n.finish = finish
 }
 
 func (t *model) requireSupportedVersions() {

@@ -18,7 +18,8 @@ type walk struct {
 	nodes []Node
 }
 
-// leg is a candidate for the path's next Hop: an upgrade of either Talos or Kubernetes. The zero value means that there is no upgrade.
+// leg is a candidate for the path's next Hop: an upgrade of either Talos or Kubernetes. The zero value means that there
+// is no upgrade.
 type leg struct {
 	Versions
 
@@ -28,8 +29,8 @@ type leg struct {
 
 func (l leg) exists() bool { return !l.Talos.IsZero() || !l.Kubernetes.IsZero() }
 
-// toward returns the version that a hop gives a node. That is the desired one if the hop reaches its minor version. Otherwise it is the hop's, or the
-// node's own if the node has already reached the hop's minor version.
+// toward returns the version that a hop gives a node. That is the desired one if the hop reaches its minor version.
+// Otherwise it is the hop's, or the node's own if the node has already reached the hop's minor version.
 func toward[T interface{ Minor() uint64 }](runs, wants, hop T) T {
 	switch {
 	case wants.Minor() <= hop.Minor():
@@ -45,7 +46,8 @@ func (n *Node) needsTalos() bool {
 	return !n.Runs.Talos.IsZero() && n.Runs.Talos.Compare(n.Wants.Talos) < 0
 }
 
-// needsPatchRelease reports whether the node first needs a patch release of its current Talos, because its etcd is too old for the desired one.
+// needsPatchRelease reports whether the node first needs a patch release of its current Talos, because its etcd is too
+// old for the desired one.
 func (n *Node) needsPatchRelease() bool {
 	return n.ControlPlane && version.CheckEtcdUpgrade(n.Runs.Talos, n.Wants.Talos) != nil
 }
@@ -119,7 +121,8 @@ func (w *walk) next() (leg, error) {
 	}
 }
 
-// talosLeg returns the next Talos upgrade: to the lowest minor version that any node needs next, or to a patch release that etcd needs first.
+// talosLeg returns the next Talos upgrade: to the lowest minor version that any node needs next, or to a patch release
+// that etcd needs first.
 func (w *walk) talosLeg() (leg, error) {
 	var needy []*Node
 
@@ -219,13 +222,14 @@ func (w *walk) controlPlaneLeg() (leg, error) {
 
 	for i := range w.nodes {
 		entering := w.nodes[i].Entering
-		l.begun = l.begun || entering.Compare(reached) > 0 && entering.Minor() >= target.Minor()
+		l.begun = l.begun || (entering.Compare(reached) > 0 && entering.Minor() >= target.Minor())
 	}
 
 	return l, nil
 }
 
-// checked returns the leg if it keeps every node inside Talos' support matrix and the version skew policy, and otherwise an error. It passes err on.
+// checked returns the leg if it keeps every node inside Talos' support matrix and the version skew policy, and
+// otherwise an error. It passes err on.
 func (w *walk) checked(l leg, err error) (leg, error) {
 	if err != nil || !l.exists() {
 		return leg{}, err
@@ -257,8 +261,9 @@ func (w *walk) checked(l leg, err error) (leg, error) {
 	return l, nil
 }
 
-// checkNoNodeLeftBehind returns an error for a node that still needs a newer Kubernetes version. The result is valid only when no upgrade remains:
-// the control plane has then reached its spec.version, so the node must be a worker that specifies a newer version than that.
+// checkNoNodeLeftBehind returns an error for a node that still needs a newer Kubernetes version. The result is valid
+// only when no upgrade remains: the control plane has then reached its spec.version, so the node must be a worker that
+// specifies a newer version than that.
 func (w *walk) checkNoNodeLeftBehind() error {
 	for i := range w.nodes {
 		if n := &w.nodes[i]; n.needsKubernetes() {

@@ -2,9 +2,9 @@
 
 // Package ceph decides whether the Ceph clusters that Rook runs can spare a node. It changes nothing.
 //
-// Rook's Deployments show where the OSDs and monitors are. All else comes from the ceph command in the operator's pod, because the status
-// of a CephCluster is a minute old and has no placement groups. Ceph's overall health is not used: it warns of unrelated matters, and is
-// HEALTH_OK while an OSD that is out still has data.
+// Rook's Deployments show where the OSDs and monitors are. All else comes from the ceph command in the operator's pod,
+// because the status of a CephCluster is a minute old and has no placement groups. Ceph's overall health is not used:
+// it warns of unrelated matters, and is HEALTH_OK while an OSD that is out still has data.
 //
 // The package reads through a storage.Source. A command takes about a second, so each runs once, when a verdict first needs it.
 package ceph
@@ -88,7 +88,7 @@ func (s *System) Stored(request storage.Request) (daemons []string, _ error) {
 func (s *System) Reboot(request storage.Request) storage.Verdict {
 	return s.evaluate(request, func(q *query) []check {
 		// The drain has stopped the daemons, and may have evicted the operator. Waiting would only prolong the outage.
-		if q.downtimeAllowed() || request.Drained && !q.runsDaemons() {
+		if q.downtimeAllowed() || (request.Drained && !q.runsDaemons()) {
 			return nil
 		}
 

@@ -120,7 +120,8 @@ func (c cases) run(t *testing.T, question func(storage.System, storage.Request) 
 	}
 }
 
-// Nodes 0 to 3 run the OSD of their number, 0 to 2 the monitors a to c, and 4 the operator. "osd-down" lacks osd.3, and "monitor-down" mon.c.
+// Nodes 0 to 3 run the OSD of their number, 0 to 2 the monitors a to c, and 4 the operator. "osd-down" lacks osd.3, and
+// "monitor-down" mon.c.
 func TestRebootWaitsUntilCephCanSpareTheNode(t *testing.T) {
 	otherDaemonsRemoved := withoutObjects("rook-ceph-osd-1", "rook-ceph-osd-2", "rook-ceph-osd-3", "rook-ceph-mon-b", "rook-ceph-mon-c")
 
@@ -163,7 +164,8 @@ func TestRebootVerdictIsUnknownIfCephsResponseIsStaleOrMissing(t *testing.T) {
 	}.run(t, storage.System.Reboot)
 }
 
-// Node 0 runs osd.0 and mon.a. The recording "osd-down" lacks osd.3, "monitor-down" lacks mon.c, and in "moving" data is being recovered.
+// Node 0 runs osd.0 and mon.a. The recording "osd-down" lacks osd.3, "monitor-down" lacks mon.c, and in "moving" data
+// is being recovered.
 func TestUrgentRebootIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing.T) {
 	cases{
 		"recovering":            {recording: "moving", node: "node-0", want: allowed},

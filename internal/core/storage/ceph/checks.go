@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// settleTime is how long after a change of an OSD the placement groups may still show their earlier state. OSDs report every 5 seconds.
+// settleTime is how long after a change of an OSD the placement groups may still show their earlier state. OSDs report
+// every 5 seconds.
 const settleTime = 30 * time.Second
 
 // check returns why a disruption must wait, or nil.
@@ -191,8 +192,8 @@ func (q *query) recovered() *obstacle {
 	return nil
 }
 
-// rebalanced waits for as long as Rook's PodDisruptionBudgets may reject the eviction of an OSD. That need never end if an OSD of this
-// node is down or out.
+// rebalanced waits for as long as Rook's PodDisruptionBudgets may reject the eviction of an OSD. That need never end if
+// an OSD of this node is down or out.
 func (q *query) rebalanced() *obstacle {
 	causedHere := slices.ContainsFunc(q.own, func(d daemon) bool {
 		o, exists := q.osds[d.name]
@@ -244,7 +245,7 @@ func (q *query) emptied() *obstacle {
 	safe, problem := q.agrees("safe-to-destroy", doomed)
 	clean := len(q.status.groupsAre("inactive", "unclean", "stale")) == 0
 
-	if problem != nil || safe && clean {
+	if problem != nil || (safe && clean) {
 		return problem
 	}
 

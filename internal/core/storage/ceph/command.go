@@ -42,8 +42,8 @@ type status struct {
 	} `json:"pgmap"`
 }
 
-// groupsAre returns those of the given states that any placement group has. As in Ceph's own commands, inactive and unclean stand for
-// the lack of active and clean.
+// groupsAre returns those of the given states that any placement group has. As in Ceph's own commands, inactive and
+// unclean stand for the lack of active and clean.
 func (s *status) groupsAre(states ...string) []string {
 	present := map[string]bool{}
 

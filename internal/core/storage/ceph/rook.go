@@ -61,7 +61,8 @@ type cluster struct {
 }
 
 func discover(source storage.Source, now time.Time) ([]*cluster, error) {
-	deployments, pods := &appsv1.DeploymentList{}, &corev1.PodList{}
+	deployments := &appsv1.DeploymentList{}
+	pods := &corev1.PodList{}
 	if err := source.List(deployments, selector); err != nil || len(deployments.Items) == 0 {
 		return nil, err
 	}
@@ -111,7 +112,8 @@ func daemonOf(deployment *appsv1.Deployment, pods []corev1.Pod) daemon {
 
 	for i := range pods {
 		if pod := &pods[i]; !d.ready && pod.Namespace == deployment.Namespace && daemonName(pod.Labels) == d.name {
-			d.node, d.ready = pod.Spec.NodeName, ready(pod)
+			d.node = pod.Spec.NodeName
+			d.ready = ready(pod)
 		}
 	}
 

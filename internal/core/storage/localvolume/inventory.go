@@ -66,18 +66,20 @@ func volumeOf(pv *corev1.PersistentVolume, claims map[string]types.NamespacedNam
 
 	outlivesClaim := pv.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimRetain && pv.DeletionTimestamp == nil
 	if former := pv.Spec.ClaimRef; !bound && outlivesClaim && former != nil {
-		v.retained, v.claim = true, types.NamespacedName{Namespace: former.Namespace, Name: former.Name}
+		v.retained = true
+		v.claim = types.NamespacedName{Namespace: former.Namespace, Name: former.Name}
 	}
 
 	if required := affinityOf(&pv.Spec); placementOf(&pv.Spec) == pinned {
-		v.affinity, v.hosts = nodeaffinity.NewLazyErrorNodeSelector(required), hostsOf(required)
+		v.affinity = nodeaffinity.NewLazyErrorNodeSelector(required)
+		v.hosts = hostsOf(required)
 	}
 
 	return v, bound || v.retained
 }
 
-// lastingClaims returns the claims by volume. A deleted claim and that of an ephemeral volume end with their pod, so waiting for them
-// would block the drain that removes them.
+// lastingClaims returns the claims by volume. A deleted claim and that of an ephemeral volume end with their pod, so
+// waiting for them would block the drain that removes them.
 func lastingClaims(source storage.Source) (map[string]types.NamespacedName, error) {
 	list := &corev1.PersistentVolumeClaimList{}
 	if err := source.List(list, ""); err != nil {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package localvolume keeps a node from being erased while its disks may have the data of a PersistentVolume, and from being rebooted
-// while nothing waits for the replicas of a pooling driver.
+// Package localvolume keeps a node from being erased while its disks may have the data of a PersistentVolume, and from
+// being rebooted while nothing waits for the replicas of a pooling driver.
 //
 // It reads through a storage.Source, once, when a verdict first needs the volumes.
 package localvolume

@@ -4,6 +4,7 @@ package localvolume_test
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -37,7 +38,8 @@ func newFixture() *fixture {
 // csi makes it a CSI volume. Node a gets the first value of its topology.
 func (f *fixture) csi(driver, key string, values ...string) {
 	f.volume.Spec.PersistentVolumeSource = corev1.PersistentVolumeSource{CSI: &corev1.CSIPersistentVolumeSource{Driver: driver}}
-	f.volume.Spec.NodeAffinity, f.a.Labels[key] = storagetest.Affinity(key, values...), values[0]
+	f.volume.Spec.NodeAffinity = storagetest.Affinity(key, values...)
+	f.a.Labels[key] = values[0]
 }
 
 func (f *fixture) replicated() { f.csi("linstor", corev1.LabelHostname, "a", "b") }
@@ -67,7 +69,8 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotAnAllowedReboot(t *test
 			"TopoLVM":        func(f *fixture) { f.csi("topolvm.io", "topology.topolvm.io/node", "a") },
 			"a node ID":      func(f *fixture) { f.csi("zfs.csi.openebs.io", "openebs.io/nodeid", "id-1") },
 			"a label of the user": func(f *fixture) {
-				f.volume.Spec.NodeAffinity, f.a.Labels["disk"] = storagetest.Affinity("disk", "big"), "big"
+				f.volume.Spec.NodeAffinity = storagetest.Affinity("disk", "big")
+				f.a.Labels["disk"] = "big"
 			},
 			"the Node was deleted":       func(f *fixture) { f.csi("topolvm.io", "topology.topolvm.io/node", "a"); f.Remove("a") },
 			"the Node is unreachable":    func(f *fixture) { f.a.Status.Conditions = nil },
@@ -110,15 +113,17 @@ func TestWantedDataThatMayBeOnANodeHoldsItsDeletionButNotAnAllowedReboot(t *test
 		},
 		storage.ResultUnknown: {"unreadable": func(f *fixture) { f.Err = errors.New("forbidden") }},
 	} {
-		for name, change := range changes {
-			f := newFixture()
-			change(f)
+		t.Run(fmt.Sprint(want), func(t *testing.T) {
+			for name, change := range changes {
+				f := newFixture()
+				change(f)
 
-			settings := controlplanev1.StorageChecks{DisposableStorageClasses: []string{"scratch"}, PooledReboots: controlplanev1.AllowPooledReboots}
-			system := storage.Systems{localvolume.New(f, settings)}
-			check.EqualIn(t, name, want, system.Delete(f.request).Result)
-			check.EqualIn(t, name, storage.ResultOK, system.Reboot(f.request).Result)
-		}
+				settings := controlplanev1.StorageChecks{DisposableStorageClasses: []string{"scratch"}, PooledReboots: controlplanev1.AllowPooledReboots}
+				system := storage.Systems{localvolume.New(f, settings)}
+				check.EqualIn(t, name, want, system.Delete(f.request).Result)
+				check.EqualIn(t, name, storage.ResultOK, system.Reboot(f.request).Result)
+			}
+		})
 	}
 }
 
@@ -128,9 +133,11 @@ func TestBlockedErasureNamesTheRemedyForItsKindOfVolume(t *testing.T) {
 		"delete the PersistentVolume":                (*fixture).released,
 		"then add linstor to the Machine annotation": (*fixture).replicated,
 	} {
-		f := newFixture()
-		change(f)
+		t.Run(want, func(t *testing.T) {
+			f := newFixture()
+			change(f)
 
-		check.Contains(t, localvolume.New(f, controlplanev1.StorageChecks{}).Erase(f.request).Message(), want)
+			check.Contains(t, localvolume.New(f, controlplanev1.StorageChecks{}).Erase(f.request).Message(), want)
+		})
 	}
 }

@@ -27,8 +27,8 @@ const (
 	hidden
 )
 
-// nodeKey matches the topology keys that identify a node and not a zone, such as kubernetes.io/hostname, topology.topolvm.io/node and
-// openebs.io/nodeid.
+// nodeKey matches the topology keys that identify a node and not a zone, such as kubernetes.io/hostname,
+// topology.topolvm.io/node and openebs.io/nodeid.
 var nodeKey = regexp.MustCompile(`(?i)(hostname|node|node-?name|node-?id)$`)
 
 // Parts of the names of CSI drivers, to which installations may add a prefix or suffix.
@@ -46,7 +46,8 @@ var (
 
 // placementOf counts a volume as hidden unless its type, its driver or its topology shows otherwise.
 func placementOf(spec *corev1.PersistentVolumeSpec) placement {
-	driver, affinity := driverOf(spec), affinityOf(spec)
+	driver := driverOf(spec)
+	affinity := affinityOf(spec)
 	directory := spec.Local != nil || spec.HostPath != nil
 	isDriver := func(part string) bool { return strings.Contains(driver, part) }
 

@@ -4,8 +4,8 @@ package localvolume
 
 import "github.com/maesh-dev/ichor/internal/core/storage"
 
-// Pooled is the storage.System that holds reboots for pooled volumes. It is separate from System, which protects the same volumes from
-// deletions, so that relaxing one check leaves the other on.
+// Pooled is the storage.System that holds reboots for pooled volumes. It is separate from System, which protects the
+// same volumes from deletions, so that relaxing one check leaves the other on.
 type Pooled struct{ Volumes *System }
 
 // Reboot blocks while the cluster has a pooled volume, whose last current replica the node may have.

@@ -20,8 +20,9 @@ func (h *host) diskAt(at string) *disk {
 	return nil
 }
 
-// UnaddedDisks gives the command that adds the prepared disks that a node lacks, or returns "". Longhorn reads the annotation only for a
-// node without any disk, and it lists at most one block disk. Source: longhorn-manager, syncDefaultDisks.
+// UnaddedDisks gives the command that adds the prepared disks that a node lacks, or returns "". Longhorn reads the
+// annotation only for a node without any disk, and it lists at most one block disk. Source: longhorn-manager,
+// syncDefaultDisks.
 func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) string {
 	h := s.hosts.get(node)
 	if len(h.disks) == 0 && (h.longhorn == nil || slices.ContainsFunc(storage.Disks(spec), storage.Disk.MayBeAnnotated)) {

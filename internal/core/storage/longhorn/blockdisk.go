@@ -12,9 +12,10 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// A block disk is opened by the V2 instance manager, which is given the recorded UUID. It therefore fails on any other disk, and it does
-// not try again until it restarts. Longhorn reports NoDiskInfo for that, but also while the instance manager is down or still opens the
-// disk (longhorn-manager, controller/monitor/disk_monitor.go; longhorn-spdk-engine, Server.DiskCreate).
+// A block disk is opened by the V2 instance manager, which is given the recorded UUID. It therefore fails on any other
+// disk, and it does not try again until it restarts. Longhorn reports NoDiskInfo for that, but also while the instance
+// manager is down or still opens the disk (longhorn-manager, controller/monitor/disk_monitor.go; longhorn-spdk-engine,
+// Server.DiskCreate).
 
 // blockDiskOpening is how long a ready V2 instance manager may take to open its disks.
 const blockDiskOpening = 5 * time.Minute
@@ -36,8 +37,8 @@ func indexBlockDisks(s *State, o *Objects) {
 	}
 }
 
-// forgetBlockDisks clears the UUIDs of a reinstalled node's block disks at once, so that its first instance manager accepts an empty
-// disk. A disk that kept its data gets its UUID back.
+// forgetBlockDisks clears the UUIDs of a reinstalled node's block disks at once, so that its first instance manager
+// accepts an empty disk. A disk that kept its data gets its UUID back.
 func (g guard) forgetBlockDisks(h *host, recovery *Recovery) {
 	for _, d := range h.disks {
 		awaited := d.block() && !d.Conditions.ready() && slices.Contains(h.previousDisks(), d.UUID)

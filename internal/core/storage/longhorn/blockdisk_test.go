@@ -27,7 +27,8 @@ func onV2(c *cluster) {
 func blockDiskClosed(on string) change { return diskConditions(on, notReady("NoDiskInfo")) }
 
 func TestReinstalledNodeForgetsItsBlockDiskBeforeItsInstanceManagerOpensIt(t *testing.T) {
-	forgets, waits := recovery{ForgetsDisk: "a/disk", Pending: true}, recovery{Pending: true}
+	forgets := recovery{ForgetsDisk: "a/disk", Pending: true}
+	waits := recovery{Pending: true}
 	threeReplicas := all(volumeOn("a b c"), onV2, reinstalled("a"))
 	starting := all(managerDown("a"), noInstanceManager("a"), diskConditions("a", notReady("NodeNotReady")))
 
@@ -42,7 +43,9 @@ func TestReinstalledNodeForgetsItsBlockDiskBeforeItsInstanceManagerOpensIt(t *te
 		"a last replica":           {given{volumeOn("a"), onV2, reinstalled("a"), starting}, waits},
 		"not reinstalled":          {given{volumeOn("a b c"), onV2, blockDiskClosed("a")}, recovery{}},
 	} {
-		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		})
 	}
 }
 
@@ -67,11 +70,13 @@ func TestBlockDiskCountsAsLostOnceItsInstanceManagerHasHadTimeToOpenIt(t *testin
 		"forgotten too late":   {given{readyFor(time.Hour), forgotten}, "open it again with: " + restart},
 		"it serves a workload": {given{readyFor(time.Hour), forgotten, attachedTo("a")}, "open it again with: kubectl drain a "},
 	} {
-		c := given{volumeOn("a b c"), onV2, blockDiskClosed("a"), all(test.given...)}.build()
-		problems := strings.Join(c.state().ChangedDisks("a"), "\n")
+		t.Run(name, func(t *testing.T) {
+			c := given{volumeOn("a b c"), onV2, blockDiskClosed("a"), all(test.given...)}.build()
+			problems := strings.Join(c.state().ChangedDisks("a"), "\n")
 
-		check.EqualIn(t, name, test.want == "", problems == "")
-		check.Contains(t, problems, test.want)
+			check.EqualIn(t, name, test.want == "", problems == "")
+			check.Contains(t, problems, test.want)
+		})
 	}
 
 	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{

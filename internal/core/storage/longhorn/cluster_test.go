@@ -35,7 +35,8 @@ type cluster struct {
 // change is one modification of a test cluster. Those that concern a volume apply to the one that was added last.
 type change func(*cluster)
 
-// given lists the modifications of a test case, in order. They start from the healthy nodes a, b and c, each with an empty disk of 100 GiB.
+// given lists the modifications of a test case, in order. They start from the healthy nodes a, b and c, each with an
+// empty disk of 100 GiB.
 type given []change
 
 func (g given) build() *cluster {
@@ -150,21 +151,27 @@ func addNodes(names string) change {
 			unregisteredWithDiskLabel(name, "")(c)
 
 			node := longhorn.Node{Metadata: longhorn.Metadata{Name: name}}
-			node.Spec.AllowScheduling, node.Status.Conditions = true, ready()
-			node.Spec.Disks, node.Status.DiskStatus = map[string]longhorn.DiskSpec{}, map[string]longhorn.DiskStatus{}
+			node.Spec.AllowScheduling = true
+			node.Status.Conditions = ready()
+			node.Spec.Disks = map[string]longhorn.DiskSpec{}
+			node.Status.DiskStatus = map[string]longhorn.DiskStatus{}
 
 			manager := longhorn.InstanceManager{Metadata: longhorn.Metadata{Name: "manager-" + name}}
-			manager.Spec.NodeID, manager.Status.CurrentState = name, "running"
+			manager.Spec.NodeID = name
+			manager.Status.CurrentState = "running"
 
 			pod := longhorn.Pod{Metadata: longhorn.Metadata{Name: manager.Name, UID: "pod-" + name}}
-			pod.Spec.NodeName, pod.Status.Conditions = name, longhorn.PodConditions{{Type: "Ready", Status: "True"}}
+			pod.Spec.NodeName = name
+			pod.Status.Conditions = longhorn.PodConditions{{Type: "Ready", Status: "True"}}
 
-			c.Nodes, c.InstanceManagers = append(c.Nodes, node), append(c.InstanceManagers, manager)
+			c.Nodes = append(c.Nodes, node)
+			c.InstanceManagers = append(c.InstanceManagers, manager)
 			c.InstanceManagerPods = append(c.InstanceManagerPods, pod)
 			addDisk(name, "disk")(c)
 
 			running := longhorn.ManagerPod{}
-			running.Spec.NodeName, running.Status.Conditions = name, []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
+			running.Spec.NodeName = name
+			running.Status.Conditions = []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
 			c.ManagerPods = append(c.ManagerPods, running)
 		}
 	}
@@ -180,7 +187,9 @@ func unregisteredWithDiskLabel(name, label string) change {
 	return func(c *cluster) {
 		var node longhorn.KubernetesNode
 
-		node.Name, node.Labels.CreateDisk, node.Status.Conditions = name, label, ready()
+		node.Name = name
+		node.Labels.CreateDisk = label
+		node.Status.Conditions = ready()
 		c.KubernetesNodes = append(c.KubernetesNodes, node)
 	}
 }
@@ -245,7 +254,10 @@ func evicting(name string) change {
 func diskless(name string) change { return node(name, func(n *longhorn.Node) { n.Spec.Disks = nil }) }
 
 func inZone(name, region, zone string) change {
-	return node(name, func(n *longhorn.Node) { n.Status.Region, n.Status.Zone = region, zone })
+	return node(name, func(n *longhorn.Node) {
+		n.Status.Region = region
+		n.Status.Zone = zone
+	})
 }
 
 // managerDown removes longhorn-manager pods. The Longhorn nodes stay ready, as they do when no other manager runs.
@@ -301,8 +313,10 @@ func volumeOn(on string) change { return volume("data", on) }
 func volume(name, on string) change {
 	return func(c *cluster) {
 		v := longhorn.Volume{Metadata: longhorn.Metadata{Name: name}}
-		v.Spec.Size, v.Spec.NumberOfReplicas = resource.MustParse("10Gi"), len(strings.Fields(on))
-		v.Status.State, v.Status.ActualSize = "detached", gib
+		v.Spec.Size = resource.MustParse("10Gi")
+		v.Spec.NumberOfReplicas = len(strings.Fields(on))
+		v.Status.State = "detached"
+		v.Status.ActualSize = gib
 		c.Volumes = append(c.Volumes, v)
 
 		for node := range strings.FieldsSeq(on) {
@@ -321,8 +335,11 @@ func (c *cluster) replica(on string) *longhorn.Replica {
 func addReplica(on string) change {
 	return func(c *cluster) {
 		r := longhorn.Replica{Metadata: longhorn.Metadata{Name: fmt.Sprint("replica-", len(c.Replicas))}}
-		r.Spec.VolumeName, r.Spec.NodeID, r.Spec.DiskID = c.volume().Name, on, on+"/disk"
-		r.Spec.Active, r.Spec.HealthyAt = true, earlier
+		r.Spec.VolumeName = c.volume().Name
+		r.Spec.NodeID = on
+		r.Spec.DiskID = on + "/disk"
+		r.Spec.Active = true
+		r.Spec.HealthyAt = earlier
 		c.Replicas = append(c.Replicas, r)
 	}
 }
@@ -338,10 +355,15 @@ func replica(on string, edit func(*longhorn.Replica)) change {
 // attachedTo attaches the volume, with an engine that reads from all replicas.
 func attachedTo(to string) change {
 	return func(c *cluster) {
-		v, e := c.volume(), longhorn.Engine{}
-		v.Status.State, v.Status.CurrentNodeID = "attached", to
-		e.Spec.VolumeName, e.Spec.NodeID, e.Spec.Active = v.Name, to, true
-		e.Status.CurrentState, e.Status.ReplicaModeMap = "running", map[string]string{}
+		v := c.volume()
+		e := longhorn.Engine{}
+		v.Status.State = "attached"
+		v.Status.CurrentNodeID = to
+		e.Spec.VolumeName = v.Name
+		e.Spec.NodeID = to
+		e.Spec.Active = true
+		e.Status.CurrentState = "running"
+		e.Status.ReplicaModeMap = map[string]string{}
 
 		for _, r := range c.Replicas {
 			e.Status.ReplicaModeMap[r.Name] = "RW"
@@ -380,7 +402,8 @@ func rebuiltToPercent(on string, percent int) change {
 
 func rebuildingOn(on string) change { return rebuiltToPercent(on, 1) }
 
-// unscheduledReplicaPinnedTo adds an empty replica that Longhorn has not placed on any disk. Data locality requires it to be on a node.
+// unscheduledReplicaPinnedTo adds an empty replica that Longhorn has not placed on any disk. Data locality requires it
+// to be on a node.
 func unscheduledReplicaPinnedTo(node string) change {
 	return all(addReplica(""), replicaEmptyOn(""), replica("", func(r *longhorn.Replica) { r.Spec.HardNodeAffinity = node }))
 }
@@ -401,13 +424,17 @@ func sharded(on string, spare parity) change {
 		c.volume().Spec.DataLayout.Type = "sharded"
 
 		group := longhorn.ShardGroup{Metadata: longhorn.Metadata{Name: "group"}}
-		group.Spec.VolumeName, group.Status.State = "data", "healthy"
-		group.Spec.DataChunks, group.Spec.ParityChunks = len(strings.Fields(on))-int(spare), int(spare)
+		group.Spec.VolumeName = "data"
+		group.Status.State = "healthy"
+		group.Spec.DataChunks = len(strings.Fields(on)) - int(spare)
+		group.Spec.ParityChunks = int(spare)
 		c.ShardGroups = append(c.ShardGroups, group)
 
 		for node := range strings.FieldsSeq(on) {
 			shard := longhorn.Shard{Metadata: longhorn.Metadata{Name: "shard-" + node}}
-			shard.Spec.ShardGroupName, shard.Spec.NodeID, shard.Status.State = group.Name, node, "normal"
+			shard.Spec.ShardGroupName = group.Name
+			shard.Spec.NodeID = node
+			shard.Status.State = "normal"
 			c.Shards = append(c.Shards, shard)
 		}
 	})
@@ -457,7 +484,10 @@ func acceptLoss(names string) change { return annotated(bootstrapv1.AcceptDataLo
 
 // strategy sets both the reboot and the delete strategy.
 func strategy(value bootstrapv1.StorageStrategy) change {
-	return func(c *cluster) { c.request.Policy.Reboot.Strategy, c.request.Policy.Delete.Strategy = value, value }
+	return func(c *cluster) {
+		c.request.Policy.Reboot.Strategy = value
+		c.request.Policy.Delete.Strategy = value
+	}
 }
 
 var waitHealthy = strategy(bootstrapv1.StorageStrategyWaitHealthy)

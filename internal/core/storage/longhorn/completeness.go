@@ -4,8 +4,8 @@ package longhorn
 
 import "cmp"
 
-// missingFromDump names an object that a dump refers to but does not contain. Live lists need no such check: there, a dangling reference
-// is a status that Longhorn has not updated yet.
+// missingFromDump names an object that a dump refers to but does not contain. Live lists need no such check: there, a
+// dangling reference is a status that Longhorn has not updated yet.
 func missingFromDump(s *State, o *Objects) string {
 	switch {
 	case len(o.KubernetesNodes) == 0:

@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// Delete checks that the node's disks may be lost, under the policy's delete strategy. If the verdict is blocked, its Eviction reports
-// whether requesting eviction resolves that.
+// Delete checks that the node's disks may be lost, under the policy's delete strategy. If the verdict is blocked, its
+// Eviction reports whether requesting eviction resolves that.
 func (s *State) Delete(request storage.Request) storage.Verdict {
 	if request.Policy.Delete.Strategy == bootstrapv1.StorageStrategyNone {
 		return storage.Permit(request.Node)
@@ -24,7 +24,8 @@ func (s *State) Delete(request storage.Request) storage.Verdict {
 	return verdict
 }
 
-// Evacuation is the check for reboot strategy Evict: it is ok once the node holds nothing that a volume needs. It accepts no losses.
+// Evacuation is the check for reboot strategy Evict: it is ok once the node holds nothing that a volume needs. It
+// accepts no losses.
 func (s *State) Evacuation(request storage.Request) storage.Verdict {
 	request.AcceptedLosses = nil
 
@@ -130,8 +131,8 @@ func (r *removal) volume(v *volumeState) storage.VolumeVerdict {
 	return pass()
 }
 
-// evictsEmpty reports whether all replicas are empty and can start, so that Longhorn can attach the volume to evict it. It stays true
-// during that attachment, until the replicas are marked healthy.
+// evictsEmpty reports whether all replicas are empty and can start, so that Longhorn can attach the volume to evict it.
+// It stays true during that attachment, until the replicas are marked healthy.
 func (r *removal) evictsEmpty(v *volumeState) bool {
 	if r.scheduler == nil || v.strictLocal() || v.faulted() {
 		return false

@@ -15,10 +15,11 @@ var (
 	noOtherCopy      = blocked(storage.ReasonNoHealthyReplicaElsewhere).notEvictable()
 )
 
-// The nodes are a, b and c, and the delete strategy is Evict, the default. volumeOn("a b") is a detached volume that wants and has two
-// replicas, each on its own node. An evictable verdict blocks only until Longhorn has moved the data.
+// The nodes are a, b and c, and the delete strategy is Evict, the default. volumeOn("a b") is a detached volume that
+// wants and has two replicas, each on its own node. An evictable verdict blocks only until Longhorn has moved the data.
 func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
-	stranded, rebuilds := blocked(storage.ReasonReplicaStranded).notEvictable(), blocked(storage.ReasonWaitingForRebuild).evictable()
+	stranded := blocked(storage.ReasonReplicaStranded).notEvictable()
+	rebuilds := blocked(storage.ReasonWaitingForRebuild).evictable()
 
 	clonedFrom := func(on string) change {
 		return func(c *cluster) {
@@ -91,7 +92,8 @@ func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing
 	})
 }
 
-// Nothing is evicted under strategy WaitHealthy, which needs as many replicas as a reboot, or from a node that is down, which needs one.
+// Nothing is evicted under strategy WaitHealthy, which needs as many replicas as a reboot, or from a node that is down,
+// which needs one.
 func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 	degraded := blocked(storage.ReasonVolumeDegraded).notEvictable()
 
@@ -117,7 +119,8 @@ func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 }
 
 func TestDeletionProtectsTheLastCopyOfABackingImage(t *testing.T) {
-	copied, stuck := blocked(storage.ReasonBackingImageOnNode).evictable(), blocked(storage.ReasonBackingImageOnNode).notEvictable()
+	copied := blocked(storage.ReasonBackingImageOnNode).evictable()
+	stuck := blocked(storage.ReasonBackingImageOnNode).notEvictable()
 
 	here := backingImageOn("a", "ready")
 	scheduled := func(size int64) change {

@@ -41,8 +41,8 @@ type server struct {
 	controllers time.Time
 }
 
-// disks is a model of Longhorn that knows where the data is. Its objects are those of the cluster. Volumes are attached only for the
-// moment of a write.
+// disks is a model of Longhorn that knows where the data is. Its objects are those of the cluster. Volumes are attached
+// only for the moment of a write.
 type disks struct {
 	*cluster
 
@@ -111,7 +111,8 @@ func (m *disks) powerOff(s *server) {
 
 func (m *disks) reboot(s *server) {
 	m.powerOff(s)
-	s.on, s.controllers = true, m.ReadAt.Add(time.Duration(m.random.IntN(120))*time.Second)
+	s.on = true
+	s.controllers = m.ReadAt.Add(time.Duration(m.random.IntN(120)) * time.Second)
 	managerPod(s.name, func(p *longhorn.ManagerPod) { p.Status.Conditions[0].LastTransitionTime = metav1.NewTime(m.ReadAt) })(m.cluster)
 }
 
@@ -121,8 +122,11 @@ func (m *disks) sampled(s *server) bool { return s.on && m.ReadAt.Sub(s.controll
 // sync does what the kubelets and Longhorn's node controller do.
 func (m *disks) sync() {
 	for i, s := range m.servers {
-		n, pod := m.longhornNode(s.name), &m.InstanceManagerPods[i]
-		n.Status.Conditions, m.KubernetesNodes[i].Status.Conditions, pod.Status.Conditions = notReady(""), notReady(""), nil
+		n := m.longhornNode(s.name)
+		pod := &m.InstanceManagerPods[i]
+		n.Status.Conditions = notReady("")
+		m.KubernetesNodes[i].Status.Conditions = notReady("")
+		pod.Status.Conditions = nil
 
 		if s.on {
 			n.Status.Conditions, m.KubernetesNodes[i].Status.Conditions = ready(), ready()
@@ -203,7 +207,8 @@ func (m *disks) addVolume() {
 	}
 }
 
-// write attaches a volume if any replica can serve it. The others fail, and are replaced where possible. It evicts a node, if given.
+// write attaches a volume if any replica can serve it. The others fail, and are replaced where possible. It evicts a
+// node, if given.
 func (m *disks) write(v *longhorn.Volume, evicted string) {
 	replicas := m.replicasOf(v.Name)
 
@@ -222,7 +227,8 @@ func (m *disks) write(v *longhorn.Volume, evicted string) {
 
 	for _, r := range replicas {
 		if p := m.running(r); p != nil {
-			p.data[r.Name], r.Spec.LastHealthyAt = m.versions[v.Name], m.stamp()
+			p.data[r.Name] = m.versions[v.Name]
+			r.Spec.LastHealthyAt = m.stamp()
 		} else {
 			m.fail(r)
 		}
@@ -267,7 +273,8 @@ func (m *disks) crash(v *longhorn.Volume) {
 func (m *disks) addLocalVolume(s *server) {
 	volume, claim := storagetest.LocalVolume(m.next("local-"), s.name)
 	m.local.Objects = append(m.local.Objects, volume, claim)
-	m.claims, s.system = append(m.claims, claim.Name), append(s.system, claim.Name)
+	m.claims = append(m.claims, claim.Name)
+	s.system = append(s.system, claim.Name)
 }
 
 // hiddenDriver places replicas where it likes, and its volumes do not show where.
@@ -282,7 +289,8 @@ func (m *disks) addHiddenVolume(pool []*server) {
 		volume.Spec.NodeAffinity = nil
 	}
 
-	m.local.Objects, m.claims = append(m.local.Objects, volume, claim), append(m.claims, claim.Name)
+	m.local.Objects = append(m.local.Objects, volume, claim)
+	m.claims = append(m.claims, claim.Name)
 
 	for range 1 + m.random.IntN(2) {
 		s := pick(m.random, pool)
@@ -320,9 +328,16 @@ func (m *disks) rebuild(v *longhorn.Volume, evicted string) bool {
 			continue
 		}
 
-		p, r := pick(m.random, m.working(s)), longhorn.Replica{Metadata: longhorn.Metadata{Name: m.next("replica-")}}
-		r.Spec.VolumeName, r.Spec.NodeID, r.Spec.DiskID, r.Spec.Active, r.Spec.HealthyAt = v.Name, s.name, p.uuid, true, earlier
-		m.Replicas, p.data[r.Name], nodes[s.name] = append(m.Replicas, r), m.versions[v.Name], true
+		p := pick(m.random, m.working(s))
+		r := longhorn.Replica{Metadata: longhorn.Metadata{Name: m.next("replica-")}}
+		r.Spec.VolumeName = v.Name
+		r.Spec.NodeID = s.name
+		r.Spec.DiskID = p.uuid
+		r.Spec.Active = true
+		r.Spec.HealthyAt = earlier
+		m.Replicas = append(m.Replicas, r)
+		p.data[r.Name] = m.versions[v.Name]
+		nodes[s.name] = true
 	}
 
 	return len(nodes) >= v.Spec.NumberOfReplicas
@@ -330,7 +345,8 @@ func (m *disks) rebuild(v *longhorn.Volume, evicted string) bool {
 
 // recoverable returns the volumes that have a replica whose current data is on any physical disk, wherever that is.
 func (m *disks) recoverable() map[string]bool {
-	platters, volumes := slices.Clone(m.shelf), map[string]bool{}
+	platters := slices.Clone(m.shelf)
+	volumes := map[string]bool{}
 	for _, s := range m.servers {
 		platters = slices.AppendSeq(platters, maps.Values(s.mounts))
 

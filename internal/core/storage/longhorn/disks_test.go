@@ -83,11 +83,15 @@ func (q *sequence) destroy(kind, what string, deletion func()) {
 	}
 }
 
-// install gives a server a new Machine. If that is interrupted, the node joins, but is not linked, and only one identity is known.
+// install gives a server a new Machine. If that is interrupted, the node joins, but is not linked, and only one
+// identity is known.
 func (q *sequence) install(s *server) {
 	i := slices.Index(q.servers, s)
-	node, machine, host := &q.KubernetesNodes[i], &clusterv1.Machine{}, &infrastructurev1.TalosHost{}
-	machine.Name, host.Name = q.next("machine-"), "host-"+s.name
+	node := &q.KubernetesNodes[i]
+	machine := &clusterv1.Machine{}
+	host := &infrastructurev1.TalosHost{}
+	machine.Name = q.next("machine-")
+	host.Name = "host-" + s.name
 	record := hosts.Record{Phase: infrastructurev1.HostProvisioning, Claim: infrastructurev1.HostClaim{MachineName: machine.Name}}
 
 	node.Spec.ProviderID = ""
@@ -120,8 +124,8 @@ func (q *sequence) install(s *server) {
 	q.machines[s].strategy = pick(q.random, []bootstrapv1.StorageStrategy{bootstrapv1.StorageStrategyEvict, bootstrapv1.StorageStrategyWaitHealthy})
 }
 
-// disturb changes disks only with a reboot, and only on servers that stay. Nothing can show what is put into a server just before its
-// reset, or that a server has lost power while its Node is still ready.
+// disturb changes disks only with a reboot, and only on servers that stay. Nothing can show what is put into a server
+// just before its reset, or that a server has lost power while its Node is still ready.
 func (q *sequence) disturb() {
 	s, other := pick(q.random, q.servers), pick(q.random, q.servers)
 	path, otherPath := pick(q.random, s.paths()), pick(q.random, other.paths())
@@ -179,7 +183,8 @@ func (q *sequence) changeDisk(event string, s *server, path string) {
 
 // advanceDeletion takes a deleted Machine one step, through its hooks or to its reset.
 func (q *sequence) advanceDeletion(s *server) {
-	machine, state := q.machines[s], q.systems()
+	machine := q.machines[s]
+	state := q.systems()
 	request := storage.Request{Node: machine.identity.Find(state.Nodes), Policy: storage.PolicyOf(nil), AcceptedLosses: machine.accepted}
 	request.Policy.Delete.Strategy = machine.strategy
 
@@ -281,7 +286,8 @@ func (q *sequence) restoreEtcd() {
 	}
 }
 
-// reinstall wipes some disks of a server, may mount the others at each other's paths, and gives it a new Machine with the same node name.
+// reinstall wipes some disks of a server, may mount the others at each other's paths, and gives it a new Machine with
+// the same node name.
 func (q *sequence) reinstall(s *server) {
 	var previous []string
 
@@ -360,8 +366,8 @@ func (q *sequence) step() {
 	q.sync()
 }
 
-// A user wipes, swaps and pulls disks and deletes Machines at random. No deletion or reset that Ichor performs, permits or advises may
-// destroy the last current copy of a volume.
+// A user wipes, swaps and pulls disks and deletes Machines at random. No deletion or reset that Ichor performs, permits
+// or advises may destroy the last current copy of a volume.
 func TestRandomDiskChangesNeverCostALastCopy(t *testing.T) {
 	counts := map[string]int{}
 

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// This file predicts whether Longhorn removes the PodDisruptionBudgets of a node's instance managers once the workloads are drained. It
-// follows canDeleteInstanceManagerPDB in longhorn-manager, controller/instance_manager_controller.go.
+// This file predicts whether Longhorn removes the PodDisruptionBudgets of a node's instance managers once the workloads
+// are drained. It follows canDeleteInstanceManagerPDB in longhorn-manager, controller/instance_manager_controller.go.
 
 // The values of node-drain-policy, except the default, which keeps the budget for a last replica.
 const (
@@ -122,8 +122,8 @@ func (b reboot) lastReplica(v *volumeState) storage.VolumeVerdict {
 // intact reports whether Longhorn's records show all data on the replica.
 func (r *Replica) intact() bool { return r.Spec.HealthyAt != "" && r.Spec.FailedAt == "" }
 
-// KeptBudget explains why Longhorn will never release the node's instance managers to a drain, or returns "". It leaves out the last
-// replica of a volume that goes down with the node, which the verdict reports.
+// KeptBudget explains why Longhorn will never release the node's instance managers to a drain, or returns "". It leaves
+// out the last replica of a volume that goes down with the node, which the verdict reports.
 func (s *State) KeptBudget(request storage.Request) string {
 	policy := s.settings.v1[settingDrainPolicy]
 

@@ -25,7 +25,10 @@ func attachedBy(attacher, node string) change { return all(attachedTo(node), tic
 func drainPolicy(value string) change { return setting("node-drain-policy", value) }
 
 func standbyOn(node string) change {
-	return all(attachedTo(node), ownedBy(node), editVolume(func(v *longhorn.Volume) { v.Spec.Standby, v.Status.RestoreRequired = true, true }))
+	return all(attachedTo(node), ownedBy(node), editVolume(func(v *longhorn.Volume) {
+		v.Spec.Standby = true
+		v.Status.RestoreRequired = true
+	}))
 }
 
 // needsUser expects a verdict that only the user can change.
@@ -70,15 +73,17 @@ func TestPermittedDrainLeavesTheInstanceManagersThatLonghornNeverReleases(t *tes
 		"deletion, standby volume":         {given: given{addNodes("d"), volumeOn("b c d"), standbyOn("a")}, deletes: true, keeps: true},
 		"deletion, eviction has no target": {given: given{volumeOn("a b c"), waitHealthy, drainPolicy(evict)}, deletes: true, keeps: true},
 	} {
-		c := test.given.build()
+		t.Run(name, func(t *testing.T) {
+			c := test.given.build()
 
-		verdict := c.state().Reboot(c.request)
-		if test.deletes {
-			verdict = c.state().Delete(c.request)
-		}
+			verdict := c.state().Reboot(c.request)
+			if test.deletes {
+				verdict = c.state().Delete(c.request)
+			}
 
-		check.EqualIn(t, name, storage.ResultOK, verdict.Result)
-		check.EqualIn(t, name, test.keeps, verdict.KeepsPods)
+			check.EqualIn(t, name, storage.ResultOK, verdict.Result)
+			check.EqualIn(t, name, test.keeps, verdict.KeepsPods)
+		})
 	}
 }
 

@@ -129,10 +129,12 @@ func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T
 		"the Machine is terminated":  {given: given{fromCache, afterTheDrain}, holders: leaseHeldByA, terminating: true, needsFreshState: true},
 		"the state is already fresh": {given: given{afterTheDrain}, holders: leaseHeldByA, terminating: true, needsFreshState: false},
 	} {
-		c := test.given.build()
-		step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.holders)[0]
+		t.Run(name, func(t *testing.T) {
+			c := test.given.build()
+			step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.holders)[0]
 
-		check.EqualIn(t, name, test.needsFreshState, step.NeedsFreshState)
+			check.EqualIn(t, name, test.needsFreshState, step.NeedsFreshState)
+		})
 	}
 }
 
@@ -157,6 +159,8 @@ func TestMachineWithoutANodeRefWaitsForUnreadableStorageOnlyIfItMayHaveANode(t *
 		"no matching Node":  {state: given{}.build().state(), mayHaveNode: true, want: terminate},
 		"not installed":     {state: longhorn.NotInstalled(), mayHaveNode: true, want: terminate},
 	} {
-		check.EqualIn(t, name, test.want, decisionOf(test.state.Cluster().PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, decisionOf(test.state.Cluster().PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]))
+		})
 	}
 }

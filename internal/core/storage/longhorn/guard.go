@@ -17,8 +17,8 @@ type loss struct {
 	disrupted, accepted []string
 }
 
-// guard is what every deletion of data passes: the replicas that Ichor deletes or advises to delete, and the deletion or
-// reset of a machine.
+// guard is what every deletion of data passes: the replicas that Ichor deletes or advises to delete, and the deletion
+// or reset of a machine.
 type guard struct {
 	hosts hostIndex
 	disks diskIndex
@@ -103,7 +103,8 @@ func volumesAtRisk(s *State, request *storage.Request) []*volumeState {
 	for i := range s.volumes {
 		switch v := &s.volumes[i]; {
 		case len(usesNode) > 0 && usesNode[0] == v:
-			volumes, usesNode = append(volumes, v), usesNode[1:]
+			volumes = append(volumes, v)
+			usesNode = usesNode[1:]
 		case s.guard().erase(v, request) != pass():
 			volumes = append(volumes, v)
 		}

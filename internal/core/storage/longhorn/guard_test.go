@@ -30,7 +30,8 @@ func justRebooted(on string) change {
 	})
 }
 
-// Node a was reinstalled, and its old disk is mounted at another path. Ichor may have Longhorn forget the old UUID, but deletes no replica.
+// Node a was reinstalled, and its old disk is mounted at another path. Ichor may have Longhorn forget the old UUID, but
+// deletes no replica.
 func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 	reinstalledEmpty := all(reinstalled("a"), diskWiped("a"))
 	onB := replica("a", func(r *longhorn.Replica) { r.Spec.NodeID = "b" })
@@ -46,7 +47,9 @@ func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 		"to a node that is down": {given{volumeOn("a"), reinstalledEmpty, diskOfAMountedOn("b", "old"), onB, nodeDown("b")}, recovery{Pending: true}},
 		"the record is cleared":  {given{volumeOn("a"), reinstalled("a"), newDisk("a"), diskOfAMountedOn("a", "old")}, recovery{ClearsPreviousDisksOf: "a", Pending: true}},
 	} {
-		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		})
 	}
 }
 
@@ -55,7 +58,9 @@ func TestDiskStatusFromBeforeARebootPermitsNoRecoveryOrDeletion(t *testing.T) {
 		"a reinstalled disk does not count as intact": {volumeOn("a b"), reinstalled("a"), justRebooted("a")},
 		"a replica on it does not count as a copy":    {volumeOn("a b"), reinstalled("a"), diskWiped("a"), justRebooted("b")},
 	} {
-		check.EqualIn(t, name, recovery{Pending: true}, plannedRecovery(given))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, recovery{Pending: true}, plannedRecovery(given))
+		})
 	}
 
 	checkNodeAOfThree(t, (*longhorn.State).Delete, map[string]verdictCase{
@@ -79,10 +84,12 @@ func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *
 		"a last replica":  {given: given{lost, volume("only", "a")}, advice: "last replica on it: only"},
 		"moved, not lost": {given: given{lost, diskOfAMountedOn("a", "aaa")}, advice: "has moved to /var/mnt/old on node a"},
 	} {
-		advice := strings.Join(test.given.build().state().ChangedDisks("a"), "\n")
-		if !strings.Contains(advice, test.advice) || strings.Contains(advice, "delete replicas") != test.advisesDeletion {
-			t.Errorf("%s: got %q", name, advice)
-		}
+		t.Run(name, func(t *testing.T) {
+			advice := strings.Join(test.given.build().state().ChangedDisks("a"), "\n")
+			if !strings.Contains(advice, test.advice) || strings.Contains(advice, "delete replicas") != test.advisesDeletion {
+				t.Errorf("%s: got %q", name, advice)
+			}
+		})
 	}
 }
 
@@ -116,7 +123,8 @@ func TestSalvagedReplicaIsNoCopyUntilItHasServed(t *testing.T) {
 			merge(r, `{"spec": {"lastHealthyAt": %q, "lastFailedAt": %q}}`, healthy, failed)
 		})
 	}
-	failedLast, servedLast := lastHealthyAndFailedAt(earlier, later), lastHealthyAndFailedAt(later, earlier)
+	failedLast := lastHealthyAndFailedAt(earlier, later)
+	servedLast := lastHealthyAndFailedAt(later, earlier)
 
 	for name, test := range map[string]struct {
 		replica      change
@@ -126,8 +134,10 @@ func TestSalvagedReplicaIsNoCopyUntilItHasServed(t *testing.T) {
 		"it has served since": {replica: servedLast, countsAsCopy: true},
 		"an engine uses it":   {replica: all(failedLast, attachedTo("c")), countsAsCopy: true},
 	} {
-		c := given{volumeOn("a b"), test.replica, replicaFailedOn("a"), nodeDown("a")}.build()
-		check.EqualIn(t, name, test.countsAsCopy, c.state().Delete(c.request).OK())
-		check.EqualIn(t, name, test.countsAsCopy, c.state().Erase(c.request).OK())
+		t.Run(name, func(t *testing.T) {
+			c := given{volumeOn("a b"), test.replica, replicaFailedOn("a"), nodeDown("a")}.build()
+			check.EqualIn(t, name, test.countsAsCopy, c.state().Delete(c.request).OK())
+			check.EqualIn(t, name, test.countsAsCopy, c.state().Erase(c.request).OK())
+		})
 	}
 }

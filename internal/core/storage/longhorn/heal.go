@@ -62,10 +62,10 @@ func (s *State) Baseline(node string) Baseline {
 
 // Healed checks that a node's storage has recovered. Call it only after the node has rebooted and been uncordoned.
 //
-// Longhorn's objects can still look healthy just after a reboot, so they count only once the node has a new instance manager pod.
-// Healed does not wait for what was broken before, or for replicas that Longhorn will not rebuild; the verdict for the next node
-// accounts for those. It also catches a disk change that Longhorn, which samples disks every 30 seconds, reports late.
-// ReasonDiskChanged needs the user to act.
+// Longhorn's objects can still look healthy just after a reboot, so they count only once the node has a new instance
+// manager pod. Healed does not wait for what was broken before, or for replicas that Longhorn will not rebuild; the
+// verdict for the next node accounts for those. It also catches a disk change that Longhorn, which samples disks every
+// 30 seconds, reports late. ReasonDiskChanged needs the user to act.
 func (s *State) Healed(node string, before Baseline) storage.Verdict {
 	if !before.Ready && len(before.Disks) == 0 {
 		return storage.Permit(node)

@@ -21,7 +21,9 @@ func TestStorageBaselineRecordsTheStateBeforeAReboot(t *testing.T) {
 		"a": {Ready: true, Cordoned: true, Disks: map[string]string{"second": "a/second"}, Pods: []string{"pod-a"}, LastFailure: earlier}, // only ready disks
 		"d": {},                                                                                                                           // Longhorn does not know it
 	} {
-		check.EqualIn(t, node, want, state.Baseline(node))
+		t.Run(node, func(t *testing.T) {
+			check.EqualIn(t, node, want, state.Baseline(node))
+		})
 	}
 }
 
@@ -42,7 +44,8 @@ func TestStorageHasRecoveredOnceItMatchesItsStateBeforeTheReboot(t *testing.T) {
 	}
 	uncordoned := kubeNode("a", func(n *longhorn.KubernetesNode) { n.Spec.Unschedulable = false })
 	uuid := func(value string) change { return diskStatus("a", func(d *longhorn.DiskStatus) { d.UUID = value }) }
-	volumeInUse, restartedWithAFailedReplica := given{volumeOn("a b"), attachedTo("b")}, all(podRestarted, replicaFailedOn("a"))
+	volumeInUse := given{volumeOn("a b"), attachedTo("b")}
+	restartedWithAFailedReplica := all(podRestarted, replicaFailedOn("a"))
 
 	// In each case, before sets up the cluster as it was before the reboot, and after lists the changes since then.
 	for name, test := range map[string]struct {

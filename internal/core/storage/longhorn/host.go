@@ -108,8 +108,8 @@ func (h *host) mayHoldReplicas() bool {
 	return h.kubernetes != nil && (len(h.disks) > 0 || h.joining() || registering)
 }
 
-// joining reports whether the Node is labeled for a disk that Longhorn has yet to add. Longhorn registers a node only after its manager
-// has started there, which can be minutes after Cluster API considers the Machine available.
+// joining reports whether the Node is labeled for a disk that Longhorn has yet to add. Longhorn registers a node only
+// after its manager has started there, which can be minutes after Cluster API considers the Machine available.
 func (h *host) joining() bool {
 	if h.kubernetes == nil {
 		return false

@@ -13,8 +13,8 @@ import (
 
 // lostDisk is a disk that Longhorn still has records of, but that its node no longer has. It may only be unmounted.
 //
-// Longhorn never marks the replicas of detached volumes on such a disk as failed. Once it has accepted a new disk in its place, those
-// volumes cannot attach (longhorn-manager, controller/replica_controller.go, getDiskNameFromUUID).
+// Longhorn never marks the replicas of detached volumes on such a disk as failed. Once it has accepted a new disk in
+// its place, those volumes cannot attach (longhorn-manager, controller/replica_controller.go, getDiskNameFromUUID).
 type lostDisk struct {
 	host *host
 	uuid string
@@ -25,8 +25,8 @@ type lostDisk struct {
 	// unfailed is true if Longhorn takes a replica on the disk for intact.
 	unfailed bool
 
-	// dispensable are the replicas on the disk that pass the guard. The others are last replicas, given by the names of their volumes,
-	// or cannot be evaluated now, and unknown then has the reason.
+	// dispensable are the replicas on the disk that pass the guard. The others are last replicas, given by the names of
+	// their volumes, or cannot be evaluated now, and unknown then has the reason.
 	dispensable  []Metadata
 	lastReplicas []string
 	unknown      storage.VolumeVerdict
@@ -41,7 +41,8 @@ func indexLostDisks(s *State) {
 	for _, d := range s.disks.all {
 		if d.changed() && !s.disks.moved(d) {
 			lost := addLostDisk(s, d.host, d.UUID)
-			lost.host, lost.record = d.host, d
+			lost.host = d.host
+			lost.record = d
 		}
 	}
 
@@ -118,7 +119,7 @@ func (h *host) knowsItsDisks() bool {
 func (v *volumeState) complete(r *Replica) bool {
 	hasData := slices.ContainsFunc(v.replicas, func(other *Replica) bool { return other.Spec.HealthyAt != "" })
 
-	return r.Spec.NodeID != "" && (v.healthy(r) || !hasData && r.empty())
+	return r.Spec.NodeID != "" && (v.healthy(r) || (!hasData && r.empty()))
 }
 
 // harmful is false if only failed replicas remain of the disk. Longhorn ignores those.
@@ -186,8 +187,9 @@ func (s *State) ChangedDisks(node string) []string {
 	return problems
 }
 
-// ForgetDiskPatch returns a merge patch for the status of a Longhorn node. It makes Longhorn accept the file system that it finds at the
-// path of the disk, and keeps the disk's settings (longhorn-manager, controller/node_controller.go, findNotReadyAndReadyDiskMaps).
+// ForgetDiskPatch returns a merge patch for the status of a Longhorn node. It makes Longhorn accept the file system
+// that it finds at the path of the disk, and keeps the disk's settings (longhorn-manager,
+// controller/node_controller.go, findNotReadyAndReadyDiskMaps).
 func ForgetDiskPatch(disk string) string {
 	return fmt.Sprintf(`{"status":{"diskStatus":{%q:{"diskUUID":""}}}}`, disk)
 }

@@ -9,8 +9,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// managerCatchUp is how long a longhorn-manager must have been ready before its status counts. Its readiness probe tests the webhook,
-// which starts before the controllers do (longhorn-manager, app/daemon.go). Longhorn publishes no heartbeat.
+// managerCatchUp is how long a longhorn-manager must have been ready before its status counts. Its readiness probe
+// tests the webhook, which starts before the controllers do (longhorn-manager, app/daemon.go). Longhorn publishes no
+// heartbeat.
 const managerCatchUp = time.Minute
 
 const noPodsWarning = "The dump has none of Longhorn's pods, so this assumes that longhorn-manager runs and that the status is current"
@@ -29,7 +30,8 @@ func indexManagers(s *State, o *Objects) {
 	s.lacksPods = o.Dump && len(o.ManagerPods)+len(o.InstanceManagerPods) == 0
 	if s.lacksPods {
 		for _, h := range s.hosts {
-			h.manager, h.sampledDisks = managerCurrent, true
+			h.manager = managerCurrent
+			h.sampledDisks = true
 		}
 	}
 
@@ -47,9 +49,10 @@ func indexManagers(s *State, o *Objects) {
 		}
 	}
 
-	// Before Longhorn 1.11, a disk stays ready while its node is down or reinstalled, until the first sample. That is taken 30 seconds
-	// after the manager's controllers start, however long after its pod is ready (controller/monitor/disk_monitor.go). Only those
-	// controllers create the node's instance manager pod, which survives no reboot.
+	// Before Longhorn 1.11, a disk stays ready while its node is down or reinstalled, until the first sample. That is
+	// taken 30 seconds after the manager's controllers start, however long after its pod is ready
+	// (controller/monitor/disk_monitor.go). Only those controllers create the node's instance manager pod, which survives
+	// no reboot.
 	for i := range o.InstanceManagerPods {
 		if pod := &o.InstanceManagerPods[i]; pod.Status.Conditions.caughtUp(o.ReadAt) {
 			s.hosts.get(pod.Spec.NodeName).sampledDisks = true
@@ -57,8 +60,9 @@ func indexManagers(s *State, o *Objects) {
 	}
 }
 
-// hasSeveralImages reports whether Longhorn is being upgraded. A new manager is ready, but starts no controller while any pod with
-// another image exists, even on a node that is down (upgrade/upgrade.go, waitForOldLonghornManagersToBeFullyRemoved).
+// hasSeveralImages reports whether Longhorn is being upgraded. A new manager is ready, but starts no controller while
+// any pod with another image exists, even on a node that is down (upgrade/upgrade.go,
+// waitForOldLonghornManagersToBeFullyRemoved).
 func hasSeveralImages(pods []ManagerPod) bool {
 	images := map[string]bool{}
 
@@ -135,8 +139,8 @@ func (h *host) checkDisks() storage.VolumeVerdict {
 	return storage.VolumeVerdict{Result: storage.ResultUnknown, Reason: storage.ReasonManagerDown, Detail: "wait until an instance manager has run for a minute on node " + h.name}
 }
 
-// checkStatus is unknown if the volume may be in use while no manager records which replicas receive its writes. A detached volume
-// cannot change, because only its manager attaches it.
+// checkStatus is unknown if the volume may be in use while no manager records which replicas receive its writes. A
+// detached volume cannot change, because only its manager attaches it.
 func (hosts hostIndex) checkStatus(v *volumeState) storage.VolumeVerdict {
 	if v.detached() {
 		return pass()

@@ -45,7 +45,10 @@ func TestRebootNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testing.
 	unready := managerPod("c", func(p *longhorn.ManagerPod) { p.Status.Conditions[0].Status = "False" })
 	terminating := managerPod("c", func(p *longhorn.ManagerPod) { p.DeletionTimestamp = later })
 	crashed := replica("b", func(r *longhorn.Replica) { r.Status.CurrentState = "error" })
-	noPods := func(c *cluster) { c.ManagerPods, c.InstanceManagerPods = nil, nil }
+	noPods := func(c *cluster) {
+		c.ManagerPods = nil
+		c.InstanceManagerPods = nil
+	}
 
 	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"all run":                        {given{attachedToC}, allowed()},
@@ -133,17 +136,20 @@ func TestUrgentRevertKeepsAKnownLastReplicaAndIgnoresUnreadableStorageOnlyToRest
 		"unreadable, its API serves":  {state: unreadable, ownAPI: apiServes, blocked: true},
 		"unreadable, its API is down": {state: unreadable, ownAPI: apiDown, blocked: false},
 	} {
-		disruption := safety.Disruption{
-			Facts: nodeopstest.Facts(), Machine: "cp0", ControlPlane: test.ownAPI != nil,
-			Work:    &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
-			Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
-		}
-		disruption.Longhorn, disruption.APIServers = test.state, test.ownAPI
-		disruption.Etcd = nodeopstest.Etcd(nodeopstest.Down, nodeopstest.Up, nodeopstest.Up) // etcd can spare cp0
+		t.Run(name, func(t *testing.T) {
+			disruption := safety.Disruption{
+				Facts: nodeopstest.Facts(), Machine: "cp0", ControlPlane: test.ownAPI != nil,
+				Work:    &nodeops.Work{Kind: nodeops.KindConfig, Purpose: nodeops.PurposeUrgentRevert, Impact: nodeops.ImpactReboot},
+				Request: storage.Request{Node: "a", Policy: storage.PolicyOf(nil)},
+			}
+			disruption.Longhorn = test.state
+			disruption.APIServers = test.ownAPI
+			disruption.Etcd = nodeopstest.Etcd(nodeopstest.Down, nodeopstest.Up, nodeopstest.Up) // etcd can spare cp0
 
-		if got := disruption.Check(); (got.Reason == controlplanev1.StorageUnsafeReason) != test.blocked || got.Blocks() != test.blocked {
-			t.Errorf("%s: got %+v", name, got)
-		}
+			if got := disruption.Check(); (got.Reason == controlplanev1.StorageUnsafeReason) != test.blocked || got.Blocks() != test.blocked {
+				t.Errorf("%s: got %+v", name, got)
+			}
+		})
 	}
 }
 

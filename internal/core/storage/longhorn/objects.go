@@ -290,8 +290,8 @@ type Replica struct {
 // empty reports whether the replica was never started or is being rebuilt.
 func (r *Replica) empty() bool { return r.Spec.HealthyAt == "" && r.Spec.FailedAt == "" }
 
-// unproven reports whether the replica has not served since its last failure. Auto-salvage clears failedAt on such a replica, although
-// it may be corrupt. Source: Longhorn's isSafeAsLastReplica.
+// unproven reports whether the replica has not served since its last failure. Auto-salvage clears failedAt on such a
+// replica, although it may be corrupt. Source: Longhorn's isSafeAsLastReplica.
 func (r *Replica) unproven() bool {
 	return r.Spec.LastFailedAt != "" && r.Spec.LastHealthyAt <= r.Spec.LastFailedAt
 }

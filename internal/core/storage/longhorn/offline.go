@@ -42,7 +42,8 @@ func (v *volumeState) usedOnlyByJobs() bool {
 	return len(workloads) > 0 && !slices.ContainsFunc(workloads, func(w Workload) bool { return w.Type != "Job" })
 }
 
-// staysDetached blocks on a volume that Longhorn itself would attach while its last replica is cordoned or down, with lasting effect.
+// staysDetached blocks on a volume that Longhorn itself would attach while its last replica is cordoned or down, with
+// lasting effect.
 func (b reboot) staysDetached(v *volumeState, reason storage.Reason) storage.VolumeVerdict {
 	settings := v.settings
 	cordonEvicts := settings[settingDrainPolicy] == policyEvict || settings[settingDrainPolicy] == policyEvictLastReplica

@@ -83,7 +83,7 @@ func (s *State) Overview() Overview {
 	for _, name := range slices.Sorted(maps.Keys(s.hosts)) {
 		if h := s.hosts[name]; name != "" {
 			overview.Nodes = append(overview.Nodes, NodeOverview{
-				Name: name, Ready: h.ready() || h.reachable() && h.longhorn == nil, Cordoned: h.cordoned(),
+				Name: name, Ready: h.ready() || (h.reachable() && h.longhorn == nil), Cordoned: h.cordoned(),
 				Evicting: h.longhorn != nil && h.longhorn.Spec.EvictionRequested, Replicas: replicas[name],
 			})
 		}

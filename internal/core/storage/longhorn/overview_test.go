@@ -25,15 +25,17 @@ func TestOverviewReportsTheHealthOfEachVolume(t *testing.T) {
 		"never used":   {given: given{volumeOn("a"), replicaEmptyOn("a")}, health: longhorn.HealthEmpty, healthy: 0, wanted: 1, replicas: []longhorn.Health{"Empty"}},
 		"failed shard": {given: given{sharded("a b c", parity(1)), shardFailed("c")}, health: longhorn.HealthDegraded, healthy: 2, wanted: 3, replicas: []longhorn.Health{"Healthy", "Healthy", "Failed"}},
 	} {
-		v := test.given.build().state().Overview().Volumes[0]
-		check.EqualIn(t, name, test.health, v.Health)
-		check.EqualIn(t, name, test.healthy, v.Healthy)
-		check.EqualIn(t, name, test.wanted, v.Wanted)
-		check.EqualIn(t, name, len(test.replicas), len(v.Replicas))
+		t.Run(name, func(t *testing.T) {
+			v := test.given.build().state().Overview().Volumes[0]
+			check.EqualIn(t, name, test.health, v.Health)
+			check.EqualIn(t, name, test.healthy, v.Healthy)
+			check.EqualIn(t, name, test.wanted, v.Wanted)
+			check.EqualIn(t, name, len(test.replicas), len(v.Replicas))
 
-		for i, node := range []string{"a", "b", "c"}[:len(test.replicas)] {
-			check.EqualIn(t, name, longhorn.ReplicaOverview{Node: node, Health: test.replicas[i]}, v.Replicas[i])
-		}
+			for i, node := range []string{"a", "b", "c"}[:len(test.replicas)] {
+				check.EqualIn(t, name, longhorn.ReplicaOverview{Node: node, Health: test.replicas[i]}, v.Replicas[i])
+			}
+		})
 	}
 }
 

@@ -28,7 +28,8 @@ func TestConflictingLonghornSettingsAreReported(t *testing.T) {
 
 	const ignored = "ignores the prepared disk"
 
-	labeledOnly, samePath := setting("create-default-disk-labeled-nodes", "true"), setting("default-data-path", "/var/mnt/longhorn/")
+	labeledOnly := setting("create-default-disk-labeled-nodes", "true")
+	samePath := setting("default-data-path", "/var/mnt/longhorn/")
 
 	for name, test := range map[string]struct {
 		given   given
@@ -45,8 +46,10 @@ func TestConflictingLonghornSettingsAreReported(t *testing.T) {
 		"V2 engine disabled":       {given: given{labeledOnly}, spec: spec{Preset: bootstrapv1.StoragePresetLonghornV2}, problem: "v2-data-engine"},
 		"V2 engine enabled":        {given: given{labeledOnly, setting("v2-data-engine", "true")}, spec: spec{Preset: bootstrapv1.StoragePresetLonghornV2}},
 	} {
-		problems := test.given.build().state().SettingsProblems(&bootstrapv1.TalosStorage{Spec: test.spec})
-		checkProblem(t, name, strings.Join(problems, "; "), test.problem)
+		t.Run(name, func(t *testing.T) {
+			problems := test.given.build().state().SettingsProblems(&bootstrapv1.TalosStorage{Spec: test.spec})
+			checkProblem(t, name, strings.Join(problems, "; "), test.problem)
+		})
 	}
 }
 
@@ -70,11 +73,13 @@ func TestUnusableDiskIsReported(t *testing.T) {
 		"disk is not mounted":       {volume: bootstrapv1.StorageVolumeDisk, sameSizeAsEphemeral: true, problem: "size of EPHEMERAL"},
 		"directory on EPHEMERAL":    {volume: bootstrapv1.StorageVolumeDirectory, sameSizeAsEphemeral: true},
 	} {
-		spec := &bootstrapv1.TalosStorageSpec{Volume: bootstrapv1.StorageVolume{Type: test.volume}}
-		node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
-		ephemeral := map[bool]string{true: "100Gi", false: "20Gi"}[test.sameSizeAsEphemeral] // each Longhorn disk has 100Gi
-		node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse(ephemeral)}
+		t.Run(name, func(t *testing.T) {
+			spec := &bootstrapv1.TalosStorageSpec{Volume: bootstrapv1.StorageVolume{Type: test.volume}}
+			node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a"}}
+			ephemeral := map[bool]string{true: "100Gi", false: "20Gi"}[test.sameSizeAsEphemeral] // each Longhorn disk has 100Gi
+			node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse(ephemeral)}
 
-		checkProblem(t, name, test.given.build().state().DiskProblem(spec, node), test.problem)
+			checkProblem(t, name, test.given.build().state().DiskProblem(spec, node), test.problem)
+		})
 	}
 }

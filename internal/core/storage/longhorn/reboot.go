@@ -9,9 +9,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// Reboot checks that the node may reboot now, under the policy's reboot strategy. Every volume must keep enough healthy replicas if the
-// node does not return; the health of the node itself does not matter. Strategy Evict also requires that the node has been evacuated,
-// and the verdict's Eviction then reports whether that is feasible.
+// Reboot checks that the node may reboot now, under the policy's reboot strategy. Every volume must keep enough healthy
+// replicas if the node does not return; the health of the node itself does not matter. Strategy Evict also requires
+// that the node has been evacuated, and the verdict's Eviction then reports whether that is feasible.
 func (s *State) Reboot(request storage.Request) storage.Verdict {
 	verdict := reboot{state: s, request: &request, redundancy: redundancy{s, &request}}.verdict()
 	holdsLastReplica := slices.ContainsFunc(verdict.Volumes, func(v storage.VolumeVerdict) bool { return v.Offline })
@@ -70,11 +70,12 @@ func (hosts hostIndex) knownPurge(v *volumeState) storage.VolumeVerdict {
 	return v.purge()
 }
 
-// Repair checks that an unhealthy node may reboot to be repaired. Unlike Reboot it accepts degraded volumes, because the node may be why
-// they are degraded. It blocks only if an attached volume would lose the last replica that serves it, or purges snapshots.
+// Repair checks that an unhealthy node may reboot to be repaired. Unlike Reboot it accepts degraded volumes, because
+// the node may be why they are degraded. It blocks only if an attached volume would lose the last replica that serves
+// it, or purges snapshots.
 //
-// It uses the last known status even if no longhorn-manager runs: the change to be reverted may be what stopped them, and a reboot
-// erases no replica.
+// It uses the last known status even if no longhorn-manager runs: the change to be reverted may be what stopped them,
+// and a reboot erases no replica.
 func (s *State) Repair(request storage.Request) storage.Verdict {
 	onlyNode := s.kubernetesNodes == 1 && request.AllowDowntime
 	if onlyNode || request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyNone {
@@ -107,13 +108,14 @@ func (s *State) Repair(request storage.Request) storage.Verdict {
 	})
 }
 
-// EvictsBeforeReboot reports whether replicas are moved off the node before it reboots. Longhorn cannot do that for an unready node.
+// EvictsBeforeReboot reports whether replicas are moved off the node before it reboots. Longhorn cannot do that for an
+// unready node.
 func (s *State) EvictsBeforeReboot(request storage.Request) bool {
 	return request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict && s.Reachable(request.Node)
 }
 
-// SkipsInstanceManagers reports whether the drain before a reboot leaves the node's instance manager pods running. They stay by policy,
-// and where Longhorn would never remove their PodDisruptionBudget although the reboot is permitted.
+// SkipsInstanceManagers reports whether the drain before a reboot leaves the node's instance manager pods running. They
+// stay by policy, and where Longhorn would never remove their PodDisruptionBudget although the reboot is permitted.
 func (s *State) SkipsInstanceManagers(request storage.Request) bool {
 	return request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip || s.Reboot(request).KeepsPods
 }

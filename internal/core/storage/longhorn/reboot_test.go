@@ -25,7 +25,8 @@ func acknowledge(names string) change {
 
 // By default, a volume needs one healthy replica fewer than it wants on other nodes, but at least one and at most two.
 func TestRebootNeedsHealthyReplicasElsewhere(t *testing.T) {
-	threeReplicas, twoReplicas := all(volumeOn("a b c"), attachedTo("b")), all(volumeOn("a b"), attachedTo("b"))
+	threeReplicas := all(volumeOn("a b c"), attachedTo("b"))
+	twoReplicas := all(volumeOn("a b"), attachedTo("b"))
 
 	checkNodeAOfThree(t, (*longhorn.State).Reboot, map[string]verdictCase{
 		"all replicas healthy":    {given{threeReplicas}, allowed()},
@@ -112,7 +113,8 @@ func TestRebootCountsOnlyUsableReplicas(t *testing.T) {
 func TestReplicasRequiredForARebootDependOnTheNumberOfUsableStorageNodes(t *testing.T) {
 	const oneOfTwo = "has 1 of 2 required healthy replicas on other nodes"
 
-	// Each case leaves one healthy replica on another node, so the reboot is allowed only if the check requires just one such replica.
+	// Each case leaves one healthy replica on another node, so the reboot is allowed only if the check requires just one
+	// such replica.
 	degraded := all(volumeOn("a b"), wantsReplicas(3))
 	replaced := all(volumeOn("a b c"), nodeDeleted("c"))
 
@@ -186,7 +188,8 @@ func TestRebootThatTakesAVolumeOfflineRequiresAnExplicitOptIn(t *testing.T) {
 }
 
 func TestRebootIsBlockedWhileAVolumeMigratesRestoresClonesOrExpands(t *testing.T) {
-	migrating, busy := blocked(storage.ReasonVolumeMigrating), blocked(storage.ReasonVolumeBusy)
+	migrating := blocked(storage.ReasonVolumeMigrating)
+	busy := blocked(storage.ReasonVolumeBusy)
 
 	threeReplicas := all(volumeOn("a b c"), attachedTo("b"))
 	restoreRequired := editVolume(func(v *longhorn.Volume) { v.Status.RestoreRequired = true })
@@ -256,7 +259,9 @@ func TestDrainSkipsInstanceManagerPodsOnlyByPolicyConsentOrADeletedNode(t *testi
 		"failed replica on a deleted Node":    {given: given{volumeOn("a b c"), replicaFailedOn("c"), nodeDeleted("c")}, skips: false},
 		"empty replica on a deleted Node":     {given: given{volumeOn("a b c"), replicaEmptyOn("c"), nodeDeleted("c")}, skips: false},
 	} {
-		c := test.given.build()
-		check.EqualIn(t, name, test.skips, c.state().SkipsInstanceManagers(c.request))
+		t.Run(name, func(t *testing.T) {
+			c := test.given.build()
+			check.EqualIn(t, name, test.skips, c.state().SkipsInstanceManagers(c.request))
+		})
 	}
 }

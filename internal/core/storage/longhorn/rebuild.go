@@ -147,8 +147,8 @@ func (b rebuilds) await(v *volumeState, deletedNode string) storage.VolumeVerdic
 	return deny(reason, "wait for Longhorn to rebuild it, or check why it cannot")
 }
 
-// obstacle returns the rule by which the existing nodes reject a new replica, or nil. A failed replica may be reused instead, and
-// a node that is missing or not ready may be about to join.
+// obstacle returns the rule by which the existing nodes reject a new replica, or nil. A failed replica may be reused
+// instead, and a node that is missing or not ready may be about to join.
 func (b rebuilds) obstacle(v *volumeState) *obstacle {
 	reusable := slices.ContainsFunc(v.replicas, func(r *Replica) bool {
 		return r.Spec.FailedAt != "" && b.state.hosts.get(r.Spec.NodeID).kubernetes != nil

@@ -14,7 +14,8 @@ import (
 var byDefault = offlineRebuilding("ignored")
 
 func TestDegradedVolumeGetsAnOfflineRebuildUnlessItOptsOut(t *testing.T) {
-	starts, nothing := recovery{StartsRebuildOf: "data", Pending: true}, recovery{}
+	starts := recovery{StartsRebuildOf: "data", Pending: true}
+	nothing := recovery{}
 
 	failed := all(volumeOn("a b c"), byDefault, replicaFailedOn("a"))
 	deleted := all(volumeOn("a b c"), byDefault, nodeDeleted("a"))
@@ -39,7 +40,9 @@ func TestDegradedVolumeGetsAnOfflineRebuildUnlessItOptsOut(t *testing.T) {
 		"rebuilds are disabled":      {given{failed, rebuildsDisabled}, nothing},
 		"Longhorn does it by itself": {given{failed, setting("offline-replica-rebuilding", "true")}, nothing},
 	} {
-		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		})
 	}
 }
 
@@ -49,19 +52,22 @@ func TestRebootEndsOnlyAfterTheOfflineRebuildOfAReplicaThatItFailed(t *testing.T
 		"enabled":  blocked(storage.ReasonWaitingForRebuild),
 		"disabled": allowed().reporting("stays degraded"),
 	} {
-		c := given{volumeOn("a b c"), offlineRebuilding(value)}.build()
-		before := c.state().Baseline("a")
+		t.Run(value, func(t *testing.T) {
+			c := given{volumeOn("a b c"), offlineRebuilding(value)}.build()
+			before := c.state().Baseline("a")
 
-		c.InstanceManagerPods[0].UID = "after the reboot"
-		replicaFailedOn("a")(c)
-		checkVerdict(t, want, c.state().Healed("a", before))
+			c.InstanceManagerPods[0].UID = "after the reboot"
+			replicaFailedOn("a")(c)
+			checkVerdict(t, want, c.state().Healed("a", before))
+		})
 	}
 }
 
 func TestDegradedVolumeNeedsTheUserOnlyIfNoRebuildWillStart(t *testing.T) {
 	const enable = `kubectl -n longhorn-system patch volumes.longhorn.io data --type=merge -p '{"spec":{"offlineRebuilding":"enabled"}}'`
 
-	degraded, noCopy := blocked(storage.ReasonVolumeDegraded), blocked(storage.ReasonNoHealthyReplicaElsewhere)
+	degraded := blocked(storage.ReasonVolumeDegraded)
+	noCopy := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 	failed := all(volumeOn("a b c"), byDefault, replicaFailedOn("c"))
 	missing := all(volumeOn("a b"), byDefault, wantsReplicas(3))
 	full := diskStatus("c", func(d *longhorn.DiskStatus) { d.StorageScheduled = 100 * gib })

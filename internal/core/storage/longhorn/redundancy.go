@@ -194,7 +194,8 @@ func (c *copies) count(required int) string {
 	return fmt.Sprintf("has %d of %d required healthy replicas on other nodes", c.elsewhere, required)
 }
 
-// tolerates checks that a sharded volume survives without the node. Unless the node is already lost, the group must also be healthy.
+// tolerates checks that a sharded volume survives without the node. Unless the node is already lost, the group must
+// also be healthy.
 func (hosts hostIndex) tolerates(v *volumeState, request *storage.Request) storage.VolumeVerdict {
 	lost := 0
 	failedHere := false

@@ -10,8 +10,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// PreviousDisksAnnotation on a Longhorn node lists the UUIDs of the disks that it had before its Machine was replaced under the same
-// node name, or before the user accepted new disks, separated by commas. Ichor had permitted their loss. A UUID is removed once nothing is left to do for it.
+// PreviousDisksAnnotation on a Longhorn node lists the UUIDs of the disks that it had before its Machine was replaced
+// under the same node name, or before the user accepted new disks, separated by commas. Ichor had permitted their loss.
+// A UUID is removed once nothing is left to do for it.
 const PreviousDisksAnnotation = "controlplane.ichor.maesh.dev/previous-disks"
 
 // Recovery is what returns reinstalled nodes to service, and degraded volumes to full redundancy. Apply its fields in order.
@@ -40,8 +41,8 @@ func (r Recovery) Empty() bool {
 	return len(r.Rebuild)+len(r.Rebuilt)+len(r.Replicas)+len(r.Disks)+len(r.PreviousDisks) == 0
 }
 
-// PlanRecovery decides the next changes for the nodes that have PreviousDisksAnnotation, and for degraded volumes. Only a fresh state
-// may be used to apply them.
+// PlanRecovery decides the next changes for the nodes that have PreviousDisksAnnotation, and for degraded volumes. Only
+// a fresh state may be used to apply them.
 func (s *State) PlanRecovery() Recovery {
 	recovery := Recovery{PreviousDisks: map[string]string{}, Pending: s.reason == storage.ReasonUnreadable}
 
@@ -102,7 +103,8 @@ func recoverNode(s *State, h *host, recovery *Recovery) {
 	}
 }
 
-// mayForget reports whether a changed record may take on the new file system. Longhorn then rejects the original one at that path.
+// mayForget reports whether a changed record may take on the new file system. Longhorn then rejects the original one at
+// that path.
 func (disks diskIndex) mayForget(d *disk) bool {
 	if disks.moved(d) {
 		return disks.byID[d.UUID].verified()

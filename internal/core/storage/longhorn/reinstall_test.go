@@ -59,7 +59,8 @@ func plannedRecovery(g given) recovery {
 	return got
 }
 
-// Node a was reinstalled, and its annotation lists its previous disk. Ichor also starts and ends the offline rebuilds of detached volumes.
+// Node a was reinstalled, and its annotation lists its previous disk. Ichor also starts and ends the offline rebuilds
+// of detached volumes.
 func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t *testing.T) {
 	const replicaOnA = "replica-0"
 
@@ -106,7 +107,9 @@ func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t 
 		"too few nodes":   {given{threeReplicas, wantsReplicas(20), rebuildStartedByIchor}, recovery{EndsRebuildOf: "data"}},
 		"rebuilt":         {given{threeReplicas, rebuildStartedByIchor}, recovery{EndsRebuildOf: "data"}},
 	} {
-		check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, plannedRecovery(test.given))
+		})
 	}
 }
 

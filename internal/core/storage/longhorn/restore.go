@@ -11,8 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// LostByRestore names the volumes that lose their data if etcd is rolled back to s, and only the remaining nodes keep their disks.
-// Longhorn then uses only the replicas and shards of s. Source: Longhorn, controller/monitor/disk_monitor.go.
+// LostByRestore names the volumes that lose their data if etcd is rolled back to s, and only the remaining nodes keep
+// their disks. Longhorn then uses only the replicas and shards of s. Source: Longhorn,
+// controller/monitor/disk_monitor.go.
 //
 // If current could be read, it shows which of them still exist, which nodes are down, and which volumes Longhorn would forget.
 func (s *State) LostByRestore(remaining []string, current *State) []string {

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// An etcd restore loses the Longhorn volumes that have no healthy replica on a worker, here nodes c and d. A case with no current state
-// simulates an unreachable workload cluster, so only the snapshot is known.
+// An etcd restore loses the Longhorn volumes that have no healthy replica on a worker, here nodes c and d. A case with
+// no current state simulates an unreachable workload cluster, so only the snapshot is known.
 func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 	for name, test := range map[string]struct {
 		snapshot, current given
@@ -33,11 +33,13 @@ func TestVolumesThatAnEtcdRestoreWouldLoseAreListed(t *testing.T) {
 		"deleted since":                 {snapshot: given{volumeOn("a b")}, current: given{}},
 		"created since":                 {snapshot: given{}, current: given{volumeOn("c")}, lost: "data"},
 	} {
-		current := longhorn.Unreadable(errors.New("no quorum"))
-		if test.current != nil {
-			current = test.current.build().state()
-		}
+		t.Run(name, func(t *testing.T) {
+			current := longhorn.Unreadable(errors.New("no quorum"))
+			if test.current != nil {
+				current = test.current.build().state()
+			}
 
-		check.EqualIn(t, name, test.lost, strings.Join(test.snapshot.build().state().LostByRestore([]string{"c", "d"}, current), " "))
+			check.EqualIn(t, name, test.lost, strings.Join(test.snapshot.build().state().LostByRestore([]string{"c", "d"}, current), " "))
+		})
 	}
 }

@@ -131,8 +131,8 @@ func (s *scheduler) placement(v *volumeState) placement {
 	return p
 }
 
-// place finds disks for all missing replicas, because Longhorn evicts only from a volume that is otherwise complete. If it fails, it
-// returns the rule that excluded the most suitable disk.
+// place finds disks for all missing replicas, because Longhorn evicts only from a volume that is otherwise complete. If
+// it fails, it returns the rule that excluded the most suitable disk.
 func (s *scheduler) place(v *volumeState) *obstacle {
 	for p := s.placement(v); len(p.used) < p.wanted; {
 		var best *disk

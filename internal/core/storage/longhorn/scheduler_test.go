@@ -12,7 +12,8 @@ import (
 // The deletion of node a evicts its replica. Node c is the only possible destination, unless a case adds another node.
 func TestReplicaEvictionNeedsAnEligibleNode(t *testing.T) {
 	twoReplicas := volumeOn("a b")
-	shareNodes, separateDisks := setting("replica-soft-anti-affinity", "true"), setting("replica-disk-soft-anti-affinity", "false")
+	shareNodes := setting("replica-soft-anti-affinity", "true")
+	separateDisks := setting("replica-disk-soft-anti-affinity", "false")
 	nodeAffinity := func(value string) change {
 		return editVolume(func(v *longhorn.Volume) { v.Spec.ReplicaSoftAntiAffinity = value })
 	}
@@ -90,7 +91,8 @@ func TestEvictionRespectsTagsAndTopology(t *testing.T) {
 	})
 }
 
-// Each disk has 100 GiB, of which 25 must stay free. Each volume has 10 GiB, of which 1 is used, and one of two data shards takes 5.
+// Each disk has 100 GiB, of which 25 must stay free. Each volume has 10 GiB, of which 1 is used, and one of two data
+// shards takes 5.
 func TestReplicaEvictionNeedsFreeSpaceOnAnotherNode(t *testing.T) {
 	noSpace := blocked(storage.ReasonNoSpace).notEvictable()
 

@@ -99,7 +99,8 @@ func (s *State) Nodes() []corev1.Node {
 
 		if known := s.hosts[name].kubernetes; known != nil {
 			nodes[i].Spec.ProviderID = known.Spec.ProviderID
-			nodes[i].Status.Addresses, nodes[i].Status.NodeInfo.SystemUUID = known.Status.Addresses, known.Status.NodeInfo.SystemUUID
+			nodes[i].Status.Addresses = known.Status.Addresses
+			nodes[i].Status.NodeInfo.SystemUUID = known.Status.NodeInfo.SystemUUID
 			nodes[i].Status.Conditions = []corev1.NodeCondition{
 				{Type: corev1.NodeReady, Status: corev1.ConditionStatus(known.Status.Conditions.get("Ready").Status)},
 			}
@@ -165,7 +166,9 @@ func (s *State) evaluateVolumes(node string, volumes []*volumeState, check func(
 			verdict.Progress += max(0, v.rebuildProgress())
 		}
 
-		result.Name, result.Namespace, result.PVC = v.Name, v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName
+		result.Name = v.Name
+		result.Namespace = v.Status.KubernetesStatus.Namespace
+		result.PVC = v.Status.KubernetesStatus.PVCName
 		verdict.Add(result)
 	}
 

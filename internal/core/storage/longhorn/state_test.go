@@ -108,7 +108,8 @@ func TestNodeWithAReplicaHoldsDataEvenAfterItsDeletion(t *testing.T) {
 
 func TestStorageVerdictNamesTheBlockingVolumeAndItsPVC(t *testing.T) {
 	claimed := editVolume(func(v *longhorn.Volume) {
-		v.Status.KubernetesStatus.Namespace, v.Status.KubernetesStatus.PVCName = "db", "pg"
+		v.Status.KubernetesStatus.Namespace = "db"
+		v.Status.KubernetesStatus.PVCName = "pg"
 	})
 	c := given{
 		volumeOn("a b c"), wantsReplicas(2), attachedTo("b"), rebuiltToPercent("c", 47), claimed,

@@ -33,14 +33,16 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 		"the machine is gone":           {given: given{volumeOn("a"), nodeDown("a"), func(c *cluster) { c.request.Gone = true }}, action: storage.StepAllowDrain, message: "no longer exist"},
 		"one is unknown":                {given: given{volumeOn("a b")}, localVolumesErr: errors.New("forbidden"), action: storage.StepWait, message: "forbidden"},
 	} {
-		c := test.given.build()
-		volume, claim := storagetest.LocalVolume("db", "a")
-		source := &storagetest.Source{Objects: []storagetest.Object{volume, claim}, Err: test.localVolumesErr}
+		t.Run(name, func(t *testing.T) {
+			c := test.given.build()
+			volume, claim := storagetest.LocalVolume("db", "a")
+			source := &storagetest.Source{Objects: []storagetest.Object{volume, claim}, Err: test.localVolumesErr}
 
-		both := c.state().Cluster().With(storage.Systems{localvolume.New(source, controlplanev1.StorageChecks{})}, source)
-		step := both.PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
-		check.EqualIn(t, name, test.action, step.Action)
-		check.Contains(t, step.Message, test.message)
+			both := c.state().Cluster().With(storage.Systems{localvolume.New(source, controlplanev1.StorageChecks{})}, source)
+			step := both.PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
+			check.EqualIn(t, name, test.action, step.Action)
+			check.Contains(t, step.Message, test.message)
+		})
 	}
 }
 

@@ -56,7 +56,8 @@ func (v *volumeState) storedOn(node string) bool {
 		slices.ContainsFunc(v.shards, func(shard *Shard) bool { return shard.Spec.NodeID == node })
 }
 
-// attaching reports whether the engine has started, but Longhorn has yet to poll it for its replicas. That takes 5 seconds or more.
+// attaching reports whether the engine has started, but Longhorn has yet to poll it for its replicas. That takes 5
+// seconds or more.
 func (v *volumeState) attaching() bool {
 	if v.sharded() || v.detached() || len(v.engines) == 0 {
 		return false
@@ -67,8 +68,8 @@ func (v *volumeState) attaching() bool {
 	return status.CurrentState == stateRunning && len(status.ReplicaModeMap) == 0
 }
 
-// healthy reports whether the replica has all data. An engine that lists its replicas is authoritative; without one, only the timestamps
-// are known.
+// healthy reports whether the replica has all data. An engine that lists its replicas is authoritative; without one,
+// only the timestamps are known.
 func (v *volumeState) healthy(r *Replica) bool {
 	if !r.Spec.Active || r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {
 		return false

@@ -26,7 +26,8 @@ type Disk struct {
 	Format     string
 	Partitions []Partition
 
-	// UnknownTable is true if the kernel sees partitions in a table that Talos does not read, such as an MBR. Talos takes it for blank.
+	// UnknownTable is true if the kernel sees partitions in a table that Talos does not read, such as an MBR. Talos takes
+	// it for blank.
 	UnknownTable bool
 
 	// Spec and Volume are the values of the variables disk and volume in a selector.
@@ -81,7 +82,8 @@ func (d Disk) matchesMember(selector cel.Expression) bool {
 	return matches && err == nil
 }
 
-// IsAttached reports whether a disk is served over the network, as the volumes of Longhorn, Mayastor and Ceph are. It may look blank.
+// IsAttached reports whether a disk is served over the network, as the volumes of Longhorn, Mayastor and Ceph are. It
+// may look blank.
 func IsAttached(path, transport, model string) bool {
 	byDriver := slices.ContainsFunc([]string{"/dev/rbd", "/dev/nbd", "/dev/drbd", "/dev/ublk"}, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 	byNVMeOverTCP := strings.HasPrefix(model, "SPDK ") || strings.HasPrefix(model, "Mayastor ")
@@ -102,7 +104,7 @@ func (d Disk) hasPath(path string) bool { return path == d.Path || slices.Contai
 
 // holdsData reports whether anything is on the disk. An empty GPT is nothing.
 func (d Disk) holdsData() bool {
-	return d.UnknownTable || len(d.Partitions) > 0 || d.Format != "" && d.Format != formatGPT
+	return d.UnknownTable || len(d.Partitions) > 0 || (d.Format != "" && d.Format != formatGPT)
 }
 
 // spaceAt returns the size of the free space that begins at an offset.

@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Identity tells a volume from another of the same name. Talos knows only the name: if a volume's disk is missing at a boot, it creates
-// an empty one wherever the selector allows. The JSON form is stored in an annotation.
+// Identity tells a volume from another of the same name. Talos knows only the name: if a volume's disk is missing at a
+// boot, it creates an empty one wherever the selector allows. The JSON form is stored in an annotation.
 type Identity struct {
 	ID string `json:"id"`
 

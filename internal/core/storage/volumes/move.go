@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// A volume moves by being erased in a reboot, after which Talos creates it from its new settings. The user gives its data up by its UUID,
-// so that the consent covers no other volume of that name.
+// A volume moves by being erased in a reboot, after which Talos creates it from its new settings. The user gives its
+// data up by its UUID, so that the consent covers no other volume of that name.
 
 // GivenUp returns the volumes that a value of the annotation erase-volumes names.
 func (s Statuses) GivenUp(annotation string) Known {

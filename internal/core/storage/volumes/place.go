@@ -96,8 +96,8 @@ func (l layout) partition(id string) (Disk, Partition, bool) {
 	return Disk{}, Partition{}, false
 }
 
-// FormatOn returns what Talos recognizes on the partition or the whole disk on which it has located the volume. It returns false if
-// that is not among the disks.
+// FormatOn returns what Talos recognizes on the partition or the whole disk on which it has located the volume. It
+// returns false if that is not among the disks.
 func (s Status) FormatOn(disks []Disk) (string, bool) {
 	if _, p, found := layout(disks).partition(s.ID); found {
 		return p.Format, true
@@ -122,8 +122,12 @@ func (l layout) placePartition(r request) Placement {
 		case space.Size < r.minSize():
 			rejected = append(rejected, d.Path+" has only "+gigabytes(space.Size)+" free")
 		default:
-			space.Label, space.Size, space.predicted = r.id, r.sizeIn(space.Size), true
-			l[i].Format, l[i].UnknownTable, l[i].Partitions = formatGPT, false, append(slices.Clip(d.Partitions), space)
+			space.Label = r.id
+			space.Size = r.sizeIn(space.Size)
+			space.predicted = true
+			l[i].Format = formatGPT
+			l[i].UnknownTable = false
+			l[i].Partitions = append(slices.Clip(d.Partitions), space)
 
 			placement := taking(r.id, space.Size, d)
 			placement.creates = true
@@ -139,7 +143,8 @@ func (l layout) placePartition(r request) Placement {
 	return r.without("%s", prose.InOrder(rejected))
 }
 
-// placeWhole takes the only selected disk. Talos counts used and read-only disks too. Before 1.12.5, it takes the first of several.
+// placeWhole takes the only selected disk. Talos counts used and read-only disks too. Before 1.12.5, it takes the first
+// of several.
 func (l layout) placeWhole(r request) Placement {
 	var (
 		paths []string
@@ -153,7 +158,8 @@ func (l layout) placeWhole(r request) Placement {
 		}
 
 		if matches {
-			paths, only = append(paths, d.Path), cmp.Or(only, &l[i])
+			paths = append(paths, d.Path)
+			only = cmp.Or(only, &l[i])
 		}
 	}
 
@@ -162,7 +168,8 @@ func (l layout) placeWhole(r request) Placement {
 		return r.without("none matches its selector")
 	case len(paths) > 1:
 		p := r.without("a whole-disk volume needs exactly one match, and its selector matches %s", prose.Names(paths))
-		p.Disk, p.Overwrites = *only, taking(r.id, only.Size, *only).Overwrites
+		p.Disk = *only
+		p.Overwrites = taking(r.id, only.Size, *only).Overwrites
 		p.outcome += "; Talos before 1.12.5 takes"
 
 		if p.Overwrites {
@@ -177,7 +184,8 @@ func (l layout) placeWhole(r request) Placement {
 	}
 
 	placement := taking(r.id, only.Size, *only)
-	only.Format, only.UnknownTable = r.format, false
+	only.Format = r.format
+	only.UnknownTable = false
 
 	return placement
 }

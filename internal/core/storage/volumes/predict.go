@@ -13,8 +13,9 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/imager/quirks"
 )
 
-// ForInstall returns the system disk of a host in maintenance mode, and the placements of its first config, except those of the system's
-// own volumes on that disk. The disk is the zero value if the config selects none. Its System field is true if Talos is already on it.
+// ForInstall returns the system disk of a host in maintenance mode, and the placements of its first config, except
+// those of the system's own volumes on that disk. The disk is the zero value if the config selects none. Its System
+// field is true if Talos is already on it.
 func ForInstall(first []byte, disks []Disk) (system Disk, placements []Placement) {
 	c, err := configloader.NewFromBytes(first)
 	if err != nil || c.Machine() == nil {
@@ -30,11 +31,14 @@ func ForInstall(first []byte, disks []Disk) (system Disk, placements []Placement
 		system = l[i]
 		sizes := quirks.New("").PartitionSizes()
 		own := Partition{Offset: tableSize, Size: sizes.UKIEFISize() + sizes.METASize() + sizes.StateSize()}
-		l[i].System, l[i].Format, l[i].UnknownTable, l[i].Partitions = true, formatGPT, false, []Partition{own}
+		l[i].System = true
+		l[i].Format = formatGPT
+		l[i].UnknownTable = false
+		l[i].Partitions = []Partition{own}
 	}
 
 	for _, r := range requestsOf(c) {
-		if p := l.place(r); IsData(r.id) || r.DiskSelector().IsPresent() && !p.Disk.System {
+		if p := l.place(r); IsData(r.id) || (r.DiskSelector().IsPresent() && !p.Disk.System) {
 			placements = append(placements, p)
 		}
 	}
@@ -58,9 +62,9 @@ func installsOn(c config.Config, d Disk) bool {
 	return d.hasPath(c.Machine().Install().Disk())
 }
 
-// ForChange returns what another config does to the disks of a running node. It places every data volume that is missing or has failed,
-// even an unchanged one, because a change can unblock it. disks is called only if the configs differ in their volumes, and may
-// return nil.
+// ForChange returns what another config does to the disks of a running node. It places every data volume that is
+// missing or has failed, even an unchanged one, because a change can unblock it. disks is called only if the configs
+// differ in their volumes, and may return nil.
 func ForChange(running, desired []byte, has Statuses, disks func() []Disk) []Placement {
 	before, beforeErr := configloader.NewFromBytes(running)
 	after, afterErr := configloader.NewFromBytes(desired)
@@ -138,8 +142,8 @@ func diskSettingsOf(document config.Document) []byte {
 	return encoded
 }
 
-// members returns a placement for each disk that an array, a volume group or the legacy list selects. It does not predict which of them
-// Talos rejects.
+// members returns a placement for each disk that an array, a volume group or the legacy list selects. It does not
+// predict which of them Talos rejects.
 func (l layout) members(documents []config.Document) []Placement {
 	var placements []Placement
 
@@ -152,7 +156,8 @@ func (l layout) members(documents []config.Document) []Placement {
 
 			p := Placement{Volume: name, Disk: d, outcome: "selects the blank disk"}
 			if d.holdsData() || d.attached() {
-				p.outcome, p.Overwrites = "selects, and MAY OVERWRITE, the data on", d.UnknownTable || d.attached() || takenAsMember(document, d.Format)
+				p.outcome = "selects, and MAY OVERWRITE, the data on"
+				p.Overwrites = d.UnknownTable || d.attached() || takenAsMember(document, d.Format)
 			}
 
 			placements = append(placements, p)
@@ -162,8 +167,8 @@ func (l layout) members(documents []config.Document) []Placement {
 	return placements
 }
 
-// takenAsMember reports whether Talos would make a member of a disk with a format. It skips partitioned disks and LUKS, and keeps the members
-// that are of the document's own kind. Source: Talos, matchingMemberDevices.
+// takenAsMember reports whether Talos would make a member of a disk with a format. It skips partitioned disks and LUKS,
+// and keeps the members that are of the document's own kind. Source: Talos, matchingMemberDevices.
 func takenAsMember(document config.Document, format string) bool {
 	own := "lvm2-pv"
 	if _, isArray := document.(config.RAIDArrayConfig); isArray {

@@ -45,11 +45,13 @@ type Status struct {
 	// Unmounted is true for a user volume that is not at its mount point.
 	Unmounted bool `json:"unmounted,omitempty"`
 
-	// Disk is the path of the disk that holds the volume. It is empty for a directory, and until Talos has found or created the volume.
+	// Disk is the path of the disk that holds the volume. It is empty for a directory, and until Talos has found or
+	// created the volume.
 	Disk string `json:"-"`
 	Size uint64 `json:"-"`
 
-	// UUID and DiskName are as in Identity, or empty if they are unknown. Copies are the other disks with a partition of the volume's name.
+	// UUID and DiskName are as in Identity, or empty if they are unknown. Copies are the other disks with a partition of
+	// the volume's name.
 	UUID     string   `json:"-"`
 	DiskName string   `json:"-"`
 	Copies   []string `json:"-"`

@@ -47,7 +47,8 @@ func PlanOf(namespace string, clusters ...string) string {
 	return ForCluster(Command("plan"), namespace, "")
 }
 
-// WithFlags sets flags, which are pairs of a name and a value, in each Command of a message. It also names the binary that works without clusterctl.
+// WithFlags sets flags, which are pairs of a name and a value, in each Command of a message. It also names the binary
+// that works without clusterctl.
 func WithFlags(message string, flags ...string) string {
 	return setFlags(message, "clusterctl-ichor", flags)
 }
@@ -75,8 +76,8 @@ func setFlags(message, binary string, flags []string) string {
 	})
 }
 
-// WithCredentials makes the commands of talosctl and kubectl in a message use a workload cluster's files. A message that has commands for
-// that cluster names it before the first.
+// WithCredentials makes the commands of talosctl and kubectl in a message use a workload cluster's files. A message
+// that has commands for that cluster names it before the first.
 func WithCredentials(message, talosconfig, kubeconfig string) string {
 	const cluster = "workload cluster"
 

@@ -18,7 +18,9 @@ func TestCommandsGetTheCredentialsOfTheWorkloadCluster(t *testing.T) {
 		"run in this management cluster: kubectl annotate":                   "run in this management cluster: kubectl annotate",
 		"remove the member with talosctl":                                    "remove the member with talosctl",
 	} {
-		check.Equal(t, want, prose.WithCredentials(message, "my lab/t", "k"))
+		t.Run(message, func(t *testing.T) {
+			check.Equal(t, want, prose.WithCredentials(message, "my lab/t", "k"))
+		})
 	}
 }
 

@@ -65,8 +65,8 @@ func isControl(r rune) bool {
 	return r != '\n' && r != '\t' && (unicode.IsControl(r) || unicode.In(r, unicode.Bidi_Control, unicode.Zl, unicode.Zp))
 }
 
-// Named joins the parts after sorting, shortening, deduplicating and capping them ("a; b; and 3 more"). The result does not
-// depend on their order.
+// Named joins the parts after sorting, shortening, deduplicating and capping them ("a; b; and 3 more"). The result does
+// not depend on their order.
 func Named(parts []string) string { return list(sorted(parts), "; ", "; and %d more") }
 
 // Names is like Named but separates with commas: "a, b and 3 more".
@@ -134,8 +134,8 @@ func (f *Findings) Add(object, message string) {
 // Empty reports whether there are no findings.
 func (f *Findings) Empty() bool { return len(f.objects) == 0 }
 
-// String lists each message once, after its objects: "Machine a, Machine b and 3 more: does not render; Machine c: ...". It
-// sorts by first object to keep condition messages stable.
+// String lists each message once, after its objects: "Machine a, Machine b and 3 more: does not render; Machine c:
+// ...". It sorts by first object to keep condition messages stable.
 func (f *Findings) String() string {
 	parts := make([]string, 0, len(f.objects))
 	for _, message := range slices.Sorted(maps.Keys(f.objects)) {

@@ -30,7 +30,9 @@ func TestNameListsAreSortedAndCapped(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		check.EqualIn(t, name, test.want, test.got)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, test.got)
+		})
 	}
 }
 
@@ -53,7 +55,9 @@ func TestShortenCutsAtCharacterBoundaries(t *testing.T) {
 
 func TestShortenedTextRespectsTheByteLimit(t *testing.T) {
 	for text, want := range map[string]string{"short": "short", "longer": "lo...", "äöü": "ä..."} {
-		check.Equal(t, want, ShortenTo(text, 5))
+		t.Run(text, func(t *testing.T) {
+			check.Equal(t, want, ShortenTo(text, 5))
+		})
 	}
 }
 
@@ -86,7 +90,8 @@ func TestSameFindingOnManyMachinesIsReportedOnce(t *testing.T) {
 	}
 }
 
-// The text of Findings stays within the size limit of a condition message, however many findings there are and however long they are.
+// The text of Findings stays within the size limit of a condition message, however many findings there are and however
+// long they are.
 func TestFindingsStayWithinTheConditionMessageSizeLimit(t *testing.T) {
 	var f Findings
 
@@ -107,6 +112,8 @@ func TestControlCharactersAreMadePrintable(t *testing.T) {
 		"a\u202eb\u2028c":       {`a\u202eb\u2028c`, `a\u202eb\u2028c`},
 		"two\n\tlines":          {"two\n\tlines", `two\n` + "\tlines"},
 	} {
-		check.Equal(t, want, [2]string{Printable(text), InLine(text)})
+		t.Run(text, func(t *testing.T) {
+			check.Equal(t, want, [2]string{Printable(text), InLine(text)})
+		})
 	}
 }

@@ -16,11 +16,12 @@ func Best(name string, candidates []string) string {
 	return cmp.Or(Nearest(name, candidates), Longer(name, candidates))
 }
 
-// Nearest returns a case-insensitive match, or else the candidate with the smallest edit distance. The distance must be at
-// most two and less than the length of both strings. Ties are broken alphabetically. It returns "" if no candidate
+// Nearest returns a case-insensitive match, or else the candidate with the smallest edit distance. The distance must be
+// at most two and less than the length of both strings. Ties are broken alphabetically. It returns "" if no candidate
 // qualifies.
 func Nearest(name string, candidates []string) string {
-	best, least := "", mistakes+1
+	best := ""
+	least := mistakes + 1
 
 	for _, candidate := range slices.Sorted(slices.Values(candidates)) {
 		if strings.EqualFold(candidate, name) {
@@ -28,15 +29,16 @@ func Nearest(name string, candidates []string) string {
 		}
 
 		if d := distance(candidate, name); d < least && d < min(len(candidate), len(name)) {
-			best, least = candidate, d
+			best = candidate
+			least = d
 		}
 	}
 
 	return best
 }
 
-// Longer returns the candidate that has name as its first or last camelCase word, such as "bondMode" for "mode". It returns
-// "" unless exactly one matches.
+// Longer returns the candidate that has name as its first or last camelCase word, such as "bondMode" for "mode". It
+// returns "" unless exactly one matches.
 func Longer(name string, candidates []string) string {
 	if len(name) <= mistakes {
 		return ""

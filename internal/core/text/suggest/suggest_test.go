@@ -34,7 +34,9 @@ func TestMisspelledNameGetsASimilarSuggestion(t *testing.T) {
 	}
 
 	for name, tc := range tests {
-		check.EqualIn(t, name, tc.want, suggest.Nearest(tc.name, tc.candidates))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, tc.want, suggest.Nearest(tc.name, tc.candidates))
+		})
 	}
 }
 
@@ -54,6 +56,8 @@ func TestPartialNameSuggestsTheOnlyNameThatStartsOrEndsWithIt(t *testing.T) {
 	}
 
 	for name, tc := range tests {
-		check.EqualIn(t, name, tc.want, suggest.Longer(tc.name, fields))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, tc.want, suggest.Longer(tc.name, fields))
+		})
 	}
 }

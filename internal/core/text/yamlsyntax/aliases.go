@@ -24,8 +24,8 @@ var (
 	errInvalid         = errors.New("it is not valid YAML")
 )
 
-// CheckAliases measures what the aliases of some YAML documents expand to, without expanding them. Call it before decoding the text into
-// values. It ignores a syntax error, which that decoding reports.
+// CheckAliases measures what the aliases of some YAML documents expand to, without expanding them. Call it before
+// decoding the text into values. It ignores a syntax error, which that decoding reports.
 func CheckAliases(text []byte) error {
 	if err := new(AliasBudget).Spend(text); !errors.Is(err, errInvalid) {
 		return err
@@ -37,7 +37,8 @@ func CheckAliases(text []byte) error {
 // AliasBudget is one limit for several texts whose values are kept together. The zero value is ready to use.
 type AliasBudget struct{ spent int }
 
-// Spend is CheckAliases for the next text. It also rejects a text that it cannot measure, because the parser of Kubernetes may accept that.
+// Spend is CheckAliases for the next text. It also rejects a text that it cannot measure, because the parser of
+// Kubernetes may accept that.
 func (b *AliasBudget) Spend(text []byte) (err error) {
 	if !bytes.ContainsRune(text, '&') || !mayHaveAlias(text) {
 		return nil

@@ -68,7 +68,8 @@ func FuzzCheckAliases(f *testing.F) {
 }
 
 func TestTextsShareABudget(t *testing.T) {
-	g, budget := NewWithT(t), yamlsyntax.AliasBudget{}
+	g := NewWithT(t)
+	budget := yamlsyntax.AliasBudget{}
 	text := []byte("[&a " + strings.Repeat("x", 1<<20) + strings.Repeat(", *a", 10) + "]")
 
 	g.Expect(budget.Spend([]byte("not: valid: YAML"))).To(Succeed())

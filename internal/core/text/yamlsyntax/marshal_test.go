@@ -17,7 +17,7 @@ import (
 func TestMarshalPreservesEveryCharacter(t *testing.T) {
 	for r := rune(0); r <= 0x10ffff; r++ {
 		// Test all characters in the ranges where parsers differ, and a sample of the rest.
-		if !utf8.ValidRune(r) || r > 0x2100 && r%0x101 != 0 && (r < 0xfe00 || r > 0x10100) {
+		if !utf8.ValidRune(r) || (r > 0x2100 && r%0x101 != 0 && (r < 0xfe00 || r > 0x10100)) {
 			continue
 		}
 

@@ -13,7 +13,8 @@ func PathTokens(path string) []string {
 	for path != "" {
 		if path[0] == '[' {
 			key, rest, _ := strings.Cut(path[1:], "]")
-			tokens, path = append(tokens, key), strings.TrimPrefix(rest, ".")
+			tokens = append(tokens, key)
+			path = strings.TrimPrefix(rest, ".")
 
 			continue
 		}

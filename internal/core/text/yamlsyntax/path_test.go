@@ -20,6 +20,8 @@ func TestFieldPathsAreSplitIntoTokens(t *testing.T) {
 		"metadata.labels[example.com/a].b":      {"metadata", "labels", "example.com/a", "b"},
 		"spec.talos.pools[gpu].machineSelector": {"spec", "talos", "pools", "gpu", "machineSelector"},
 	} {
-		check.EqualIn(t, in, want, PathTokens(in))
+		t.Run(in, func(t *testing.T) {
+			check.EqualIn(t, in, want, PathTokens(in))
+		})
 	}
 }

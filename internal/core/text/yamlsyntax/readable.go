@@ -12,8 +12,8 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// MarshalReadable is MarshalAll for files that people edit. Each map starts with what identifies it, references and short lists take one line, and the
-// lines of a text stay lines.
+// MarshalReadable is MarshalAll for files that people edit. Each map starts with what identifies it, references and
+// short lists take one line, and the lines of a text stay lines.
 func MarshalReadable(objects ...any) ([]byte, error) {
 	documents := make([][]byte, len(objects))
 
@@ -68,7 +68,7 @@ func arrange(node *yaml.Node) {
 	for _, pair := range pairs {
 		key, value := pair[0], pair[1]
 		isOneItem := value.Kind == yaml.SequenceNode && len(value.Content) == 1 && isLine(value.Content[0])
-		isUnit := value.Kind != yaml.ScalarNode && oneLineKey.MatchString(key.Value) || isOneItem
+		isUnit := (value.Kind != yaml.ScalarNode && oneLineKey.MatchString(key.Value)) || isOneItem
 
 		switch {
 		case isText(value):
@@ -81,7 +81,8 @@ func arrange(node *yaml.Node) {
 
 // rank puts short values before long ones, between the leading and the trailing keys.
 func rank(key, value *yaml.Node) int {
-	leading, trailing := slices.Index(leadingKeys, key.Value), slices.Index(trailingKeys, key.Value)
+	leading := slices.Index(leadingKeys, key.Value)
+	trailing := slices.Index(trailingKeys, key.Value)
 
 	switch {
 	case leading >= 0:
@@ -108,8 +109,8 @@ func isLine(node *yaml.Node) bool { return node.Kind == yaml.ScalarNode && !isTe
 
 func isText(node *yaml.Node) bool { return strings.Contains(node.Value, "\n") }
 
-// hiddenSpace is a character for private use. It hides a space at the end of a line from the encoder, which would otherwise write the
-// whole text as one quoted string.
+// hiddenSpace is a character for private use. It hides a space at the end of a line from the encoder, which would
+// otherwise write the whole text as one quoted string.
 const hiddenSpace = "\ue000"
 
 var (
@@ -119,7 +120,8 @@ var (
 	indentedStart = regexp.MustCompile(`^\n*[ \t]`)
 )
 
-// Dump encodes a document without folding its lines, and keeps a block with trailing spaces a block. With compact, lists are not indented.
+// Dump encodes a document without folding its lines, and keeps a block with trailing spaces a block. With compact,
+// lists are not indented.
 func Dump(root *yaml.Node, compact bool) ([]byte, error) {
 	space := hiddenSpace
 	if contains(root, hiddenSpace) {

@@ -37,7 +37,8 @@ spec:
 }
 
 func TestMarshalReadablePreservesEveryShortText(t *testing.T) {
-	g, texts := NewWithT(t), []string{""}
+	g := NewWithT(t)
+	texts := []string{""}
 
 	for i := 0; len([]rune(texts[i])) < 4; i++ {
 		for _, next := range []string{"a", " ", "\n", "\t", "\r", ",", hiddenSpace} {
@@ -46,7 +47,8 @@ func TestMarshalReadablePreservesEveryShortText(t *testing.T) {
 	}
 
 	for _, text := range texts {
-		written, read := map[string]map[string]string{"data": {"a": text}, "labels": {"a": text}}, map[string]map[string]string{}
+		written := map[string]map[string]string{"data": {"a": text}, "labels": {"a": text}}
+		read := map[string]map[string]string{}
 
 		encoded, err := MarshalReadable(written)
 		g.Expect(err).NotTo(HaveOccurred(), "%q", text)

@@ -35,8 +35,9 @@ type finding struct {
 
 func (f finding) String() string { return f.FromLinter + ": " + f.Text }
 
-// The repository's lint rules run over testdata/rules, a module with the repository's layout. A comment `// want "regexp" ...` marks each
-// line that must be reported. Any other finding fails the test too, which catches a rule that rejects good code.
+// The repository's lint rules run over testdata/rules, a module with the repository's layout. A comment `// want
+// "regexp" ...` marks each line that must be reported. Any other finding fails the test too, which catches a rule that
+// rejects good code.
 func TestLintRulesReportExactlyTheMarkedLines(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.CopyFS(dir, os.DirFS("testdata/rules")); err != nil {
@@ -82,7 +83,8 @@ func run(t *testing.T, dir string) []finding {
 	// Use a separate cache, so that results for an earlier version of the rules are not reused.
 	cmd.Env = append(os.Environ(), "GOLANGCI_LINT_CACHE="+t.TempDir(), "GOWORK=off")
 	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	err = cmd.Run()
 	if code := cmd.ProcessState.ExitCode(); code != 1 {
 		t.Fatalf("%s: %v, want exit status 1 (findings)\n%s%s", *linter, err, &stdout, &stderr)

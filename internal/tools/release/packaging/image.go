@@ -26,7 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/tools/release"
 )
 
-// WriteImages writes a multi-platform OCI layout for each manager. With push, it also uploads them, using Docker's or Podman's credentials.
+// WriteImages writes a multi-platform OCI layout for each manager. With push, it also uploads them, using Docker's or
+// Podman's credentials.
 func WriteImages(ctx context.Context, binaries string, o release.Options, push bool) error {
 	if push && o.Registry == "" {
 		return errors.New("no registry to push to: set REGISTRY, for example to registry.example.com/ichor")

@@ -61,7 +61,9 @@ func placeholder(t *testing.T, path string) string {
 }
 
 func TestImagesAreWrittenAndPushed(t *testing.T) {
-	g, o, binaries := NewWithT(t), newOptions(t), t.TempDir()
+	g := NewWithT(t)
+	o := newOptions(t)
+	binaries := t.TempDir()
 	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
 	t.Cleanup(server.Close)
 
@@ -104,7 +106,8 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 		g.Expect(file.Config.User).To(Equal("65532:65532"))
 
 		extract := exec.CommandContext(t.Context(), "tar", "-x")
-		extract.Dir, extract.Stdin = t.TempDir(), mutate.Extract(image)
+		extract.Dir = t.TempDir()
+		extract.Stdin = mutate.Extract(image)
 		g.Expect(extract.Run()).To(Succeed())
 		g.Expect(run(t, extract.Dir, "."+file.Config.Entrypoint[0], "--help")).To(ContainSubstring(manager))
 	}
@@ -112,7 +115,10 @@ func TestImagesAreWrittenAndPushed(t *testing.T) {
 
 // In the long tier, test/e2e/up runs the real CLI from such an archive.
 func TestArchiveHasTheCLIWithItsComponentsAndAChecksum(t *testing.T) {
-	g, o, binaries, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
+	g := NewWithT(t)
+	o := newOptions(t)
+	binaries := t.TempDir()
+	elsewhere := t.TempDir()
 	placeholder(t, filepath.Join(binaries, hostPlatform, cli))
 	placeholder(t, filepath.Join(binaries, hostPlatform, components, "etcd"))
 	g.Expect(WriteArchives(binaries, o)).To(Succeed())
@@ -127,7 +133,10 @@ func TestArchiveHasTheCLIWithItsComponentsAndAChecksum(t *testing.T) {
 }
 
 func TestInstalledCLIWorksOutsideTheCheckout(t *testing.T) {
-	g, o, installed, elsewhere := NewWithT(t), newOptions(t), t.TempDir(), t.TempDir()
+	g := NewWithT(t)
+	o := newOptions(t)
+	installed := t.TempDir()
+	elsewhere := t.TempDir()
 
 	// Build from a fresh clone only in the long tests, because the clone's different path recompiles all of Ichor's packages.
 	source := o.Root

@@ -50,7 +50,8 @@ func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 	}
 }
 
-// virtualIP checks that the node can still take over the endpoint's virtual IP. The other nodes would hide that loss until all are changed.
+// virtualIP checks that the node can still take over the endpoint's virtual IP. The other nodes would hide that loss
+// until all are changed.
 func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	isEndpoint := p.isEndpoint(ctx)
 
@@ -76,7 +77,8 @@ func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// endpoint checks that the node's API server can serve the control-plane endpoint: its certificate and its port must both fit the endpoint.
+// endpoint checks that the node's API server can serve the control-plane endpoint: its certificate and its port must
+// both fit the endpoint.
 func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
@@ -149,7 +151,8 @@ func (p *Prober) kubeletAccess(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// token checks that the node's API server accepts a service account token from before the change. Running pods use those until they are renewed.
+// token checks that the node's API server accepts a service account token from before the change. Running pods use
+// those until they are renewed.
 func (p *Prober) token(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
@@ -174,7 +177,8 @@ func (p *Prober) token(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// kubePrism checks that KubePrism still serves the port that DaemonSets such as kube-proxy use. Talos does not update them if it changes.
+// kubePrism checks that KubePrism still serves the port that DaemonSets such as kube-proxy use. Talos does not update
+// them if it changes.
 func (p *Prober) kubePrism(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {

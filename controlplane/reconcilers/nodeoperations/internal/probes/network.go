@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// The port probes evaluate the node's firewall for the addresses of its peers. A connection from the manager would prove nothing,
-// because a firewall may rightly admit only nodes.
+// The port probes evaluate the node's firewall for the addresses of its peers. A connection from the manager would
+// prove nothing, because a firewall may rightly admit only nodes.
 
 func anyMachine(*clusterv1.Machine) bool { return true }
 
@@ -88,8 +88,8 @@ func (p *Prober) admits(ctx context.Context, service string, isPeer func(*cluste
 	return health.Check{}, nil
 }
 
-// peerAddresses returns the IP addresses of each peer by Machine name. It skips a peer unless its Node or its Talos API reports some, because the
-// Machine's status alone may lack the private addresses.
+// peerAddresses returns the IP addresses of each peer by Machine name. It skips a peer unless its Node or its Talos API
+// reports some, because the Machine's status alone may lack the private addresses.
 func (p *Prober) peerAddresses(ctx context.Context, isPeer func(*clusterv1.Machine) bool) (map[string][]netip.Addr, error) {
 	machines, err := p.scope.Machines(ctx)
 	if err != nil {
@@ -148,7 +148,8 @@ type podRoute struct {
 	to   workload.PodTarget
 }
 
-// podTraffic checks that pod traffic between this node and another still works on one of the routes on which it worked before the change.
+// podTraffic checks that pod traffic between this node and another still works on one of the routes on which it worked
+// before the change.
 func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 	inbound, outbound, err := p.podRoutes(ctx)
 	if err != nil {
@@ -174,7 +175,8 @@ func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 
 // podRoutes returns the routes to the node's pods, and those from its API server to system pods on other nodes.
 func (p *Prober) podRoutes(ctx context.Context) (inbound, outbound []podRoute, err error) {
-	onNode, elsewhere := "spec.nodeName="+p.scope.NodeName(p.Machine), "spec.nodeName!="+p.scope.NodeName(p.Machine)
+	onNode := "spec.nodeName=" + p.scope.NodeName(p.Machine)
+	elsewhere := "spec.nodeName!=" + p.scope.NodeName(p.Machine)
 
 	if !util.IsControlPlaneMachine(p.Machine) {
 		inbound, err = p.routesTo(ctx, "", metav1.NamespaceAll, onNode)

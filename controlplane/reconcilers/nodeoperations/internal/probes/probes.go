@@ -27,7 +27,8 @@ const (
 	OutboundTimeout = 5 * time.Second
 )
 
-// probeFuncs holds the probes by name. An empty check means that the probe passed. With an error, it could not run, and its check is ignored.
+// probeFuncs holds the probes by name. An empty check means that the probe passed. With an error, it could not run, and
+// its check is ignored.
 var probeFuncs = map[string]func(*Prober, context.Context) (health.Check, error){
 	health.ProbeEtcdPorts:     (*Prober).etcdPorts,
 	health.ProbeTrustdPort:    (*Prober).trustdPort,
@@ -49,15 +50,16 @@ var probeFuncs = map[string]func(*Prober, context.Context) (health.Check, error)
 	health.ProbeSysctls:       byTalos((*talos.Nodes).CheckSysctls),
 }
 
-// Baseline is what the probes found before a change. It is lost when the manager restarts, and the probes that need it are then
-// skipped.
+// Baseline is what the probes found before a change. It is lost when the manager restarts, and the probes that need it
+// are then skipped.
 type Baseline struct {
 	operation string
 
 	// ran holds the probes that could run.
 	ran map[string]bool
 
-	// passed holds the probes that have passed against an outside server. They are not repeated, because that server may limit its rate.
+	// passed holds the probes that have passed against an outside server. They are not repeated, because that server may
+	// limit its rate.
 	passed map[probeRun]bool
 
 	token  workload.Token
@@ -74,7 +76,8 @@ type probeRun struct {
 // Baselines holds the Baseline of each Machine's last operation.
 type Baselines struct{ byMachine sync.Map }
 
-// Of returns the Baseline of an operation, or a new one. StepRetest reuses the last Baseline, because it repeats a check of the failed change.
+// Of returns the Baseline of an operation, or a new one. StepRetest reuses the last Baseline, because it repeats a
+// check of the failed change.
 func (b *Baselines) Of(machine client.ObjectKey, record *nodeops.Record) *Baseline {
 	stored, _ := b.byMachine.Load(machine)
 	if known, found := stored.(*Baseline); found && (known.operation == record.ID || record.Step == nodeops.StepRetest) {
@@ -124,7 +127,7 @@ func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
 	after := record.Step == nodeops.StepTry || record.Step == nodeops.StepVerify || record.Step == nodeops.StepRetest
 
-	if len(record.Work.Probes) == 0 || !before && !after {
+	if len(record.Work.Probes) == 0 || (!before && !after) {
 		return nil
 	}
 
@@ -211,7 +214,8 @@ func byTalos(check func(*talos.Nodes, context.Context, string) (health.Check, er
 	}
 }
 
-// imagePull checks that the node can still pull the images that it could pull before the change. Other images may need a pod's pull secret.
+// imagePull checks that the node can still pull the images that it could pull before the change. Other images may need
+// a pod's pull secret.
 func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	if p.before {
 		samples, err := p.scope.Talos.SampleImages(ctx, p.Machine.Name)

@@ -46,7 +46,9 @@ func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 
 	type result struct{ Problem, Skipped string }
 
-	notRun, skipped, fails := result{}, result{Skipped: "no status"}, result{Problem: "the API server port probe can no longer run: no status"}
+	notRun := result{}
+	skipped := result{Skipped: "no status"}
+	fails := result{Problem: "the API server port probe can no longer run: no status"}
 
 	scopetest.Variants[result]{
 		"Apply precedes the change":   {Given: scopetest.All(step(nodeops.StepApply), ranBefore, failedBefore), Want: skipped},
@@ -83,7 +85,8 @@ func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 	}.Check(t, scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), func(f *scopetest.Fixture) (skipsNextTime bool) {
 		var baselines Baselines
 
-		passed, run := baselines.Of(w1, &nodeops.Record{ID: scopetest.RunningID}).passed, probeRun{f.Facts.State.Record.Work.Probes[0], nodeops.Hash(nil)}
+		passed := baselines.Of(w1, &nodeops.Record{ID: scopetest.RunningID}).passed
+		run := probeRun{f.Facts.State.Record.Work.Probes[0], nodeops.Hash(nil)}
 		passed[run] = true // it has passed with this config
 
 		proberOf(f, talos.Node{}).Run(t.Context(), &baselines)

@@ -87,7 +87,8 @@ func (s *Rotator) Advance(ctx context.Context, cluster *schedule.Input) (carotat
 	return decision, nil
 }
 
-// retrying appends err, if any, to the decision's message. The error does not block the rotation: an API server may only be restarting.
+// retrying appends err, if any, to the decision's message. The error does not block the rotation: an API server may
+// only be restarting.
 func retrying(decision carotation.Decision, err error) carotation.Decision {
 	if err != nil {
 		decision.Message += "; retrying: " + err.Error()
@@ -148,7 +149,8 @@ func (s *Rotator) observeKubernetesRotation(ctx context.Context, cluster *schedu
 	}
 
 	managerNode, unknown := s.ReadManagerNode(ctx)
-	rotation.SelfHosted, cluster.Disconnected = managerNode != "", cluster.Disconnected || unknown != nil
+	rotation.SelfHosted = managerNode != ""
+	cluster.Disconnected = cluster.Disconnected || unknown != nil
 	rotation.BundleObstacle, err = s.keeper.KubeconfigObstacle(ctx, s.Cluster)
 
 	return err
@@ -178,7 +180,8 @@ func (s *Rotator) restartWorkloads(ctx context.Context, workloads []nodeops.Work
 		return err
 	}
 
-	// A restart must not be dated before the switch to the new CA, whose time may come from another manager with a clock that is ahead.
+	// A restart must not be dated before the switch to the new CA, whose time may come from another manager with a clock
+	// that is ahead.
 	now := slices.MaxFunc([]time.Time{s.Clock.Now(), s.CARotation.Switched}, time.Time.Compare)
 
 	for _, w := range workloads {

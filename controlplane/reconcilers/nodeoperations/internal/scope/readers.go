@@ -25,14 +25,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// reader sets the value of one fact in Safety. An error leaves the fact unread, which blocks its rules. The Reading is that of a live read
-// that begins now: change it only if the fact is off, cached or more recent.
+// reader sets the value of one fact in Safety. An error leaves the fact unread, which blocks its rules. The Reading is
+// that of a live read that begins now: change it only if the fact is off, cached or more recent.
 type reader struct {
 	fact safety.Fact
 	read func(*Safety, context.Context, *Scope, *safety.Reading) error
 }
 
-// readers has the reader of each fact. They run in this order: first those that can take long, and last etcd, whose verdict must be the most recent.
+// readers has the reader of each fact. They run in this order: first those that can take long, and last etcd, whose
+// verdict must be the most recent.
 var readers = []reader{
 	{safety.FactLonghorn, (*Safety).readLonghorn},
 	{safety.FactOtherStorage, (*Safety).readOtherStorage},
@@ -56,7 +57,8 @@ func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Rea
 		r.Longhorn = s.storage().Cached(ctx, policy.Namespace)
 	}
 
-	reading.Time, reading.Cached = s.Clock.Now().Add(-r.Longhorn.Age()), r.Longhorn.Cached()
+	reading.Time = s.Clock.Now().Add(-r.Longhorn.Age())
+	reading.Cached = r.Longhorn.Cached()
 
 	// The steps that wait for Longhorn report its state, so that state must not blame Longhorn either.
 	if reason, _ := r.Longhorn.Unavailable(); reason == storage.ReasonUnreadable && !s.workloadResponds(ctx) {
@@ -78,7 +80,8 @@ func (r *Safety) readOtherStorage(ctx context.Context, s *Scope, reading *safety
 	return nil
 }
 
-// readManager finds out whether the cluster has only one Node, where the manager's Pod runs, and whether it could run anywhere else.
+// readManager finds out whether the cluster has only one Node, where the manager's Pod runs, and whether it could run
+// anywhere else.
 func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) error {
 	live, err := s.WorkloadClient(ctx)
 	if err != nil {
@@ -105,8 +108,9 @@ func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) e
 	return err
 }
 
-// readWorkers counts the workers that are disrupted or unavailable. Without a connection to the cluster, only a live read fails: the cached one
-// then uses the polls of the nodes, so that a worker that never joined can still get its config corrected.
+// readWorkers counts the workers that are disrupted or unavailable. Without a connection to the cluster, only a live
+// read fails: the cached one then uses the polls of the nodes, so that a worker that never joined can still get its
+// config corrected.
 func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Reading) error {
 	machines, err := s.Machines(ctx)
 	if err != nil {
@@ -128,7 +132,8 @@ func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Read
 		available[nodes[i].Name] = workload.NodeAvailable(&nodes[i])
 	}
 
-	r.Workers, r.unavailable = safety.Workers{}, map[string]bool{}
+	r.Workers = safety.Workers{}
+	r.unavailable = map[string]bool{}
 
 	for i := range machines {
 		if m := &machines[i]; !util.IsControlPlaneMachine(m) {
@@ -157,7 +162,7 @@ func (r *Safety) countWorker(s *Scope, m *clusterv1.Machine, nodeUnavailable boo
 	pool := nodeops.SettingsFor(s.TCP, m).Pool
 	deleted := !m.DeletionTimestamp.IsZero()
 	leased = leased && entry.Operation != state.History.Last
-	r.unavailable[m.Name] = nodeUnavailable || polled.Unhealthy != "" && !deleted
+	r.unavailable[m.Name] = nodeUnavailable || (polled.Unhealthy != "" && !deleted)
 
 	if leased && (deleted || safety.CountsAgainstBudget(work)) {
 		r.Workers.Hold(pool, m.Name, state.Record.Stuck)

@@ -51,7 +51,8 @@ type Safety struct {
 	unavailable map[string]bool
 }
 
-// Read reads some facts, except those that it has just read. A fact that cannot be read is no error: it is unread, and its Reading says why.
+// Read reads some facts, except those that it has just read. A fact that cannot be read is no error: it is unread, and
+// its Reading says why.
 func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error {
 	if r.Readings == nil {
 		r.Readings = safety.Readings{}
@@ -129,7 +130,8 @@ func (r *Safety) policy(s *Scope, machine *clusterv1.Machine) (storage.Policy, e
 
 // DisruptionOf describes some work on a Machine for the safety check. disrupted names the Nodes that are already disrupted.
 func (r *Safety) DisruptionOf(s *Scope, machine *clusterv1.Machine, work *nodeops.Work, disrupted []string) safety.Disruption {
-	spec, settings := &s.TCP.Spec.NodeOperations, nodeops.SettingsFor(s.TCP, machine)
+	spec := &s.TCP.Spec.NodeOperations
+	settings := nodeops.SettingsFor(s.TCP, machine)
 	policy, err := r.policy(s, machine)
 
 	d := safety.Disruption{

@@ -96,7 +96,8 @@ type Connection struct {
 	// Path limits the versions that nodes may get now.
 	Path upgradepath.Path
 
-	// Verified holds the Work.Signature of each change that some node is healthy with. Proofs holds the same, but separately for each pool.
+	// Verified holds the Work.Signature of each change that some node is healthy with. Proofs holds the same, but
+	// separately for each pool.
 	Verified map[nodeops.Signature]bool
 	Proofs   map[nodeops.Proof]bool
 
@@ -104,7 +105,8 @@ type Connection struct {
 	Leaving []string
 }
 
-// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil and no error if either is missing, or this manager does not serve it.
+// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil and no error if either is missing, or this manager
+// does not serve it.
 func (m *Manager) ScopeOf(ctx context.Context, reader client.Reader, key client.ObjectKey) (*Scope, error) {
 	s := &Scope{Manager: m, Key: key, Cluster: &clusterv1.Cluster{}, TCP: &controlplanev1.TalosControlPlane{}}
 
@@ -215,8 +217,8 @@ func (s *Scope) WakeExecutor(machine string, after time.Duration) {
 	s.ExecutorTrigger.add(client.ObjectKey{Namespace: s.Key.Namespace, Name: machine}, after)
 }
 
-// NodeName returns the name of a Machine's Node, or else the name under which its kubelet registers. That Node may exist and run pods:
-// Cluster API links it only by its provider ID, and a move drops the link for a while.
+// NodeName returns the name of a Machine's Node, or else the name under which its kubelet registers. That Node may
+// exist and run pods: Cluster API links it only by its provider ID, and a move drops the link for a while.
 func (s *Scope) NodeName(machine *clusterv1.Machine) string {
 	if machine.Status.NodeRef.IsDefined() {
 		return machine.Status.NodeRef.Name
@@ -225,7 +227,8 @@ func (s *Scope) NodeName(machine *clusterv1.Machine) string {
 	return s.Memory.UnjoinedNode(machine.Name).Name
 }
 
-// NeverServed reports whether no API server of the cluster can ever have responded. It also reads annotations, because a move drops status.
+// NeverServed reports whether no API server of the cluster can ever have responded. It also reads annotations, because
+// a move drops status.
 func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
 	mayBeBootstrapped := controlplane.BootstrapMarkOf(s.TCP.Annotations).MayBeDone()
 	initialized := ptr.Deref(s.TCP.Status.Initialization.ControlPlaneInitialized, false)

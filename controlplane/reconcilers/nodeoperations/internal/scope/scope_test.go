@@ -100,7 +100,8 @@ func TestBudgetCountsTheWorkersThatAreDownOrDisrupted(t *testing.T) {
 func checkReboot(t *testing.T, f *scopetest.Fixture) nodeops.Blocker {
 	t.Helper()
 
-	f.Safety.Lease, f.Safety.Machine = f.Lease, f.Machine
+	f.Safety.Lease = f.Lease
+	f.Safety.Machine = f.Machine
 	scopetest.Must(f.Safety.Read(t.Context(), f.Scope, safety.Needs(false, &nodeopstest.Upgrade)...))
 
 	return f.Safety.DisruptionOf(f.Scope, f.Machine, &nodeopstest.Upgrade, nil).Check()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package scopetest is the fixture of the unit tests below controlplane/reconcilers/nodeoperations: one Machine of a fake Cluster.
+// Package scopetest is the fixture of the unit tests below controlplane/reconcilers/nodeoperations: one Machine of a
+// fake Cluster.
 package scopetest
 
 import (
@@ -75,7 +76,9 @@ func New() *Fixture {
 		HealthInterval: time.Minute, PollInterval: 8 * time.Second, OperationTiming: nodeops.DefaultTiming(),
 	}
 	s := &scope.Scope{Manager: manager, Connection: &scope.Connection{}, Key: client.ObjectKey{Name: "c"}, Cluster: &clusterv1.Cluster{}, TCP: &controlplanev1.TalosControlPlane{}}
-	s.Memory, s.Cluster.Name, s.TCP.Name = manager.Memories.Of(s.Key), "c", "c"
+	s.Memory = manager.Memories.Of(s.Key)
+	s.Cluster.Name = "c"
+	s.TCP.Name = "c"
 	s.Cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: "c"}
 	s.TCP.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
 
@@ -188,8 +191,12 @@ func (w WorkloadAPI) RoundTrip(*http.Request) (*http.Response, error) {
 // NewMachine returns a worker of the Cluster with a Node of the same name.
 func NewMachine(name string) *clusterv1.Machine {
 	m := &clusterv1.Machine{}
-	m.Name, m.Labels, m.Annotations = name, map[string]string{clusterv1.ClusterNameLabel: "c"}, map[string]string{}
-	m.Spec.ClusterName, m.Spec.ProviderID, m.Status.NodeRef.Name = "c", name, name
+	m.Name = name
+	m.Labels = map[string]string{clusterv1.ClusterNameLabel: "c"}
+	m.Annotations = map[string]string{}
+	m.Spec.ClusterName = "c"
+	m.Spec.ProviderID = name
+	m.Status.NodeRef.Name = name
 	m.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{APIGroup: bootstrapv1.GroupVersion.Group, Kind: machineconfig.KindTalosConfig}
 
 	return m
@@ -274,7 +281,8 @@ func OnControlPlane(f *Fixture) {
 
 // Deleted marks the Machine as being deleted.
 func Deleted(f *Fixture) {
-	f.Machine.DeletionTimestamp, f.Facts.Deleting = &metav1.Time{Time: Now}, true
+	f.Machine.DeletionTimestamp = &metav1.Time{Time: Now}
+	f.Facts.Deleting = true
 }
 
 // Disconnected makes the workload cluster unreachable.
@@ -294,7 +302,8 @@ func Unreachable(f *Fixture) { f.Facts.Unreachable = "the node is unreachable" }
 
 // AwaitsInPlaceUpdate makes the Machine one that the TalosControlPlane updates in place, from Kubernetes v1.35.4 to v1.36.1.
 func AwaitsInPlaceUpdate(f *Fixture) {
-	f.TCP.Spec.Version, f.TCP.Spec.Rollout.Strategy.Type = "v1.36.1", controlplanev1.InPlaceRollout
+	f.TCP.Spec.Version = "v1.36.1"
+	f.TCP.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 	f.Machine.Spec.Version = "v1.35.4"
 	Must(ctrl.SetControllerReference(f.TCP, f.Machine, Scheme))
 }

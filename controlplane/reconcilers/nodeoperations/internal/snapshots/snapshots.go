@@ -66,7 +66,8 @@ func (s *Taker) spec() controlplanev1.EtcdSnapshotSpec {
 	return cmp.Or(s.TCP.Spec.NodeOperations.EtcdSnapshot, s.DefaultSnapshots)
 }
 
-// Check starts the etcd snapshot that must precede an upgrade, and blocks until it is stored. Call it after all other preconditions pass.
+// Check starts the etcd snapshot that must precede an upgrade, and blocks until it is stored. Call it after all other
+// preconditions pass.
 func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	record := schedule.SnapshotRecordOf(s.TCP)
 
@@ -90,7 +91,8 @@ func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 
 // TakeIfDue starts a snapshot when the schedule or a rollout needs one.
 func (s *Taker) TakeIfDue(ctx context.Context) {
-	record, cron := schedule.SnapshotRecordOf(s.TCP), s.TCP.Spec.NodeOperations.EtcdSnapshot.Schedule
+	record := schedule.SnapshotRecordOf(s.TCP)
+	cron := s.TCP.Spec.NodeOperations.EtcdSnapshot.Schedule
 	if !record.LastSuccessTime.IsZero() || cron != "" {
 		lastSuccessGauge.WithLabelValues(s.Key.Namespace, s.Key.Name).Set(float64(max(record.LastSuccessTime.Unix(), 0)))
 	}
@@ -112,8 +114,8 @@ func (s *Taker) TakeIfDue(ctx context.Context) {
 	}
 }
 
-// start takes a snapshot in the background, unless one has just ended: the gap limits retries, and lets the cache catch up. upgrade identifies the
-// upgrade that the snapshot is for, and is empty for a scheduled one.
+// start takes a snapshot in the background, unless one has just ended: the gap limits retries, and lets the cache catch
+// up. upgrade identifies the upgrade that the snapshot is for, and is empty for a scheduled one.
 func (s *Taker) start(ctx context.Context, upgrade string) {
 	if ended := s.Memory.SnapshotEnded.Load(); ended != nil && s.Clock.Since(*ended) < 3*s.PollInterval {
 		return
@@ -133,7 +135,8 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 	})
 }
 
-// take saves a snapshot, and stores the outcome on the TalosControlPlane. It returns an error only if it cannot store the outcome.
+// take saves a snapshot, and stores the outcome on the TalosControlPlane. It returns an error only if it cannot store
+// the outcome.
 func (s *Taker) take(ctx context.Context, upgrade string) error {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	info := snapshot.InfoOf(s.Connection.Bundle, controlplane.BootstrapMarkOf(s.TCP.Annotations).Record.Machine, s.TCP, s.Clock.Now())
@@ -159,8 +162,8 @@ func (s *Taker) take(ctx context.Context, upgrade string) error {
 	return s.AnnotateTCP(ctx, controlplanev1.EtcdSnapshotAnnotation, string(encoded))
 }
 
-// reportedTalos returns the oldest version in the Machines' statuses, or "". The TalosControlPlane has none right after the manager starts,
-// which is when up takes its snapshot.
+// reportedTalos returns the oldest version in the Machines' statuses, or "". The TalosControlPlane has none right after
+// the manager starts, which is when up takes its snapshot.
 func (s *Taker) reportedTalos(ctx context.Context) string {
 	machines, _ := s.Machines(ctx) // A snapshot without the version is better than none.
 

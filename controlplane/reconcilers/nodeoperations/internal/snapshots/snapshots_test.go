@@ -17,7 +17,8 @@ import (
 )
 
 func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
+	g := NewWithT(t)
+	f := scopetest.New()
 	record := schedule.SnapshotRecord{}.With("name", scopetest.Now, string(nodeopstest.Upgrade.Goal))
 	f.TCP.Spec.NodeOperations.EtcdSnapshot.Mode = controlplanev1.SnapshotBeforeUpgrade
 	f.TCP.Annotations[controlplanev1.EtcdSnapshotAnnotation] = string(nodeopstest.Must(json.Marshal(record)))
@@ -26,7 +27,8 @@ func TestSnapshotCoversTheTalosUpgradeThatItWasTakenFor(t *testing.T) {
 }
 
 func TestTheMachinesSupplyTheTalosVersionOfASnapshot(t *testing.T) {
-	g, f := NewWithT(t), scopetest.New()
+	g := NewWithT(t)
+	f := scopetest.New()
 
 	for name, image := range map[string]string{"a": "Talos (v1.14.1)", "b": "Talos (v1.13.9)", "c": ""} {
 		machine := scopetest.NewMachine(name)

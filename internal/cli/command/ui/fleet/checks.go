@@ -54,7 +54,8 @@ func (l *Live) Checks(ctx context.Context, cluster *clusterv1.Cluster, tcp *cont
 	// Verdicts from before a node failed must not be reused.
 	return l.checks.of(prose.JoinNonEmpty(" without ", what, strings.Join(d, ", "))).get(ctx, func(ctx context.Context) ([]Checks, error) {
 		source := workload.ConnectStorage(ctx, l.client, key)
-		enforced, advisory := checks.Enforced(tcp).Open(source, time.Now()), checks.Advisory(tcp).Open(source, time.Now())
+		enforced := checks.Enforced(tcp).Open(source, time.Now())
+		advisory := checks.Advisory(tcp).Open(source, time.Now())
 
 		return xslices.Map(requests, func(r storage.Request) Checks {
 			return Checks{

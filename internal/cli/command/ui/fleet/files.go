@@ -66,14 +66,17 @@ func ReadFiles(ctx context.Context, options FilesOptions) (*Files, error) {
 	}
 
 	first, err := f.load(ctx)
-	f.poll.value, f.poll.read, f.poll.checked = first, time.Now(), time.Now()
+	f.poll.value = first
+	f.poll.read = time.Now()
+	f.poll.checked = time.Now()
 
 	return f, err
 }
 
 func (f *Files) load(context.Context) (*loaded, error) {
 	files := f.options.Manifests
-	files.Stdin, files.Note = bytes.NewReader(f.options.Stdin), nil
+	files.Stdin = bytes.NewReader(f.options.Stdin)
+	files.Note = nil
 
 	documents, err := files.Read()
 	if err != nil {

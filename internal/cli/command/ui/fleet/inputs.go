@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// Inputs returns a copy of the set with the Secrets and ConfigMaps that the configs of a Cluster, and more patches, may need. It waits
-// for them until ctx is done, and omits those that it cannot read.
+// Inputs returns a copy of the set with the Secrets and ConfigMaps that the configs of a Cluster, and more patches, may
+// need. It waits for them until ctx is done, and omits those that it cannot read.
 func (l *Live) Inputs(ctx context.Context, objects *Objects, cluster *clusterv1.Cluster, more ...*bootstrapv1.TalosConfigPatch) (*manifest.Set, []Notice) {
 	var notices []Notice
 
@@ -39,7 +39,7 @@ func referenced(objects *Objects, cluster *clusterv1.Cluster, more []*bootstrapv
 	}
 
 	for _, patch := range slices.Concat(objects.Set.TalosConfigPatches, more) {
-		if other := patch.Spec.ClusterName; patch.Namespace != cluster.Namespace || other != "" && other != cluster.Name {
+		if other := patch.Spec.ClusterName; patch.Namespace != cluster.Namespace || (other != "" && other != cluster.Name) {
 			continue
 		}
 

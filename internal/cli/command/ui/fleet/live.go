@@ -64,7 +64,8 @@ type Live struct {
 	versions map[string]string
 }
 
-// Watch starts to watch a namespace, or all if it is empty, until ctx is done. It watches no Secrets: it gets those that a page needs.
+// Watch starts to watch a namespace, or all if it is empty, until ctx is done. It watches no Secrets: it gets those
+// that a page needs.
 func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 	l := &Live{
 		client: c, mirrors: map[string]*mirror{}, longhorn: longhornapi.NewCache(idleTimeout), nodes: talos.NewPool(talos.Options{}),
@@ -76,7 +77,9 @@ func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 	heartbeat := startHeartbeat(ctx, c, namespace)
 
 	for _, m := range newMirrors() {
-		m.options, m.attempted, m.heartbeat = append(m.options, client.InNamespace(namespace)), make(chan struct{}), heartbeat
+		m.options = append(m.options, client.InNamespace(namespace))
+		m.attempted = make(chan struct{})
+		m.heartbeat = heartbeat
 		l.mirrors[m.kind] = m
 
 		m.start(ctx, c)

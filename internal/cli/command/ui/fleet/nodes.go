@@ -79,13 +79,15 @@ func etcdOf(nodes map[string]talos.Node, nodeName func(machine string) string) E
 
 		// A node that does not respond can be matched only by name.
 		i := slices.IndexFunc(result.Members, func(member EtcdMember) bool {
-			return member.Machine == "" && (member.ID == view.Self || view.Self == 0 && member.Name != "" && member.Name == nodeName(machine))
+			return member.Machine == "" && (member.ID == view.Self || (view.Self == 0 && member.Name != "" && member.Name == nodeName(machine)))
 		})
 		if i < 0 {
-			i, result.Members = len(result.Members), append(result.Members, EtcdMember{ID: view.Self})
+			i = len(result.Members)
+			result.Members = append(result.Members, EtcdMember{ID: view.Self})
 		}
 
-		result.Members[i].Machine, result.Members[i].Problem = machine, view.Problem
+		result.Members[i].Machine = machine
+		result.Members[i].Problem = view.Problem
 	}
 
 	for _, alarm := range newest.Alarms {

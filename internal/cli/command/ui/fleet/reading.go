@@ -140,7 +140,8 @@ func (p *poll[T]) refresh(read func(context.Context) (T, error)) {
 	defer p.mu.Unlock()
 
 	if p.err, p.checked = err, time.Now(); err == nil {
-		p.value, p.read = value, p.checked
+		p.value = value
+		p.read = p.checked
 	}
 
 	close(p.running)

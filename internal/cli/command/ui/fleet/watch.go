@@ -115,7 +115,8 @@ func (m *mirror) listWatch(c client.WithWatch) *cache.ListWatch {
 			ctx, cancel := context.WithTimeout(ctx, listTimeout)
 			defer cancel()
 
-			list, paging := newList(), &client.ListOptions{Limit: page.Limit, Continue: page.Continue}
+			list := newList()
+			paging := &client.ListOptions{Limit: page.Limit, Continue: page.Continue}
 
 			return list, c.List(ctx, list, append(slices.Clone(m.options), paging)...)
 		},

@@ -68,7 +68,8 @@ func (in *input) items() []*input {
 	})
 }
 
-// Decode reads the values of the form for an object's schema. Empty inputs are unset. It checks only types: the schema's rules remain.
+// Decode reads the values of the form for an object's schema. Empty inputs are unset. It checks only types: the
+// schema's rules remain.
 func Decode(schema *apiextensions.JSONSchemaProps, values map[string][]string) *Submission {
 	root := &input{name: Root}
 
@@ -179,7 +180,8 @@ func (s *Submission) scalar(schema *apiextensions.JSONSchemaProps, in *input) an
 	number, err := strconv.ParseInt(text, 0, 64)
 
 	// A leading zero is ambiguous: it means octal in a file mode, and nothing in a VLAN ID.
-	decimal, octal := strconv.FormatInt(number, 10) == text, err == nil && strings.HasPrefix(text, "0o")
+	decimal := strconv.FormatInt(number, 10) == text
+	octal := err == nil && strings.HasPrefix(text, "0o")
 
 	switch {
 	case schema.Type == "boolean":

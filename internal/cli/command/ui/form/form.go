@@ -68,14 +68,16 @@ func fieldOf(schema *apiextensions.JSONSchemaProps, name, label string, depth in
 	field := Field{Name: name, Label: label, Help: schema.Description, Control: controlOf(schema)}
 
 	if help, address, ok := strings.Cut(field.Help, "\nSee https://"); ok && !strings.ContainsAny(address, " \n") {
-		field.Help, field.Reference = help, "https://"+address
+		field.Help = help
+		field.Reference = "https://" + address
 	}
 
 	switch field.Control {
 	case Choice:
 		field.Options = optionsOf(schema)
 	case Object:
-		field.Fields, field.MayBeEmpty = fieldsOf(schema, name, depth), len(schema.Required) == 0
+		field.Fields = fieldsOf(schema, name, depth)
+		field.MayBeEmpty = len(schema.Required) == 0
 	case List:
 		field.Marker = fmt.Sprintf("@%d@", depth)
 		field.Item = new(fieldOf(schema.Items.Schema, name+"/"+field.Marker, "item", depth+1))

@@ -68,18 +68,20 @@ func TestSubmittedFormIsDecodedIntoTypedValues(t *testing.T) {
 			faults: []string{"f/labels/1/key", "f/labels/2/key"},
 		},
 	} {
-		values, err := url.ParseQuery(test.query)
-		check.NoError(t, err)
+		t.Run(name, func(t *testing.T) {
+			values, err := url.ParseQuery(test.query)
+			check.NoError(t, err)
 
-		var faults []string
+			var faults []string
 
-		got := form.Decode(sample, values)
-		for _, fault := range got.Faults {
-			faults = append(faults, fault.Name)
-		}
+			got := form.Decode(sample, values)
+			for _, fault := range got.Faults {
+				faults = append(faults, fault.Name)
+			}
 
-		check.EqualIn(t, name, test.want, got.Object)
-		check.EqualIn(t, name, test.faults, faults)
+			check.EqualIn(t, name, test.want, got.Object)
+			check.EqualIn(t, name, test.faults, faults)
+		})
 	}
 }
 
@@ -90,6 +92,8 @@ func TestFieldPathMapsToItsFormInputName(t *testing.T) {
 		"f/routes/7/via": {"routes", "0", "via"}, "f/routes/7": {"routes", "0", "other"}, "f/labels/5/value": {"labels", "a", "b"},
 		"f/name": {"name"}, "f": {"other"},
 	} {
-		check.Equal(t, want, got.NameOf(path))
+		t.Run(want, func(t *testing.T) {
+			check.Equal(t, want, got.NameOf(path))
+		})
 	}
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package statekey defines the Secret with which any computer can read the copy of up's state: a Kubernetes CA to reach the cluster, and
-// the key of the copy. init and adopt write it to the secrets file. A rotation of the Kubernetes CA replaces both.
+// Package statekey defines the Secret with which any computer can read the copy of up's state: a Kubernetes CA to reach
+// the cluster, and the key of the copy. init and adopt write it to the secrets file. A rotation of the Kubernetes CA
+// replaces both.
 package statekey
 
 import (
@@ -107,11 +108,12 @@ func (k *Key) SealsLike(other *Key) bool { return bytes.Equal(k.aes, other.aes) 
 // With returns the same key for a cluster whose CA has been replaced.
 func (k *Key) With(ca CA) *Key { return &Key{CA: ca, aes: k.aes} }
 
-// Generations yields the key's CA, and then those that earlier releases have replaced it with. Each also trusts its neighbors, because the
-// API servers switch one at a time.
+// Generations yields the key's CA, and then those that earlier releases have replaced it with. Each also trusts its
+// neighbors, because the API servers switch one at a time.
 func (k *Key) Generations(now time.Time) iter.Seq[CA] {
 	return func(yield func(CA) bool) {
-		previous, current := []byte(nil), k.CA
+		previous := []byte(nil)
+		current := k.CA
 
 		for range maxRotations + 1 {
 			next, err := secrets.NextKubernetesCA(current.Crt, k.aes, now)
@@ -119,13 +121,15 @@ func (k *Key) Generations(now time.Time) iter.Seq[CA] {
 				return
 			}
 
-			previous, current = current.Crt, CA{Crt: next.CrtPEM, Key: next.KeyPEM}
+			previous = current.Crt
+			current = CA{Crt: next.CrtPEM, Key: next.KeyPEM}
 		}
 	}
 }
 
-// After returns the key for a cluster whose newest Kubernetes CA has a private key. If the holder of this Key can compute that CA, it is
-// this Key. Otherwise it derives from the private key, so that all runs of a rotation agree on it and no earlier secrets file reveals it.
+// After returns the key for a cluster whose newest Kubernetes CA has a private key. If the holder of this Key can
+// compute that CA, it is this Key. Otherwise it derives from the private key, so that all runs of a rotation agree on
+// it and no earlier secrets file reveals it.
 func (k *Key) After(newest []byte, now time.Time) *Key {
 	for ca := range k.Generations(now) {
 		if bytes.Equal(bytes.TrimSpace(ca.Key), bytes.TrimSpace(newest)) {
