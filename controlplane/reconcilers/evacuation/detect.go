@@ -75,7 +75,7 @@ func (r *Reconciler) reportUnchecked(ctx context.Context, seen *observation) err
 		message := fmt.Sprintf("Cannot check whether the cluster has data (%s); restore access to it. To delete the Machine unchecked, "+
 			"run in the management cluster: %s", prose.RootCause(seen.searchErr.Error()),
 			prose.ShellWords("kubectl", "annotate", "-n", machine.Namespace, "machines.cluster.x-k8s.io", machine.Name, preDrainHook+"-"))
-		errs = append(errs, report(ctx, r.Client, r.Recorder, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: message}))
+		errs = append(errs, report(ctx, r.Client, r.Recorder, machine, storage.DeletionDecision{Reason: controlplanev1.StorageUnknownReason, Message: message}))
 	}
 
 	return errors.Join(errs...)

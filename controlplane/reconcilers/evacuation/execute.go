@@ -66,16 +66,16 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 		}
 
 		if err != nil {
-			return report(ctx, r.Client, r.Recorder, machine, storage.Step{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
+			return report(ctx, r.Client, r.Recorder, machine, storage.DeletionDecision{Reason: controlplanev1.StorageUnknownReason, Message: err.Error()})
 		}
 	}
 
-	p, steps := r.plan(ctx, seen, lease, deletions, identities)
-	seen.memo.markStalled(r.Clock.Now(), deletions, steps)
+	p, decisions := r.plan(ctx, seen, lease, deletions, identities)
+	seen.memo.markStalled(r.Clock.Now(), deletions, decisions)
 
 	var errs []error
-	for i, step := range steps {
-		errs = append(errs, p.execute(ctx, seen.deleted[i], deletions[i], step))
+	for i, decision := range decisions {
+		errs = append(errs, p.execute(ctx, seen.deleted[i], deletions[i], decision))
 	}
 
 	return errors.Join(errs...)
@@ -84,7 +84,7 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 // plan decides from the cache, and again from a fresh state if a deletion would advance.
 func (r *Reconciler) plan(
 	ctx context.Context, seen *observation, lease *disruption.Lease, deletions []storage.Deletion, identities []nodelookup.Identity,
-) (*pass, []storage.Step) {
+) (*pass, []storage.DeletionDecision) {
 	p := &pass{client: r.Client, recorder: r.Recorder, clock: r.Clock, lease: lease}
 	reader := workload.Storage{Management: r.Client, Clients: r.ClusterCache, Cluster: seen.key}
 
@@ -94,7 +94,7 @@ func (r *Reconciler) plan(
 		opened time.Time
 	)
 
-	decide := func(state *longhorn.State) []storage.Step {
+	decide := func(state *longhorn.State) []storage.DeletionDecision {
 		now := r.Clock.Now()
 
 		// Longhorn may have taken long to read.
@@ -110,7 +110,7 @@ func (r *Reconciler) plan(
 			deletions[i].Request.Node = identity.Find(cluster.Nodes)
 		}
 
-		return cluster.PlanDeletions(deletions, seen.holders(p.lease))
+		return cluster.PlanDeletions(deletions, seen.leaseEntries(p.lease))
 	}
 
 	var err error
@@ -122,12 +122,12 @@ func (r *Reconciler) plan(
 
 	namespace := deletions[0].Request.Policy.Namespace
 
-	steps := decide(reader.Cached(ctx, namespace))
-	if slices.ContainsFunc(steps, func(step storage.Step) bool { return step.NeedsFreshState }) {
+	decisions := decide(reader.Cached(ctx, namespace))
+	if slices.ContainsFunc(decisions, func(decision storage.DeletionDecision) bool { return decision.NeedsFreshState }) {
 		return p, decide(reader.Fresh(ctx, namespace))
 	}
 
-	return p, steps
+	return p, decisions
 }
 
 // readLease returns the lease without the entries of Machines that no longer exist. It reads live if a deletion depends on it.
@@ -151,7 +151,7 @@ func (o *observation) deletionOf(machine *clusterv1.Machine, identity nodelookup
 
 	return storage.Deletion{
 		Machine: machine.Name, Request: request, MayHaveNode: o.initialized && identity.Configured,
-		// The holder of the control-plane entry may be waiting for the removal of this Machine's dead etcd member.
+		// The Machine with the control-plane entry may be waiting for the removal of this Machine's dead etcd member.
 		ControlPlane: util.IsControlPlaneMachine(machine) && !conditions.IsFalse(machine, controlplanev1.MachineEtcdMemberHealthyCondition),
 		Terminating:  deletionStage(machine) == clusterv1.MachineDeletingWaitingForPreTerminateHookReason,
 	}, err
@@ -161,45 +161,45 @@ func deletionStage(machine *clusterv1.Machine) string {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition)
 }
 
-func (o *observation) holders(lease *disruption.Lease) map[string]storage.Holder {
-	holders := make(map[string]storage.Holder, len(lease.Entries))
+func (o *observation) leaseEntries(lease *disruption.Lease) map[string]storage.LeaseEntry {
+	entries := make(map[string]storage.LeaseEntry, len(lease.Entries))
 
 	for name, entry := range lease.Entries {
 		// A control-plane Machine without hooks may wait long for etcd, and must not use up the storage budget meanwhile.
 		counts := !entry.ControlPlane || slices.ContainsFunc(o.deleted, func(m *clusterv1.Machine) bool { return m.Name == name })
-		holders[name] = storage.Holder{Node: entry.Node, ControlPlane: entry.ControlPlane, Evacuating: entry.Operation == disruption.Deletion && counts}
+		entries[name] = storage.LeaseEntry{Node: entry.Node, ControlPlane: entry.ControlPlane, Evacuating: entry.Operation == disruption.Deletion && counts}
 	}
 
-	return holders
+	return entries
 }
 
 // execute takes the lease before it changes Longhorn, and removes hooks last.
-func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage.Deletion, step storage.Step) error {
-	if current, held := p.lease.Entries[d.Machine]; step.Acquire && current.Operation != disruption.Deletion {
+func (p *pass) execute(ctx context.Context, machine *clusterv1.Machine, d storage.Deletion, decision storage.DeletionDecision) error {
+	if current, held := p.lease.Entries[d.Machine]; decision.Acquire && current.Operation != disruption.Deletion {
 		entry := disruption.Entry{Operation: disruption.Deletion, Node: d.Request.Node, ControlPlane: current.ControlPlane || (!held && d.ControlPlane)}
 		if err := p.lease.Acquire(ctx, p.client, map[string]disruption.Entry{d.Machine: entry}); err != nil {
 			return err
 		}
 	}
 
-	if err := p.updateLonghorn(ctx, d.Request, step); apierrors.IsConflict(err) {
+	if err := p.updateLonghorn(ctx, d.Request, decision); apierrors.IsConflict(err) {
 		return err
 	} else if err != nil {
-		step = storage.Step{Reason: controlplanev1.StorageEvacuationBlockedReason, Message: "Retrying after an error; if it persists, check longhorn-manager: " + err.Error()}
+		decision = storage.DeletionDecision{Reason: controlplanev1.StorageEvacuationBlockedReason, Message: "Retrying after an error; if it persists, check longhorn-manager: " + err.Error()}
 
-		return errors.Join(err, report(ctx, p.client, p.recorder, machine, step))
+		return errors.Join(err, report(ctx, p.client, p.recorder, machine, decision))
 	}
 
-	if err := report(ctx, p.client, p.recorder, machine, step); err != nil {
+	if err := report(ctx, p.client, p.recorder, machine, decision); err != nil {
 		return err
 	}
 
-	switch step.Action {
-	case storage.StepYield:
+	switch decision.Action {
+	case storage.ActionYield:
 		return p.lease.Release(ctx, p.client, d.Machine)
-	case storage.StepAllowDrain:
+	case storage.ActionAllowDrain:
 		return p.release(ctx, machine, preDrainHook)
-	case storage.StepAllowTermination:
+	case storage.ActionAllowTermination:
 		return p.release(ctx, machine, preDrainHook, preTerminateHook)
 	default:
 		return nil
@@ -211,15 +211,15 @@ func (p *pass) release(ctx context.Context, machine *clusterv1.Machine, hooks ..
 	return objects.UnlessExpired(ctx, p.clock, p.checked, func(ctx context.Context) error { return setHooks(ctx, p.client, machine, false, hooks...) })
 }
 
-func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, step storage.Step) error {
-	switch action := step.Action; {
-	case !p.state.Installed() || request.Node == "" || action == storage.StepWait:
+func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, decision storage.DeletionDecision) error {
+	switch action := decision.Action; {
+	case !p.state.Installed() || request.Node == "" || action == storage.ActionWait:
 		return nil
-	case action == storage.StepEvict:
+	case action == storage.ActionEvict:
 		return longhornapi.RequestEviction(ctx, p.remote, p.state.Namespace(), request.Node)
-	case action == storage.StepYield:
+	case action == storage.ActionYield:
 		return longhornapi.Restore(ctx, p.remote, p.state.Namespace(), request.Node)
-	case step.SkipInstanceManagers:
+	case decision.SkipInstanceManagers:
 		if err := longhornapi.SkipInstanceManagers(ctx, p.remote, p.state.Namespace(), request.Node); err != nil {
 			return err
 		}

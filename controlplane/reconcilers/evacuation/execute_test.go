@@ -65,15 +65,15 @@ func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) 
 	p := pass{remote: newClient(node), state: longhornWithNodesUp(t, "w1")}
 
 	for _, step := range []struct {
-		action           storage.StepAction
+		action           storage.DeletionAction
 		schedules, evict bool
 	}{
-		{action: storage.StepWait, schedules: true, evict: false},
-		{action: storage.StepEvict, schedules: false, evict: true},
-		{action: storage.StepYield, schedules: true, evict: false},
-		{action: storage.StepAllowDrain, schedules: false, evict: false},
+		{action: storage.ActionWait, schedules: true, evict: false},
+		{action: storage.ActionEvict, schedules: false, evict: true},
+		{action: storage.ActionYield, schedules: true, evict: false},
+		{action: storage.ActionAllowDrain, schedules: false, evict: false},
 	} {
-		g.Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.Step{Action: step.action})).To(Succeed())
+		g.Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.DeletionDecision{Action: step.action})).To(Succeed())
 		g.Expect(p.remote.Get(t.Context(), client.ObjectKeyFromObject(node), node)).To(Succeed())
 		g.Expect(node.Object["spec"]).To(Equal(map[string]any{"allowScheduling": step.schedules, "evictionRequested": step.evict}), "%v", step.action)
 	}
@@ -108,7 +108,7 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 		request := storage.Request{Node: "w1"}
 		request.Policy.Delete.Strategy = cmp.Or(test.strategy, bootstrapv1.StorageStrategyEvict)
 
-		err := p.updateLonghorn(t.Context(), request, storage.Step{Action: storage.StepAllowTermination})
+		err := p.updateLonghorn(t.Context(), request, storage.DeletionDecision{Action: storage.ActionAllowTermination})
 		NewWithT(t).Expect(err != nil).To(Equal(test.holds), "%s: %v", name, err)
 	}
 }
@@ -136,8 +136,8 @@ func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 		p := pass{client: c, recorder: recorder, lease: lease, state: longhorn.NotInstalled()}
 
 		for _, message := range []string{"10%", "20%"} {
-			step := storage.Step{Action: storage.StepEvict, Acquire: true, Reason: controlplanev1.StorageEvacuatingReason, Message: message}
-			g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName, ControlPlane: test.controlPlane}, step)).To(Succeed())
+			decision := storage.DeletionDecision{Action: storage.ActionEvict, Acquire: true, Reason: controlplanev1.StorageEvacuatingReason, Message: message}
+			g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName, ControlPlane: test.controlPlane}, decision)).To(Succeed())
 		}
 
 		want := disruption.Entry{Operation: disruption.Deletion, ControlPlane: test.wantControlPlane}
@@ -148,15 +148,15 @@ func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 }
 
 func TestControlPlaneDeletionUsesTheStorageBudgetOnlyWhileItHasAHook(t *testing.T) {
-	// deleted lists the deleting Machines that still have a storage hook. Evacuating holders use the budget.
+	// deleted lists the deleting Machines that still have a storage hook. Evacuating entries use the budget.
 	seen := &observation{deleted: []*clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{Name: "at-hook"}}}}
 
-	NewWithT(t).Expect(seen.holders(&disruption.Lease{Entries: map[string]disruption.Entry{
+	NewWithT(t).Expect(seen.leaseEntries(&disruption.Lease{Entries: map[string]disruption.Entry{
 		"at-hook":   {Operation: disruption.Deletion, ControlPlane: true},
 		"past-hook": {Operation: disruption.Deletion, ControlPlane: true},
 		"worker":    {Operation: disruption.Deletion},
 		"upgrading": {Operation: "upgrade"},
-	}})).To(Equal(map[string]storage.Holder{
+	}})).To(Equal(map[string]storage.LeaseEntry{
 		"at-hook": {ControlPlane: true, Evacuating: true}, "past-hook": {ControlPlane: true, Evacuating: false}, "worker": {Evacuating: true}, "upgrading": {Evacuating: false},
 	}))
 }
@@ -192,8 +192,8 @@ func TestMachineShowsWhetherItsDeletionMayHaveANodeDisruptsEtcdOrIsTerminating(t
 func TestDeletionWithoutANodeChangesNothingInLonghorn(t *testing.T) {
 	p := pass{state: longhornWithNodesUp(t, "w1"), remote: unreachableAPI()}
 
-	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: ""}, storage.Step{Action: storage.StepEvict})).To(Succeed(), "the unreachable API is not called")
-	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.Step{Action: storage.StepEvict})).NotTo(Succeed(), "with a Node, it is called")
+	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: ""}, storage.DeletionDecision{Action: storage.ActionEvict})).To(Succeed(), "the unreachable API is not called")
+	NewWithT(t).Expect(p.updateLonghorn(t.Context(), storage.Request{Node: "w1"}, storage.DeletionDecision{Action: storage.ActionEvict})).NotTo(Succeed(), "with a Node, it is called")
 }
 
 func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
@@ -204,8 +204,8 @@ func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 
 	p := pass{client: r.Client, recorder: r.Recorder, lease: lease, state: longhorn.NotInstalled()}
-	step := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
-	g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName}, step)).To(Succeed())
+	decision := storage.DeletionDecision{Action: storage.ActionWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
+	g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName}, decision)).To(Succeed())
 	g.Expect(disruption.Read(t.Context(), r.Client, cluster)).To(HaveField("Entries", BeEmpty()))
 }
 

@@ -35,38 +35,38 @@ type progress struct {
 }
 
 // markStalled changes the reason and message of evacuations that exceeded their stall timeout. It never changes an action.
-func (m *memo) markStalled(now time.Time, deletions []storage.Deletion, steps []storage.Step) {
+func (m *memo) markStalled(now time.Time, deletions []storage.Deletion, decisions []storage.DeletionDecision) {
 	previous := m.progress
 	m.progress = map[string]progress{}
 
 	for i, d := range deletions {
-		step := &steps[i]
-		if step.Action != storage.StepEvict {
+		decision := &decisions[i]
+		if decision.Action != storage.ActionEvict {
 			continue
 		}
 
 		last, known := previous[d.Machine]
-		if !known || last.value != step.Progress {
-			last = progress{value: step.Progress, since: now}
+		if !known || last.value != decision.Progress {
+			last = progress{value: decision.Progress, since: now}
 		}
 
 		m.progress[d.Machine] = last
 
 		if timeout := time.Duration(d.Request.Policy.Delete.StallTimeoutSeconds) * time.Second; now.Sub(last.since) >= timeout {
-			step.Reason = controlplanev1.StorageEvacuationStalledReason
-			step.Message = fmt.Sprintf("No progress for at least %s; check the volumes' events and the longhorn-manager logs. %s", timeout, step.Message)
+			decision.Reason = controlplanev1.StorageEvacuationStalledReason
+			decision.Message = fmt.Sprintf("No progress for at least %s; check the volumes' events and the longhorn-manager logs. %s", timeout, decision.Message)
 		}
 	}
 }
 
 // report sets the StorageEvacuated condition, and emits an event when its reason changes.
-func report(ctx context.Context, c client.Client, recorder events.EventRecorder, machine *clusterv1.Machine, step storage.Step) error {
+func report(ctx context.Context, c client.Client, recorder events.EventRecorder, machine *clusterv1.Machine, decision storage.DeletionDecision) error {
 	condition := metav1.Condition{
 		Type: controlplanev1.MachineStorageEvacuatedCondition, Status: metav1.ConditionFalse,
-		Reason: step.Reason, Message: prose.Message(step.Message), ObservedGeneration: machine.Generation,
+		Reason: decision.Reason, Message: prose.Message(decision.Message), ObservedGeneration: machine.Generation,
 	}
 
-	switch step.Reason {
+	switch decision.Reason {
 	case controlplanev1.StorageEvacuatedReason:
 		condition.Status = metav1.ConditionTrue
 	case controlplanev1.StorageUnknownReason:
@@ -88,9 +88,9 @@ func report(ctx context.Context, c client.Client, recorder events.EventRecorder,
 		return fmt.Errorf("update status of Machine %s: %w", machine.Name, err)
 	}
 
-	if conditions.GetReason(current, condition.Type) != step.Reason {
-		ctrl.LoggerFrom(ctx).Info(step.Message, "Machine", klog.KObj(machine), "reason", step.Reason)
-		recorder.Eventf(updated, nil, reasons.Of(step.Reason).EventType(), step.Reason, "Evacuate", "%s", prose.ShortenTo(step.Message, maxEventNote))
+	if conditions.GetReason(current, condition.Type) != decision.Reason {
+		ctrl.LoggerFrom(ctx).Info(decision.Message, "Machine", klog.KObj(machine), "reason", decision.Reason)
+		recorder.Eventf(updated, nil, reasons.Of(decision.Reason).EventType(), decision.Reason, "Evacuate", "%s", prose.ShortenTo(decision.Message, maxEventNote))
 	}
 
 	return nil

@@ -28,10 +28,10 @@ func TestEvacuationIsReportedAsStalledAfterTheTimeout(t *testing.T) {
 		{second: 9999, percent: 2, stalled: true},
 		{second: 10000, percent: 3}, // and ends a stall
 	} {
-		steps := []storage.Step{{Action: storage.StepEvict, Progress: [2]int{blockingVolumes, test.percent}}}
-		m.markStalled(time.Unix(test.second, 0), deletions, steps)
+		decisions := []storage.DeletionDecision{{Action: storage.ActionEvict, Progress: [2]int{blockingVolumes, test.percent}}}
+		m.markStalled(time.Unix(test.second, 0), deletions, decisions)
 
-		if got := steps[0]; got.Action != storage.StepEvict || (got.Reason == controlplanev1.StorageEvacuationStalledReason) != test.stalled {
+		if got := decisions[0]; got.Action != storage.ActionEvict || (got.Reason == controlplanev1.StorageEvacuationStalledReason) != test.stalled {
 			t.Errorf("%+v: got %+v", test, got)
 		}
 	}

@@ -269,22 +269,22 @@ func (r *rollout) hasLastCopy(node string) bool {
 
 // delete acts as the evacuation reconciler and Cluster API's Machine controller.
 func (r *rollout) delete(deletion storage.Deletion) {
-	node, holders, skipsPods := deletion.Machine, map[string]storage.Holder{}, false
+	node, entries, skipsPods := deletion.Machine, map[string]storage.LeaseEntry{}, false
 
-	waitsFor := func(goal storage.StepAction) string {
-		step := r.state.Cluster().PlanDeletions([]storage.Deletion{deletion}, holders)[0]
-		skipsPods = skipsPods || step.SkipInstanceManagers
+	waitsFor := func(goal storage.DeletionAction) string {
+		decision := r.state.Cluster().PlanDeletions([]storage.Deletion{deletion}, entries)[0]
+		skipsPods = skipsPods || decision.SkipInstanceManagers
 
-		if step.Acquire {
-			holders[node] = storage.Holder{Node: node, Evacuating: true}
+		if decision.Acquire {
+			entries[node] = storage.LeaseEntry{Node: node, Evacuating: true}
 		}
 
-		switch step.Action {
-		case storage.StepEvict:
+		switch decision.Action {
+		case storage.ActionEvict:
 			r.setEviction(node, false, true)
-		case storage.StepYield:
+		case storage.ActionYield:
 			r.setEviction(node, true, false)
-			delete(holders, node)
+			delete(entries, node)
 		case goal:
 			r.setEviction(node, false, r.Nodes[node].Spec.EvictionRequested)
 
@@ -292,16 +292,16 @@ func (r *rollout) delete(deletion storage.Deletion) {
 		default:
 		}
 
-		return r.report(step.Reason, step.Message)
+		return r.report(decision.Reason, decision.Message)
 	}
 
-	r.await(waitTimeout, func() string { return waitsFor(storage.StepAllowDrain) })
+	r.await(waitTimeout, func() string { return waitsFor(storage.ActionAllowDrain) })
 	r.cordon(node)
 
 	deletion.Request.Drained = true
 
 	r.await(drainTimeout, func() string {
-		if message := waitsFor(storage.StepAllowDrain); !skipsPods && !r.evictInstanceManagers(node) {
+		if message := waitsFor(storage.ActionAllowDrain); !skipsPods && !r.evictInstanceManagers(node) {
 			return "the drain waits for an instance manager of node " + node + ". " + message
 		}
 
@@ -310,7 +310,7 @@ func (r *rollout) delete(deletion storage.Deletion) {
 
 	deletion.Terminating = true
 
-	r.await(drainTimeout, func() string { return waitsFor(storage.StepAllowTermination) })
+	r.await(drainTimeout, func() string { return waitsFor(storage.ActionAllowTermination) })
 
 	if r.Alive(node) {
 		r.expectHarmlessStop(node)

@@ -47,11 +47,11 @@ func (w world) wait(d time.Duration) {
 
 func (w world) read() *longhorn.State { return liveState(w, w.State) }
 
-func (w world) planDeletion(node string, strategy bootstrapv1.StorageStrategy, holders map[string]storage.Holder) storage.Step {
+func (w world) planDeletion(node string, strategy bootstrapv1.StorageStrategy, entries map[string]storage.LeaseEntry) storage.DeletionDecision {
 	request := storage.Request{Node: node, Policy: storage.PolicyOf(nil)}
 	request.Policy.Delete.Strategy = strategy
 
-	return w.read().Cluster().PlanDeletions([]storage.Deletion{{Machine: node, Request: request}}, holders)[0]
+	return w.read().Cluster().PlanDeletions([]storage.Deletion{{Machine: node, Request: request}}, entries)[0]
 }
 
 func (w world) setManagersMissing(missing bool) {
@@ -62,26 +62,26 @@ func (w world) setManagersMissing(missing bool) {
 
 func TestOnlyCurrentCopyIsKeptWhileTheManagersAreDown(t *testing.T) {
 	w := newWorld(t, []string{"a", "b", "c"}, longhornsim.NewVolume("data").On("a", "b").AttachedTo("a"))
-	action := func() storage.StepAction {
+	action := func() storage.DeletionAction {
 		return w.planDeletion("a", bootstrapv1.StorageStrategyWaitHealthy, nil).Action
 	}
 
-	w.Expect(action()).To(Equal(storage.StepAllowDrain))
+	w.Expect(action()).To(Equal(storage.ActionAllowDrain))
 
 	w.setManagersMissing(true)
 	w.Reality.Crash("b", lh.DataEngineV1)
 	w.wait(time.Minute)
 	w.Expect(w.UsableCopies("data")).To(ConsistOf("a"))
 	w.Expect(w.Volumes["data"].Status.Robustness).To(Equal(lh.RobustnessHealthy))
-	w.Expect(action()).To(Equal(storage.StepWait))
+	w.Expect(action()).To(Equal(storage.ActionWait))
 
 	w.KubeNodes["a"].Status.Conditions[0].Status = corev1.ConditionUnknown
 	w.wait(time.Minute)
-	w.Expect(action()).To(Equal(storage.StepWait), "the node is unreachable")
+	w.Expect(action()).To(Equal(storage.ActionWait), "the node is unreachable")
 
 	w.setManagersMissing(false)
 	w.wait(time.Minute)
-	w.Expect(action()).To(Equal(storage.StepWait), "the managers are back, but the engine's status stays frozen")
+	w.Expect(action()).To(Equal(storage.ActionWait), "the managers are back, but the engine's status stays frozen")
 }
 
 func TestEvictionOfDetachedVolumesIsNeverCanceled(t *testing.T) {
@@ -89,18 +89,18 @@ func TestEvictionOfDetachedVolumesIsNeverCanceled(t *testing.T) {
 		longhornsim.NewVolume("one").On("a"), longhornsim.NewVolume("three").On("a", "b", "c"), longhornsim.NewVolume("new").On("a", "b").NeverUsed())
 	w.Nodes["a"].Spec.AllowScheduling, w.Nodes["a"].Spec.EvictionRequested = false, true
 
-	var step storage.Step
+	var decision storage.DeletionDecision
 
 	for range 300 {
 		w.wait(time.Second)
 
-		step = w.planDeletion("a", bootstrapv1.StorageStrategyEvict, map[string]storage.Holder{"a": {Node: "a", Evacuating: true}})
-		if step.Action != storage.StepEvict {
+		decision = w.planDeletion("a", bootstrapv1.StorageStrategyEvict, map[string]storage.LeaseEntry{"a": {Node: "a", Evacuating: true}})
+		if decision.Action != storage.ActionEvict {
 			break
 		}
 	}
 
-	w.Expect(step).To(HaveField("Action", storage.StepAllowDrain), step.Message)
+	w.Expect(decision).To(HaveField("Action", storage.ActionAllowDrain), decision.Message)
 	w.Expect(w.Replicas).NotTo(ContainElement(HaveField("Spec.NodeID", "a")))
 }
 

@@ -100,8 +100,8 @@ func TestEvictionObstaclesAreFoundInSimulatedStates(t *testing.T) {
 				request.Policy.Delete.Strategy = "WaitHealthy"
 			}
 
-			step := liveState(g, s).Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: request}}, nil)[0]
-			g.Expect(fmt.Sprintf("%s skip=%t %s", step.Action, step.SkipInstanceManagers, step.Message)).To(MatchRegexp(test.want))
+			decision := liveState(g, s).Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: request}}, nil)[0]
+			g.Expect(fmt.Sprintf("%s skip=%t %s", decision.Action, decision.SkipInstanceManagers, decision.Message)).To(MatchRegexp(test.want))
 		})
 	}
 }

@@ -38,8 +38,8 @@ type Deletion struct {
 	Terminating bool
 }
 
-// Holder is an entry of the disruption lease.
-type Holder struct {
+// LeaseEntry is an entry of the disruption lease.
+type LeaseEntry struct {
 	Node         string
 	ControlPlane bool
 
@@ -47,35 +47,35 @@ type Holder struct {
 	Evacuating bool
 }
 
-// StepAction is what the evacuation controller does next for one Machine.
-type StepAction string
+// DeletionAction is what the evacuation controller does next for one Machine.
+type DeletionAction string
 
-// The actions of a Step.
+// The actions of a DeletionDecision.
 const (
-	// StepWait changes nothing.
-	StepWait StepAction = "Wait"
+	// ActionWait changes nothing.
+	ActionWait DeletionAction = "Wait"
 
-	// StepEvict asks Longhorn to evict the node.
-	StepEvict StepAction = "Evict"
+	// ActionEvict asks Longhorn to evict the node.
+	ActionEvict DeletionAction = "Evict"
 
-	// StepYield restores the Longhorn node and releases the lease entry, so that a blocked deletion delays nothing else.
-	StepYield StepAction = "Yield"
+	// ActionYield restores the Longhorn node and releases the lease entry, so that a blocked deletion delays nothing else.
+	ActionYield DeletionAction = "Yield"
 
-	// StepAllowDrain disables scheduling and removes the pre-drain hook.
-	StepAllowDrain StepAction = "AllowDrain"
+	// ActionAllowDrain disables scheduling and removes the pre-drain hook.
+	ActionAllowDrain DeletionAction = "AllowDrain"
 
-	// StepAllowTermination disables scheduling and removes both hooks.
-	StepAllowTermination StepAction = "AllowTermination"
+	// ActionAllowTermination disables scheduling and removes both hooks.
+	ActionAllowTermination DeletionAction = "AllowTermination"
 )
 
-// Step is the decision for one Deletion.
-type Step struct {
-	Action StepAction
+// DeletionDecision is the decision for one Deletion.
+type DeletionDecision struct {
+	Action DeletionAction
 
 	// Acquire is true if the Machine must hold a lease entry before the action.
 	Acquire bool
 
-	// NeedsFreshState is true if the step starts or undoes an evacuation or removes a hook, and was decided from a cached
+	// NeedsFreshState is true if the decision starts or undoes an evacuation or removes a hook, and was decided from a cached
 	// state. Plan again with a fresh one.
 	NeedsFreshState bool
 
@@ -89,78 +89,78 @@ type Step struct {
 	Progress [2]int
 }
 
-// PlanDeletions returns one step for each deletion. Deletions get the lease in the order given, and a blocked one lets
-// later ones pass. Holders are keyed by Machine name.
-func (c Cluster) PlanDeletions(deletions []Deletion, holders map[string]Holder) []Step {
-	q := &deletionQueue{Cluster: c, holders: map[string]Holder{}}
-	maps.Copy(q.holders, holders)
+// PlanDeletions returns one decision for each deletion. Deletions get the lease in the order given, and a blocked one lets
+// later ones pass. Entries are keyed by Machine name.
+func (c Cluster) PlanDeletions(deletions []Deletion, entries map[string]LeaseEntry) []DeletionDecision {
+	q := &deletionQueue{Cluster: c, entries: map[string]LeaseEntry{}}
+	maps.Copy(q.entries, entries)
 
-	steps := make([]Step, len(deletions))
+	decisions := make([]DeletionDecision, len(deletions))
 
 	for i, d := range deletions {
-		steps[i] = q.next(d)
-		steps[i].NeedsFreshState = c.Cached && q.advances(d, steps[i].Action)
+		decisions[i] = q.next(d)
+		decisions[i].NeedsFreshState = c.Cached && q.advances(d, decisions[i].Action)
 
-		if steps[i].Acquire {
-			q.holders[d.Machine] = Holder{Node: d.Request.Node, ControlPlane: d.ControlPlane, Evacuating: true}
+		if decisions[i].Acquire {
+			q.entries[d.Machine] = LeaseEntry{Node: d.Request.Node, ControlPlane: d.ControlPlane, Evacuating: true}
 		}
 	}
 
-	return steps
+	return decisions
 }
 
 type deletionQueue struct {
 	Cluster
 
-	holders map[string]Holder
+	entries map[string]LeaseEntry
 	waiting int
 }
 
 func (q *deletionQueue) guards(d Deletion) Systems { return q.Guards(d.Request.Policy) }
 
-func (q *deletionQueue) next(d Deletion) Step {
+func (q *deletionQueue) next(d Deletion) DeletionDecision {
 	if why := q.exemption(d); why != "" {
-		return Step{Action: StepAllowTermination, Reason: controlplanev1.StorageEvacuatedReason, Message: why}
+		return DeletionDecision{Action: ActionAllowTermination, Reason: controlplanev1.StorageEvacuatedReason, Message: why}
 	}
 
 	joint := d.Request
-	for _, holder := range q.holders {
-		joint.Disrupted = append(joint.Disrupted, holder.Node)
+	for _, entry := range q.entries {
+		joint.Disrupted = append(joint.Disrupted, entry.Node)
 	}
 
 	verdict := q.guards(d).Delete(joint)
-	own, held := q.holders[d.Machine]
+	own, held := q.entries[d.Machine]
 
 	switch {
 	case verdict.Result == ResultUnknown:
-		return Step{Action: StepWait, Reason: controlplanev1.StorageUnknownReason, Message: verdict.Message()}
+		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageUnknownReason, Message: verdict.Message()}
 	case verdict.Eviction == EvictionInfeasible:
-		step := q.blocked(d)
+		decision := q.blocked(d)
 		if own.Evacuating && !d.Request.Drained {
-			step.Action = StepYield
+			decision.Action = ActionYield
 		}
 
-		return step
+		return decision
 	case !held && verdict.OK() && !q.disrupts(d):
 		return q.proceed(d, verdict)
 	case !held && q.exhausted(d):
 		return q.enqueue(d)
 	}
 
-	step := q.proceed(d, verdict)
-	step.Acquire = true
+	decision := q.proceed(d, verdict)
+	decision.Acquire = true
 
-	return step
+	return decision
 }
 
 // advances is false for an action that waits, or that repeats one that has already taken effect.
-func (q *deletionQueue) advances(d Deletion, action StepAction) bool {
+func (q *deletionQueue) advances(d Deletion, action DeletionAction) bool {
 	switch action {
-	case StepWait:
+	case ActionWait:
 		return false
-	case StepEvict:
-		return !q.holders[d.Machine].Evacuating
-	case StepAllowDrain:
+	case ActionEvict:
+		return !q.entries[d.Machine].Evacuating
+	case ActionAllowDrain:
 		return !d.Request.Drained
 	default:
 		return true
@@ -189,12 +189,12 @@ func (q *deletionQueue) disrupts(d Deletion) bool {
 func (q *deletionQueue) exhausted(d Deletion) bool {
 	used := 0
 
-	for _, holder := range q.holders {
-		if holder.ControlPlane && d.ControlPlane {
+	for _, entry := range q.entries {
+		if entry.ControlPlane && d.ControlPlane {
 			return true
 		}
 
-		if holder.Evacuating || q.guards(d).HoldsData(holder.Node) {
+		if entry.Evacuating || q.guards(d).HoldsData(entry.Node) {
 			used++
 		}
 	}
@@ -202,8 +202,8 @@ func (q *deletionQueue) exhausted(d Deletion) bool {
 	return used >= d.Request.Policy.MaxConcurrentDisruptions && (!d.ControlPlane || q.guards(d).HoldsData(d.Request.Node))
 }
 
-// blocked evaluates the deletion without the lease holders, to tell a real obstacle from one that ends with their disruptions.
-func (q *deletionQueue) blocked(d Deletion) Step {
+// blocked evaluates the deletion without the lease entries, to tell a real obstacle from one that ends with their disruptions.
+func (q *deletionQueue) blocked(d Deletion) DeletionDecision {
 	switch alone := q.guards(d).Delete(d.Request); {
 	case alone.Eviction != EvictionInfeasible, q.awaitsEvacuation(d, alone):
 		return q.enqueue(d)
@@ -213,18 +213,18 @@ func (q *deletionQueue) blocked(d Deletion) Step {
 			message += ". " + addWorkerAdvice
 		}
 
-		return Step{Action: StepWait, Reason: controlplanev1.StorageWaitingForCapacityReason, Message: message}
+		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageWaitingForCapacityReason, Message: message}
 	case alone.Transient():
-		return Step{Action: StepWait, Reason: controlplanev1.StorageUnsafeReason, Message: alone.Message()}
+		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageUnsafeReason, Message: alone.Message()}
 	default:
-		return Step{Action: StepWait, Reason: controlplanev1.StorageEvacuationBlockedReason, Message: alone.Message()}
+		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageEvacuationBlockedReason, Message: alone.Message()}
 	}
 }
 
 // awaitsEvacuation reports whether the only obstacle is another Machine's evacuation, as when that copies a replica to this node.
 func (q *deletionQueue) awaitsEvacuation(d Deletion, verdict Verdict) bool {
-	for machine, holder := range q.holders {
-		if holder.Evacuating && machine != d.Machine {
+	for machine, entry := range q.entries {
+		if entry.Evacuating && machine != d.Machine {
 			return !slices.ContainsFunc(verdict.Blocking(), func(v VolumeVerdict) bool { return v.Reason != ReasonReplicaEvicting })
 		}
 	}
@@ -232,34 +232,34 @@ func (q *deletionQueue) awaitsEvacuation(d Deletion, verdict Verdict) bool {
 	return false
 }
 
-func (q *deletionQueue) enqueue(d Deletion) Step {
+func (q *deletionQueue) enqueue(d Deletion) DeletionDecision {
 	q.waiting++
-	others := slices.DeleteFunc(slices.Collect(maps.Keys(q.holders)), func(machine string) bool { return machine == d.Machine })
+	others := slices.DeleteFunc(slices.Collect(maps.Keys(q.entries)), func(machine string) bool { return machine == d.Machine })
 
-	return Step{
-		Action: StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason,
+	return DeletionDecision{
+		Action: ActionWait, Reason: controlplanev1.StorageWaitingForLeaseReason,
 		Message: fmt.Sprintf("Waiting for the disruption lease held by %s (position %d in the queue)", prose.Names(others), q.waiting),
 	}
 }
 
-func (q *deletionQueue) proceed(d Deletion, verdict Verdict) Step {
+func (q *deletionQueue) proceed(d Deletion, verdict Verdict) DeletionDecision {
 	if !verdict.OK() {
-		return Step{
-			Action: StepEvict, Reason: controlplanev1.StorageEvacuatingReason, Message: verdict.Message(),
+		return DeletionDecision{
+			Action: ActionEvict, Reason: controlplanev1.StorageEvacuatingReason, Message: verdict.Message(),
 			Progress: [2]int{len(verdict.Blocking()), verdict.Progress},
 		}
 	}
 
-	step := Step{
-		Action: StepAllowDrain, Reason: controlplanev1.StorageEvacuatedReason,
+	decision := DeletionDecision{
+		Action: ActionAllowDrain, Reason: controlplanev1.StorageEvacuatedReason,
 		Message:              prose.InOrder(append([]string{verdict.Message()}, verdict.Warnings...)),
 		SkipInstanceManagers: verdict.KeepsPods,
 	}
 	if d.Terminating {
-		step.Action = StepAllowTermination
+		decision.Action = ActionAllowTermination
 	}
 
-	return step
+	return decision
 }
 
 // Hold returns the StorageEvacuated condition of a deleted Machine that storage holds, or nil. The condition alone does

@@ -206,19 +206,19 @@ func (q *sequence) advanceDeletion(s *server) {
 		return
 	}
 
-	step := state.PlanDeletions([]storage.Deletion{{Request: request, MayHaveNode: machine.identity.Configured, Terminating: true}}, nil)[0]
-	q.follow(step.Message)
-	q.giveUpClaim(machine, step.Message)
-	q.empty(s, step.Message)
+	decision := state.PlanDeletions([]storage.Deletion{{Request: request, MayHaveNode: machine.identity.Configured, Terminating: true}}, nil)[0]
+	q.follow(decision.Message)
+	q.giveUpClaim(machine, decision.Message)
+	q.empty(s, decision.Message)
 
-	if step.Action == storage.StepEvict {
+	if decision.Action == storage.ActionEvict {
 		for i := range q.Volumes {
 			q.write(&q.Volumes[i], s.name)
 		}
 	}
 
 	// Most providers destroy a machine as soon as its hooks are gone, with no check of their own.
-	if machine.released = step.Action == storage.StepAllowTermination; machine.released && q.random.IntN(2) == 0 {
+	if machine.released = decision.Action == storage.ActionAllowTermination; machine.released && q.random.IntN(2) == 0 {
 		q.destroy("termination", "of "+s.name, func() { q.reinstall(s) })
 	}
 }

@@ -13,32 +13,32 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-type holders = map[string]storage.Holder
+type entries = map[string]storage.LeaseEntry
 
-// decisionOf keeps the fields of a step that the tests compare.
-func decisionOf(step storage.Step) storage.Step {
-	return storage.Step{Action: step.Action, Reason: step.Reason, Acquire: step.Acquire, SkipInstanceManagers: step.SkipInstanceManagers}
+// essentials keeps the fields of a decision that the tests compare.
+func essentials(decision storage.DeletionDecision) storage.DeletionDecision {
+	return storage.DeletionDecision{Action: decision.Action, Reason: decision.Reason, Acquire: decision.Acquire, SkipInstanceManagers: decision.SkipInstanceManagers}
 }
 
 var (
-	terminate      = storage.Step{Action: storage.StepAllowTermination, Reason: controlplanev1.StorageEvacuatedReason}
-	waitUntilKnown = storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageUnknownReason}
+	terminate      = storage.DeletionDecision{Action: storage.ActionAllowTermination, Reason: controlplanev1.StorageEvacuatedReason}
+	waitUntilKnown = storage.DeletionDecision{Action: storage.ActionWait, Reason: controlplanev1.StorageUnknownReason}
 )
 
 // The limit is one node with data, unless a case raises it. A deletion that yields gives up its entry in the disruption lease.
 func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
-	type steps = []storage.Step
+	type decisions = []storage.DeletionDecision
 
-	evict := storage.Step{Action: storage.StepEvict, Reason: controlplanev1.StorageEvacuatingReason, Acquire: true}
-	queued := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
-	blocked := storage.Step{Action: storage.StepWait, Reason: controlplanev1.StorageEvacuationBlockedReason}
-	yield := storage.Step{Action: storage.StepYield, Reason: controlplanev1.StorageEvacuationBlockedReason}
-	drain := storage.Step{Action: storage.StepAllowDrain, Reason: controlplanev1.StorageEvacuatedReason}
-	drainWithLease := storage.Step{Action: drain.Action, Reason: drain.Reason, Acquire: true}
-	skippingInstanceManagers := func(step storage.Step) storage.Step {
-		step.SkipInstanceManagers = true
+	evict := storage.DeletionDecision{Action: storage.ActionEvict, Reason: controlplanev1.StorageEvacuatingReason, Acquire: true}
+	queued := storage.DeletionDecision{Action: storage.ActionWait, Reason: controlplanev1.StorageWaitingForLeaseReason}
+	blocked := storage.DeletionDecision{Action: storage.ActionWait, Reason: controlplanev1.StorageEvacuationBlockedReason}
+	yield := storage.DeletionDecision{Action: storage.ActionYield, Reason: controlplanev1.StorageEvacuationBlockedReason}
+	drain := storage.DeletionDecision{Action: storage.ActionAllowDrain, Reason: controlplanev1.StorageEvacuatedReason}
+	drainWithLease := storage.DeletionDecision{Action: drain.Action, Reason: drain.Reason, Acquire: true}
+	skippingInstanceManagers := func(decision storage.DeletionDecision) storage.DeletionDecision {
+		decision.SkipInstanceManagers = true
 
-		return step
+		return decision
 	}
 
 	// Nodes a and b share a volume, c has the only replica of another, and "idle" and "spare" hold nothing.
@@ -47,45 +47,45 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	budgetOfTwo := func(c *cluster) { c.request.Policy.MaxConcurrentDisruptions = 2 }
 	controlPlane := func(d *storage.Deletion) { d.ControlPlane = true }
 	terminating := func(d *storage.Deletion) { d.Terminating = true }
-	upgrading := func(node string) holders { return holders{node: {Node: node}} }
-	evacuating := func(node string) holders { return holders{node: {Node: node, Evacuating: true}} }
+	upgrading := func(node string) entries { return entries{node: {Node: node}} }
+	evacuating := func(node string) entries { return entries{node: {Node: node, Evacuating: true}} }
 	copyingToB := all(volume("copy", "c b"), attachedTo("c"), rebuildingOn("b"), evicting("c"))
 
 	for name, test := range map[string]struct {
 		given    given
 		deleting string // the nodes, in the order of want
 		change   func(*storage.Deletion)
-		holders  holders // of the disruption lease
-		want     steps
+		entries  entries // of the disruption lease
+		want     decisions
 	}{
-		"one at a time":                   {deleting: "a b c", want: steps{evict, queued, queued}},
-		"budget of two":                   {given: given{budgetOfTwo}, deleting: "a c b", want: steps{evict, evict, queued}},
-		"a blocked deletion is passed":    {given: given{immovable}, deleting: "a c", want: steps{blocked, evict}},
-		"a blocked holder yields":         {given: given{immovable}, deleting: "a", holders: evacuating("a"), want: steps{yield}},
-		"a drained holder does not":       {given: given{immovable, afterTheDrain}, deleting: "a", holders: evacuating("a"), want: steps{blocked}},
-		"blocked despite an evacuation":   {given: given{immovable}, deleting: "a", holders: evacuating("c"), want: steps{blocked}},
-		"an upgrade uses the budget":      {deleting: "a", holders: upgrading("c"), want: steps{queued}},
-		"an upgrade without data":         {deleting: "a", holders: upgrading("idle"), want: steps{evict}},
-		"its own upgrade is replaced":     {deleting: "a", holders: upgrading("a"), want: steps{evict}},
-		"an evacuated holder counts":      {deleting: "a", holders: evacuating("idle"), want: steps{queued}},
-		"it keeps its entry":              {deleting: "idle", holders: evacuating("idle"), want: steps{drainWithLease}},
-		"an empty worker does not queue":  {deleting: "a idle", want: steps{evict, drain}},
-		"a node that is down does not":    {given: given{nodeDown("a")}, deleting: "c a", want: steps{evict, skippingInstanceManagers(drain)}},
-		"pre-terminate evicts too":        {deleting: "a idle", change: terminating, want: steps{evict, terminate}},
-		"no Node":                         {deleting: "a", change: func(d *storage.Deletion) { d.Request.Node = "" }, want: steps{terminate}},
-		"strategy None":                   {given: given{strategy("None")}, deleting: "c", want: steps{terminate}},
-		"no spare node":                   {given: given{volume("all", "a b c idle spare")}, deleting: "a", want: steps{{Action: storage.StepWait, Reason: controlplanev1.StorageWaitingForCapacityReason}}},
-		"missing objects":                 {given: given{noVolumes}, deleting: "a", want: steps{waitUntilKnown}},
-		"loss accepted":                   {given: given{strictLocal, acceptLoss("c")}, deleting: "c", want: steps{skippingInstanceManagers(drainWithLease)}},
-		"replica on a deleted Node":       {given: given{waitHealthy, volume("old", "a b spare"), nodeDeleted("spare"), minHealthy(1)}, deleting: "a", want: steps{skippingInstanceManagers(drainWithLease)}},
-		"WaitHealthy keeps one copy":      {given: given{waitHealthy, budgetOfTwo}, deleting: "a b", want: steps{drainWithLease, queued}},
-		"target of a manual eviction":     {given: given{copyingToB}, deleting: "b", holders: upgrading("idle"), want: steps{blocked}},
-		"target of another evacuation":    {given: given{copyingToB}, deleting: "b", holders: evacuating("c"), want: steps{queued}},
-		"its own entry is not the cause":  {given: given{copyingToB}, deleting: "b", holders: evacuating("b"), want: steps{yield}},
-		"one control-plane entry":         {deleting: "idle", change: controlPlane, holders: holders{"spare": {Node: "spare", ControlPlane: true}}, want: steps{queued}},
-		"a worker ignores that entry":     {deleting: "a", holders: holders{"spare": {Node: "spare", ControlPlane: true}}, want: steps{evict}},
-		"an empty control plane proceeds": {deleting: "idle", change: controlPlane, holders: evacuating("a"), want: steps{drainWithLease}},
-		"one with data needs the budget":  {deleting: "c", change: controlPlane, holders: evacuating("a"), want: steps{queued}},
+		"one at a time":                   {deleting: "a b c", want: decisions{evict, queued, queued}},
+		"budget of two":                   {given: given{budgetOfTwo}, deleting: "a c b", want: decisions{evict, evict, queued}},
+		"a blocked deletion is passed":    {given: given{immovable}, deleting: "a c", want: decisions{blocked, evict}},
+		"a blocked evacuation yields":     {given: given{immovable}, deleting: "a", entries: evacuating("a"), want: decisions{yield}},
+		"a drained evacuation does not":   {given: given{immovable, afterTheDrain}, deleting: "a", entries: evacuating("a"), want: decisions{blocked}},
+		"blocked despite an evacuation":   {given: given{immovable}, deleting: "a", entries: evacuating("c"), want: decisions{blocked}},
+		"an upgrade uses the budget":      {deleting: "a", entries: upgrading("c"), want: decisions{queued}},
+		"an upgrade without data":         {deleting: "a", entries: upgrading("idle"), want: decisions{evict}},
+		"its own upgrade is replaced":     {deleting: "a", entries: upgrading("a"), want: decisions{evict}},
+		"an evacuated entry counts":       {deleting: "a", entries: evacuating("idle"), want: decisions{queued}},
+		"it keeps its entry":              {deleting: "idle", entries: evacuating("idle"), want: decisions{drainWithLease}},
+		"an empty worker does not queue":  {deleting: "a idle", want: decisions{evict, drain}},
+		"a node that is down does not":    {given: given{nodeDown("a")}, deleting: "c a", want: decisions{evict, skippingInstanceManagers(drain)}},
+		"pre-terminate evicts too":        {deleting: "a idle", change: terminating, want: decisions{evict, terminate}},
+		"no Node":                         {deleting: "a", change: func(d *storage.Deletion) { d.Request.Node = "" }, want: decisions{terminate}},
+		"strategy None":                   {given: given{strategy("None")}, deleting: "c", want: decisions{terminate}},
+		"no spare node":                   {given: given{volume("all", "a b c idle spare")}, deleting: "a", want: decisions{{Action: storage.ActionWait, Reason: controlplanev1.StorageWaitingForCapacityReason}}},
+		"missing objects":                 {given: given{noVolumes}, deleting: "a", want: decisions{waitUntilKnown}},
+		"loss accepted":                   {given: given{strictLocal, acceptLoss("c")}, deleting: "c", want: decisions{skippingInstanceManagers(drainWithLease)}},
+		"replica on a deleted Node":       {given: given{waitHealthy, volume("old", "a b spare"), nodeDeleted("spare"), minHealthy(1)}, deleting: "a", want: decisions{skippingInstanceManagers(drainWithLease)}},
+		"WaitHealthy keeps one copy":      {given: given{waitHealthy, budgetOfTwo}, deleting: "a b", want: decisions{drainWithLease, queued}},
+		"target of a manual eviction":     {given: given{copyingToB}, deleting: "b", entries: upgrading("idle"), want: decisions{blocked}},
+		"target of another evacuation":    {given: given{copyingToB}, deleting: "b", entries: evacuating("c"), want: decisions{queued}},
+		"its own entry is not the cause":  {given: given{copyingToB}, deleting: "b", entries: evacuating("b"), want: decisions{yield}},
+		"one control-plane entry":         {deleting: "idle", change: controlPlane, entries: entries{"spare": {Node: "spare", ControlPlane: true}}, want: decisions{queued}},
+		"a worker ignores that entry":     {deleting: "a", entries: entries{"spare": {Node: "spare", ControlPlane: true}}, want: decisions{evict}},
+		"an empty control plane proceeds": {deleting: "idle", change: controlPlane, entries: evacuating("a"), want: decisions{drainWithLease}},
+		"one with data needs the budget":  {deleting: "c", change: controlPlane, entries: evacuating("a"), want: decisions{queued}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := given{base, all(test.given...)}.build()
@@ -101,9 +101,9 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 				deletions = append(deletions, d)
 			}
 
-			var got steps
-			for _, step := range c.state().Cluster().PlanDeletions(deletions, test.holders) {
-				got = append(got, decisionOf(step))
+			var got decisions
+			for _, decision := range c.state().Cluster().PlanDeletions(deletions, test.entries) {
+				got = append(got, essentials(decision))
 			}
 
 			check.Equal(t, test.want, got)
@@ -112,28 +112,28 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 }
 
 func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T) {
-	leaseHeldByA := holders{"a": {Node: "a", Evacuating: true}}
+	leaseHeldByA := entries{"a": {Node: "a", Evacuating: true}}
 
 	for name, test := range map[string]struct {
 		given           given
-		holders         holders
+		entries         entries
 		terminating     bool
 		needsFreshState bool
 	}{
 		"blocked":                    {given: given{fromCache, volumeOn("a b c")}, needsFreshState: false},
 		"the evacuation starts":      {given: given{fromCache, volumeOn("a b")}, needsFreshState: true},
-		"the evacuation runs":        {given: given{fromCache, volumeOn("a b")}, holders: leaseHeldByA, needsFreshState: false},
-		"the evacuation is undone":   {given: given{fromCache, volumeOn("a b c")}, holders: leaseHeldByA, needsFreshState: true},
-		"the drain starts":           {given: given{fromCache}, holders: leaseHeldByA, needsFreshState: true},
-		"the drain runs":             {given: given{fromCache, afterTheDrain}, holders: leaseHeldByA, needsFreshState: false},
-		"the Machine is terminated":  {given: given{fromCache, afterTheDrain}, holders: leaseHeldByA, terminating: true, needsFreshState: true},
-		"the state is already fresh": {given: given{afterTheDrain}, holders: leaseHeldByA, terminating: true, needsFreshState: false},
+		"the evacuation runs":        {given: given{fromCache, volumeOn("a b")}, entries: leaseHeldByA, needsFreshState: false},
+		"the evacuation is undone":   {given: given{fromCache, volumeOn("a b c")}, entries: leaseHeldByA, needsFreshState: true},
+		"the drain starts":           {given: given{fromCache}, entries: leaseHeldByA, needsFreshState: true},
+		"the drain runs":             {given: given{fromCache, afterTheDrain}, entries: leaseHeldByA, needsFreshState: false},
+		"the Machine is terminated":  {given: given{fromCache, afterTheDrain}, entries: leaseHeldByA, terminating: true, needsFreshState: true},
+		"the state is already fresh": {given: given{afterTheDrain}, entries: leaseHeldByA, terminating: true, needsFreshState: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := test.given.build()
-			step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.holders)[0]
+			decision := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request, Terminating: test.terminating}}, test.entries)[0]
 
-			check.EqualIn(t, name, test.needsFreshState, step.NeedsFreshState)
+			check.EqualIn(t, name, test.needsFreshState, decision.NeedsFreshState)
 		})
 	}
 }
@@ -141,9 +141,9 @@ func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T
 func TestWaitingDeletionReportsItsQueuePosition(t *testing.T) {
 	c := given{volumeOn("a b")}.build()
 	deletions := []storage.Deletion{{Machine: "first", Request: c.request}, {Machine: "second", Request: c.request}}
-	steps := c.state().Cluster().PlanDeletions(deletions, holders{"other": {Evacuating: true}})
+	decisions := c.state().Cluster().PlanDeletions(deletions, entries{"other": {Evacuating: true}})
 
-	check.Equal(t, "Waiting for the disruption lease held by other (position 2 in the queue)", steps[1].Message)
+	check.Equal(t, "Waiting for the disruption lease held by other (position 2 in the queue)", decisions[1].Message)
 }
 
 func TestMachineWithoutANodeRefWaitsForUnreadableStorageOnlyIfItMayHaveANode(t *testing.T) {
@@ -152,7 +152,7 @@ func TestMachineWithoutANodeRefWaitsForUnreadableStorageOnlyIfItMayHaveANode(t *
 	for name, test := range map[string]struct {
 		state       *longhorn.State
 		mayHaveNode bool
-		want        storage.Step
+		want        storage.DeletionDecision
 	}{
 		"unreadable":        {state: unreadable, mayHaveNode: true, want: waitUntilKnown},
 		"never provisioned": {state: unreadable, want: terminate},
@@ -160,7 +160,7 @@ func TestMachineWithoutANodeRefWaitsForUnreadableStorageOnlyIfItMayHaveANode(t *
 		"not installed":     {state: longhorn.NotInstalled(), mayHaveNode: true, want: terminate},
 	} {
 		t.Run(name, func(t *testing.T) {
-			check.EqualIn(t, name, test.want, decisionOf(test.state.Cluster().PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]))
+			check.EqualIn(t, name, test.want, essentials(test.state.Cluster().PlanDeletions([]storage.Deletion{{MayHaveNode: test.mayHaveNode}}, nil)[0]))
 		})
 	}
 }

@@ -21,17 +21,17 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 	for name, test := range map[string]struct {
 		given           given
 		localVolumesErr error
-		action          storage.StepAction
+		action          storage.DeletionAction
 		message         string
 	}{
-		"Longhorn agrees":               {given: given{volumeOn("b c")}, action: storage.StepWait, message: local},
-		"an eviction would not help":    {given: given{volumeOn("a b")}, action: storage.StepWait, message: "1 volume blocks node a: " + local},
-		"both block":                    {given: given{volumeOn("a"), nodeDown("a")}, action: storage.StepWait, message: "2 volumes block"},
-		"strategy None is for Longhorn": {given: given{volumeOn("a"), strategy(bootstrapv1.StorageStrategyNone)}, action: storage.StepWait, message: local},
-		"only Longhorn's data is left":  {given: given{volumeOn("a b"), acceptLoss("pv-db")}, action: storage.StepEvict, message: "must move"},
-		"both agree":                    {given: given{volumeOn("b c"), acceptLoss("pv-db")}, action: storage.StepAllowDrain, message: "was accepted"},
-		"the machine is gone":           {given: given{volumeOn("a"), nodeDown("a"), func(c *cluster) { c.request.Gone = true }}, action: storage.StepAllowDrain, message: "no longer exist"},
-		"one is unknown":                {given: given{volumeOn("a b")}, localVolumesErr: errors.New("forbidden"), action: storage.StepWait, message: "forbidden"},
+		"Longhorn agrees":               {given: given{volumeOn("b c")}, action: storage.ActionWait, message: local},
+		"an eviction would not help":    {given: given{volumeOn("a b")}, action: storage.ActionWait, message: "1 volume blocks node a: " + local},
+		"both block":                    {given: given{volumeOn("a"), nodeDown("a")}, action: storage.ActionWait, message: "2 volumes block"},
+		"strategy None is for Longhorn": {given: given{volumeOn("a"), strategy(bootstrapv1.StorageStrategyNone)}, action: storage.ActionWait, message: local},
+		"only Longhorn's data is left":  {given: given{volumeOn("a b"), acceptLoss("pv-db")}, action: storage.ActionEvict, message: "must move"},
+		"both agree":                    {given: given{volumeOn("b c"), acceptLoss("pv-db")}, action: storage.ActionAllowDrain, message: "was accepted"},
+		"the machine is gone":           {given: given{volumeOn("a"), nodeDown("a"), func(c *cluster) { c.request.Gone = true }}, action: storage.ActionAllowDrain, message: "no longer exist"},
+		"one is unknown":                {given: given{volumeOn("a b")}, localVolumesErr: errors.New("forbidden"), action: storage.ActionWait, message: "forbidden"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := test.given.build()
@@ -39,9 +39,9 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 			source := &storagetest.Source{Objects: []storagetest.Object{volume, claim}, Err: test.localVolumesErr}
 
 			both := c.state().Cluster().With(storage.Systems{localvolume.New(source, controlplanev1.StorageChecks{})}, source)
-			step := both.PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
-			check.EqualIn(t, name, test.action, step.Action)
-			check.Contains(t, step.Message, test.message)
+			decision := both.PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
+			check.EqualIn(t, name, test.action, decision.Action)
+			check.Contains(t, decision.Message, test.message)
 		})
 	}
 }
@@ -49,7 +49,7 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 func TestDeletionDuringARebuildWaitsAsUnsafeAndNotAsBlocked(t *testing.T) {
 	c := given{volumeOn("a b c"), attachedTo("b"), rebuildingOn("c"), strategy(bootstrapv1.StorageStrategyWaitHealthy)}.build()
 
-	step := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
-	check.Equal(t, storage.StepWait, step.Action)
-	check.Equal(t, controlplanev1.StorageUnsafeReason, step.Reason)
+	decision := c.state().Cluster().PlanDeletions([]storage.Deletion{{Machine: "a", Request: c.request}}, nil)[0]
+	check.Equal(t, storage.ActionWait, decision.Action)
+	check.Equal(t, controlplanev1.StorageUnsafeReason, decision.Reason)
 }
