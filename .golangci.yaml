@@ -162,7 +162,7 @@ linters:
             - "!${base-path}/internal/core/version/**"
             - "!$test"
           deny:
-            - {pkg: "github.com/siderolabs/", desc: "only the packages that work on machine configs use Talos' types"}
+            - {pkg: "github.com/siderolabs/talos", desc: "only the packages that work on machine configs use Talos' types"}
 
         adapters:
           list-mode: lax

@@ -95,8 +95,7 @@ type Reconciler struct {
 	RunsOutside bool
 }
 
-// SetupWithManager adds the scheduler and the executor to the manager. Only the scheduler watches inputs that several
-// Machines share.
+// SetupWithManager adds the scheduler and the executor. Only the scheduler watches inputs that Machines share.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	shared := &scope.Manager{
 		Client: r.Client, APIReader: r.APIReader, ClusterCache: r.ClusterCache, Recorder: r.Recorder, Clock: r.Clock, Pod: r.Pod, WatchFilter: r.WatchFilter,

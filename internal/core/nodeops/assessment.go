@@ -28,8 +28,7 @@ type Node struct {
 	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key, each with the slot that opened it.
 	FailedKeySyncs map[string]int
 
-	// Volumes are the node's user, raw and swap volumes. VolumesUnknown is true if the node is only assumed from files,
-	// and was not read.
+	// Volumes are the node's user, raw and swap volumes. VolumesUnknown is true for a node that was not read.
 	Volumes        volumes.Statuses
 	VolumesUnknown bool
 
@@ -88,13 +87,11 @@ type Assessment struct {
 	// InSync is true if the node runs the desired config. Drifted is true if it runs neither that nor the last applied one.
 	InSync, Drifted bool
 
-	// TakenBack is true if a failed change has been reverted on the node as far as possible. Irreversible names the parts
-	// that remain.
+	// TakenBack is true if a failed change was reverted as far as possible. Irreversible names what remains.
 	TakenBack    bool
 	Irreversible string
 
-	// Warnings report the defects of the Talos releases ahead that affect the node, what Ichor cannot check for them, and
-	// its unsafe volumes.
+	// Warnings report the defects of the Talos releases ahead, what Ichor cannot check for them, and unsafe volumes.
 	Warnings []string
 
 	// Placement is what all remaining stages do to the labels and taints of the Node.
@@ -110,8 +107,7 @@ type Assessment struct {
 // Outdated reports whether the node needs a Talos upgrade.
 func (a Assessment) Outdated() bool { return !a.Current.Meets(a.Target) }
 
-// Supersedes reports whether the desired state for a kind of work no longer has the ID goal. It is false if that state
-// is unknown.
+// Supersedes reports whether the desired state for a kind of work is known, and differs from goal.
 func (a Assessment) Supersedes(kind Kind, goal Goal) bool {
 	current, known := a.Goals[kind]
 

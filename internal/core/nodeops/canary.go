@@ -49,8 +49,7 @@ func CanarySettingsOf(spec controlplanev1.CanaryPodSpec) CanarySettings {
 	}
 }
 
-// Proof is the map key for "some node of this pool is healthy with the change that has this Signature". The control
-// plane is its own pool.
+// Proof is a map key: some node of the pool is healthy with the change. The control plane is a pool of its own.
 type Proof struct {
 	ControlPlane bool
 	Pool         string
@@ -120,7 +119,6 @@ type Canary struct {
 	// PassedElsewhere is true if the canary has passed on another control-plane node with the same change.
 	PassedElsewhere bool
 
-	// Untested names the leader-elected components whose leader runs on a node without the change, if no other node is
-	// still to get it.
+	// Untested names the components whose leader runs on an unchanged node, once no node is still to get the change.
 	Untested []string
 }

@@ -31,8 +31,7 @@ type Cluster struct {
 	Timing Timing
 	Vitals Vitals
 
-	// Revision identifies the inputs of the whole cluster. Insist is a revision that the user wants kept even if it does
-	// harm, or empty.
+	// Insist is a revision that the user wants kept even if it does harm, or empty.
 	Revision, Insist Revision
 }
 
@@ -67,8 +66,7 @@ type Machine struct {
 	// OtherCA is true if the node's certificate is not from a CA of the cluster.
 	OtherCA bool
 
-	// IsEndpoint is true if the control-plane endpoint is the node's own address. HoldsVIP is true if its work would move
-	// a virtual IP.
+	// IsEndpoint is true if the node's address is the endpoint. HoldsVIP is true if its work would move a virtual IP.
 	IsEndpoint, HoldsVIP bool
 
 	// RunsManager is true if the manager's own Pod runs on the node.
@@ -113,8 +111,7 @@ func (m *Machine) NeedsSnapshot() bool {
 	return m.ControlPlane && (m.Work().Kind == KindUpgrade || m.Work().Component != "")
 }
 
-// Busy reports whether a running operation is changing or checking the node. The rollout watch then leaves the node's
-// health to that operation.
+// Busy reports whether an operation is changing or checking the node. The rollout watch then ignores its health.
 func (m *Machine) Busy() bool {
 	record := &m.State.Record
 	checksPassed := record.Step == StepSync || record.Step == StepRestore || record.Step == StepAfterHook || record.Step.InService()
@@ -123,9 +120,8 @@ func (m *Machine) Busy() bool {
 	return m.State.Running() && !checksPassed && !changeUndone && !record.Stuck
 }
 
-// SoleControlPlane returns the control-plane Machine if the cluster has exactly one, and otherwise nil. While that
-// Machine reboots, workers lose the Kubernetes API, and Ichor cannot reach the workers that it connects to through that
-// node's apid.
+// SoleControlPlane returns the cluster's only control-plane Machine, or nil. While that Machine reboots, workers lose
+// the Kubernetes API, and Ichor cannot reach those that it connects to through that node's apid.
 func (c *Cluster) SoleControlPlane() *Machine {
 	var sole *Machine
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodeops holds what all decisions about in-place operations share: the Work that a node needs, the Record and
-// History on its Machine, and the Settings. The operations are Talos upgrades, config changes, Kubernetes upgrades and
-// requested reboots.
+// Package nodeops holds what the decisions about Talos upgrades, config changes, Kubernetes upgrades and requested
+// reboots share: the Work that a node needs, the Record and History on its Machine, and the Settings.
 //
 // docs/config-change.md defines the terms. The packages below this one decide, in this order:
 //

@@ -6,8 +6,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Failure records failed work. It stops all work of its Kind in the cluster for as long as the user desires the state
-// that Goal identifies.
+// Failure records failed work. It stops all work of its Kind in the cluster for as long as its Goal is desired.
 type Failure struct {
 	Kind    Kind   `json:"kind"`
 	Goal    Goal   `json:"goal"`
@@ -49,8 +48,7 @@ func (f Failure) RetryAdvice(node string) string {
 	return prose.JoinNonEmpty(". ", prose.Command("retry", node), f.ImageAdvice())
 }
 
-// ImageAdvice tells the user how to replace a faulty image on a node that cannot pull it again. It returns "" for any
-// other failure.
+// ImageAdvice tells the user how to replace a faulty image on a node that cannot pull it again, or returns "".
 func (f Failure) ImageAdvice() string {
 	if !f.PulledImages() || !f.KeepsImages {
 		return ""

@@ -17,8 +17,7 @@ type History struct {
 	// Canary is the signature of the last change after which the canary pod passed on the node.
 	Canary Signature `json:"canary,omitempty"`
 
-	// Applied is the SHA-256 of the last config that Ichor sent to the node or returned it to. A node that runs this
-	// config has not drifted.
+	// Applied is the last config that Ichor sent to the node or returned it to. A node that runs it has not drifted.
 	Applied ConfigHash `json:"applied,omitempty"`
 
 	// Upgraded is the Work.Goal of the last successful Talos upgrade. If the node no longer runs that image, it was rolled back.
@@ -42,8 +41,7 @@ type History struct {
 	// Replaced is the image that the last install was to replace.
 	Replaced Replaced `json:"replaced,omitzero"`
 
-	// Repull is true once work with new images has failed. The next pull first removes them, because Talos never pulls a
-	// tag that it has.
+	// Repull makes the next pull first remove the images of failed work, because Talos never pulls a tag that it has.
 	Repull bool `json:"repull,omitempty"`
 
 	// Postponed is work that was undone before the reboot.

@@ -22,8 +22,7 @@ const (
 type HookRecord struct {
 	Started time.Time `json:"started"`
 
-	// Kind is the kind of the work when the first hook started. Both Jobs get it, even if urgent work replaces that work
-	// between them.
+	// Kind is that of the work when the first hook started. Both Jobs get it, even if urgent work intervenes.
 	Kind Kind `json:"kind"`
 
 	BeforeDrain controlplanev1.CronJobReference `json:"beforeDrain,omitzero"`
@@ -34,8 +33,7 @@ type HookRecord struct {
 // after-reboot hook has succeeded.
 func (h HookRecord) Open() bool { return !h.Started.IsZero() }
 
-// Template returns the reference to the CronJob from which a hook's Job is created. It is undefined if the user has not
-// set that hook.
+// Template returns the CronJob from which a hook's Job is created. It is undefined if the hook is not set.
 func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
 	if hook == HookBeforeDrain {
 		return h.BeforeDrain
@@ -44,8 +42,7 @@ func (h HookRecord) Template(hook Hook) controlplanev1.CronJobReference {
 	return h.AfterReboot
 }
 
-// JobName returns the name of a hook's Job. It includes the Machine and the start time, because an operation ID alone
-// is not unique.
+// JobName names a hook's Job by the Machine and the start time too, because an operation ID alone is not unique.
 func (r *Record) JobName(machine string, hook Hook) string {
 	return "ichor-" + string(hook) + "-" + Digest(machine, r.ID, strconv.FormatInt(r.Hooks.Started.UnixMilli(), 10))
 }

@@ -38,8 +38,7 @@ type ManifestSync struct {
 	// Before describes the ExtraManifests before the change. Its objects may be pruned.
 	Before ManifestState `json:"before,omitzero"`
 
-	// ToRevert are the objects of an undone change, and Introduced is when that change began. See RevertedObjects for what
-	// happens to them.
+	// ToRevert are the objects of an undone change, and Introduced is when that change began. See RevertedObjects.
 	ToRevert   []ObjectRef `json:"withdrawn,omitempty"`
 	Introduced time.Time   `json:"introduced,omitzero"`
 
@@ -67,8 +66,7 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 }
 
 // downloadsBefore merges the digests that two syncs recorded before their changes. A manifest that only the earlier
-// sync has to apply keeps the older digest. With the newer one, it would look unchanged, and be skipped like a failed
-// download.
+// sync applies keeps the older digest, or it would look unchanged, and be skipped like a failed download.
 func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 	downloads := maps.Clone(m.Before.Downloads)
 
@@ -118,8 +116,7 @@ type ManifestTrial struct {
 	RevertedObjects RevertedObjects `json:"withdrawal,omitzero"`
 }
 
-// Explains reports whether the change may be why a Machine is unhealthy: it has changed manifests, and the Machine was
-// healthy before.
+// Explains reports whether the change may be why a Machine is unhealthy: it was healthy before the manifests changed.
 func (t ManifestTrial) Explains(machine string) bool {
 	return !t.Since.IsZero() && !slices.Contains(t.Unhealthy, machine)
 }

@@ -36,15 +36,13 @@ type Record struct {
 	// EtcdWritten is true once etcd was seen to have written its data since the node booted the new Talos version.
 	EtcdWritten bool `json:"etcdWritten,omitempty"`
 
-	// FallbackDropped is true once Talos' automatic fallback to the previous image is off, because the older etcd may not
-	// read the data.
+	// FallbackDropped is true once Talos no longer falls back to the previous image, whose etcd may not read the data.
 	FallbackDropped bool `json:"fallbackDropped,omitempty"`
 
 	// FallbackKept is set if the last attempt to turn that fallback off has failed.
 	FallbackKept FallbackKept `json:"fallbackKept,omitzero"`
 
-	// Aborted is true if the user has aborted the operation. Cleanup is true if the record is all that remains of one that
-	// has ended.
+	// Aborted is true if the user has aborted the operation. Cleanup is true if only its cleanup remains.
 	Aborted bool `json:"aborted,omitempty"`
 	Cleanup bool `json:"cleanup,omitempty"`
 
@@ -81,8 +79,7 @@ type Record struct {
 	// Verified is true once the node has proved healthy with the change.
 	Verified bool `json:"verified,omitempty"`
 
-	// Passed is true once the change has passed the node's own checks. Only then do the canary and the wait for the
-	// Workloads follow.
+	// Passed is true once the change has passed the node's own checks, which precede the canary and the Workloads.
 	Passed    bool         `json:"passed,omitempty"`
 	Canary    CanaryRecord `json:"canary,omitzero"`
 	Workloads []Workload   `json:"workloads,omitempty"`
@@ -103,8 +100,7 @@ type Record struct {
 	Hooks HookRecord `json:"hooks,omitzero"`
 }
 
-// WaitsUntil returns the deadline of the step, which Longhorn's progress extends. It is zero if the step has no timeout
-// or is stuck.
+// WaitsUntil returns the step's deadline, which Longhorn's progress extends. It is zero without one, or if stuck.
 func (r *Record) WaitsUntil() time.Time {
 	if r.Timeout <= 0 || r.Stuck {
 		return time.Time{}
@@ -141,8 +137,7 @@ func HarmOf(check health.Check) Harm {
 	return Harm{Problem: prose.Shorten(check.Problem), Severity: check.Severity, Check: check.Name, Probe: check.Probe}
 }
 
-// Explains reports whether a failed probe is likely an effect of h: h came from another probe, which failed first and
-// at least as badly.
+// Explains reports whether a failed probe is likely an effect of h: another probe failed first, and at least as badly.
 func (h Harm) Explains(problem health.Check) bool {
 	return h.Probe && problem.Probe && problem.Name != h.Check && problem.Severity <= h.Severity
 }

@@ -3,6 +3,7 @@
 package nodeops
 
 import (
+	"github.com/siderolabs/gen/xslices"
 	"maps"
 	"slices"
 	"strings"
@@ -36,11 +37,7 @@ func (w RevertedObjects) Sentences() []string {
 	var sentences []string
 
 	add := func(what string, objects []ObjectRef) {
-		var names []string
-		for _, object := range objects {
-			names = append(names, object.String())
-		}
-
+		names := xslices.Map(objects, ObjectRef.String)
 		if slices.Sort(names); len(names) > 0 {
 			sentences = append(sentences, what+strings.Join(names, ", "))
 		}
@@ -62,8 +59,7 @@ func (r ObjectRef) String() string {
 	return r.Kind + " " + strings.TrimPrefix(r.Namespace+"/"+r.Name, "/")
 }
 
-// deleteCommands returns kubectl commands that delete the objects. Cluster-scoped ones come last: a PersistentVolume
-// waits for its claim.
+// deleteCommands returns kubectl commands. Cluster-scoped objects come last: a PersistentVolume waits for its claim.
 func deleteCommands(objects []ObjectRef) string {
 	arguments := map[string][]string{}
 

@@ -37,8 +37,7 @@ func (s State) Failed() bool { return s.Failure != Failure{} }
 // Interrupted reports whether an operation may have left the node broken: an upgrade has failed, or cleanup is pending.
 func (s State) Interrupted() bool { return s.Failure.Kind == KindUpgrade || s.CleanupPending() }
 
-// CleanupPending reports whether an ended operation still has to uncordon its Node or run its after-reboot hook, or is
-// doing that now.
+// CleanupPending reports whether an ended operation has yet to finish its uncordon or its after-reboot hook.
 func (s State) CleanupPending() bool { return s.History.DeferredCleanup != nil || s.Record.Cleanup }
 
 func (s State) afterRebootHookPending() bool {
@@ -104,12 +103,10 @@ func (r *Record) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// RemediationSuspended is the value that Ichor gives Cluster API's skip-remediation annotation, so that it never
-// removes the user's own.
+// RemediationSuspended is Ichor's value of the skip-remediation annotation, so that it never removes the user's own.
 const RemediationSuspended = "ichor-node-operation"
 
-// Store writes the state into a Machine's annotations. Remediation is suspended while an operation runs, until the node
-// is back in service.
+// Store writes the state into a Machine's annotations. It suspends remediation until the node is back in service.
 func (s State) Store(annotations map[string]string) error {
 	for name, part := range s.fieldsByAnnotation() {
 		delete(annotations, name)

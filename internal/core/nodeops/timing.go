@@ -27,8 +27,7 @@ type Timing struct {
 	// WatchAll is true if the user has set Watch, which then also applies to changes that cannot affect pods or the cluster.
 	WatchAll bool
 
-	// Tolerance is how long the endpoint or a probe must keep failing to count as failed. Nodes and etcd members get three
-	// times as long.
+	// Tolerance is how long the endpoint or a probe may keep failing. Nodes and etcd members get three times as long.
 	Tolerance time.Duration
 }
 
@@ -56,8 +55,7 @@ func (t Timing) RecoveryTime(work Work) time.Duration {
 	return t.RestartTimeout
 }
 
-// WatchPeriod is how long after its last operation a change is still taken back if the cluster fails. Zero means that
-// it is never watched.
+// WatchPeriod is how long after its last operation a failure still takes a change back. Zero means never.
 func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 	if trial.Contained && !t.WatchAll {
 		return 0
@@ -66,8 +64,7 @@ func (t Timing) WatchPeriod(trial *Trial) time.Duration {
 	return t.Watch
 }
 
-// WatchEnds returns when Ichor stops watching a change. For an unwatched one, it uses the newest watched change before
-// it, or returns zero.
+// WatchEnds returns when the watch of a change ends, or else of the newest watched one before it. It may be zero.
 func (t Timing) WatchEnds(trial *Trial) (ends time.Time) {
 	if period := t.WatchPeriod(trial); period > 0 && trial.Reversible() {
 		return trial.Time.Add(period)

@@ -23,8 +23,7 @@ func Earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// At returns the state at the start of a step. If the step may change the node's config or image, it also notes that in
-// the History.
+// At returns the state at the start of a step. The History notes a step that may change the config or the image.
 func (s State) At(step Step, now time.Time) State {
 	s.Record.Step = step
 	s.Record.Since = Stamp(now)
@@ -52,8 +51,7 @@ func (s State) At(step Step, now time.Time) State {
 	return s.WatchedFrom(now, s.Record.Work)
 }
 
-// WatchedFrom restarts the period in which the node's last config change can be taken back, if work applies or reverts
-// that change.
+// WatchedFrom restarts the period in which the last config change can be taken back, if work applies or reverts it.
 func (s State) WatchedFrom(now time.Time, work Work) State {
 	if s.History.Trial.Includes(&work) {
 		s.History.Trial.Time = Stamp(now)
@@ -90,14 +88,12 @@ func (s State) WithRetry(work Work) State {
 // maxDoublings limits the delay between attempts to 64 times the retry delay.
 const maxDoublings = 6
 
-// Delay returns the wait before the next attempt: first after one attempt, and twice as long after each further one.
-// Count must be positive.
+// Delay returns the wait before the next attempt. It starts at first, and doubles each time. Count must be positive.
 func (r Retries) Delay(first time.Duration) time.Duration {
 	return first << min(r.Count-1, maxDoublings)
 }
 
-// WithFailure records that the running work has failed, which stops its rollout. If it has already failed, the first
-// message stays.
+// WithFailure records that the running work has failed, which stops its rollout. The first message stays.
 func (s State) WithFailure(format string, args ...any) State {
 	if work := &s.Record.Work; s.Failure.Kind != work.Kind || s.Failure.Goal != work.Goal {
 		s.Failure = Failure{Kind: work.Kind, Goal: work.Goal, Message: prose.Shorten(fmt.Sprintf(format, args...)), NewImages: work.Component != ""}
@@ -108,8 +104,7 @@ func (s State) WithFailure(format string, args ...any) State {
 	return s
 }
 
-// WithWarning appends "what: detail" to History.Warning. detail is the problem, so an empty one means all is well, and
-// nothing is added.
+// WithWarning appends "what: detail" to History.Warning. An empty detail means no problem, and adds nothing.
 func (s State) WithWarning(what, detail string) State {
 	if detail != "" {
 		s.History.Warning = prose.Shorten(strings.TrimPrefix(s.History.Warning+"; "+what+": "+detail, "; "))
@@ -118,8 +113,7 @@ func (s State) WithWarning(what, detail string) State {
 	return s
 }
 
-// End notes the result of the operation in the History and removes its Record, after which the scheduler releases the
-// lease entry.
+// End notes the operation's result in the History and removes its Record. The scheduler then releases the lease entry.
 func (s State) End() State {
 	if work := s.Record.Work; s.Record.Verified {
 		verified := map[Kind]Signature{}

@@ -18,8 +18,7 @@ type Change struct {
 	Paths    string   `json:"paths"`
 }
 
-// Trial is the record of a node's last config change, with all that is needed to take it back. All stages of the change
-// share one Trial.
+// Trial records a node's last config change, with all that a take-back needs. All stages of the change share it.
 type Trial struct {
 	// Rollout is equal on all nodes that are taken back together.
 	Rollout string `json:"rollout"`
@@ -43,8 +42,7 @@ type Trial struct {
 	// Manifests is the zero value unless the change concerns manifests.
 	Manifests ManifestTrial `json:"manifests,omitzero"`
 
-	// Reverts is true if the change puts back values of a config that the node ran earlier. Repaired is true if that made
-	// the node healthy.
+	// Reverts is true if the change puts back earlier values. Repaired is true if that made the node healthy.
 	Reverts  bool `json:"returns,omitempty"`
 	Repaired bool `json:"repaired,omitempty"`
 
@@ -95,8 +93,7 @@ func (t Trial) LastManifests() ManifestTrial {
 	return t.Manifests
 }
 
-// MayBeReclaimed reports whether the provider may be why the node is down: it is interruptible, and this is not its
-// second failure.
+// MayBeReclaimed reports whether the provider may have reclaimed the node: it is interruptible, and fails only once.
 func (t Trial) MayBeReclaimed() bool {
 	failedBefore := t.Investigation.Phase == InvestigationRepeated && t.Investigation.Key == ""
 

@@ -74,29 +74,25 @@ const (
 	// PurposeUpdate brings the node to a new desired state.
 	PurposeUpdate Purpose = iota
 
-	// PurposeInstallerImage changes only the installer image, which no running node reads. It has no Trial, so it is never
-	// taken back.
+	// PurposeInstallerImage changes only the installer image, which no running node reads. It is never taken back.
 	PurposeInstallerImage
 
 	// PurposeRotateCA only brings the CAs to the phase of a rotation. It has no Trial either.
 	PurposeRotateCA
 
-	// PurposeRevert applies a desired config that only puts back values that the node had earlier, for example after a
-	// patch is deleted.
+	// PurposeRevert applies a desired config that only puts back earlier values, as after a patch is deleted.
 	PurposeRevert
 
 	// PurposeTakeBack applies the last good config instead of the desired one, because the rollout of the desired one has failed.
 	PurposeTakeBack
 
-	// PurposeUrgentRevert needs only the node's Talos API. It skips the ordinary preconditions, the drain and the handover
-	// of a virtual IP.
+	// PurposeUrgentRevert needs only the Talos API. It skips the usual preconditions, the drain and the VIP handover.
 	PurposeUrgentRevert
 
 	// PurposeUrgentTakeBack is a take-back that skips the same steps as PurposeUrgentRevert.
 	PurposeUrgentTakeBack
 
-	// PurposeRepair is an update with a reboot that also skips those steps, because an operation on the node took the
-	// Kubernetes API down.
+	// PurposeRepair is an update with a reboot that skips those too, because the node took the Kubernetes API down.
 	PurposeRepair
 )
 
@@ -197,8 +193,7 @@ func (w Work) Upgraded() map[string]string {
 // Reboots reports whether the work reboots the node.
 func (w Work) Reboots() bool { return w.Impact == ImpactReboot || w.Impact == ImpactLegacyUpgrade }
 
-// RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. Only a Talos CA rotation
-// interrupts nothing.
+// RotatesKubernetesCA reports whether the work is a phase of a Kubernetes CA rotation. One of the Talos CA is light.
 func (w Work) RotatesKubernetesCA() bool { return w.Purpose == PurposeRotateCA && !w.Light() }
 
 // Reverts reports whether the work applies a desired config that puts back earlier values, urgently or not.
@@ -214,8 +209,7 @@ func (w Work) Urgent() bool {
 	return w.Purpose == PurposeUrgentRevert || w.Purpose == PurposeUrgentTakeBack || w.Purpose == PurposeRepair
 }
 
-// CanRepair reports whether the work may be made urgent to revive a stuck node: a requested reboot, or a config update
-// with a reboot.
+// CanRepair reports whether the work may become urgent to revive a stuck node: a reboot, on request or for a config.
 func (w Work) CanRepair() bool {
 	update := w.Purpose == PurposeUpdate || w.Purpose == PurposeRepair
 

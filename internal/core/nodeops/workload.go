@@ -3,6 +3,7 @@
 package nodeops
 
 import (
+	"github.com/siderolabs/gen/xslices"
 	"slices"
 	"time"
 
@@ -30,8 +31,7 @@ type Workload struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
 
-	// Available counts its available replicas in the cluster, and OnNode its ready pods on the node. Earlier releases
-	// stored no OnNode.
+	// Available counts its available replicas, and OnNode its ready pods on the node. Earlier releases stored no OnNode.
 	Available int32 `json:"available"`
 	OnNode    int32 `json:"onNode,omitempty"`
 
@@ -82,8 +82,7 @@ func UnreadOutage(w Workload) Outage {
 
 func (o Outage) String() string { return o.Workload.String() + " is no longer available: " + o.Cause }
 
-// Conclusive reports whether the change is blamed for the outage at once, without undoing and repeating the change to
-// see if it is the cause.
+// Conclusive reports whether the change is blamed for the outage at once, without an investigation.
 func (o Outage) Conclusive() bool {
 	nodeAgent := o.Kind == KindDaemonSet && o.Namespace == metav1.NamespaceSystem
 	inConfig := o.InManifests || o.Kind == KindStaticPod
@@ -97,23 +96,11 @@ type Outages []Outage
 
 // Workloads returns what is unavailable.
 func (o Outages) Workloads() []Workload {
-	var workloads []Workload
-	for _, outage := range o {
-		workloads = append(workloads, outage.Workload)
-	}
-
-	return workloads
+	return xslices.Map(o, func(outage Outage) Workload { return outage.Workload })
 }
 
 // Names returns the names of what is unavailable.
-func (o Outages) Names() []string {
-	var names []string
-	for _, outage := range o {
-		names = append(names, outage.Workload.String())
-	}
-
-	return names
-}
+func (o Outages) Names() []string { return xslices.Map(o.Workloads(), Workload.String) }
 
 // Known leaves out the workloads that could not be read.
 func (o Outages) Known() Outages {

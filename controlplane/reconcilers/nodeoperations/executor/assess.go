@@ -291,9 +291,8 @@ func (a assessor) subject(
 	return subject, seen.Generations, nil
 }
 
-// ownKubernetesVersion returns the Kubernetes version to render for: the Machine's, or for a worker on an upgrade path,
-// the version that the path allows now. It reads the running versions from the node, because clusterctl move drops the
-// Machine's status.
+// ownKubernetesVersion returns the version to render for: the Machine's, or for a worker on an upgrade path, the one
+// that the path allows now. It reads the running versions from the node, because a move drops the Machine's status.
 func (a assessor) ownKubernetesVersion(node nodeops.Node) string {
 	specified := upgradepath.KubernetesOf(a.scope.TCP, a.machine)
 	if a.scope.Path.OldestAPIServer() == "" || util.IsControlPlaneMachine(a.machine) {
@@ -357,8 +356,7 @@ func inspectUnjoined(ctx context.Context, s *scope.Scope, stored storedOperation
 	return s.Talos.Inspect(ctx, name).ServiceError()
 }
 
-// lookUpNode searches the workload cluster for the Machine's Node, and returns its name. It returns "" if it finds none
-// or cannot search.
+// lookUpNode returns the name of the Machine's Node in the workload cluster, or "" if it finds none or cannot search.
 func lookUpNode(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine) string {
 	nodes, err := s.WorkloadNodes(ctx)
 	if err != nil {

@@ -40,8 +40,7 @@ func announce(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, f
 
 	before := facts.State.Record
 
-	// A change is routine if it interrupts nothing, and another node is healthy with it. It gets an event only if it does
-	// not pass at once.
+	// A routine change interrupts nothing and is proven on another node. It gets no event if it passes at once.
 	routine := (before.Work.Light() || next.Record.Work.Light()) && facts.Proven
 
 	switch {

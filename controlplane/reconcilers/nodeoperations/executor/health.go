@@ -74,8 +74,7 @@ func readHealth(
 	return slices.Concat(checks, kubernetes.Checks(facts.Node.BootID, node.WantedPods, work.Upgraded()), probed)
 }
 
-// withAPIServerCrash replaces the API server's check if the container runtime shows it crashing. Its pod's status may
-// be stale by then.
+// withAPIServerCrash reports an API server that the container runtime shows crashing, as its pod's status may be stale.
 func withAPIServerCrash(ctx context.Context, nodes *talos.Nodes, machine string, checks health.Checks) health.Checks {
 	i := slices.IndexFunc(checks, func(check health.Check) bool { return check.Name == health.CheckAPIServer })
 	if i < 0 || checks[i].Severity == health.Crashing {
@@ -171,9 +170,8 @@ func readEtcdVersions(ctx context.Context, nodes *talos.Nodes, machine string, c
 	return facts
 }
 
-// connectToEndpoint returns a client for the workload cluster. While the Kubernetes CA is rotated, it avoids the
-// ClusterCache, which keeps an outdated kubeconfig for 50 seconds. Those failures would count against the node that is
-// being checked.
+// connectToEndpoint returns a client for the workload cluster. During a Kubernetes CA rotation, it avoids the
+// ClusterCache, whose kubeconfig is outdated for 50 seconds. Those failures would count against the checked node.
 func connectToEndpoint(ctx context.Context, s *scope.Scope) (client.Client, error) {
 	if s.CARotation.Rotates(secrets.KubernetesCA) {
 		return workload.ConnectDirectly(ctx, s.Client, s.Key)

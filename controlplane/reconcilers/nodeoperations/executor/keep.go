@@ -77,8 +77,7 @@ func configsIn(secret *corev1.Secret) [][]byte {
 	return configs
 }
 
-// saveLastGoodConfig stores the active config as the last good one. Up to three earlier ones stay in the Secret, as far
-// as they fit.
+// saveLastGoodConfig stores the active config as the last good one. Up to three earlier ones stay, if they fit.
 func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machine, active []byte, watched []nodeops.Trial) error {
 	stored, err := k.readSecret(ctx, nodeops.KeptSecretName(machine.Name))
 	if err != nil {
@@ -93,8 +92,7 @@ func (k keeper) saveLastGoodConfig(ctx context.Context, machine *clusterv1.Machi
 	earlier := slices.DeleteFunc(configsIn(stored), func(config []byte) bool { return bytes.Equal(config, active) })
 	size := len(active)
 
-	// A config must stay if a change that is still watched would be taken back to it. The loop drops the oldest of the
-	// other configs.
+	// Drop the oldest configs, but keep each to which a change that is still watched would be taken back.
 	needed := func(config []byte) bool {
 		return slices.ContainsFunc(watched, func(t nodeops.Trial) bool { return t.Previous == nodeops.Hash(config) })
 	}
@@ -143,13 +141,11 @@ func (k keeper) writeSecret(ctx context.Context, stored *corev1.Secret, data map
 const (
 	overwrittenKey = "objects.json.gz"
 
-	// overwrittenLifetime is how long a backup is kept. It is longer than the time in which any rollout to the control
-	// plane is taken back.
+	// overwrittenLifetime is how long a backup is kept. It exceeds the time in which any rollout is taken back.
 	overwrittenLifetime = 24 * time.Hour
 )
 
-// readOverwritten returns the cluster's Secret with the previous values of objects that manifests have overwritten, and
-// its content.
+// readOverwritten returns the Secret that backs up the objects that manifests have overwritten, and its content.
 func (k keeper) readOverwritten(ctx context.Context) (_ *corev1.Secret, stored []workload.Overwritten, _ error) {
 	secret, err := k.readSecret(ctx, k.cluster.Name+"-overwritten-objects")
 	if err != nil || len(secret.Data) == 0 {

@@ -39,8 +39,7 @@ type manifestContent struct {
 	// sources[i] is the manifest that objects[i] comes from.
 	sources []configchange.Manifest
 
-	// downloads holds a digest for each manifest that Talos has downloaded. missing lists the manifests with a URL that
-	// have no objects.
+	// downloads holds a digest of each downloaded manifest. missing lists those with a URL that have no objects.
 	downloads map[string]string
 	missing   []configchange.Manifest
 
@@ -268,8 +267,7 @@ func (m manifestSyncer) backUp(ctx context.Context, objects []map[string]any) er
 	return keeperOf(m.scope).keepOverwritten(ctx, found, trial.Rollout, m.now)
 }
 
-// revertObjects reverts the objects that an undone change created or overwrote. That needs sync.Introduced, which older
-// releases did not store.
+// revertObjects reverts what an undone change created or overwrote. Records of older releases lack the time for that.
 func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.ObjectRef) (reverted nodeops.RevertedObjects, err error) {
 	if m.sync.Introduced.IsZero() || len(m.sync.ToRevert) == 0 {
 		return reverted, nil
@@ -288,8 +286,7 @@ func (m manifestSyncer) revertObjects(ctx context.Context, current []nodeops.Obj
 	return reverted, err
 }
 
-// pruneObjects deletes the objects that have left the manifests, if the user has enabled that and the content of every
-// manifest is known.
+// pruneObjects deletes the objects that have left the manifests, if that is enabled and all their content is known.
 func (m manifestSyncer) pruneObjects(ctx context.Context, current []nodeops.ObjectRef, extra manifestContent) error {
 	stale := slices.ContainsFunc(extra.sources, func(manifest configchange.Manifest) bool { return extra.mayBeStale(manifest, &m.sync) })
 	enabled := ptr.Deref(m.scope.TCP.Spec.NodeOperations.PruneManifests, false)

@@ -339,8 +339,7 @@ func nextLastKnownNode(ctx context.Context, s *scope.Scope, object *clusterv1.Ma
 	return machine.NextLastKnown(node.Status.Addresses) // after an error, the Node is empty, so the known addresses stay
 }
 
-// hasNoRoute reports whether the manager's host lacks a route to every IP address of the Machine. Connecting a UDP
-// socket sends no packet.
+// hasNoRoute reports whether this host has a route to none of the Machine's IP addresses. It sends no packet.
 func hasNoRoute(machine *clusterv1.Machine) bool {
 	var routed []bool
 

@@ -176,8 +176,7 @@ func install(ctx context.Context, s *scope.Scope, machine string, facts steps.Op
 	return s.Talos.InstallUpgrade(ctx, machine, work.Installer, work.Target.Version, once)
 }
 
-// neededImages returns the images of the work and, for a Talos upgrade, what the node needs to rejoin the cluster on
-// the new version.
+// neededImages returns the images of the work and, for a Talos upgrade, what the node needs to rejoin the cluster.
 func neededImages(ctx context.Context, s *scope.Scope, facts steps.Operation) (needs machineconfig.BootNeeds, err error) {
 	work := &facts.State.Record.Work
 
@@ -196,9 +195,8 @@ func neededImages(ctx context.Context, s *scope.Scope, facts steps.Operation) (n
 	return withComponents(needs, work.Images), err
 }
 
-// bootNeeds returns what the node needs on a release. It asks the nodes that already run an unknown release for its
-// images, and leaves out those that none shows. If such an image is missing, the node does not become ready, and is
-// rolled back.
+// bootNeeds returns what the node needs on a release. For an unknown release, it reads the images from nodes that run
+// it, and omits those that none shows. If one of those is missing, the node stays unready and is rolled back.
 func bootNeeds(ctx context.Context, s *scope.Scope, config []byte, release string) (machineconfig.BootNeeds, error) {
 	const maxAsked = 3
 
@@ -224,8 +222,7 @@ func bootNeeds(ctx context.Context, s *scope.Scope, config []byte, release strin
 	return needs, err
 }
 
-// readyOn returns the Machines whose node was last seen ready on a release. The control plane, which shows more images,
-// comes first.
+// readyOn returns the Machines last seen ready on a release. The control plane shows more images, so it comes first.
 func readyOn(ctx context.Context, s *scope.Scope, release string) ([]string, error) {
 	var controlPlane, workers []string
 
@@ -258,8 +255,7 @@ func withComponents(needs machineconfig.BootNeeds, images map[string]string) mac
 	return needs
 }
 
-// pullImages pulls the images in order, and returns the first that fails. Talos contacts no registry for an image that
-// the node has.
+// pullImages pulls the images in order, and returns the first that fails. Talos skips those that the node has.
 func pullImages(ctx context.Context, nodes *talos.Nodes, machine string, needs machineconfig.BootNeeds) (failed string, _ error) {
 	for _, image := range slices.Concat(needs.SystemImages, needs.PodImages) {
 		if err := nodes.Pull(ctx, machine, image, slices.Contains(needs.SystemImages, image)); err != nil {

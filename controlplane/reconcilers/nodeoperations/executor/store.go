@@ -113,8 +113,7 @@ func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.S
 	return s.save(ctx, seen, next)
 }
 
-// refresh rereads the Machine after a write conflict. It reports whether its spec and state are unchanged, so that the
-// write can be retried.
+// refresh rereads the Machine after a conflict. The write may be retried if the spec and the state are unchanged.
 func (s *stateStore) refresh(ctx context.Context) bool {
 	live := &clusterv1.Machine{}
 	if err := s.scope.APIReader.Get(ctx, client.ObjectKeyFromObject(s.machine), live); err != nil {
@@ -197,9 +196,8 @@ func annotateVolumes(annotations map[string]string, polled poll, before, next no
 	return err
 }
 
-// annotateNextVersion annotates a control-plane Machine with the Kubernetes version that it is being upgraded to on an
-// upgrade path, and removes the annotation afterwards. Nothing else on the Machine shows that version until its last
-// component is upgraded.
+// annotateNextVersion records on a control-plane Machine which Kubernetes version of an upgrade path it is getting,
+// until it has it. Nothing else on the Machine shows that version before its last component is upgraded.
 func annotateNextVersion(s *scope.Scope, machine *clusterv1.Machine, polled poll, next nodeops.State) {
 	onPath := s.TCP.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(machine)
 	_, recorded := machine.Annotations[controlplanev1.KubernetesHopAnnotation]

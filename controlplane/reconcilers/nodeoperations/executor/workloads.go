@@ -89,8 +89,7 @@ func (r workloadReader) affected(ctx context.Context) ([]nodeops.Workload, error
 		return nil, err
 	}
 
-	// Talos' own manifests are applied with every Kubernetes upgrade, so their workloads are never really new. Those
-	// marked New are left out.
+	// Every Kubernetes upgrade applies Talos' own manifests, so none of their workloads is really new.
 	ofTalos, ownErr := availability.InManifests(ctx, objects, r.now)
 	ofUser, extraErr := availability.InManifests(ctx, extra.objects, r.state.History.Trial.Manifests.Since)
 

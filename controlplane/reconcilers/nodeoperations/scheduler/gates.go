@@ -43,8 +43,7 @@ func gatesOpenAt(tcp *controlplanev1.TalosControlPlane) time.Time {
 	return recorded
 }
 
-// readGates evaluates the gates. It stores when they were open, so that a gate that closes later can be traced to a
-// config change.
+// readGates evaluates the gates. It stores when they were open, to trace a later closing to a config change.
 func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	v.Checks.Gates = checkGates(ctx, s.Scope, v.Spec.Gates)
 
@@ -79,8 +78,7 @@ func holdDeletions(ctx context.Context, s *scope.Scope, v *clusterView) error {
 	return releaseDeletion(ctx, s, v, gates, waiting)
 }
 
-// DeletionBlocker returns what a deleted Machine waits for. It prefers the storage's reason, because Cluster API only
-// names the hook.
+// DeletionBlocker returns what a deleted Machine waits for. Cluster API only names the hook, so storage comes first.
 func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	if m.DeletionTimestamp.IsZero() {
 		return nodeops.Blocker{}
@@ -157,8 +155,7 @@ func setDeletionHook(ctx context.Context, c client.Client, machine *clusterv1.Ma
 	return client.IgnoreNotFound(c.Patch(ctx, changed, objects.IfUnchanged(machine)))
 }
 
-// dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs. In a Cluster that is being deleted,
-// nothing runs those.
+// dropAfterRebootHooks removes the deletion hooks that wait for after-reboot Jobs, which no deleted Cluster runs.
 func dropAfterRebootHooks(ctx context.Context, c client.Client, machines []clusterv1.Machine) error {
 	for i := range machines {
 		if err := setDeletionHook(ctx, c, &machines[i], controlplanev1.AfterRebootHookAnnotation, false); err != nil {

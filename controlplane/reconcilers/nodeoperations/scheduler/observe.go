@@ -188,8 +188,7 @@ func (v *clusterView) addHealth(m *nodeops.Machine, polled scope.Result, node *c
 	}
 }
 
-// locateManager finds out on which node the manager's own Pod runs, if any. It does that only once, because a Pod never
-// changes its node.
+// locateManager finds the node on which the manager's own Pod runs, if any. A Pod never moves, so once is enough.
 func (s *pass) locateManager(ctx context.Context, v *clusterView) {
 	if s.Pod.UID != "" && s.own.managerNode == nil && !v.Disconnected && !v.Verdict.EndpointFails {
 		if node, err := s.ReadManagerNode(ctx); err == nil {
@@ -248,8 +247,7 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 	return m
 }
 
-// controlPlaneChanging reports whether control-plane Machines are being added, removed or replaced, or the spec has yet
-// to be reconciled.
+// controlPlaneChanging reports whether the spec is unreconciled, or its Machines are being added, removed or replaced.
 func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) bool {
 	replaces := controlplane.StrategyOf(&tcp.Spec) == controlplanev1.RollingUpdateRollout
 	count := int32(0)
@@ -270,8 +268,7 @@ func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clus
 	return count != ptr.Deref(tcp.Spec.Replicas, 1) || tcp.Status.ObservedGeneration != tcp.Generation
 }
 
-// checkSkew applies the version skew policy: to a new API server and all kubelets, or to a worker's new kubelet and the
-// oldest API server.
+// checkSkew compares a new API server with all kubelets, or a worker's new kubelet with the oldest API server.
 func (s *pass) checkSkew(machine *clusterv1.Machine, kubelets map[string]bool) nodeops.Blocker {
 	apiServer := s.ControlPlaneVersion()
 	versions := slices.Sorted(maps.Keys(kubelets))
@@ -318,8 +315,7 @@ func assessmentWithoutNode(last scope.Result, current bool) nodeops.Assessment {
 	return assessment
 }
 
-// withValues mixes the Machines' value annotations into a revision, so that editing a value counts as a new change, and
-// is checked as one.
+// withValues mixes the Machines' value annotations into a revision, so that an edited value is checked as a new change.
 func withValues(revision nodeops.Revision, machines []clusterv1.Machine) nodeops.Revision {
 	var edited []string
 

@@ -50,8 +50,7 @@ func (s *pass) keepPass(v *clusterView) {
 	}
 }
 
-// continuePass gives free slots to waiting work from the keptPass. It returns when to call it again, or zero if a full
-// pass is due.
+// continuePass gives free slots to waiting work. It returns when to call it again, or zero if a full pass is due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
 	kept := s.own.pass
 	if kept == nil {
@@ -77,8 +76,7 @@ func (s *pass) continuePass(ctx context.Context) time.Duration {
 	return max(s.watcher.vitalsLifetime()-s.Clock.Since(s.own.vitals.time), scope.BatchDelay)
 }
 
-// watchAgain repeats the rollout watch once its last health reading is too old. It returns errOutdated if any health or
-// the verdict changed.
+// watchAgain repeats the rollout watch once its health reading is old. It returns errOutdated if the result differs.
 func (s *pass) watchAgain(ctx context.Context, kept *keptPass) error {
 	if s.Clock.Since(s.own.vitals.time) < s.watcher.vitalsLifetime() {
 		return nil

@@ -26,8 +26,7 @@ import (
 )
 
 const (
-	// publishInterval limits how often the plan is written while only its details change. A large plan gets publishPerNode
-	// for each row.
+	// publishInterval limits how often a plan is written for new details. A large one gets publishPerNode per row.
 	publishInterval = time.Second
 	publishPerNode  = 10 * time.Millisecond
 )
@@ -122,8 +121,7 @@ func (s reporter) publish(ctx context.Context, plan schedule.Plan) error {
 	return nil
 }
 
-// reportProblem publishes a plan that only says why no node can be assessed. The metric still counts the nodes, so that
-// an alert can fire.
+// reportProblem publishes why no node can be assessed. The metric still counts the nodes, so that an alert can fire.
 func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 	err := s.publish(ctx, schedule.Plan{Nodes: []schedule.Row{}, Summary: schedule.Summary{
 		Reason: controlplanev1.NodesUnknownReason, Message: "Cannot assess the nodes: " + v.problem.Error(),
@@ -134,16 +132,14 @@ func (s reporter) reportProblem(ctx context.Context, v *clusterView) error {
 	return err
 }
 
-// isPublished reports whether the stored plan equals plan. It is false if the stored plan cannot be read, so that it is
-// overwritten.
+// isPublished reports whether the stored plan equals plan. An unreadable one does not, so that it is overwritten.
 func (s reporter) isPublished(ctx context.Context, plan schedule.Plan) bool {
 	stored, err := disruption.ReadPlan(ctx, s.Client, s.Cluster)
 
 	return err == nil && reflect.DeepEqual(stored, plan)
 }
 
-// storageWarningIntervals is the number of health intervals between two searches for unprotected data. Each lists all
-// PersistentVolumes.
+// storageWarningIntervals is the number of health intervals between two searches of all PersistentVolumes.
 const storageWarningIntervals = 5
 
 // storageWarnings is the result of the last search, for one generation of the TalosControlPlane.
@@ -153,8 +149,7 @@ type storageWarnings struct {
 	expires    time.Time
 }
 
-// unprotectedData returns warnings about claims whose storage check warns instead of blocking. After an error, it
-// returns the last ones.
+// unprotectedData returns the warnings of storage checks that do not block. After an error, it returns the last ones.
 func (s reporter) unprotectedData(ctx context.Context) []string {
 	last := &s.own.storageWarnings
 	now := s.Clock.Now()

@@ -36,8 +36,7 @@ import (
 // grows with their number keeps their share of the CPU constant, however many Machines change.
 const delayPerMachine = 250 * time.Microsecond
 
-// Dependencies are what the Scheduler needs besides the scope of a Cluster. The fields of nodeoperations.Reconciler
-// describe them.
+// Dependencies are what the Scheduler needs besides a Cluster's scope. nodeoperations.Reconciler describes them.
 type Dependencies struct {
 	Inputs   *inputs.Reader
 	Metadata cache.Cache
@@ -127,8 +126,7 @@ func (r *Scheduler) forget(cluster client.ObjectKey) {
 	snapshots.DeleteMetrics(cluster)
 }
 
-// schedule runs a full pass: it reads all Machines, watches the rollouts, grants and releases lease entries, and
-// publishes the plan.
+// schedule runs a full pass: it reads all Machines, watches the rollouts, updates the lease, and publishes the plan.
 func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	poll := ctrl.Result{RequeueAfter: s.PollInterval}
 
@@ -194,9 +192,8 @@ func (s *pass) schedule(ctx context.Context) (ctrl.Result, error) {
 	}
 }
 
-// mustYield reports whether the admitted work must not start, because the Cluster may be paused or another manager
-// holds it. Urgent work skips the second check: it undoes this manager's own change, and must not wait for the workload
-// cluster's API server.
+// mustYield reports whether the admitted work must not start, because the Cluster may be paused or have another holder.
+// Urgent work ignores the holder: it undoes this manager's own change, and must not wait for the workload cluster.
 func (s *pass) mustYield(ctx context.Context, admissions []schedule.Admission) bool {
 	starts := slices.ContainsFunc(admissions, func(a schedule.Admission) bool { return a.Granted })
 	if starts && s.RequireUnpaused(ctx, s.APIReader) != nil {
@@ -292,8 +289,7 @@ func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {
 	return entries
 }
 
-// updateTaints taints the Nodes that await a reboot, so that evicted pods avoid them. After a timeout, the next pass
-// does the rest.
+// updateTaints keeps evicted pods off the Nodes that await a reboot. After a timeout, the next pass does the rest.
 func (s *pass) updateTaints(ctx context.Context, v *clusterView, admissions []schedule.Admission) error {
 	changes := schedule.TaintChanges(admissions, v.tainted)
 	if len(changes) == 0 || v.Verdict.EndpointFails {

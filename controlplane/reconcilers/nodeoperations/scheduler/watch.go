@@ -85,8 +85,7 @@ func (s watcher) trackFailures(ctx context.Context, v *clusterView) error {
 	})
 }
 
-// watchInterval is when the next pass is due at the latest. It is shorter while a rollout is watched, or a symptom may
-// yet turn out to last.
+// watchInterval is the longest wait for the next pass. It is shorter while a rollout is watched or a symptom is new.
 func (s watcher) watchInterval() time.Duration {
 	verdict := s.Memory.Verdict()
 	tolerance := s.OperationTiming.Tolerance
@@ -168,12 +167,10 @@ func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
 	return nil
 }
 
-// sampledWorkers is how many workers are queried too, to tell an outage of the control plane from an outage of the
-// manager's network.
+// sampledWorkers is how many workers are queried, to tell an outage of the control plane from one of the network.
 const sampledWorkers = 2
 
-// nothingResponds reports whether neither the endpoint nor a node responds. It stays true for one PollInterval, so that
-// all polls are renewed.
+// nothingResponds is true if neither the endpoint nor a node responds, and for a PollInterval, to renew all polls.
 func (s watcher) nothingResponds(ctx context.Context, v *clusterView, endpointFails bool) bool {
 	if endpointFails && !s.anyNodeResponds(ctx, v) {
 		s.own.lastNoResponse = s.Clock.Now()

@@ -46,8 +46,7 @@ func (a *assessor) rotationWork(stage configchange.Changes, config []byte) nodeo
 	return work
 }
 
-// withCurrentCAs copies the node's current CAs into an earlier config, so that going back to that config does not undo
-// a CA rotation.
+// withCurrentCAs copies the node's CAs into an earlier config, so that going back does not undo a CA rotation.
 func (a *assessor) withCurrentCAs(kept configchange.Config) configchange.Config {
 	for _, ca := range secrets.RotatableCAs() {
 		if a.Input.CARotation.RequestFor(ca) != "" {

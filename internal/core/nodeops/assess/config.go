@@ -3,6 +3,7 @@
 package assess
 
 import (
+	"github.com/siderolabs/gen/xslices"
 	"bytes"
 	"fmt"
 	"maps"
@@ -19,13 +20,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// config returns the next config change that the node needs, or what blocks it. It also sets the assessment's config
-// fields, such as InSync.
+// config returns the node's next config change, or what blocks it. It also sets InSync and the related fields.
 func (a *assessor) config() (nodeops.Work, nodeops.Blocker) {
 	rendered, err := a.render(a.running)
 	if err != nil {
-		// The node's progress in a Kubernetes upgrade is unknown. Report the first component as pending, so that no other
-		// node gets ahead.
+		// The progress of a Kubernetes upgrade is unknown. With the first component pending, no other node gets ahead.
 		a.Component = configchange.APIServer
 
 		return nodeops.Work{}, nodeops.Blocked(controlplanev1.ConfigInvalidReason, "failed to render the config for Talos %s: %v", a.running, err)
@@ -87,8 +86,7 @@ func (a *assessor) keepsAdoptedConfig() bool {
 }
 
 // compare parses the desired config, and sets the changes that lead to it. If only the config for the next boot
-// differs, as after a canceled staged change, those changes count as immediate, because overwriting that config
-// interrupts nothing.
+// differs, as after a canceled staged change, they count as immediate, because overwriting it interrupts nothing.
 func (a *assessor) compare(rendered []byte) (configchange.Config, error) {
 	desired, err := configchange.Parse(rendered)
 	if err != nil {
@@ -176,11 +174,7 @@ func (a *assessor) nextStageWork(desired configchange.Config) (nodeops.Work, err
 // setKubernetesUpgrade sets the components, summary and images of work that is a stage of a Kubernetes upgrade. The
 // stage must change an image.
 func (a *assessor) setKubernetesUpgrade(work *nodeops.Work, stage configchange.Changes, desired configchange.Config) {
-	var names []string
-	for _, component := range slices.Sorted(maps.Keys(stage.Images(desired))) {
-		names = append(names, component.String())
-	}
-
+	names := xslices.Map(slices.Sorted(maps.Keys(stage.Images(desired))), configchange.Component.String)
 	work.Component = names[0]
 	work.Along = append([]string(nil), names[1:]...)
 	work.Summary = fmt.Sprintf("upgrade %s for Kubernetes %s", strings.Join(names, ", "), a.Input.Machine.KubernetesVersion) + notes(stage)
@@ -230,12 +224,7 @@ func (a *assessor) changedManifests(config []byte) []string {
 	running, _ := configchange.Parse(a.Node.Active) // both configs have been compared, so they parse
 	next, _ := configchange.Parse(config)
 
-	var ids []string
-	for _, change := range configchange.ChangedManifests(running, next, a.running) {
-		ids = append(ids, change.ID)
-	}
-
-	return ids
+	return xslices.Map(configchange.ChangedManifests(running, next, a.running), func(m configchange.Manifest) string { return m.ID })
 }
 
 func impactOf(effect configchange.Effect) nodeops.Impact {

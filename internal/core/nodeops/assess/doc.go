@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package assess compares one node with its desired state. Assess returns the next work, and ForecastOf the effect of
-// all of it. It is pure.
+// Package assess compares one node with its desired state, and returns the next work or a forecast. It is pure.
 package assess

@@ -37,8 +37,7 @@ type Forecast struct {
 	Remarks []string
 }
 
-// ForecastOf predicts the node's config change and upgrade together. It evaluates them as Assess does, in the order in
-// which they would run.
+// ForecastOf predicts the node's config change and upgrade as Assess would evaluate them, one after the other.
 func ForecastOf(subject Subject) Forecast {
 	a := newAssessor(subject)
 	if a.Problem.Blocks() {

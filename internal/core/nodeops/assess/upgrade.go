@@ -28,8 +28,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 
 	a.Warnings = a.releaseWarnings(settings)
 
-	// While the node waits for a later hop, a.Goals gets no upgrade entry. A different entry would cancel its operation
-	// and clear its failure.
+	// A node that waits for a later hop gets no goal. A different one would cancel its operation and clear its failure.
 	desired, waits := a.Path.TalosFor(a.running, settings.Version, a.Input.Machine.ControlPlane)
 	if waits {
 		return nodeops.Work{}, nodeops.Blocker{}
@@ -86,8 +85,7 @@ func (a *assessor) upgrade() (nodeops.Work, nodeops.Blocker) {
 	}, nodeops.Blocker{}
 }
 
-// upgradeImpact chooses Talos' legacy Upgrade call before Talos 1.13, and if the config has kernel arguments for a node
-// without a UKI.
+// upgradeImpact chooses the legacy Upgrade call before Talos 1.13, and for kernel arguments on a node without a UKI.
 func (a *assessor) upgradeImpact() nodeops.Impact {
 	needsKernelArgs := a.active.HasKernelArgs() && !a.Node.UKI
 	if !a.running.Contract().AtLeast(13) || needsKernelArgs {
@@ -110,8 +108,7 @@ func describeUpgrade(from, to nodeops.System, earlier bool) string {
 	return fmt.Sprintf("upgrade Talos from %s to %s", from, to)
 }
 
-// checkPath parses the desired Talos version, and checks that the node can go there directly. Installers before Talos
-// 1.14 do not check that.
+// checkPath checks that the node can go directly to the desired version, which installers before Talos 1.14 do not.
 func (a *assessor) checkPath(settings machineconfig.Talos) (version.Talos, error) {
 	target, err := version.ParseAllowedTalos(a.Target.Version, settings.AllowUnknownMinor)
 	if err != nil {
@@ -183,8 +180,7 @@ func (a *assessor) installer(config []byte, target *nodeops.System) (string, err
 	return settings.InstallerImage()
 }
 
-// providerExtensions are the extensions through which a provider learns a running node's addresses, by kind of
-// infrastructure cluster.
+// providerExtensions tell a provider the addresses of a running node. The key is the infrastructure cluster's kind.
 var providerExtensions = map[string]string{
 	"VSphereCluster": "vmtoolsd-guest-agent", // Source: cluster-api-provider-vsphere, reconcileNetwork.
 }

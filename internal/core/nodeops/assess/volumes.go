@@ -95,8 +95,7 @@ func (a *assessor) volumeRemarks() []string {
 	return remarks
 }
 
-// lostVolumes reports the loss of a known volume. It holds a config change that reboots the node, unless that may
-// repair the volume.
+// lostVolumes reports the loss of a known volume. It holds a config change with a reboot, unless that may repair it.
 func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
 	if loss.Problem == "" {
 		return nodeops.Blocker{}

@@ -40,8 +40,7 @@ type Rotation struct {
 	// KubeconfigDue is the same for the kubeconfig Secret. SelfHosted is true if the manager runs in the cluster.
 	KubeconfigDue, SelfHosted bool
 
-	// Pods reads what the workload cluster's pods trust. It is called only for the Kubernetes CA, once the control plane
-	// has CAIssue.
+	// Pods reads what the cluster's pods trust. Only a Kubernetes CA rotation calls it, from CAIssue on.
 	Pods func() Pods
 
 	// Trust queries all nodes, by Machine. It is called only if nothing else holds the phase.

@@ -112,8 +112,7 @@ func stalePodsWarning(state secrets.CARotation) string {
 		". To list those that remain, run " + prose.Command("rotate-ca", "--list-pods")
 }
 
-// controlPlaneUpdated reports whether there are control-plane Machines, and all have their desired config and no
-// running operation.
+// controlPlaneUpdated reports whether there are control-plane Machines, and all are idle with their desired config.
 func controlPlaneUpdated(c *schedule.Input) bool {
 	isControlPlane := func(m nodeops.Machine) bool { return m.ControlPlane }
 	lags := func(m nodeops.Machine) bool { return m.ControlPlane && (!m.Assessment.InSync || m.Leased) }

@@ -3,6 +3,7 @@
 package health
 
 import (
+	"github.com/siderolabs/gen/xslices"
 	"cmp"
 	"slices"
 	"strings"
@@ -93,12 +94,7 @@ func (h Checks) problems() Checks {
 
 // Failing returns the names of the checks that do not pass.
 func (h Checks) Failing() []string {
-	var names []string
-	for _, check := range h.problems() {
-		names = append(names, check.Name)
-	}
-
-	return names
+	return xslices.Map(h.problems(), func(check Check) string { return check.Name })
 }
 
 // Skipped lists the checks that could not run, each with the reason.
@@ -124,9 +120,8 @@ func (h Checks) IsOutdated(component string) bool {
 	return slices.ContainsFunc(h, func(check Check) bool { return check.Name == mirrorCheckName(component) && check.Severity == Outdated })
 }
 
-// Except leaves out the named checks, which the caller knows to have failed before a change. It keeps the check of a
-// component that still has its old config while the kubelet works, because the change is about to restart that
-// component.
+// Except leaves out the named checks, which failed before a change. It keeps the check of a component that still has
+// its old config while the kubelet works, because the change is about to restart that component.
 func (h Checks) Except(names []string) Checks {
 	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool {
 		aboutToRestart := check.Severity == Outdated && h.Passes(CheckKubelet)

@@ -32,8 +32,7 @@ type Kubernetes struct {
 	// Heartbeat is when the kubelet last renewed its lease, or empty if that was not read.
 	Heartbeat string
 
-	// MirrorPods holds the control-plane components by name. The kubelet replaces a mirror pod only after the previous pod
-	// has stopped.
+	// MirrorPods holds the control-plane components by name. The kubelet replaces one only after its pod has stopped.
 	MirrorPods map[string]*corev1.Pod
 }
 

@@ -3,6 +3,7 @@
 package health
 
 import (
+	"github.com/siderolabs/gen/xslices"
 	"slices"
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
@@ -104,11 +105,7 @@ var risks = []struct {
 
 // RiskOf returns what some changes of a node can harm together.
 func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
-	var parts []Risk
-	for _, change := range changes.Effective() {
-		parts = append(parts, risksOf(change)...)
-	}
-
+	parts := xslices.FlatMap(changes.Effective(), risksOf)
 	anyPart := func(matches func(Risk) bool) bool { return slices.ContainsFunc(parts, matches) }
 	sum := Risk{
 		Contained: len(parts) > 0 && !anyPart(func(r Risk) bool { return !r.Contained }),

@@ -3,6 +3,7 @@
 package inplace
 
 import (
+	"github.com/siderolabs/gen/xslices"
 	"slices"
 	"time"
 
@@ -42,12 +43,7 @@ func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
 		unchangeable[row.Machine] = row.Reason == controlplanev1.ConfigNotApplicableReason
 	}
 
-	workers := make([]Worker, len(machines))
-	for i, m := range machines {
-		workers[i] = Worker{Labels: m.Labels, Unchangeable: unchangeable[m.Name]}
-	}
-
-	return workers
+	return xslices.Map(machines, func(m *clusterv1.Machine) Worker { return Worker{Labels: m.Labels, Unchangeable: unchangeable[m.Name]} })
 }
 
 // Accepts reports whether the workers keep their Machines. Cluster API waits for an accepted update without limit, and erases the

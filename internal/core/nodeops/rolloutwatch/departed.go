@@ -56,8 +56,7 @@ func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedCha
 		return known, false
 	}
 
-	// An unreachable node cannot tell whether its change is still desired, so the other Machines' goals may already be
-	// those of an edit.
+	// An unreachable node cannot tell whether its change is desired, and the others' goals may be those of an edit.
 	sameChange := wasKnown && known.Failure.Kind == failure.Kind && known.Failure.Goal == failure.Goal
 	if !sameChange || m.Assessment.Goals[failure.Kind] == failure.Goal {
 		known = nodeops.FailedChange{Goals: goalsOf(c, failure), Revision: c.Revision}
@@ -110,8 +109,7 @@ func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []nodeops.Goal {
 	return slices.Compact(slices.Sorted(slices.Values(goals)))
 }
 
-// departed updates the change of a Machine that is being deleted or gone. Once the user insists on it, nothing is left
-// to hand over.
+// departed updates the change of a deleted Machine. Once the user insists on it, nothing is left to hand over.
 func departed(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
 	change.Departed = true
 	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || (insisted(c) && change.Failure.Rollout != "")

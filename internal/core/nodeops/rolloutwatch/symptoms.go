@@ -39,8 +39,7 @@ func NeedsControlPlane(c *nodeops.Cluster) bool {
 // SymptomKey identifies a symptom. Machine is empty for one that concerns the whole cluster.
 type SymptomKey struct{ Name, Machine string }
 
-// concernsCluster reports whether the symptom is one of the whole cluster that a Machine's config can cause. A worker's
-// cannot harm etcd.
+// concernsCluster reports whether a Machine's config can cause this cluster-wide symptom. A worker's cannot harm etcd.
 func (k SymptomKey) concernsCluster(m *nodeops.Machine) bool {
 	return k.Machine == "" && (k.Name == symptomEndpoint || m.ControlPlane)
 }

@@ -35,8 +35,7 @@ type Verdict struct {
 	// Insisted is true if the user insists on the desired configs.
 	Insisted bool
 
-	// Repairing is true if reverting to an earlier config has repaired a node. The other nodes then get that revert, and
-	// nothing undoes it.
+	// Repairing is true if a revert has repaired a node. The other nodes then get that revert, and nothing undoes it.
 	Repairing bool
 
 	// EndpointFails is true if the control-plane endpoint does not serve now. EndpointDown is set once that has outlasted
@@ -44,8 +43,7 @@ type Verdict struct {
 	EndpointFails bool
 	EndpointDown  string
 
-	// Offline is true if nothing in the cluster responds, although it has several control-plane nodes. No change on one
-	// node explains that.
+	// Offline is true if none of several control-plane nodes responds, nor anything else. No one change explains that.
 	Offline bool
 
 	// FailedRollouts holds the rollouts that are to be taken back.
@@ -66,8 +64,7 @@ func (v Verdict) RolloutOf(change nodeops.Change) string {
 	return cmp.Or(v.rollouts[string(change.Revision)], v.rollouts[change.Paths])
 }
 
-// Baseline returns the names of the symptoms that exist before a Machine's change, and that the change is therefore not
-// blamed for.
+// Baseline names the symptoms that exist before a Machine's change, for which the change is therefore not blamed.
 func (v Verdict) Baseline(orders Orders) []string {
 	var names []string
 
@@ -186,8 +183,7 @@ func (w *watcher) index(m *nodeops.Machine) {
 	w.indexWatch(m, age)
 }
 
-// indexWatch notes the rollout of a Machine's trial as watched unless its watch has ended, and tracks the Machine that
-// was changed last.
+// indexWatch notes the rollout of a Machine's trial while it is watched, and which Machine was changed last.
 func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	trial := &m.State.History.Trial
 	inProgress := stillChanging(m) && !m.State.Record.Stuck
@@ -278,8 +274,7 @@ func (w *watcher) evaluate() {
 	}
 }
 
-// isWatched reports whether a failure can still be blamed on a trial's change, or on an earlier change that the node's
-// config still contains.
+// isWatched reports whether a failure can still be blamed on a trial's change, or on an earlier one that the node has.
 func (w *watcher) isWatched(trial *nodeops.Trial) bool {
 	inPeriod := w.watchedAndDesired[trial.Rollout] || w.recent[trial.Rollout]
 
@@ -347,9 +342,8 @@ func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (rebootAfterInterruption || leftCordoned)
 }
 
-// urgent reports whether a revert or a take-back skips the usual preconditions, because the cluster is unhealthy. If it
-// needs a reboot, the node itself must be unhealthy. A symptom that the user's own revert may have caused does not make
-// that revert urgent.
+// urgent reports whether a revert or a take-back skips the usual preconditions, because the cluster is unhealthy. For a
+// reboot, the node itself must be unhealthy. A symptom that the user's own revert may have caused does not count.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
 	certain := work.TakesBack() || w.Repairing
@@ -387,9 +381,8 @@ func (w *watcher) justifiesUrgency(symptom Symptom, certain bool) bool {
 	return symptom.Lasting && (certain || !mayStemFromRevert)
 }
 
-// apiServerFlaps reports whether the node's API server is down again after the work was postponed. That finds API
-// servers that keep crashing: they never fail for long enough to be a lasting symptom, nor all serve for long enough to
-// let ordinary work start.
+// apiServerFlaps reports whether the node's API server is down again after the work was postponed. An API server that
+// keeps crashing never fails long enough for a lasting symptom, nor serves long enough for ordinary work to start.
 func (w *watcher) apiServerFlaps(m *nodeops.Machine) bool {
 	postponed := !m.PostponedUntil().IsZero()
 	apiServerDown := m.ControlPlane && !w.Vitals.APIServers.ServedBy(m.Name)
@@ -410,9 +403,8 @@ func (v Verdict) IsFinal(work *nodeops.Work) bool {
 	return work.TakesBack() || (work.Reverts() && v.Repairing)
 }
 
-// RunsCanary reports whether the first node of a pool runs the canary pod for some work. Upgrades do, and so do config
-// changes that can harm pods and that a failure could still take back. An empty settings.Image means that the pod is
-// disabled.
+// RunsCanary reports whether the first node of a pool runs the canary pod for some work: an upgrade, or a config change
+// that can harm pods and could still be taken back. An empty settings.Image means that the pod is disabled.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
 	if settings.Image == "" || work.Kind != nodeops.KindConfig {
 		return settings.Image != "" && work.Kind == nodeops.KindUpgrade
@@ -431,8 +423,7 @@ type Orders struct {
 	// ToInvestigate is a symptom of the node. The node takes its change back, to see whether that is the cause.
 	ToInvestigate string
 
-	// Urgent is true if the Machine's work goes back or repairs, and the node or the cluster is too unhealthy for the
-	// ordinary steps.
+	// Urgent is true if the work goes back or repairs, and the node or cluster is too unhealthy for the usual steps.
 	Urgent bool
 
 	// Failing is true if the Machine has a symptom.

@@ -28,8 +28,7 @@ type Disruption struct {
 	// NeverServed is true until the cluster's first API server has responded. No disruption can endanger anything before that.
 	NeverServed bool
 
-	// EndpointDown is true if the last Verdict says so. A single failed request may only have reached an API server that
-	// is restarting.
+	// EndpointDown comes from the last Verdict, because one failed request may have met a restarting API server.
 	EndpointDown bool
 }
 

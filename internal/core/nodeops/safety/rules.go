@@ -22,8 +22,7 @@ const (
 	FactOtherStorage Fact = "the storage systems other than Longhorn"
 )
 
-// Facts holds what was read. Each value describes the whole cluster, because the scheduler checks many Machines against
-// one reading.
+// Facts holds what was read. Each describes the whole cluster, so that one reading serves for many Machines.
 type Facts struct {
 	// Readings has the state of each Fact. A rule runs only if its fact is read.
 	Readings Readings

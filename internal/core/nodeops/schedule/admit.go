@@ -46,8 +46,7 @@ type Admission struct {
 	// Blocker is why its work waits.
 	Blocker nodeops.Blocker
 
-	// AwaitsDrain is true if the Machine is to be drained, and neither the user, nor a failure, nor a window has stopped
-	// its rollout.
+	// AwaitsDrain is true if the Machine is to be drained, and no user, failure or window has stopped its rollout.
 	AwaitsDrain bool
 }
 
@@ -275,8 +274,7 @@ func (m queued) awaitsSecondAttempt() bool {
 	return m.State.History.Trial.Investigation.Phase == nodeops.InvestigationUndone
 }
 
-// pullsAfresh reports whether the Machine is about to replace the images of a failed attempt, which other nodes may
-// have pulled with it.
+// pullsAfresh reports whether the Machine will replace the images of a failed attempt, which other nodes may have too.
 func (m queued) pullsAfresh() bool {
 	return m.State.History.Repull && len(m.Work().Images) > 0
 }
@@ -411,8 +409,7 @@ func (s *scheduler) indexBlockers(m queued) {
 }
 
 // stop records that a Machine's failed or stuck operation stops all work of its kind. A failed config change also stops
-// the reverts of other nodes, unless it has made its node unreachable: that failure cannot clear, and the other nodes
-// still need the revert.
+// reverts, unless its node is unreachable: that failure cannot clear, and the other nodes still need the revert.
 func (s *scheduler) stop(m queued, kind nodeops.Kind) {
 	s.stopped[kind] = m.Machine
 

@@ -272,9 +272,8 @@ func (r *Row) fail(m *nodeops.Machine, recovery string) {
 	r.Blocker = nodeops.Blocked(controlplanev1.OperationFailedReason, "%s. %s", r.Failure, cmp.Or(recovery, remedy))
 }
 
-// deferredCleanup reports a node that is still cordoned because the Kubernetes API was down when its operation ended,
-// so that it does not count as up to date. It reports nothing if a config change or a reboot is pending, whose own
-// blocker says more.
+// deferredCleanup keeps a node from counting as up to date while it is still cordoned, because the Kubernetes API was
+// down when its operation ended. A pending config change or reboot is reported instead, as its blocker says more.
 func deferredCleanup(m *nodeops.Machine) nodeops.Blocker {
 	repairPending := m.Work().Pending() && m.Work().Kind != nodeops.KindUpgrade
 	if m.State.History.DeferredCleanup == nil || repairPending {
@@ -456,8 +455,7 @@ func undoResult(c *Input) string {
 	}
 }
 
-// takeBackProgress returns sentences on the parts of a failed change that cannot be reverted, and on the nodes that
-// still have the change.
+// takeBackProgress describes the parts of a failed change that cannot be reverted, and the nodes that still have it.
 func takeBackProgress(c *Input) []string {
 	var pending, sentences []string
 

@@ -54,8 +54,7 @@ var preconditions = []precondition{
 	(*scheduler).snapshotTaken,        // If the user wants an etcd snapshot before upgrades, it must be taken before the control plane is upgraded.
 }
 
-// urgentPreconditions replace preconditions for urgent work. None of them depends on anything that a harmful config can
-// break for good.
+// urgentPreconditions replace preconditions for urgent work. No harmful config can break any of them for good.
 var urgentPreconditions = []precondition{
 	(*scheduler).notHeld,          // No mode, strategy or lock label may forbid node operations.
 	(*scheduler).repairNotStopped, // A reboot without a drain, to bring the Kubernetes API back, must not start while a failure has stopped the rollout.
@@ -103,8 +102,7 @@ func holdsLease(machine string) nodeops.Blocker {
 	return nodeops.Queued("control-plane Machine %s holds the disruption lease", machine)
 }
 
-// notStopped blocks work while an operation of the same kind has failed or is stuck. Work that removes a config known
-// to be harmful is exempt.
+// notStopped blocks work while one of its kind has failed or is stuck, unless it removes a config known to be harmful.
 func (s *scheduler) notStopped(m queued) nodeops.Blocker {
 	stopped := s.stopped[m.Work().Kind]
 	if m.Work().Reverts() {
@@ -236,8 +234,7 @@ func (s *scheduler) componentInOrder(m queued) nodeops.Blocker {
 	}
 }
 
-// inTurn makes a Machine wait for those of a lower tier that have the same class of work. Work that may fix something
-// does not wait.
+// inTurn makes a Machine wait for lower tiers with the same class of work, unless its work may fix something.
 func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	switch first := s.first[class{m.Work().Kind, m.Work().Reboots()}]; {
 	case m.Unavailable, m.Work().TakesBack(), s.mayReopenGates(m):
@@ -251,8 +248,7 @@ func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	}
 }
 
-// managerLast makes the manager's own node wait while another node of its pool runs the same change, unless it needs a
-// repair or a take-back.
+// managerLast makes the manager's node wait for the same change in its pool, unless it needs a repair or a take-back.
 func (s *scheduler) managerLast(m queued) nodeops.Blocker {
 	if ahead := s.ahead[m.Proof(m.Work().Signature)]; m.RunsManager && ahead != "" && !m.Unavailable && !m.Work().TakesBack() {
 		return nodeops.Queued("it runs Ichor's manager, so Machine %s goes first", ahead)
@@ -307,8 +303,7 @@ func (s *scheduler) controlPlaneStable(m queued) nodeops.Blocker {
 	}
 }
 
-// apiStaysUpForWorkers keeps the reboot of the only control-plane node apart from workers' config changes, whose checks
-// need the Kubernetes API.
+// apiStaysUpForWorkers keeps the only API server from rebooting while the checks of workers' config changes need it.
 func (s *scheduler) apiStaysUpForWorkers(m queued) nodeops.Blocker {
 	if s.sole == nil || !s.sole.Work().Reboots() {
 		return nodeops.Blocker{}

@@ -8,9 +8,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// Queue holds the workers whose work interrupts nothing (light work) and waits for a slot, in their order. It continues
-// a call of Admit without reading all Machines again, and is valid only while nothing changes but the progress of light
-// work.
+// Queue holds the workers whose light work waits for a slot, in their order. It continues a call of Admit without
+// reading all Machines again, and is valid only while nothing changes but the progress of light work.
 type Queue struct {
 	scheduler *scheduler
 	waiting   []queued

@@ -58,16 +58,14 @@ func (r SnapshotRecord) Covers(upgrade string, now time.Time) bool {
 	return r.Upgrade == upgrade && now.Sub(r.LastSuccessTime.Time) < maxSnapshotAge
 }
 
-// Due reports whether a cron schedule in UTC has fired since the last snapshot. The first is due at once, to prove that
-// the target works.
+// Due reports whether a UTC schedule has fired since the last snapshot. The first is due at once, to test the target.
 func (r SnapshotRecord) Due(schedule string, now time.Time) bool {
 	next, scheduled := r.NextDue(schedule)
 
 	return scheduled && !next.After(now)
 }
 
-// NextDue returns when a cron schedule first fires after the last snapshot. It returns false if there is no schedule or
-// it never fires.
+// NextDue returns when a cron schedule first fires after the last snapshot, or false if there is none or it never does.
 func (r SnapshotRecord) NextDue(schedule string) (time.Time, bool) {
 	parsed, err := cron.ParseStandard(schedule)
 	if err != nil {

@@ -9,8 +9,7 @@ type Result struct {
 	// Error is why it failed. It holds no secrets.
 	Error string
 
-	// Rejected is true if the node responded that the call failed. After any other error, the call may or may not have had
-	// its effect.
+	// Rejected is true if the node responded that the call failed. After any other error, it may have had its effect.
 	Rejected bool
 
 	// Permanent is true if the node would reject the call again.
@@ -46,8 +45,7 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 	return completeIfEnded(&o, &previous, afterFailure(&o, d, result))
 }
 
-// afterExpiry stays at the step that decided on the call, which then checks again. The step's deadline ends a series of
-// such attempts.
+// afterExpiry stays at the step that decided on the call, which checks again until its deadline.
 func afterExpiry(o *Operation, problem string) nodeops.State {
 	waiting := o.wait("%s", problem)
 	if overdue := enforceDeadline(o, waiting); overdue.Action == nil {
@@ -89,8 +87,7 @@ func afterFailure(o *Operation, d Decision, result Result) nodeops.State {
 	return retryUntilDeadline(o, result.Error)
 }
 
-// retryUntilDeadline stays at the step with the error as its message. Once the step's deadline has passed, it applies
-// the step's consequence.
+// retryUntilDeadline stays at the step with the error as its message. After the deadline, the consequence applies.
 func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 	if !o.State.Running() {
 		return o.State // the call that would have started the operation was not recorded
@@ -107,8 +104,7 @@ func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:
-		// While an installed upgrade awaits its reboot, the pull leaves out the installer, so a later pull must still fetch
-		// that afresh.
+		// While an installed upgrade awaits its reboot, the pull omits the installer, so a later one must fetch it afresh.
 		if !o.upgradeInstalled() {
 			o.State.History.Repull = false
 		}

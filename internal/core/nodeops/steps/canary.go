@@ -111,8 +111,7 @@ func recordCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) n
 	return s.At(stepAfterCanary(o, s.Record.Work), o.Now)
 }
 
-// canaryAfterStep runs the canary pod on the changed node, unless the change is about to be replaced or the canary no
-// longer applies.
+// canaryAfterStep runs the canary pod on the changed node, unless the change is being replaced or needs it no longer.
 func canaryAfterStep(o *Operation) Decision {
 	s := o.State
 
@@ -212,8 +211,7 @@ func runCanary(o *Operation, ended canaryEvaluation) Decision {
 
 		return store(s.At(step, o.Now))
 	case o.Canary.Incomplete:
-		// The peer is the canary's pod on another node. If it is slow to start, this node is not to blame, so the run
-		// continues without it.
+		// This node is not to blame if the canary's pod on another node starts slowly, so the run continues without it.
 		return Decision{s, StartCanary{WithoutPeer: o.elapsed() > o.Settings.Canary.Timeout/3}}
 	default:
 		return o.wait("%s", prose.JoinNonEmpty(", which failed before: ", "waiting for the canary pod", s.Record.Canary.Cause))

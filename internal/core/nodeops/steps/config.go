@@ -21,8 +21,7 @@ func (o *Operation) runsNewConfig() bool {
 	return o.Unreachable == "" && nodeops.Hash(o.Node.Active) == o.State.Record.Work.ConfigHash
 }
 
-// keepsNewConfig reports whether the work's config is both active and persistent, so that it survives the end of try
-// mode and a reboot.
+// keepsNewConfig reports whether the work's config is active and persistent, and so survives try mode and a reboot.
 func (o *Operation) keepsNewConfig() bool {
 	inTryMode := o.State.Record.Step == nodeops.StepTry || o.State.Record.Step == nodeops.StepUndo
 	bootedWithIt := o.Node.Persistent == nil && (!inTryMode || o.rebooted()) // Persistent is nil until a config is persisted in this boot
@@ -43,8 +42,7 @@ func (o *Operation) tryTimeout() time.Duration {
 	return o.Timing.RestartTimeout
 }
 
-// applyStep records the node's health and workloads, and then starts try mode. A node that holds a virtual IP hands
-// that over first.
+// applyStep records the node's health and workloads, has it hand over any virtual IP, and then starts try mode.
 func applyStep(o *Operation) Decision {
 	if o.keepsNewConfig() {
 		return store(o.State.At(nodeops.StepVerify, o.Now))
@@ -56,8 +54,7 @@ func applyStep(o *Operation) Decision {
 
 	s := withWorkloads(o, withBaseline(o), o.Workloads)
 
-	// Talos gives up the virtual IP only while it has the API server's pod status. If the API server is down, no client is
-	// interrupted anyway.
+	// Talos needs the API server's pod status to give up the virtual IP. If that is down, no client is interrupted.
 	checks := o.allChecks()
 	canResign := checks.Passes(health.CheckKubelet) && checks.Passes(health.CheckAPIServer) && checks.Passes(health.CheckReadyz)
 
@@ -96,13 +93,11 @@ func startTry(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepTry, o.Now), Try{Timeout: o.tryTimeout()}}
 }
 
-// tryStep watches a node in try mode. It confirms the config once the node has stayed healthy, and undoes the config if
-// it harms the node.
+// tryStep confirms the config in try mode once the node has stayed healthy, and undoes it if it harms the node.
 func tryStep(o *Operation) Decision {
 	problem := o.worstProblem()
 
-	// A change that the user insists on is confirmed despite problems, but only after half the timeout, so that nodes do
-	// not restart together.
+	// An insisted change is confirmed despite problems, but after half the timeout, so that nodes restart apart.
 	insisted := o.Verdict.Insisted && o.runsNewConfig() && o.elapsed() > o.tryTimeout()/2
 
 	switch {
@@ -188,8 +183,7 @@ func trackProbes(o *Operation, s nodeops.State) (nodeops.State, bool) {
 		return check.Problem != "" && !check.Probe && check.Name != health.CheckWorkloads
 	})
 
-	// If a ready API server rejects writes, the kubelet cannot report its status. The failed write probe is then the cause
-	// of the other problems.
+	// The kubelet cannot report to an API server that rejects writes, so that probe explains the other problems.
 	rejectsWrites := checks.Passes(health.CheckReadyz) && slices.ContainsFunc(checks, func(check health.Check) bool {
 		return check.Name == health.ProbeWrites && check.Problem != "" && check.Severity == health.Failing
 	})

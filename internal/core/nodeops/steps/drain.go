@@ -74,9 +74,8 @@ func drainStep(o *Operation) Decision {
 	}
 }
 
-// registerNode restarts the kubelet of a node whose Node has been deleted, because a kubelet registers only when it
-// starts. If that does not help, the operation goes on once Kubernetes has removed the Node's pods, which leaves
-// nothing to drain.
+// registerNode restarts the kubelet of a deleted Node, because a kubelet registers only when it starts. If that does
+// not help, the operation goes on once Kubernetes has removed the Node's pods, which leaves nothing to drain.
 func registerNode(o *Operation) Decision {
 	s := o.State.WithMessage("its Node has been deleted; restarting the kubelet, so that it registers again")
 
@@ -109,8 +108,7 @@ func evictPods(o *Operation) Decision {
 	return Decision{o.State.WithMessage("%s", o.DrainWaitsFor), Drain{}}
 }
 
-// stopStorageStep evicts Longhorn's pods as long as it is safe to take the node's replicas offline, and then starts the
-// install or the reboot.
+// stopStorageStep evicts Longhorn's pods while its replicas may go offline, and then starts the install or the reboot.
 func stopStorageStep(o *Operation) Decision {
 	switch {
 	case o.Uncordoned, o.NodeMissing && podsRemain(o):

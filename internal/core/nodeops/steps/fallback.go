@@ -13,8 +13,7 @@ import (
 // Talos falls back to the previous image by itself if a boot fails, after at most 70 minutes. It removes that fallback
 // once the node is ready.
 
-// fallbackEndangersEtcd reports whether the node stays unready, and Talos would fall back to an image that may not read
-// etcd's data.
+// fallbackEndangersEtcd reports whether the unready node would fall back to an image that may not read etcd's data.
 func fallbackEndangersEtcd(o *Operation) bool {
 	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
 
@@ -35,8 +34,7 @@ func mustDropFallback(o *Operation) bool {
 	return fallbackEndangersEtcd(o) && converted && due
 }
 
-// dropFallback keeps Talos from booting the previous image by itself. It also forgets that image, so that Ichor never
-// makes it the default.
+// dropFallback keeps Talos from booting the previous image by itself, and Ichor from making that image the default.
 func dropFallback(s nodeops.State) Decision {
 	s.Record.FallbackDropped = true
 	s.Record.FallbackKept = nodeops.FallbackKept{}

@@ -47,8 +47,7 @@ func failInService(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.Sta
 	return s.End()
 }
 
-// abandon gives up the work and returns the node to service. It skips the wait for storage, and the tests that follow a
-// successful change.
+// abandon gives up the work and returns the node to service, without the wait for storage or the tests of a change.
 func (o *Operation) abandon(s nodeops.State) nodeops.State {
 	s.Record.Storage = nil
 	s.Record.Passed = false
@@ -74,9 +73,8 @@ func finishWithHook(o *Operation, s nodeops.State) nodeops.State {
 	return finishWithTests(o, s)
 }
 
-// finishWithTests starts the test that is still due (retest, comparison, canary pod or wait for workloads), or else
-// ends the operation. The tests come after the uncordon, because Longhorn starts no instance manager on a cordoned
-// Node.
+// finishWithTests starts the test that is due (retest, comparison, canary pod or workloads), or ends the operation. The
+// tests come after the uncordon, because Longhorn starts no instance manager on a cordoned Node.
 func finishWithTests(o *Operation, s nodeops.State) nodeops.State {
 	switch {
 	case mustRetest(o, s):
@@ -169,8 +167,7 @@ func healStep(o *Operation) Decision {
 
 	verdict := o.Disruption.Longhorn.Healed(o.Disruption.Request.Node, *s.Record.Storage)
 
-	// Longhorn may need the node's next work, or another Machine's deletion, which both wait for this operation. Each gets
-	// its own storage check.
+	// Longhorn may need the node's next work or a deletion, which wait for this operation and have their own checks.
 	workMayHelp := verdict.Has(storage.ReasonStorageNotReady) && o.Assessment.Work.Pending() && o.elapsed() > o.Timing.Backoff
 	deletionMayHelp := o.DeletionWaits && o.elapsed() > o.Settings.ReadyTimeout
 

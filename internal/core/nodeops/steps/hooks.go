@@ -38,8 +38,7 @@ func awaitedJob(o *Operation) nodeops.Job {
 	return o.Jobs[nodeops.HookAfterReboot]
 }
 
-// beforeHookStep runs the Job of hooks.beforeDrain. It precedes StepPrepare, so that a slow Job does not outdate the
-// safety checks.
+// beforeHookStep runs the Job of hooks.beforeDrain. It precedes the safety checks, which a slow Job would outdate.
 func beforeHookStep(o *Operation) Decision {
 	switch {
 	case !o.State.Record.Hooks.Open():
@@ -71,8 +70,7 @@ func openHooks(o *Operation) Decision {
 	return store(s.At(nodeops.StepBeforeHook, o.Now))
 }
 
-// afterHookStep runs the Job of hooks.afterReboot. It first stops the before-drain Job, whose Pods could otherwise redo
-// what this one undoes.
+// afterHookStep runs the Job of hooks.afterReboot. It first stops the before-drain Job, which could redo its work.
 func afterHookStep(o *Operation) Decision {
 	if o.State.Record.Hooks.BeforeDrain.IsDefined() {
 		switch first := o.Jobs[nodeops.HookBeforeDrain]; first.Phase {

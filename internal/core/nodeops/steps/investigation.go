@@ -20,9 +20,8 @@ func (o *Operation) isSecondAttempt() bool {
 	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
-// relevantOutages returns the outages of workloads that count against the operation. In try mode, all known ones do,
-// because an undo is cheap. In a second attempt, an application counts only if it failed in the first and recovered
-// without the change.
+// relevantOutages returns the outages that count against the operation. In try mode, all known ones do, because an undo
+// is cheap. In a second attempt, an application counts only if it failed in the first and recovered without the change.
 func (o *Operation) relevantOutages() nodeops.Outages {
 	record := &o.State.Record
 
@@ -68,8 +67,7 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	}
 }
 
-// investigateOrBlame starts an investigation if the harm may have another cause, and otherwise has the change taken
-// back on all nodes.
+// investigateOrBlame starts an investigation if the harm may have another cause, or else has the change taken back.
 func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	if investigation := investigationOf(o, harm); investigation.Started() {
 		s.History.Trial.Investigation = investigation
@@ -147,9 +145,8 @@ func withSuspects(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. If the
-// investigation needs a take-back but the node has nothing that can be taken back, the change cannot be tested, and the
-// rollout stops.
+// withCurrentInvestigation starts the investigation that the rollout watch has ordered for an idle Machine. If it needs
+// a take-back but the node has nothing to take back, the change cannot be tested, and the rollout stops.
 func withCurrentInvestigation(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	untestable := trial.Investigation.Phase == nodeops.InvestigationTakingBack && o.Assessment.TakenBack

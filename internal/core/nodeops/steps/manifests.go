@@ -58,8 +58,7 @@ func withPendingSync(o *Operation) nodeops.State {
 	return s
 }
 
-// objectsToRevert returns the objects to revert now. During an investigation it returns none, and lists them in the
-// trial's Spared for later.
+// objectsToRevert returns the objects to revert now. An investigation keeps them in the trial's Spared for later.
 func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
 	if trial := &s.History.Trial; trial.Investigation.AwaitsComparison() {
 		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)
@@ -80,8 +79,7 @@ func failIfAddedObjectsRemain(s nodeops.State, problem string) nodeops.State {
 	return s
 }
 
-// syncDue reports whether to attempt a pending sync now, outside StepSync. It first gives Talos time to render and
-// download the manifests.
+// syncDue reports whether a pending sync is due outside StepSync. Talos first gets time to render and download.
 func syncDue(o *Operation) bool {
 	sync := &o.State.History.Sync
 	if !sync.Pending() || o.Now.Before(sync.Retry) {
@@ -95,8 +93,7 @@ func syncDue(o *Operation) bool {
 	return configIsSettled(o) && !prevented && !rendering && !downloading
 }
 
-// configIsSettled reports whether the node's config is here to stay: it is not outdated, still being checked, or known
-// to have failed.
+// configIsSettled reports whether the node's config will stay: it is not outdated, under test, or known to have failed.
 func configIsSettled(o *Operation) bool {
 	switch s := &o.State; s.Record.Step {
 	case nodeops.StepRecover, nodeops.StepRetest:
@@ -145,8 +142,7 @@ func afterSync(o *Operation, s nodeops.State) nodeops.State {
 	}
 }
 
-// afterFailedSync keeps what the next attempt needs from the failed one, which may have updated some workloads, and
-// schedules that attempt.
+// afterFailedSync schedules the next attempt, with what it needs from this one, which may have updated workloads.
 func afterFailedSync(o *Operation, attempted nodeops.State, problem string) nodeops.State {
 	s := o.State
 	s.Record.Workloads = attempted.Record.Workloads

@@ -65,8 +65,7 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 		s.History.Warned = nodeops.Stamp(o.Now)
 	}
 
-	// History.Changed lets a revert pass the gates that a change may have closed. A live revert must not open them for a
-	// later stage that reboots.
+	// History.Changed lets a revert pass gates that a change may have closed. A live revert opens none for a reboot.
 	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
 	if reachedNode && (!work.Reverts() || work.Reboots()) {
 		s.History.Changed = nodeops.Stamp(o.Now)
@@ -125,8 +124,7 @@ func managerIsOffline(o *Operation) bool {
 	return o.Unreachable != "" && (o.NoRoute || o.Verdict.Offline)
 }
 
-// waitForNetwork waits without a deadline while the manager is offline. It forgets any harm short of a crash, which the
-// lost network may explain.
+// waitForNetwork waits without a deadline. It forgets any harm short of a crash, which the lost network may explain.
 func waitForNetwork(o *Operation) Decision {
 	if o.State.Record.Harm.Severity < health.Restarting {
 		o.State.Record.Harm = nodeops.Harm{}
@@ -180,8 +178,7 @@ func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
 }
 
-// isCanceled reports whether the work is no longer wanted or allowed. Work that has already happened by other means is
-// not canceled.
+// isCanceled reports whether the work is no longer wanted or allowed, unless it has happened by other means.
 func isCanceled(o *Operation) bool {
 	record := &o.State.Record
 

@@ -218,8 +218,7 @@ func (o *Operation) NeedsFreshStorage(decision Decision, evictsPods bool) bool {
 	return advances || (actionIs[Drain](decision.Action) && evictsPods)
 }
 
-// Disrupts reports whether the decision's action rests on the safety rules, and so needs recent facts. evictsPods is as
-// in NeedsFreshStorage.
+// Disrupts reports whether the decision's action rests on the safety rules, and so needs recent facts.
 func (o *Operation) Disrupts(decision Decision, evictsPods bool) bool {
 	switch any(decision.Action).(type) {
 	case Install, Reboot, RebootAgain, Rollback, Try, MoveVIP, Revert:

@@ -21,8 +21,7 @@ func (o *Operation) upgradeInstalled() bool {
 // stillUp reports whether the node shows no sign of a reboot.
 func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.GoingDown }
 
-// installStep waits for an installer whose progress stream was lost. The call is never repeated: the reboot shows
-// whether it succeeded.
+// installStep waits for an installer whose stream was lost. It never repeats the call: the reboot shows the result.
 func installStep(o *Operation) Decision {
 	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.Grace
 

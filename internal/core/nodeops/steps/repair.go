@@ -29,8 +29,7 @@ func (o *Operation) repairHint() string {
 }
 
 // bootTimeout shortens the wait for a rebooted node if waiting cannot help: a service has failed for good (-1, overdue
-// at once), etcd crashes, or the Kubernetes API is down and either the node's clock is not in sync or a repair is
-// waiting.
+// at once), etcd crashes, or the Kubernetes API is down while the clock is not in sync or a repair waits.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
 		return check.GivenUp || (check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack())
@@ -54,8 +53,7 @@ func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	}
 }
 
-// nextWorkMayRepair reports whether the user has made a change that may repair the node, and that needs this operation
-// to end first.
+// nextWorkMayRepair reports whether a change that may repair the node waits for this operation to end.
 func (o *Operation) nextWorkMayRepair() bool {
 	next := &o.Assessment.Work
 	record := &o.State.Record
@@ -87,8 +85,7 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 	return Decision{s.At(nodeops.StepRebootAgain, o.Now), RebootAgain{}}
 }
 
-// rebootAgainStep waits for a requested reboot of a stuck node. If the call was lost, it moves on all the same, and the
-// request stays pending.
+// rebootAgainStep waits for a stuck node's requested reboot. After a lost call, it moves on, and the request stays.
 func rebootAgainStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace
@@ -120,8 +117,7 @@ func mustDeferCleanup(o *Operation) bool {
 	return cleansUp && o.Verdict.EndpointDown != "" && !o.Deleting && (record.Aborted || record.Cleanup || repairWaits)
 }
 
-// deferCleanup ends the operation, and stores what StepRestore and the after-reboot hook need later. That includes the
-// ID, which names the Jobs.
+// deferCleanup ends the operation, and keeps what StepRestore and the after-reboot hook need, such as the Jobs' ID.
 func deferCleanup(o *Operation) nodeops.State {
 	s := o.State
 	s.Record.Verified = false
@@ -134,8 +130,7 @@ func deferCleanup(o *Operation) nodeops.State {
 	return s.End()
 }
 
-// resumeCleanup restarts a deferred cleanup once the Kubernetes API is back. It needs no lease entry, because it
-// disrupts nothing.
+// resumeCleanup restarts a deferred cleanup once the Kubernetes API is back. It disrupts nothing, and needs no lease.
 func resumeCleanup(o *Operation, s nodeops.State) nodeops.State {
 	possible := !o.Verdict.EndpointFails || o.Deleting
 	if s.History.DeferredCleanup == nil || !possible {

@@ -28,8 +28,7 @@ var (
 	}}
 )
 
-// mustRetest reports whether the work's change failed a check on this node and has been removed again, so that the
-// check is to be repeated.
+// mustRetest reports whether a change that failed a check on this node is gone, so that the check is to be repeated.
 func mustRetest(o *Operation, s nodeops.State) bool {
 	failedHere := s.Failure.Check != "" && s.Failure.Goal == s.Record.Work.Goal
 

@@ -64,8 +64,7 @@ func goBack(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRevert, o.Now)
 }
 
-// mustGoBack reports whether the running step must give way to a revert or a take-back, without which the step could
-// wait forever.
+// mustGoBack reports whether the step must give way to a revert or a take-back, without which it could wait forever.
 func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
@@ -94,8 +93,7 @@ func (o *Operation) mustYieldToRevert() bool {
 	return next.TakesBack() || mustRevert
 }
 
-// withRepairNoted sets Trial.Repaired if a revert has made this node healthy again. Call it only once the node has
-// passed its checks.
+// withRepairNoted sets Trial.Repaired if a revert has healed the node. Call it only once the checks have passed.
 func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 
@@ -121,8 +119,7 @@ func (o *Operation) MustKeepActiveConfig(d Decision) bool {
 	return appliesConfig && trial != nil && !trial.Final && trial.Previous == nodeops.Hash(o.Node.Active)
 }
 
-// canTakeBack reports whether Ichor may take the running work back: it has a trial, is not final, and the user does not
-// insist on it.
+// canTakeBack reports whether the running work has a trial that is not final, and that the user does not insist on.
 func (o *Operation) canTakeBack() bool {
 	return o.State.Record.Trial != nil && !o.State.Record.Final() && !o.Verdict.Insisted
 }
@@ -154,8 +151,7 @@ func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.S
 	return s
 }
 
-// withTrialTakenBack marks the node's last change as taken back. The node then no longer counts as evidence that the
-// change is harmless.
+// withTrialTakenBack marks the last change as taken back, so that the node no longer proves it harmless.
 func withTrialTakenBack(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible

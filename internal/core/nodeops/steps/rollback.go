@@ -16,8 +16,7 @@ import (
 // EtcdVersions are those of a member's server and data, such as 3.7.1 and 3.6.0. Both are empty unless it responds.
 type EtcdVersions struct{ Server, Storage string }
 
-// hasDataNewerThan reports whether the member has responded with data that a server, whose version may be unknown, is
-// not known to read.
+// hasDataNewerThan reports whether the member has data that a server is not known to read. Its version may be unknown.
 func (m EtcdVersions) hasDataNewerThan(server string) bool {
 	return m.Storage != "" && (server == "" || !version.EtcdReads(server, m.Storage))
 }
@@ -32,8 +31,7 @@ func (o *Operation) VerifiesEtcdUpgrade() bool {
 // rollbackStep waits until the node has rebooted after the Rollback call.
 func rollbackStep(o *Operation) Decision {
 	if o.rebooted() {
-		// The reboot shows that the call has switched the default entry, unless the step was stuck, in which case the user
-		// may have rebooted.
+		// The reboot shows that the call has switched the default entry, unless the user may have rebooted a stuck node.
 		if !o.State.Record.Stuck {
 			o.State.History.Replaced = nodeops.Replaced{}
 		}
@@ -106,8 +104,7 @@ func previousEtcd(o *Operation) string {
 	return cmp.Or(version.EtcdOf(previous), before.EtcdServer)
 }
 
-// RecordsEtcd reports whether the node's etcd version is yet to be recorded, because it is upgraded from a Talos that
-// Ichor has no facts about.
+// RecordsEtcd reports whether the etcd version is yet to be recorded, for an upgrade from an unknown Talos.
 func (o *Operation) RecordsEtcd() bool {
 	record := &o.State.Record
 
@@ -118,8 +115,7 @@ func (o *Operation) RecordsEtcd() bool {
 // default. Choosing an entry in the boot menu leaves the default as it is. Source: Talos,
 // internal/app/machined/pkg/runtime/v1alpha1/bootloader.
 
-// ReadsDefaultEntry reports whether the node has booted the image that an upgrade was to replace, and its default entry
-// is yet to be read.
+// ReadsDefaultEntry reports whether the node has booted the replaced image, and its default entry is yet to be read.
 func (o *Operation) ReadsDefaultEntry() bool {
 	replaced := &o.State.History.Replaced
 

@@ -40,8 +40,7 @@ func refreshedState(o *Operation) nodeops.State {
 	return s
 }
 
-// rolledBackLater reports whether the node was upgraded successfully to the image that is still desired, but now runs
-// another image.
+// rolledBackLater reports whether the node was upgraded to the image that is still desired, but now runs another.
 func rolledBackLater(o *Operation) bool {
 	goal := o.State.History.Upgraded
 
@@ -50,8 +49,7 @@ func rolledBackLater(o *Operation) bool {
 
 // decideWhileIdle decides for a Machine on which no operation runs.
 func decideWhileIdle(o *Operation) Decision {
-	// An earlier change has failed, so its trial becomes the current one. The assessment was made for the later trial, so
-	// decide nothing else now.
+	// An earlier change has failed, so its trial becomes current. The assessment is for the later one, so stop here.
 	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
 		o.State.History.Trial = trial
 
@@ -71,8 +69,7 @@ func decideWhileIdle(o *Operation) Decision {
 func takeGrant(o *Operation, s nodeops.State) Decision {
 	work := o.Assessment.Work
 
-	// The scheduler decides whether work is urgent, which changes the operation's ID. If the granted ID differs, test the
-	// urgent variant below.
+	// The scheduler decides on urgency, which changes the operation's ID. So another ID may be the urgent variant.
 	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
 
 	finalRevert := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)
@@ -93,8 +90,7 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 	o.State = startOperation(o, s, work)
 	o.State = checkPlacement(o)
 
-	// If StepApply needs no more than the poll, run it now instead of storing it first. That saves a write on every node
-	// of a large fleet.
+	// If StepApply needs only the poll, run it without storing it first. That saves a write on every node of a fleet.
 	readsWorkloads := checksWorkloads(o) && (!o.Proven || o.isSecondAttempt())
 	if o.State.Record.Step == nodeops.StepApply && o.NeedsOnlyPoll(o.State.Record.Work) && !readsWorkloads {
 		o.Disruption.Work = &o.State.Record.Work
@@ -173,8 +169,7 @@ func (o *Operation) StartsChange() bool {
 }
 
 // checkPlacement fails a change before it is applied if its labels or taints would leave a workload without a Node. It
-// only warns if the change is exempt from a take-back, as when the user has overruled its failure with the insist
-// command.
+// only warns if the change is exempt from a take-back, as when the user insists on it.
 func checkPlacement(o *Operation) nodeops.State {
 	const problem = "with the new labels and taints, no Node can run these workloads"
 

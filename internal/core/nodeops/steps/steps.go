@@ -265,8 +265,7 @@ var (
 		return o.tryTimeout() + o.Settings.ReadyTimeout
 	}}
 
-	// An unsafe reboot gets a short wait, in which volumes can reattach. A long wait could block a recovery that needs
-	// this node or the lease.
+	// An unsafe reboot waits briefly, for volumes to reattach. A recovery may need this node or the lease.
 	drainedWait = Deadline{
 		"`drain.timeoutSeconds`. While the reboot is unsafe, at most the retry delay, or the call grace period if a deletion needs the lease",
 		func(o *Operation) time.Duration {
@@ -302,8 +301,7 @@ var (
 		},
 	}
 
-	// The next change must not start while the components still restart, or it would count their failures as older than
-	// itself and ignore them.
+	// The next change must wait for the restarts, or it would ignore their failures as older than itself.
 	recovery = Deadline{
 		"`readyTimeoutSeconds`, or the restart timeout once you have changed the desired image or config. After `Revert`, the try or restart timeout",
 		func(o *Operation) time.Duration {
@@ -376,8 +374,7 @@ var (
 		handleNotReady,
 	}
 
-	// After a revert, the node may recover only once the other nodes have reverted too, so the operation ends and releases
-	// the lease.
+	// A reverted node may recover only once the others have reverted too, so the operation ends and releases the lease.
 	notRecovered = Consequence{"Stuck until you correct the change. After `Revert`, the operation ends", func(o *Operation, cause string) nodeops.State {
 		if o.State.Record.Work.Urgent() {
 			return o.abandon(o.State)

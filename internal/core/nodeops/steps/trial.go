@@ -9,9 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/rolloutwatch"
 )
 
-// trialOf returns the trial, the record that lets Ichor take a config change back, which the work starts or continues.
-// It is nil for work that is never taken back. A later stage of a change inherits the rollout and the last good config
-// from the stage before it.
+// trialOf returns the trial that the work starts or continues, or nil for work that is never taken back. A later stage
+// of a change inherits the rollout and the last good config from the stage before it.
 func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	if work.Kind != nodeops.KindConfig || work.TakesBack() || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage {
 		return nil
@@ -27,8 +26,7 @@ func trialOf(o *Operation, work nodeops.Work) *nodeops.Trial {
 	last := o.State.History.Trial
 	laterStage := last.Includes(&work) && !last.TakenBack && o.Now.Sub(last.Time) < rolloutwatch.RolloutGap
 
-	// A final stage has replaced a harmful config. A stage that can be taken back must not inherit that config as the one
-	// to go back to.
+	// A final stage has replaced a harmful config, which a later stage must not inherit as the one to go back to.
 	if laterStage && (!last.Final || trial.Final) {
 		trial.Rollout = last.Rollout
 		trial.Previous = last.Previous
@@ -67,8 +65,7 @@ func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
 	mayRepair := work.Urgent() || (work.Reverts() && !work.Contained) || o.Orders.Failing || o.Verdict.Suspect != ""
 
-	// If this work did harm, an earlier change of manifests could be taken back for it, which would delete needed objects,
-	// such as a new CNI.
+	// For harm by this work, an earlier change of manifests could be taken back, and needed objects such as a CNI deleted.
 	risksManifests := work.Kind == nodeops.KindConfig && !work.Contained && !last.LastManifests().Since.IsZero()
 
 	if mayRepair || risksManifests {
@@ -80,9 +77,8 @@ func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	return o.Verdict.StillWatched(last)
 }
 
-// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. An edit normally
-// ends the watch, because it supersedes the trial's goal. So the trial adopts the new goal until the edit reaches the
-// node.
+// withCarriedTrial keeps an idle Machine's last change watched after the user edits the config again. An edit would
+// supersede the trial's goal and end the watch, so the trial adopts the new goal until the edit reaches the node.
 func withCarriedTrial(o *Operation, s nodeops.State) nodeops.State {
 	trial := &s.History.Trial
 	undisputed := trial.TakenBack || (!trial.Investigation.AwaitsComparison() && !o.Verdict.FailedRollouts[trial.Rollout])

@@ -46,8 +46,7 @@ func (o *Operation) requiredChecks() health.Checks {
 	}
 }
 
-// worstProblem returns the most severe failure among the required checks. Its Problem is empty if the node is reachable
-// and passes them all.
+// worstProblem returns the most severe failure of the required checks. It is empty for a reachable node that passes.
 func (o *Operation) worstProblem() health.Check {
 	if o.Unreachable != "" {
 		return health.Check{Problem: o.Unreachable}
@@ -58,8 +57,7 @@ func (o *Operation) worstProblem() health.Check {
 
 // healthyPeriod is how long the node must pass its checks without a restart.
 func healthyPeriod(o *Operation) time.Duration {
-	// A node that runs the canary pod, such as the first of its pool, may have other workloads than the node that is
-	// healthy with the change.
+	// A node that runs the canary pod may have other workloads than the node that is healthy with the change.
 	proven := o.Proven && !o.State.Record.Canary.Wanted()
 
 	switch work := &o.State.Record.Work; {

@@ -120,8 +120,7 @@ func workloadsStep(o *Operation) Decision {
 	return store(s.WithMessage("waiting up to %s for workloads to become available again: %s", o.Settings.WorkloadsTimeout, namesOf(o.Outages)))
 }
 
-// mayRepairWorkloads reports whether the running change may have caused an outage, and the user has since edited or
-// deleted that change.
+// mayRepairWorkloads reports whether the user has edited or deleted a running change that may have caused an outage.
 func mayRepairWorkloads(o *Operation) bool {
 	return len(o.relevantOutages()) > 0 && o.superseded()
 }
@@ -140,8 +139,7 @@ func giveUpOnWorkloads(o *Operation, _ string) nodeops.State {
 		s.Record.Verified = false
 	}
 
-	// There is no third attempt to find out whether the change caused these outages. It stays unverified, so the next node
-	// gets all checks.
+	// No third attempt tests whether the change caused these. It stays unverified, so the next node gets all checks.
 	if investigation := &s.History.Trial.Investigation; o.isSecondAttempt() {
 		investigation.Unexplained = sets.List(sets.New(investigation.Unexplained...).Insert(o.Outages.Known().Names()...))
 		s.Record.Verified = false

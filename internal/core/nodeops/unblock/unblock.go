@@ -3,6 +3,7 @@
 package unblock
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -145,11 +146,7 @@ func (in *Input) failsPreflight(set *clusterv1.MachineSet) bool {
 // mayJoin reports whether the kubelet of a new Machine would be within the skew policy. A Machine without a version
 // gets that of the control plane's spec.
 func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
-	own := set.Spec.Template.Spec.Version
-	if own == "" {
-		own = in.ControlPlane.Spec.Version
-	}
-
+	own := cmp.Or(set.Spec.Template.Spec.Version, in.ControlPlane.Spec.Version)
 	kubelet, kubeletErr := version.ParseKubernetes(own)
 	running, runningErr := version.ParseKubernetes(in.running())
 
@@ -170,8 +167,7 @@ func (in *Input) receivesRollout(set *clusterv1.MachineSet) bool {
 	})
 }
 
-// replacesOnDelete reports whether a MachineDeployment replaces only the Machines that are deleted, so that no rollout
-// runs by itself.
+// replacesOnDelete reports whether a MachineDeployment replaces only deleted Machines, and so never rolls by itself.
 func (in *Input) replacesOnDelete(name string) bool {
 	return slices.ContainsFunc(in.Deployments, func(deployment clusterv1.MachineDeployment) bool {
 		return deployment.Name == name && deployment.Spec.Rollout.Strategy.Type == clusterv1.OnDeleteMachineDeploymentStrategyType
@@ -204,8 +200,7 @@ func heldWarning(set *clusterv1.MachineSet, remedy string) string {
 	return fmt.Sprintf("Cluster API adds and remediates no Machine of %s until Kubernetes is upgraded. If you need one sooner, %s", owner, remedy)
 }
 
-// followTopology scales the MachineDeployments that the topology controller leaves as they are, and warns of what else
-// that holds.
+// followTopology scales the MachineDeployments that the topology controller holds, and warns of what else it holds.
 func (in *Input) followTopology(d *Decision) {
 	topology := &in.Cluster.Spec.Topology
 

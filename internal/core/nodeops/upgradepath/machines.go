@@ -16,8 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Of derives a Cluster's upgrade path from its Machines, so that all controllers and the CLI agree on the next upgrade.
-// The config may be nil.
+// Of derives a Cluster's upgrade path from its Machines, so that the controllers and the CLI agree. config may be nil.
 func Of(tcp *controlplanev1.TalosControlPlane, config *bootstrapv1.TalosClusterConfig, machines []clusterv1.Machine) Path {
 	if !tcp.Spec.NodeOperations.UpgradePath.Enabled() {
 		return Path{}

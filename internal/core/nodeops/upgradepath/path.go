@@ -3,6 +3,7 @@
 package upgradepath
 
 import (
+	"github.com/siderolabs/gen/xslices"
 	"cmp"
 	"slices"
 	"strings"
@@ -62,11 +63,7 @@ type Route struct {
 
 // String lists all hops, and the problem. It is empty if there is neither.
 func (r Route) String() string {
-	var parts []string
-	for _, hop := range r.Hops {
-		parts = append(parts, hop.String())
-	}
-
+	parts := xslices.Map(r.Hops, Hop.String)
 	if r.Problem != "" {
 		parts = append(parts, "blocked: "+r.Problem)
 	}
@@ -104,8 +101,7 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	w := &walk{spec: spec, nodes: slices.Clone(nodes)}
 	p := Path{enabled: true, controlPlane: w.oldestControlPlane(), workers: w.oldestControlPlane(), stops: map[string][]Versions{}, leftShort: map[string]bool{}}
 
-	// A Kubernetes upgrade that an API server has begun stays allowed, even if another hop is now first, so that no API
-	// server is downgraded.
+	// A Kubernetes upgrade that has begun stays allowed even if another hop is now first, to downgrade no API server.
 	if next, err := w.controlPlaneLeg(); err == nil && next.begun {
 		p.controlPlane = next.Kubernetes
 	}
@@ -135,8 +131,7 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	return p
 }
 
-// CheckLateWorkers blocks the path if it cannot finish while the late workers keep their Kubernetes version until the
-// control plane is done.
+// CheckLateWorkers blocks a path that cannot finish if the late workers are upgraded only after the control plane.
 func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node, late []string) {
 	nodes = slices.Clone(nodes)
 
@@ -237,8 +232,7 @@ func (p *Path) KubeletFor(runs Versions, desired string) string {
 // OldestAPIServer returns the Kubernetes version that the whole control plane runs. It is empty without the opt-in.
 func (p *Path) OldestAPIServer() string { return p.workers.String() }
 
-// Revise adds the Kubernetes versions that the path allows now to the revision of a cluster's inputs, because configs
-// are rendered from them.
+// Revise adds the Kubernetes versions that the path allows now to a revision, because configs are rendered from them.
 func (p *Path) Revise(revision nodeops.Revision) nodeops.Revision {
 	if !p.enabled {
 		return revision
@@ -284,8 +278,7 @@ func ReleasesAhead(current, target nodeops.System, stops []Versions) []version.T
 	return releases
 }
 
-// LostWorkersWarning explains how to replace unavailable workers if the path keeps Cluster API from doing that.
-// Otherwise it is empty.
+// LostWorkersWarning explains how to replace unavailable workers, if the path keeps Cluster API from doing that.
 func (p *Path) LostWorkersWarning(lost []string) string {
 	if len(lost) == 0 || !p.controlPlaneLags {
 		return ""

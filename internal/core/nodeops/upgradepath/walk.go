@@ -18,8 +18,7 @@ type walk struct {
 	nodes []Node
 }
 
-// leg is a candidate for the path's next Hop: an upgrade of either Talos or Kubernetes. The zero value means that there
-// is no upgrade.
+// leg is a candidate for the next Hop: an upgrade of either Talos or Kubernetes. The zero value is no upgrade.
 type leg struct {
 	Versions
 
@@ -46,8 +45,7 @@ func (n *Node) needsTalos() bool {
 	return !n.Runs.Talos.IsZero() && n.Runs.Talos.Compare(n.Wants.Talos) < 0
 }
 
-// needsPatchRelease reports whether the node first needs a patch release of its current Talos, because its etcd is too
-// old for the desired one.
+// needsPatchRelease reports whether the node first needs a patch release, as its etcd is too old for the desired Talos.
 func (n *Node) needsPatchRelease() bool {
 	return n.ControlPlane && version.CheckEtcdUpgrade(n.Runs.Talos, n.Wants.Talos) != nil
 }
@@ -121,8 +119,7 @@ func (w *walk) next() (leg, error) {
 	}
 }
 
-// talosLeg returns the next Talos upgrade: to the lowest minor version that any node needs next, or to a patch release
-// that etcd needs first.
+// talosLeg returns the upgrade to the lowest minor that any node needs next, or to a patch release that etcd needs.
 func (w *walk) talosLeg() (leg, error) {
 	var needy []*Node
 

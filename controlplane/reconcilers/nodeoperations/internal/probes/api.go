@@ -50,8 +50,7 @@ func (p *Prober) isEndpoint(ctx context.Context) func(netip.Addr) bool {
 	}
 }
 
-// virtualIP checks that the node can still take over the endpoint's virtual IP. The other nodes would hide that loss
-// until all are changed.
+// virtualIP checks that the node can still hold the endpoint's virtual IP. Unchanged nodes would hide that loss.
 func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	isEndpoint := p.isEndpoint(ctx)
 
@@ -77,8 +76,7 @@ func (p *Prober) virtualIP(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// endpoint checks that the node's API server can serve the control-plane endpoint: its certificate and its port must
-// both fit the endpoint.
+// endpoint checks that the certificate and the port of the node's API server fit the control-plane endpoint.
 func (p *Prober) endpoint(ctx context.Context) (health.Check, error) {
 	server, err := p.ownAPIServer(ctx)
 	if err != nil {
@@ -177,8 +175,7 @@ func (p *Prober) token(ctx context.Context) (health.Check, error) {
 	return health.Check{}, nil
 }
 
-// kubePrism checks that KubePrism still serves the port that DaemonSets such as kube-proxy use. Talos does not update
-// them if it changes.
+// kubePrism checks that KubePrism still serves the port that DaemonSets use, because Talos does not update them.
 func (p *Prober) kubePrism(ctx context.Context) (health.Check, error) {
 	server, err := p.apiServer(ctx, "")
 	if err != nil {

@@ -148,8 +148,7 @@ type podRoute struct {
 	to   workload.PodTarget
 }
 
-// podTraffic checks that pod traffic between this node and another still works on one of the routes on which it worked
-// before the change.
+// podTraffic checks that pod traffic with another node still works on a route on which it worked before the change.
 func (p *Prober) podTraffic(ctx context.Context) (health.Check, error) {
 	inbound, outbound, err := p.podRoutes(ctx)
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/maps"
+
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -27,8 +29,7 @@ const (
 	OutboundTimeout = 5 * time.Second
 )
 
-// probeFuncs holds the probes by name. An empty check means that the probe passed. With an error, it could not run, and
-// its check is ignored.
+// probeFuncs holds the probes by name. An empty check is a pass. An error means that the probe could not run.
 var probeFuncs = map[string]func(*Prober, context.Context) (health.Check, error){
 	health.ProbeEtcdPorts:     (*Prober).etcdPorts,
 	health.ProbeTrustdPort:    (*Prober).trustdPort,
@@ -58,8 +59,7 @@ type Baseline struct {
 	// ran holds the probes that could run.
 	ran map[string]bool
 
-	// passed holds the probes that have passed against an outside server. They are not repeated, because that server may
-	// limit its rate.
+	// passed holds the probes that passed against an outside server. It may limit its rate, so they are not repeated.
 	passed map[probeRun]bool
 
 	token  workload.Token
@@ -214,8 +214,7 @@ func byTalos(check func(*talos.Nodes, context.Context, string) (health.Check, er
 	}
 }
 
-// imagePull checks that the node can still pull the images that it could pull before the change. Other images may need
-// a pod's pull secret.
+// imagePull pulls the images that the node could pull before the change. Others may need a pod's pull secret.
 func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 	if p.before {
 		samples, err := p.scope.Talos.SampleImages(ctx, p.Machine.Name)
@@ -240,10 +239,7 @@ func (p *Prober) imagePull(ctx context.Context) (health.Check, error) {
 
 	failures, err := p.scope.Talos.PullFailures(ctx, p.Machine.Name, p.baseline.images)
 
-	var lost []string
-	for image, cause := range failures {
-		lost = append(lost, image+" ("+cause+")")
-	}
+	lost := maps.ToSlice(failures, func(image, cause string) string { return image + " (" + cause + ")" })
 
 	if len(lost) > 0 {
 		return health.Fails("the node can no longer pull %s", prose.Names(lost)), err

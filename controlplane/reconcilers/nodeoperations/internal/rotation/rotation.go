@@ -87,8 +87,7 @@ func (s *Rotator) Advance(ctx context.Context, cluster *schedule.Input) (carotat
 	return decision, nil
 }
 
-// retrying appends err, if any, to the decision's message. The error does not block the rotation: an API server may
-// only be restarting.
+// retrying appends err, if any, to the decision's message. It does not block: an API server may only be restarting.
 func retrying(decision carotation.Decision, err error) carotation.Decision {
 	if err != nil {
 		decision.Message += "; retrying: " + err.Error()
@@ -180,8 +179,7 @@ func (s *Rotator) restartWorkloads(ctx context.Context, workloads []nodeops.Work
 		return err
 	}
 
-	// A restart must not be dated before the switch to the new CA, whose time may come from another manager with a clock
-	// that is ahead.
+	// Never date a restart before the switch to the new CA, which a manager with a faster clock may have recorded.
 	now := slices.MaxFunc([]time.Time{s.Clock.Now(), s.CARotation.Switched}, time.Time.Compare)
 
 	for _, w := range workloads {

@@ -47,8 +47,7 @@ type Memory struct {
 	changes  Changes
 }
 
-// Changes are what the scheduler has yet to see: the Machines whose object or Result has changed, and whether any
-// shared input has.
+// Changes are what the scheduler has yet to see: the Machines with a new object or Result, and any new shared input.
 type Changes struct {
 	Machines sets.Set[string]
 	Inputs   bool
@@ -96,13 +95,11 @@ type decodedState struct {
 type Result struct {
 	nodeops.Assessment
 
-	// Basis and LastOperation are Connection.Basis and History.Last at the time of the assessment. If either changes, the
-	// result is stale.
+	// Basis and LastOperation are those at the time of the assessment. If either changes, the result is stale.
 	Basis         Basis
 	LastOperation string
 
-	// Key is a digest of everything that the assessment depends on. DisksKey is a digest of the node's disks, if the
-	// assessment has read them.
+	// Key is a digest of all inputs of the assessment. DisksKey is one of the node's disks, if it has read them.
 	Key, DisksKey string
 
 	// Fingerprint identifies the inputs of the desired config, and Generations holds the metadata.generation of each input object.
@@ -160,8 +157,7 @@ func (m *Memories) Forget(cluster client.ObjectKey) {
 	delete(m.clusters, cluster)
 }
 
-// NoteMachine maps a changed Machine to a request for its Cluster. If that Cluster has a Memory, it also adds the
-// Machine to its Changes.
+// NoteMachine maps a changed Machine to a request for its Cluster, and adds it to that Cluster's Changes.
 func (m *Memories) NoteMachine(ctx context.Context, machine client.Object) []reconcile.Request {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -177,8 +173,7 @@ func (m *Memories) NoteMachine(ctx context.Context, machine client.Object) []rec
 	return requests
 }
 
-// NoteInputs flags changed inputs in each Cluster of the namespace whose Connection matches or is nil, and returns a
-// request for each.
+// NoteInputs flags changed inputs in the namespace's Clusters whose Connection matches or is nil, and enqueues them.
 func (m *Memories) NoteInputs(namespace string, match func(*Connection) bool) []reconcile.Request {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -204,8 +199,7 @@ func (m *Memory) Result(machine string) Result {
 	return m.results[machine]
 }
 
-// Remember stores a Machine's latest result, and reports whether it differs from the previous one in a way that
-// concerns the scheduler.
+// Remember stores a Machine's latest result, and reports whether the difference concerns the scheduler.
 func (m *Memory) Remember(machine string, now Result) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -252,8 +246,7 @@ func (m *Memory) RememberUnjoined(machine string, node UnjoinedNode) {
 	m.unjoined[machine] = node
 }
 
-// ResultsOf returns a copy of the results of the given Machines. It also forgets everything about any other Machine,
-// which must be gone.
+// ResultsOf returns a copy of the results of the given Machines. It forgets all others, which must be gone.
 func (m *Memory) ResultsOf(machines map[string]*clusterv1.Machine) map[string]Result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -283,8 +276,7 @@ func (t *Trigger) Start(_ context.Context, queue Queue) error {
 // String keeps the controller's log from printing the queue.
 func (*Trigger) String() string { return "node operations trigger" }
 
-// add enqueues key after a delay. Before the controller has started, it does nothing, because the start reconciles
-// every object anyway.
+// add enqueues key after a delay. It does nothing before the controller's start, which reconciles every object.
 func (t *Trigger) add(key client.ObjectKey, after time.Duration) {
 	if queue := t.queue.Load(); queue != nil {
 		(*queue).AddAfter(reconcile.Request{NamespacedName: key}, after)

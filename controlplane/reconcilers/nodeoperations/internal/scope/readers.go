@@ -80,8 +80,7 @@ func (r *Safety) readOtherStorage(ctx context.Context, s *Scope, reading *safety
 	return nil
 }
 
-// readManager finds out whether the cluster has only one Node, where the manager's Pod runs, and whether it could run
-// anywhere else.
+// readManager finds out whether the cluster has only one Node, where the manager runs, and whether it could move.
 func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) error {
 	live, err := s.WorkloadClient(ctx)
 	if err != nil {
@@ -108,9 +107,8 @@ func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) e
 	return err
 }
 
-// readWorkers counts the workers that are disrupted or unavailable. Without a connection to the cluster, only a live
-// read fails: the cached one then uses the polls of the nodes, so that a worker that never joined can still get its
-// config corrected.
+// readWorkers counts the workers that are disrupted or unavailable. Without a connection to the cluster, a live read
+// fails. A cached one uses the nodes' polls, so that a worker that never joined can still get its config corrected.
 func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Reading) error {
 	machines, err := s.Machines(ctx)
 	if err != nil {

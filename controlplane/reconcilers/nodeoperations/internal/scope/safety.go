@@ -51,8 +51,7 @@ type Safety struct {
 	unavailable map[string]bool
 }
 
-// Read reads some facts, except those that it has just read. A fact that cannot be read is no error: it is unread, and
-// its Reading says why.
+// Read reads some facts, unless it has just done so. A fact that cannot be read is no error; its Reading says why.
 func (r *Safety) Read(ctx context.Context, s *Scope, facts ...safety.Fact) error {
 	if r.Readings == nil {
 		r.Readings = safety.Readings{}

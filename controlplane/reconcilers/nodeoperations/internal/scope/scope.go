@@ -96,8 +96,7 @@ type Connection struct {
 	// Path limits the versions that nodes may get now.
 	Path upgradepath.Path
 
-	// Verified holds the Work.Signature of each change that some node is healthy with. Proofs holds the same, but
-	// separately for each pool.
+	// Verified holds each change that some node is healthy with. Proofs holds the same for each pool.
 	Verified map[nodeops.Signature]bool
 	Proofs   map[nodeops.Proof]bool
 
@@ -105,8 +104,7 @@ type Connection struct {
 	Leaving []string
 }
 
-// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil and no error if either is missing, or this manager
-// does not serve it.
+// ScopeOf reads a Cluster and its TalosControlPlane. It returns nil if either is missing, or is not served here.
 func (m *Manager) ScopeOf(ctx context.Context, reader client.Reader, key client.ObjectKey) (*Scope, error) {
 	s := &Scope{Manager: m, Key: key, Cluster: &clusterv1.Cluster{}, TCP: &controlplanev1.TalosControlPlane{}}
 
@@ -227,8 +225,7 @@ func (s *Scope) NodeName(machine *clusterv1.Machine) string {
 	return s.Memory.UnjoinedNode(machine.Name).Name
 }
 
-// NeverServed reports whether no API server of the cluster can ever have responded. It also reads annotations, because
-// a move drops status.
+// NeverServed reports whether no API server can ever have responded. It reads annotations too, as a move drops status.
 func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
 	mayBeBootstrapped := controlplane.BootstrapMarkOf(s.TCP.Annotations).MayBeDone()
 	initialized := ptr.Deref(s.TCP.Status.Initialization.ControlPlaneInitialized, false)

@@ -37,8 +37,7 @@ func (t *Tasks) Start(ctx context.Context) error {
 	return nil
 }
 
-// Run starts a task that outlives ctx, and calls done after it. It does nothing if the Machine has a task, or the
-// manager has stopped.
+// Run starts a task that outlives ctx, and calls done after it, unless the Machine has one or the manager has stopped.
 func (t *Tasks) Run(ctx context.Context, machine client.ObjectKey, task func(context.Context) error, done func(error)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

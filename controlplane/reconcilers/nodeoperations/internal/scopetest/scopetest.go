@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package scopetest is the fixture of the unit tests below controlplane/reconcilers/nodeoperations: one Machine of a
-// fake Cluster.
+// Package scopetest is the fixture of the unit tests of node operations: one Machine of a fake Cluster.
 package scopetest
 
 import (

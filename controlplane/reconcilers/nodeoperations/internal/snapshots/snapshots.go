@@ -66,8 +66,7 @@ func (s *Taker) spec() controlplanev1.EtcdSnapshotSpec {
 	return cmp.Or(s.TCP.Spec.NodeOperations.EtcdSnapshot, s.DefaultSnapshots)
 }
 
-// Check starts the etcd snapshot that must precede an upgrade, and blocks until it is stored. Call it after all other
-// preconditions pass.
+// Check starts the etcd snapshot before an upgrade, and blocks until it is stored. It must be the last precondition.
 func (s *Taker) Check(ctx context.Context, m *nodeops.Machine) nodeops.Blocker {
 	record := schedule.SnapshotRecordOf(s.TCP)
 
@@ -135,8 +134,7 @@ func (s *Taker) start(ctx context.Context, upgrade string) {
 	})
 }
 
-// take saves a snapshot, and stores the outcome on the TalosControlPlane. It returns an error only if it cannot store
-// the outcome.
+// take saves a snapshot, and stores the outcome on the TalosControlPlane. Only a failure to store that is an error.
 func (s *Taker) take(ctx context.Context, upgrade string) error {
 	record := schedule.SnapshotRecordOf(s.TCP)
 	info := snapshot.InfoOf(s.Connection.Bundle, controlplane.BootstrapMarkOf(s.TCP.Annotations).Record.Machine, s.TCP, s.Clock.Now())
