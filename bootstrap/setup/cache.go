@@ -25,8 +25,8 @@ func cached() map[client.Object]cache.ByObject {
 	}
 }
 
-// dataSecrets returns the cache options for Secrets, most of which are bootstrap data. It interns the inputs and contract
-// annotations, which are the same across a pool.
+// dataSecrets returns the cache options for Secrets, most of which are bootstrap data. It interns the inputs and
+// contract annotations, which are the same across a pool.
 func dataSecrets() cache.ByObject {
 	return launch.Secrets(launch.IsClusterSecret, bootstrapv1.RenderedInputsAnnotation, bootstrapv1.ConfigContractAnnotation)
 }

@@ -20,8 +20,9 @@ import (
 // slimmer adds the bootstrap manager's cache transforms to launch.Slimmer.
 type slimmer struct{ launch.Slimmer }
 
-// machine reduces a Machine's status to what rendering and the talosconfig need, and its annotations to its values, the running
-// inputs and a failed operation. Conditions make up most of a Machine and change often. This is safe because the manager never writes Machines.
+// machine reduces a Machine's status to what rendering and the talosconfig need, and its annotations to its values, the
+// running inputs and a failed operation. Conditions make up most of a Machine and change often. This is safe because
+// the manager never writes Machines.
 func (s slimmer) machine(in any) (any, error) {
 	machine, ok := in.(*clusterv1.Machine)
 	if !ok {
@@ -44,7 +45,8 @@ func (s slimmer) machine(in any) (any, error) {
 	// The Machines of a MachineSet share an owner.
 	for i := range machine.OwnerReferences {
 		owner := &machine.OwnerReferences[i]
-		owner.Name, owner.UID = s.Text(owner.Name), types.UID(s.Text(string(owner.UID)))
+		owner.Name = s.Text(owner.Name)
+		owner.UID = types.UID(s.Text(string(owner.UID)))
 	}
 
 	spec := &machine.Spec

@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// The test bounds the cache size per machine, which does not depend on the hardware. At 10,000 machines the cache dominates the manager's
-// memory.
+// The test bounds the cache size per machine, which does not depend on the hardware. At 10,000 machines the cache
+// dominates the manager's memory.
 func TestCachedObjectsStayWithinTheirSizeLimits(t *testing.T) {
 	slim := slimmer{launch.NewSlimmer()}
 

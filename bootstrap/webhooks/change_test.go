@@ -24,7 +24,8 @@ func TestUpdateKeepingSecretsRefWithClusterSelectorOnlyWarnsAboutMove(t *testing
 	g.Expect(errs).To(BeEmpty())
 	g.Expect(warnings).To(ConsistOf(And(HavePrefix("spec.secretsRef: "), ContainSubstring("clusterctl move"))))
 
-	object.Spec.ClusterSelector, object.Spec.ClusterName = nil, "c"
+	object.Spec.ClusterSelector = nil
+	object.Spec.ClusterName = "c"
 	_, warnings = changeOfClusterConfig(admission.Request{}, object, object)
 	g.Expect(warnings).To(BeEmpty())
 }

@@ -20,7 +20,7 @@ type crossObjectChecks struct{ reader client.Reader }
 // clusterConfig warns about patches that break when their clusters move to a Talos version with etcd 3.7.
 func (a crossObjectChecks) clusterConfig(ctx context.Context, before, after *bootstrapv1.TalosClusterConfig) []string {
 	field := fieldSelectingEtcd37(after)
-	if field == "" || before != nil && fieldSelectingEtcd37(before) == field {
+	if field == "" || (before != nil && fieldSelectingEtcd37(before) == field) {
 		return nil
 	}
 

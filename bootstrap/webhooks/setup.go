@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// failurePolicy=Fail prevents unvalidated writes while no manager runs. The timeout is many times the validation time of the
-// largest object.
+// failurePolicy=Fail prevents unvalidated writes while no manager runs. The timeout is many times the validation time
+// of the largest object.
 //
 // +kubebuilder:webhook:verbs=create;update,path=/validate-bootstrap-ichor-maesh-dev-v1alpha1-talosconfig,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=bootstrap.ichor.maesh.dev,resources=talosconfigs,versions=v1alpha1,name=validation.talosconfig.bootstrap.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10
 // +kubebuilder:webhook:verbs=create;update,path=/validate-bootstrap-ichor-maesh-dev-v1alpha1-talosconfigtemplate,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=bootstrap.ichor.maesh.dev,resources=talosconfigtemplates,versions=v1alpha1,name=validation.talosconfigtemplate.bootstrap.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10
@@ -23,7 +23,8 @@ import (
 
 // SetupWithManager registers the webhooks of all kinds with the manager's webhook server.
 func SetupWithManager(mgr ctrl.Manager) error {
-	limiter, crossChecks := webhook.NewRequestLimiter(), crossObjectChecks{mgr.GetClient()}
+	limiter := webhook.NewRequestLimiter()
+	crossChecks := crossObjectChecks{mgr.GetClient()}
 
 	return errors.Join(
 		webhook.Register(mgr, &bootstrapv1.TalosConfig{}, webhook.Validator[*bootstrapv1.TalosConfig]{

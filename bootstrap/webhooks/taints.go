@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// workerTaints rejects node taints that the workers of a targeted cluster cannot set. It skips paused clusters, because clusterctl move
-// recreates their stored patches.
+// workerTaints rejects node taints that the workers of a targeted cluster cannot set. It skips paused clusters, because
+// clusterctl move recreates their stored patches.
 func (a crossObjectChecks) workerTaints(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) []validation.Fault {
 	if !slices.ContainsFunc(patch.Spec.Documents, func(document machineconfigv1alpha1.Document) bool {
 		return document.Config != nil && document.Config.Machine != nil && len(document.Config.Machine.NodeTaints) > 0
@@ -27,7 +27,8 @@ func (a crossObjectChecks) workerTaints(ctx context.Context, patch *bootstrapv1.
 		return nil
 	}
 
-	clusters, configs := &clusterv1.ClusterList{}, &bootstrapv1.TalosClusterConfigList{}
+	clusters := &clusterv1.ClusterList{}
+	configs := &bootstrapv1.TalosClusterConfigList{}
 	if namespace := client.InNamespace(patch.Namespace); a.reader.List(ctx, clusters, namespace) != nil || a.reader.List(ctx, configs, namespace) != nil {
 		return nil
 	}

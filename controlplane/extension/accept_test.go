@@ -54,7 +54,8 @@ func (s *situation) setPool(pool controlplanev1.NodeOperationsPool) {
 func (s *situation) extension(t *testing.T) *Extension {
 	t.Helper()
 
-	g, scheme := NewWithT(t), runtime.NewScheme()
+	g := NewWithT(t)
+	scheme := runtime.NewScheme()
 	g.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme), bootstrapv1.AddToScheme(scheme))).To(Succeed())
 
 	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: "c"}}
@@ -78,9 +79,13 @@ func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 		"a locked Machine":   {func(s *situation) { s.machine.Labels[controlplanev1.LockLabel] = "" }, true},
 		"a closed window":    {func(s *situation) { s.row.Reason = controlplanev1.OutsideWindowReason }, true},
 		"an unassessed node": {func(s *situation) { s.row = schedule.Row{} }, true},
-		"an outdated plan":   {func(s *situation) { s.row.Current.Version, s.row.Target.Version = oldTalos, oldTalos }, true},
+		"an outdated plan": {func(s *situation) {
+			s.row.Current.Version = oldTalos
+			s.row.Target.Version = oldTalos
+		}, true},
 		"another Machine is blocked": {func(s *situation) {
-			s.row.Machine, s.row.Reason = "other", controlplanev1.ConfigNotApplicableReason
+			s.row.Machine = "other"
+			s.row.Reason = controlplanev1.ConfigNotApplicableReason
 		}, true},
 		"not activated":        {func(s *situation) { s.tcp.Annotations = nil }, true},
 		"Report":               {func(s *situation) { s.tcp.Spec.NodeOperations.ConfigChanges = report }, true},
@@ -88,7 +93,8 @@ func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 		"a pool with Report":   {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{ConfigChanges: report}) }, true},
 		"a pool with PlanOnly": {func(s *situation) { s.setPool(controlplanev1.NodeOperationsPool{Mode: planOnly}) }, true},
 		"an impossible change under Report": {func(s *situation) {
-			s.row.Reason, s.tcp.Spec.NodeOperations.ConfigChanges = controlplanev1.ConfigNotApplicableReason, report
+			s.row.Reason = controlplanev1.ConfigNotApplicableReason
+			s.tcp.Spec.NodeOperations.ConfigChanges = report
 		}, true},
 
 		"another bootstrap provider": {func(s *situation) { s.machine.Spec.Bootstrap.ConfigRef.APIGroup = "example.com" }, false},
@@ -97,13 +103,16 @@ func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 		"an install section":         {func(s *situation) { s.desired = `{"install": {"disk": "/dev/sdb"}}` }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, s := NewWithT(t), newSituation()
+			g := NewWithT(t)
+			s := newSituation()
 			test.change(s)
 
-			e, config := s.extension(t), runtime.RawExtension{Raw: []byte("{}")}
+			e := s.extension(t)
+			config := runtime.RawExtension{Raw: []byte("{}")}
 
 			machine := hooksv1.CanUpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: config}
-			newMachine, forMachine := machine, &hooksv1.CanUpdateMachineResponse{}
+			newMachine := machine
+			forMachine := &hooksv1.CanUpdateMachineResponse{}
 			newMachine.BootstrapConfig.Raw = []byte(`{"spec": ` + s.desired + `}`)
 			e.CanUpdateMachine(t.Context(), &hooksv1.CanUpdateMachineRequest{Current: machine, Desired: newMachine}, forMachine)
 			g.Expect(forMachine.Status).To(Equal(hooksv1.ResponseStatusSuccess), forMachine.Message)
@@ -111,8 +120,11 @@ func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 
 			// A MachineSet's template lacks the labels that are specific to one Machine.
 			set := hooksv1.CanUpdateMachineSetRequestObjects{BootstrapConfigTemplate: config}
-			set.MachineSet.Namespace, set.MachineSet.Name, set.MachineSet.Spec.Template.Spec = "team", "old", s.machine.Spec
-			newSet, forSet := set, &hooksv1.CanUpdateMachineSetResponse{}
+			set.MachineSet.Namespace = "team"
+			set.MachineSet.Name = "old"
+			set.MachineSet.Spec.Template.Spec = s.machine.Spec
+			newSet := set
+			forSet := &hooksv1.CanUpdateMachineSetResponse{}
 			newSet.BootstrapConfigTemplate.Raw = []byte(`{"spec": {"template": {"spec": ` + s.desired + `}}}`)
 			e.CanUpdateMachineSet(t.Context(), &hooksv1.CanUpdateMachineSetRequest{Current: set, Desired: newSet}, forSet)
 			g.Expect(forSet.Status).To(Equal(hooksv1.ResponseStatusSuccess), forSet.Message)
@@ -135,21 +147,25 @@ func TestUpdateThatIsOnlyReportedWaitsUntilItIsSuperseded(t *testing.T) {
 		"no status":          {change: func(s *situation) { s.machine.Status.Conditions = nil }, wait: reported},
 		"being applied":      {change: func(s *situation) { s.tcp.Spec.NodeOperations.Mode = "" }, wait: pending},
 	} {
-		g, s := NewWithT(t), newSituation()
-		s.tcp.Spec.NodeOperations.Mode, s.machine.Generation = controlplanev1.PlanOnlyMode, 2
-		s.machine.Status.Conditions = []metav1.Condition{
-			{Type: clusterv1.MachineUpdatingCondition, Status: metav1.ConditionTrue},
-			{Type: clusterv1.MachineUpToDateCondition, Status: metav1.ConditionFalse, Reason: clusterv1.MachineNotUpToDateReason, ObservedGeneration: 2},
-		}
-		test.change(s)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := newSituation()
+			s.tcp.Spec.NodeOperations.Mode = controlplanev1.PlanOnlyMode
+			s.machine.Generation = 2
+			s.machine.Status.Conditions = []metav1.Condition{
+				{Type: clusterv1.MachineUpdatingCondition, Status: metav1.ConditionTrue},
+				{Type: clusterv1.MachineUpToDateCondition, Status: metav1.ConditionFalse, Reason: clusterv1.MachineNotUpToDateReason, ObservedGeneration: 2},
+			}
+			test.change(s)
 
-		desired := hooksv1.UpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: runtime.RawExtension{Raw: []byte("{}")}}
-		response := &hooksv1.UpdateMachineResponse{}
-		s.extension(t).UpdateMachine(t.Context(), &hooksv1.UpdateMachineRequest{Desired: desired}, response)
+			desired := hooksv1.UpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: runtime.RawExtension{Raw: []byte("{}")}}
+			response := &hooksv1.UpdateMachineResponse{}
+			s.extension(t).UpdateMachine(t.Context(), &hooksv1.UpdateMachineRequest{Desired: desired}, response)
 
-		g.Expect(response.Status).To(Equal(hooksv1.ResponseStatusSuccess), name)
-		g.Expect(response.RetryAfterSeconds > 0).To(Equal(test.wait != ""), name)
-		g.Expect(response.Message).To(ContainSubstring(test.wait), name)
+			g.Expect(response.Status).To(Equal(hooksv1.ResponseStatusSuccess), name)
+			g.Expect(response.RetryAfterSeconds > 0).To(Equal(test.wait != ""), name)
+			g.Expect(response.Message).To(ContainSubstring(test.wait), name)
+		})
 	}
 }
 
@@ -167,19 +183,22 @@ func TestWorkerThatWaitsForItsWindowIsNotKeptUpdating(t *testing.T) {
 		"its pool's is open":       {cluster: never, pool: always, updating: true},
 		"the spec is not seen yet": {cluster: never, staleCache: true, updating: true},
 	} {
-		g, s := NewWithT(t), newSituation()
-		s.tcp.Spec.NodeOperations.Windows = test.cluster
-		s.setPool(controlplanev1.NodeOperationsPool{Windows: test.pool})
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			s := newSituation()
+			s.tcp.Spec.NodeOperations.Windows = test.cluster
+			s.setPool(controlplanev1.NodeOperationsPool{Windows: test.pool})
 
-		desired := hooksv1.UpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: runtime.RawExtension{Raw: []byte("{}")}}
-		if test.staleCache {
-			desired.Machine.Spec.Version = "v1.37.0"
-		}
+			desired := hooksv1.UpdateMachineRequestObjects{Machine: s.machine, BootstrapConfig: runtime.RawExtension{Raw: []byte("{}")}}
+			if test.staleCache {
+				desired.Machine.Spec.Version = "v1.37.0"
+			}
 
-		response := &hooksv1.UpdateMachineResponse{}
-		s.extension(t).UpdateMachine(t.Context(), &hooksv1.UpdateMachineRequest{Desired: desired}, response)
+			response := &hooksv1.UpdateMachineResponse{}
+			s.extension(t).UpdateMachine(t.Context(), &hooksv1.UpdateMachineRequest{Desired: desired}, response)
 
-		g.Expect(response.Status).To(Equal(hooksv1.ResponseStatusSuccess), name)
-		g.Expect(response.RetryAfterSeconds > 0).To(Equal(test.updating), name)
+			g.Expect(response.Status).To(Equal(hooksv1.ResponseStatusSuccess), name)
+			g.Expect(response.RetryAfterSeconds > 0).To(Equal(test.updating), name)
+		})
 	}
 }

@@ -21,7 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 )
 
-// CanUpdateMachine returns patches if the changes can be made in place. Cluster API replaces the Machine if they do not cover everything.
+// CanUpdateMachine returns patches if the changes can be made in place. Cluster API replaces the Machine if they do not
+// cover everything.
 func (e *Extension) CanUpdateMachine(ctx context.Context, request *hooksv1.CanUpdateMachineRequest, response *hooksv1.CanUpdateMachineResponse) {
 	var current, desired bootstrapv1.TalosConfig
 
@@ -124,7 +125,8 @@ func (e *Extension) accepts(ctx context.Context, machine *clusterv1.Machine, cur
 
 // controlPlaneOf returns no TalosControlPlane after an error, or if the Cluster has another provider's control plane.
 func (e *Extension) controlPlaneOf(ctx context.Context, machine *clusterv1.Machine) (*clusterv1.Cluster, *controlplanev1.TalosControlPlane, error) {
-	cluster, tcp := &clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}
+	cluster := &clusterv1.Cluster{}
+	tcp := &controlplanev1.TalosControlPlane{}
 
 	err := e.Client.Get(ctx, client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.ClusterName}, cluster)
 	if err != nil || cluster.Spec.ControlPlaneRef.APIGroup != controlplanev1.GroupVersion.Group {

@@ -16,9 +16,11 @@ func TestCanUpdatePatchesOnlyTheKubernetesVersionAndInstallerImage(t *testing.T)
 		"unchanged": {},
 		"image":     {bootstrapv1.TalosConfigSpec{Install: bootstrapv1.InstallSpec{Image: "x"}}, `[{"op":"add","path":"/spec","value":{"install":{"image":"x"}}}]`},
 	} {
-		machine, config, err := patches("/spec", "v1.36.1", &bootstrapv1.TalosConfigSpec{}, &test.desired)
-		if err != nil || string(machine.Patch) != `[{"op":"add","path":"/spec/version","value":"v1.36.1"}]` || string(config.Patch) != test.want {
-			t.Errorf("%s: got %s and %s, %v", name, machine.Patch, config.Patch, err)
-		}
+		t.Run(name, func(t *testing.T) {
+			machine, config, err := patches("/spec", "v1.36.1", &bootstrapv1.TalosConfigSpec{}, &test.desired)
+			if err != nil || string(machine.Patch) != `[{"op":"add","path":"/spec/version","value":"v1.36.1"}]` || string(config.Patch) != test.want {
+				t.Errorf("%s: got %s and %s, %v", name, machine.Patch, config.Patch, err)
+			}
+		})
 	}
 }

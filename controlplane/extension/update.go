@@ -30,7 +30,8 @@ const retryAfterSeconds = 5
 func (e *Extension) UpdateMachine(ctx context.Context, request *hooksv1.UpdateMachineRequest, response *hooksv1.UpdateMachineResponse) {
 	wait, err := e.waitFor(ctx, &request.Desired)
 	if wait != "" {
-		response.RetryAfterSeconds, response.Message = retryAfterSeconds, wait
+		response.RetryAfterSeconds = retryAfterSeconds
+		response.Message = wait
 	}
 
 	respond(response, err)
@@ -38,7 +39,9 @@ func (e *Extension) UpdateMachine(ctx context.Context, request *hooksv1.UpdateMa
 
 // waitFor returns what an update waits for, or "" if it has ended.
 func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineRequestObjects) (string, error) {
-	machine, config, desiredConfig := &clusterv1.Machine{}, &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosConfig{}
+	machine := &clusterv1.Machine{}
+	config := &bootstrapv1.TalosConfig{}
+	desiredConfig := &bootstrapv1.TalosConfig{}
 	_, tcp, err := e.controlPlaneOf(ctx, &desired.Machine)
 
 	if err := errors.Join(
@@ -78,8 +81,9 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 	}
 }
 
-// isSuperseded reports whether the MachineDeployment has changed again since the update began. Cluster API gives a Machine no other
-// spec until its update ends, so the node would otherwise have to get a change that the user has reverted without ever applying it.
+// isSuperseded reports whether the MachineDeployment has changed again since the update began. Cluster API gives a
+// Machine no other spec until its update ends, so the node would otherwise have to get a change that the user has
+// reverted without ever applying it.
 //
 // Cluster API sets both conditions at once. Without Updating, NotUpToDate would be the cause of this update.
 func isSuperseded(machine *clusterv1.Machine) bool {

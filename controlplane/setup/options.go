@@ -22,8 +22,8 @@ const (
 	// concurrency is the default number of concurrent TalosControlPlane reconciles.
 	concurrency = 100
 
-	// leastGracePeriod exceeds the time needed to detect a lost connection: five failed probes, 10 seconds apart, of up to 5
-	// seconds each.
+	// leastGracePeriod exceeds the time needed to detect a lost connection: five failed probes, 10 seconds apart, of up to
+	// 5 seconds each.
 	leastGracePeriod = 2 * time.Minute
 )
 
@@ -61,8 +61,8 @@ type Options struct {
 	ClusterCacheQPS   float32
 	ClusterCacheBurst int
 
-	// ClusterCacheRetryInterval is the delay after a failed connection to a workload cluster. Zero means Cluster API's 30 seconds. It has
-	// no flag, because Cluster API supports changing it only in tests.
+	// ClusterCacheRetryInterval is the delay after a failed connection to a workload cluster. Zero means Cluster API's 30
+	// seconds. It has no flag, because Cluster API supports changing it only in tests.
 	ClusterCacheRetryInterval time.Duration
 }
 

@@ -128,8 +128,8 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, options *Options) err
 	return reconciler.SetupWithManager(ctx, mgr, concurrency)
 }
 
-// NewClusterCache returns the workload cluster connections, which live as long as the manager. Their user agent names this
-// manager, regardless of the binary's name.
+// NewClusterCache returns the workload cluster connections, which live as long as the manager. Their user agent names
+// this manager, regardless of the binary's name.
 func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (clustercache.ClusterCache, error) {
 	clusters, err := clustercache.SetupWithManager(ctx, mgr, clustercache.Options{
 		SecretClient:     restconfig.Secrets{Reader: mgr.GetClient()},
@@ -155,8 +155,8 @@ func NewClusterCache(ctx context.Context, mgr ctrl.Manager, options *Options) (c
 	return workload.Clusters{ClusterCache: workload.Limited(clusters), Longhorn: cache}, mgr.Add(cache)
 }
 
-// addNodeOperations shares the control-plane reconciler's caches. It has its own Talos pool, because a pool closes the connections to
-// the Machines that its last caller did not know.
+// addNodeOperations shares the control-plane reconciler's caches. It has its own Talos pool, because a pool closes the
+// connections to the Machines that its last caller did not know.
 func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, options *Options) error {
 	pool := talos.NewPool(talos.Options{Clock: shared.Clock})
 	if err := mgr.Add(pool); err != nil {

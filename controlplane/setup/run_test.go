@@ -29,8 +29,10 @@ func TestRunRejectsInvalidFlags(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		err := setup.Program().Run(t.Context(), "test", test.args, &bytes.Buffer{})
-		NewWithT(t).Expect(err).To(MatchError(ContainSubstring(test.want)), name)
+		t.Run(name, func(t *testing.T) {
+			err := setup.Program().Run(t.Context(), "test", test.args, &bytes.Buffer{})
+			NewWithT(t).Expect(err).To(MatchError(ContainSubstring(test.want)), name)
+		})
 	}
 }
 

@@ -13,10 +13,13 @@ import (
 
 func TestExplicitWatchPeriodAppliesToEveryChange(t *testing.T) {
 	for flag, want := range map[string]bool{"--operation-retry-delay=5m": false, "--operation-watch-period=5m": true} {
-		timing, set := nodeops.DefaultTiming(), &pflag.FlagSet{}
-		addTimingFlags(set, &timing)
+		t.Run(flag, func(t *testing.T) {
+			timing := nodeops.DefaultTiming()
+			set := &pflag.FlagSet{}
+			addTimingFlags(set, &timing)
 
-		check.NoError(t, set.Parse([]string{flag}))
-		check.EqualIn(t, flag, want, timing.WatchAll)
+			check.NoError(t, set.Parse([]string{flag}))
+			check.EqualIn(t, flag, want, timing.WatchAll)
+		})
 	}
 }

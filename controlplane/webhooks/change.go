@@ -19,7 +19,7 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 	leavesPath := before.Spec.NodeOperations.UpgradePath.Enabled() && !stepwise
 
 	wanted, err := version.ParseKubernetes(after.Spec.Version)
-	if err != nil || before.Spec.Version == after.Spec.Version && !leavesPath {
+	if err != nil || (before.Spec.Version == after.Spec.Version && !leavesPath) {
 		return nil, nil // spec validation rejects an invalid version
 	}
 
@@ -41,8 +41,8 @@ func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.Tal
 	}
 }
 
-// running returns the oldest and newest Kubernetes versions that machines run or will run, or zero values before there are
-// machines. After a move, which drops the status but keeps the bootstrap record, it falls back to spec.version.
+// running returns the oldest and newest Kubernetes versions that machines run or will run, or zero values before there
+// are machines. After a move, which drops the status but keeps the bootstrap record, it falls back to spec.version.
 func running(object *controlplanev1.TalosControlPlane) (oldest, newest version.Kubernetes) {
 	for _, each := range object.Status.Versions {
 		found, err := version.ParseKubernetes(each.Version)

@@ -17,7 +17,8 @@ func TestOnlyAnUpgradePathMayBeTwoMinorVersionsAhead(t *testing.T) {
 
 	controlPlane := func(version string, mode controlplanev1.UpgradePathMode) *controlplanev1.TalosControlPlane {
 		tcp := &controlplanev1.TalosControlPlane{}
-		tcp.Spec.Version, tcp.Spec.NodeOperations.UpgradePath.Mode = version, mode
+		tcp.Spec.Version = version
+		tcp.Spec.NodeOperations.UpgradePath.Mode = mode
 		tcp.Status.Versions = []clusterv1.StatusVersion{{Version: "v1.35.4", Replicas: 3}}
 
 		return tcp
@@ -32,7 +33,9 @@ func TestOnlyAnUpgradePathMayBeTwoMinorVersionsAhead(t *testing.T) {
 		"opting out on the way":       {controlPlane("v1.37.0", stepwise), controlPlane("v1.37.0", ""), 1},
 		"opting out for the last hop": {controlPlane("v1.36.3", stepwise), controlPlane("v1.36.3", ""), 0},
 	} {
-		errs, _ := changeOfControlPlane(admission.Request{}, test.before, test.after)
-		NewWithT(t).Expect(errs).To(HaveLen(test.errors), name)
+		t.Run(name, func(t *testing.T) {
+			errs, _ := changeOfControlPlane(admission.Request{}, test.before, test.after)
+			NewWithT(t).Expect(errs).To(HaveLen(test.errors), name)
+		})
 	}
 }

@@ -18,7 +18,8 @@ const keepRecordsPath = "/keep-records"
 
 // keepRecords restores in a replacement what Ichor has recorded on the stored object.
 func keepRecords(_ context.Context, request admission.Request) admission.Response {
-	stored, replacement := &unstructured.Unstructured{}, &unstructured.Unstructured{}
+	stored := &unstructured.Unstructured{}
+	replacement := &unstructured.Unstructured{}
 
 	// The error of a decoder may quote a Secret.
 	if stored.UnmarshalJSON(request.OldObject.Raw) != nil || replacement.UnmarshalJSON(request.Object.Raw) != nil {

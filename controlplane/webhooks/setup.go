@@ -13,15 +13,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// failurePolicy=Fail prevents unvalidated writes while no manager runs. The timeout is many times the validation time of the
-// largest object.
+// failurePolicy=Fail prevents unvalidated writes while no manager runs. The timeout is many times the validation time
+// of the largest object.
 //
 // +kubebuilder:webhook:verbs=create;update,path=/validate-controlplane-ichor-maesh-dev-v1alpha1-taloscontrolplane,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes,versions=v1alpha1,name=validation.taloscontrolplane.controlplane.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10
 // +kubebuilder:webhook:verbs=create;update,path=/validate-controlplane-ichor-maesh-dev-v1alpha1-taloscontrolplanetemplate,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanetemplates,versions=v1alpha1,name=validation.taloscontrolplanetemplate.controlplane.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10
 
 // SetupWithManager registers the webhooks of all kinds with the manager's webhook server.
 func SetupWithManager(mgr ctrl.Manager) error {
-	limiter, crossChecks := webhook.NewRequestLimiter(), crossObjectChecks{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
+	limiter := webhook.NewRequestLimiter()
+	crossChecks := crossObjectChecks{cached: mgr.GetClient(), live: mgr.GetAPIReader()}
 
 	mgr.GetWebhookServer().Register(keepRecordsPath, &admission.Webhook{Handler: admission.HandlerFunc(keepRecords)})
 

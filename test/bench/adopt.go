@@ -80,7 +80,8 @@ func writeConfigs(folder string, files int) error {
 		return err
 	}
 
-	cluster.Disk, cluster.Installer = "/dev/sda", "ghcr.io/siderolabs/installer:v1.13.9"
+	cluster.Disk = "/dev/sda"
+	cluster.Installer = "ghcr.io/siderolabs/installer:v1.13.9"
 
 	for i := range files {
 		name := fmt.Sprint("node", i)

@@ -22,8 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
-// bareLoop is the baseline that the bootstrap manager is compared with. It performs the same renders and writes with no cache, watch,
-// queue, events or decisions. It copies the status and annotations from a machine that the manager has reconciled.
+// bareLoop is the baseline that the bootstrap manager is compared with. It performs the same renders and writes with no
+// cache, watch, queue, events or decisions. It copies the status and annotations from a machine that the manager has
+// reconciled.
 type bareLoop struct {
 	admin, writer client.Client
 	status        bootstrapv1.TalosConfigStatus
@@ -54,7 +55,8 @@ func newBareLoop(ctx context.Context, world *scale.World, namespace string) (*ba
 		return nil, err
 	}
 
-	loop.status, loop.annotations = example.Status, secret.Annotations
+	loop.status = example.Status
+	loop.annotations = secret.Annotations
 
 	return loop, nil
 }
@@ -66,7 +68,8 @@ func (l *bareLoop) run(ctx context.Context, namespace string) (time.Duration, er
 		return 0, err
 	}
 
-	configs, machines := &bootstrapv1.TalosConfigList{}, &clusterv1.MachineList{}
+	configs := &bootstrapv1.TalosConfigList{}
+	machines := &clusterv1.MachineList{}
 	if err = l.admin.List(ctx, configs, client.InNamespace(namespace)); err != nil {
 		return 0, err
 	}
@@ -133,7 +136,8 @@ func (l *bareLoop) input(ctx context.Context, namespace string) (machineconfig.I
 
 // machine renders one config and performs the two necessary writes: the Secret and the status.
 func (l *bareLoop) machine(ctx context.Context, in machineconfig.Input, config *bootstrapv1.TalosConfig, machine *clusterv1.Machine) error {
-	in.Machine, in.TalosConfig = machineconfig.NewMachine(machine), config
+	in.Machine = machineconfig.NewMachine(machine)
+	in.TalosConfig = config
 
 	rendered, err := machineconfig.Render(in)
 	if err != nil {
@@ -159,7 +163,8 @@ func (l *bareLoop) machine(ctx context.Context, in machineconfig.Input, config *
 	}
 
 	l.status.DeepCopyInto(&config.Status)
-	config.Status.RenderedHash, config.Status.DataSecretName = rendered.Hash, config.Name
+	config.Status.RenderedHash = rendered.Hash
+	config.Status.DataSecretName = config.Name
 
 	return l.writer.Status().Update(ctx, config)
 }

@@ -37,16 +37,19 @@ const (
 	maxListSeconds  = 2
 )
 
-// measureBucket runs etcd list and etcd restore in this process. The restore ends at the search for the cluster's CA, after it has
-// downloaded the snapshot and read it four times: a simulated node would keep the upload in memory.
+// measureBucket runs etcd list and etcd restore in this process. The restore ends at the search for the cluster's CA,
+// after it has downloaded the snapshot and read it four times: a simulated node would keep the upload in memory.
 func measureBucket(ctx context.Context, _ sizes) ([]result, error) {
 	bucket := httptest.NewServer(http.HandlerFunc(serveSnapshots))
 	defer bucket.Close()
 
 	var out bytes.Buffer
 
-	meta, tcp, bundle := metav1.ObjectMeta{Namespace: "ns", Name: "c"}, &controlplanev1.TalosControlPlane{}, nodeopstest.NewBundleSecret()
-	bundle.Namespace, bundle.Name = meta.Namespace, secrets.BundleName(meta.Name)
+	meta := metav1.ObjectMeta{Namespace: "ns", Name: "c"}
+	tcp := &controlplanev1.TalosControlPlane{}
+	bundle := nodeopstest.NewBundleSecret()
+	bundle.Namespace = meta.Namespace
+	bundle.Name = secrets.BundleName(meta.Name)
 	credentials := &corev1.Secret{ObjectMeta: meta, Data: map[string][]byte{"accessKeyID": []byte("id"), "secretAccessKey": []byte("key")}}
 	tcp.Spec.NodeOperations.EtcdSnapshot.S3 = controlplanev1.S3Target{
 		Endpoint: bucket.URL, Bucket: "backups", Region: "region", CredentialsSecretRef: &corev1.LocalObjectReference{Name: meta.Name},
@@ -94,7 +97,8 @@ func serveSnapshots(w http.ResponseWriter, request *http.Request) {
 		w.Header().Set("Last-Modified", info.Taken.Format(http.TimeFormat))
 		w.Header().Set("Content-Length", strconv.FormatInt(info.Taken.Unix()*mebibyte+sha256.Size, 10))
 
-		hash, chunk := sha256.New(), make([]byte, mebibyte)
+		hash := sha256.New()
+		chunk := make([]byte, mebibyte)
 		for range info.Taken.Unix() {
 			_, _ = io.MultiWriter(w, hash).Write(chunk)
 		}

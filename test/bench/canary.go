@@ -63,7 +63,8 @@ func runJobs(ctx context.Context, workload client.Client) error {
 
 func runJob(ctx context.Context, workload client.Client, job *batchv1.Job) error {
 	pod := &corev1.Pod{ObjectMeta: job.Spec.Template.ObjectMeta, Spec: job.Spec.Template.Spec}
-	pod.Namespace, pod.Name = job.Namespace, job.Name+"-1"
+	pod.Namespace = job.Namespace
+	pod.Name = job.Name + "-1"
 	pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(job, batchv1.SchemeGroupVersion.WithKind("Job"))}
 
 	if affinity := pod.Spec.Affinity; affinity != nil {

@@ -25,12 +25,12 @@ import (
 )
 
 const (
-	// maxAvailable limits the seconds from a cluster's first Node until its control plane is Available. Cluster API can take
-	// 30 seconds just to connect.
+	// maxAvailable limits the seconds from a cluster's first Node until its control plane is Available. Cluster API can
+	// take 30 seconds just to connect.
 	maxAvailable = 35
 
-	// clusterNodes is the number of control-plane nodes in each cluster. The manager's usage is measured twice: with the number of clusters
-	// divided by fewClusters, and with all of them.
+	// clusterNodes is the number of control-plane nodes in each cluster. The manager's usage is measured twice: with the
+	// number of clusters divided by fewClusters, and with all of them.
 	clusterNodes = 3
 	fewClusters  = 5
 
@@ -120,8 +120,8 @@ func (w *clusters) measure(ctx context.Context, s sizes) ([]result, error) {
 	}, steady...), nil
 }
 
-// maxGoroutines limits the manager's goroutines per workload cluster. It allows for Cluster API's connection and watches, and for
-// connections to three Talos nodes.
+// maxGoroutines limits the manager's goroutines per workload cluster. It allows for Cluster API's connection and
+// watches, and for connections to three Talos nodes.
 const maxGoroutines = 150
 
 // grow creates clusters until there are n, and waits until all their control planes are up to date.
@@ -224,7 +224,8 @@ func (w *clusters) steady(ctx context.Context, intervals int) ([]result, error) 
 		return nil, nil
 	}
 
-	before, begin := w.looks(), time.Now()
+	before := w.looks()
+	begin := time.Now()
 	if err := scale.Pause(ctx, time.Duration(intervals)*healthInterval); err != nil {
 		return nil, err
 	}
@@ -282,8 +283,8 @@ func (w *clusters) writes(since time.Time) ([]string, error) {
 	return all, nil
 }
 
-// newcomer adds one more cluster. It returns the time from that cluster's first Node until its control plane is Available, and how long the
-// manager took to notice each step of the startup.
+// newcomer adds one more cluster. It returns the time from that cluster's first Node until its control plane is
+// Available, and how long the manager took to notice each step of the startup.
 func (w *clusters) newcomer(ctx context.Context) (time.Duration, *detectionDelay, error) {
 	name := clusterName(w.made)
 	if err := w.add(ctx, name); err != nil {

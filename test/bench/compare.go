@@ -103,7 +103,8 @@ func medianCost(costs []cost) cost {
 	allocs := make([]float64, len(costs))
 
 	for i, each := range costs {
-		times[i], allocs[i] = each.time, each.allocs
+		times[i] = each.time
+		allocs[i] = each.allocs
 	}
 
 	return cost{median(times), median(allocs)}

@@ -29,8 +29,8 @@ const (
 	greeting = "Version"
 )
 
-// detectionDelay measures how long the manager takes to detect that a node responds, starts etcd or becomes ready, or that the API
-// server responds. A node change counts as detected at the manager's next probe.
+// detectionDelay measures how long the manager takes to detect that a node responds, starts etcd or becomes ready, or
+// that the API server responds. A node change counts as detected at the manager's next probe.
 type detectionDelay struct {
 	world *clusters
 	key   client.ObjectKey
@@ -47,8 +47,8 @@ type detectionDelay struct {
 
 // newNode tracks a node until the manager detects that it is ready.
 type newNode struct {
-	// state is the simulated node's latest state. since is when it first changed after the manager's last probe, or zero if it has not
-	// changed.
+	// state is the simulated node's latest state. since is when it first changed after the manager's last probe, or zero
+	// if it has not changed.
 	state string
 	since time.Time
 }
@@ -145,7 +145,8 @@ func (n *detectionDelay) heard(name string) {
 
 func (n *detectionDelay) took(late time.Duration, what string) {
 	if late > n.longest {
-		n.longest, n.what = late, what
+		n.longest = late
+		n.what = what
 	}
 }
 

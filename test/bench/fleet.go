@@ -19,8 +19,9 @@ import (
 
 const maxFleetMegabytes = 300
 
-// measureFleet measures the manager with one large cluster, at rest and with a change pending on every worker. The Machines are
-// paused and their nodes run no kubelet, so that Cluster API and the simulation fit on one host. Ichor polls and assesses them as usual.
+// measureFleet measures the manager with one large cluster, at rest and with a change pending on every worker. The
+// Machines are paused and their nodes run no kubelet, so that Cluster API and the simulation fit on one host. Ichor
+// polls and assesses them as usual.
 func measureFleet(ctx context.Context, s sizes) ([]result, error) {
 	return withOperations(ctx, 1, func(o *operations) (results []result, err error) {
 		world, err := talossim.New(talossim.Options{})
@@ -62,7 +63,8 @@ func (o *operations) measureRest(ctx context.Context, world *talossim.World) ([]
 	writesBefore, beforeErr := writes()
 	pollsBefore := countPolls(world.Nodes())
 	pauseErr := scale.Pause(ctx, healthInterval)
-	polls, nodes := countPolls(world.Nodes())-pollsBefore, len(world.Nodes())-1
+	polls := countPolls(world.Nodes()) - pollsBefore
+	nodes := len(world.Nodes()) - 1
 	writesAfter, err := writes()
 
 	return []result{

@@ -29,8 +29,8 @@ const (
 	// webhookTimeout bounds the wait for the API server to start calling the webhooks on a busy machine.
 	webhookTimeout = 2 * time.Minute
 
-	// digestion is how long the benchmark waits after a patch is accepted, so that the measured memory includes the controllers' work on
-	// it.
+	// digestion is how long the benchmark waits after a patch is accepted, so that the measured memory includes the
+	// controllers' work on it.
 	digestion = 500 * time.Millisecond
 )
 
@@ -42,8 +42,8 @@ type answer struct {
 	code            int
 }
 
-// measureHostile submits worst-case patches in four ways: to the API server with a schemaless CRD, with the real CRD, with
-// the real CRD and the webhook (as users do), and directly to the webhook.
+// measureHostile submits worst-case patches in four ways: to the API server with a schemaless CRD, with the real CRD,
+// with the real CRD and the webhook (as users do), and directly to the webhook.
 func measureHostile(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
 	fleet, err := world.NewFleet(ctx, "hostile")
 	if err != nil {
@@ -92,14 +92,17 @@ func measureHostile(ctx context.Context, world *scale.World, s sizes) ([]result,
 	return append(hostileResults(plain, alone, whole, asked), kept...), manager.Stop()
 }
 
-// hostileResults returns the worst value of each measurement, and names the patch that caused it. The arguments hold the answers by patch
-// name: from the API server with a schemaless CRD (plain), with the real CRD (alone) and with the webhook too (whole), and from the webhook
-// directly (asked).
+// hostileResults returns the worst value of each measurement, and names the patch that caused it. The arguments hold
+// the answers by patch name: from the API server with a schemaless CRD (plain), with the real CRD (alone) and with the
+// webhook too (whole), and from the webhook directly (asked).
 func hostileResults(plain, alone, whole, asked map[string]answer) []result {
 	var own, slowest, server, busiest, manages, adds, serves, servesPlain result
 
 	for _, name := range slices.Sorted(maps.Keys(whole)) {
-		p, a, w, m := plain[name], alone[name], whole[name], asked[name]
+		p := plain[name]
+		a := alone[name]
+		w := whole[name]
+		m := asked[name]
 		note := fmt.Sprintf("%s: HTTP status %d", name, w.code)
 		took := func(a answer) float64 { return float64(a.took.Milliseconds()) }
 
@@ -136,8 +139,8 @@ type hostileBench struct {
 	namespace     string
 	specs         map[string]string
 
-	// settling is how long memory use must be stable before the idle memory is measured at the start and end of the run. Between patches, a
-	// third of that time is enough.
+	// settling is how long memory use must be stable before the idle memory is measured at the start and end of the run.
+	// Between patches, a third of that time is enough.
 	settling time.Duration
 
 	managerRest, serverRest   scale.Memory // before the patch
@@ -178,7 +181,8 @@ func newHostileBench(ctx context.Context, world *scale.World, manager *harness.P
 		return nil, err
 	}
 
-	b.managerFirst, b.serverFirst = b.managerRest, b.serverRest
+	b.managerFirst = b.managerRest
+	b.serverFirst = b.serverRest
 
 	return b, nil
 }
@@ -210,8 +214,8 @@ func (b *hostileBench) kept(ctx context.Context) ([]result, error) {
 	}, nil
 }
 
-// waitForWebhooks installs the webhooks and polls until the API server calls them, which also warms up both processes. The
-// invalid patch must pass schema validation, which runs before the webhook.
+// waitForWebhooks installs the webhooks and polls until the API server calls them, which also warms up both processes.
+// The invalid patch must pass schema validation, which runs before the webhook.
 func (b *hostileBench) waitForWebhooks(ctx context.Context) error {
 	if err := b.world.InstallWebhooks(ctx); err != nil {
 		return err
@@ -271,9 +275,11 @@ func (b *hostileBench) patch(ctx context.Context, patch []byte, tries int, ask f
 			return answer{}, err
 		}
 
-		took, processor = append(took, one.took), append(processor, one.processor)
+		took = append(took, one.took)
+		processor = append(processor, one.processor)
 		worst.code = one.code
-		worst.manager, worst.server = max(worst.manager, one.manager), max(worst.server, one.server)
+		worst.manager = max(worst.manager, one.manager)
+		worst.server = max(worst.server, one.server)
 	}
 
 	worst.took, worst.processor = median(took), median(processor)
@@ -323,7 +329,8 @@ func (b *hostileBench) once(ctx context.Context, patch []byte, ask func(context.
 		return measured, err
 	}
 
-	measured.manager, measured.server = above(manager, b.managerRest), above(server, b.serverRest)
+	measured.manager = above(manager, b.managerRest)
+	measured.server = above(server, b.serverRest)
 
 	return measured, b.remove(ctx, code)
 }

@@ -43,7 +43,8 @@ type claims struct {
 	count  int
 }
 
-// measureHosts times how long N Machines take to claim N TalosHosts at once, for a small and a large N. It also counts idle writes.
+// measureHosts times how long N Machines take to claim N TalosHosts at once, for a small and a large N. It also counts
+// idle writes.
 func measureHosts(ctx context.Context, s sizes) ([]result, error) {
 	small, _, err := claimHosts(ctx, s.fleet/10)
 	if err != nil {

@@ -28,8 +28,8 @@ import (
 // bootPoll is the longest delay between the boot of a simulated worker and the update of its Node.
 const bootPoll = 50 * time.Millisecond
 
-// addLightWorkers adds workers that have a Talos API, a Machine and a Node, but no kubelet and no infrastructure machine, so that a
-// thousand fit on one host. Cluster API must not reconcile their Machines.
+// addLightWorkers adds workers that have a Talos API, a Machine and a Node, but no kubelet and no infrastructure
+// machine, so that a thousand fit on one host. Cluster API must not reconcile their Machines.
 func (o *operations) addLightWorkers(ctx context.Context, world *talossim.World, count int, annotations map[string]string) error {
 	// A worker needs a control-plane node in its network to sign its certificate.
 	nodes := o.Farm.World(o.key).Nodes()

@@ -23,7 +23,8 @@ const (
 	// Each machine needs two writes: its data Secret and its TalosConfig's status.
 	maxWritesPerMachine = 2
 
-	// maxClusterWrites limits the writes that concern the whole cluster: its Secrets, and the status of the TalosClusterConfig and patches.
+	// maxClusterWrites limits the writes that concern the whole cluster: its Secrets, and the status of the
+	// TalosClusterConfig and patches.
 	maxClusterWrites = 50
 
 	// maxClusterEvents limits the Events that the manager emits per cluster.
@@ -154,12 +155,14 @@ func (b *machinesBench) note(measured round) {
 		b.machine = most
 	}
 
-	b.cluster, b.events = max(b.cluster, measured.writes.others), max(b.events, measured.writes.events)
+	b.cluster = max(b.cluster, measured.writes.others)
+	b.events = max(b.events, measured.writes.events)
 }
 
 func (b *machinesBench) results() []result {
 	typical := medianRound(b.managers)
-	manager, bare := typical.took, median(b.loops)
+	manager := typical.took
+	bare := median(b.loops)
 	prefix := fmt.Sprintf("%d Machines: ", b.machines)
 
 	return []result{
@@ -202,7 +205,8 @@ func (r round) String() string {
 	return fmt.Sprintf("%v, %v of CPU time, %s", r.took.Round(time.Millisecond), r.cpu, r.peak())
 }
 
-// manager creates a Cluster with many Machines and starts a manager to reconcile it. It measures from the first write to the last.
+// manager creates a Cluster with many Machines and starts a manager to reconcile it. It measures from the first write
+// to the last.
 func (b *machinesBench) manager(ctx context.Context, namespace string, idle time.Duration) (measured round, err error) {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()

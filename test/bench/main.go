@@ -42,8 +42,8 @@ type sizes struct {
 
 	planMachines, planRounds int
 
-	// volumes is the number of Longhorn volumes in the "storage-reads" and "storage-dump" benchmarks. "storage-reads" reads them
-	// storageRounds times, and watches the blocked controllers for storageWait.
+	// volumes is the number of Longhorn volumes in the "storage-reads" and "storage-dump" benchmarks. "storage-reads"
+	// reads them storageRounds times, and watches the blocked controllers for storageWait.
 	volumes, storageRounds int
 	storageWait            time.Duration
 
@@ -53,8 +53,8 @@ type sizes struct {
 	// The "clusters" part observes its idle clusters for steadyIntervals health intervals. Zero skips that step.
 	clusters, steadyIntervals int
 
-	// The "nodes" benchmark starts lightNodes simulated nodes without Kubernetes, nodeRounds times. It also starts one cluster with real
-	// etcd members and API servers on fullControlPlanes control-plane nodes.
+	// The "nodes" benchmark starts lightNodes simulated nodes without Kubernetes, nodeRounds times. It also starts one
+	// cluster with real etcd members and API servers on fullControlPlanes control-plane nodes.
 	lightNodes, nodeRounds, fullControlPlanes int
 
 	// adoptFiles is the number of config files in the smaller run of the "adopt" part.

@@ -27,8 +27,8 @@ const (
 	memoryTimeout = 40 * time.Minute
 )
 
-// measureMemory measures the RSS of one manager process that renders many TalosConfigs, and of another that starts after
-// they are rendered. The Machines have the status that Cluster API's core manager would set.
+// measureMemory measures the RSS of one manager process that renders many TalosConfigs, and of another that starts
+// after they are rendered. The Machines have the status that Cluster API's core manager would set.
 func measureMemory(ctx context.Context, world *scale.World, s sizes) ([]result, error) {
 	ctx, cancel := context.WithTimeout(ctx, memoryTimeout)
 	defer cancel()
@@ -96,8 +96,8 @@ func restartedMemory(ctx context.Context, s sizes, world *scale.World, name stri
 	return memory, errors.Join(err, process.Stop())
 }
 
-// settledMemory returns a manager's idle memory. It takes the heap profile afterward, because profiling pages in much of the
-// executable.
+// settledMemory returns a manager's idle memory. It takes the heap profile afterward, because profiling pages in much
+// of the executable.
 func settledMemory(ctx context.Context, s sizes, world *scale.World, process *harness.Provider, name string) (scale.Memory, error) {
 	memory, err := scale.Settled(ctx, process.PID(), s.settling, func() error { return nil })
 	if err != nil || s.profiles == "" {
@@ -112,14 +112,14 @@ func settledMemory(ctx context.Context, s sizes, world *scale.World, process *ha
 	return memory, os.WriteFile(filepath.Join(s.profiles, name+".heap"), profile, 0o600)
 }
 
-// untilQuiet waits until the manager has reconciled nothing for period, which must exceed the batching delay of patch status
-// updates.
+// untilQuiet waits until the manager has reconciled nothing for period, which must exceed the batching delay of patch
+// status updates.
 func untilQuiet(ctx context.Context, world *scale.World, process *harness.Provider, period time.Duration) error {
 	var before map[string]int
 
 	for {
 		now, err := world.Reconciles(ctx, process)
-		if err != nil || before != nil && maps.Equal(now, before) {
+		if err != nil || (before != nil && maps.Equal(now, before)) {
 			return err
 		}
 
@@ -161,7 +161,8 @@ func renderedMemory(ctx context.Context, s sizes, world *scale.World, fleet *sca
 	return rendering, rendered, errors.Join(err, process.Stop())
 }
 
-// waitForSecrets waits until the namespace has more than n Secrets. It counts them from the remainingItemCount of a one-item list.
+// waitForSecrets waits until the namespace has more than n Secrets. It counts them from the remainingItemCount of a
+// one-item list.
 func waitForSecrets(ctx context.Context, c client.Client, namespace string, n int) error {
 	for {
 		page := &corev1.SecretList{}
@@ -181,7 +182,8 @@ func waitForSecrets(ctx context.Context, c client.Client, namespace string, n in
 
 // checkAllReady returns an error unless exactly n TalosConfigs are ready.
 func checkAllReady(ctx context.Context, c client.Client, namespace string, n int) error {
-	ready, page := 0, &bootstrapv1.TalosConfigList{}
+	ready := 0
+	page := &bootstrapv1.TalosConfigList{}
 
 	for {
 		if err := c.List(ctx, page, client.InNamespace(namespace), client.Limit(500), client.Continue(page.Continue)); err != nil {

@@ -28,8 +28,8 @@ const (
 	fullWorkers = 2
 )
 
-// measureNodes measures how fast simulated machines start, without a management cluster: light ones, and a cluster with real etcd members and API
-// servers.
+// measureNodes measures how fast simulated machines start, without a management cluster: light ones, and a cluster with
+// real etcd members and API servers.
 func measureNodes(ctx context.Context, s sizes) ([]result, error) {
 	ctx, cancel := context.WithTimeout(ctx, nodesTimeout)
 	defer cancel()
@@ -56,8 +56,8 @@ func measureNodes(ctx context.Context, s sizes) ([]result, error) {
 	}, nil
 }
 
-// startNodes starts a cluster in a new simulation and returns the time until its nodes have booted. With full fidelity, the
-// time includes bootstrapping etcd and waiting for all nodes to be ready.
+// startNodes starts a cluster in a new simulation and returns the time until its nodes have booted. With full fidelity,
+// the time includes bootstrapping etcd and waiting for all nodes to be ready.
 func startNodes(ctx context.Context, options talossim.Options, controlPlanes, workers int) (_ time.Duration, err error) {
 	world, err := talossim.New(options)
 	if err != nil {

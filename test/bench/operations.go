@@ -64,7 +64,8 @@ func withOperations(ctx context.Context, workers int, measure func(*operations) 
 
 func withOperationsIn(ctx context.Context, options stage.Options, workers int, measure func(*operations) ([]result, error)) ([]result, error) {
 	// The Nodes of these simulated workers have no kubelet to send heartbeats.
-	options.Audit, options.Machines.NodeMonitorGrace = true, time.Hour
+	options.Audit = true
+	options.Machines.NodeMonitorGrace = time.Hour
 
 	return withManager(ctx, options, func(o *operations) ([]result, error) {
 		objects := []builder.Builder{builder.Cluster(o.key.Name).InMemory().ControlPlane(builder.ControlPlane(o.key.Name, "cp", 1))}
@@ -123,7 +124,8 @@ func (o *operations) awaitPlan(ctx context.Context, done func(schedule.Summary) 
 
 // awaitWorkers returns the time until a change has reached all workers, and then waits for the last operation to end.
 func (o *operations) awaitWorkers(ctx context.Context, reached func(*talossim.Node) bool) (time.Duration, error) {
-	begin, remaining := time.Now(), slices.Clone(o.workers)
+	begin := time.Now()
+	remaining := slices.Clone(o.workers)
 
 	err := wait.PollUntilContextTimeout(ctx, 20*time.Millisecond, operationsTimeout, true, func(context.Context) (bool, error) {
 		remaining = slices.DeleteFunc(remaining, reached)
@@ -157,8 +159,8 @@ func mergePatch(patch string) client.Patch {
 	return client.RawPatch(types.MergePatchType, []byte(patch))
 }
 
-// measureOperations times an upgrade of the workers, one at a time. The result includes the time that the simulated nodes take, so it is an
-// upper bound for Ichor's share.
+// measureOperations times an upgrade of the workers, one at a time. The result includes the time that the simulated
+// nodes take, so it is an upper bound for Ichor's share.
 func measureOperations(ctx context.Context, s sizes) ([]result, error) {
 	return withOperations(ctx, s.workers, func(o *operations) ([]result, error) {
 		before, beforeErr := scale.ProcessorTime(o.ControlPlane.PID())

@@ -60,7 +60,8 @@ func measureOverview(ctx context.Context, world *scale.World, _ sizes) ([]result
 		return nil, err
 	}
 
-	took, stored := map[int]time.Duration{}, 0
+	took := map[int]time.Duration{}
+	stored := 0
 
 	for _, clusters := range []int{smallFleet, largeFleet} {
 		for ; stored < clusters; stored++ {

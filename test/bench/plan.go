@@ -18,8 +18,8 @@ const (
 	// maxPlan limits the milliseconds that the rollout planner takes for one decision on 1,000 Machines.
 	maxPlan = 20
 
-	// With planGrowth times as many Machines, a decision may take maxPlanGrowth times as long: linear growth plus 50% for CPU cache
-	// effects.
+	// With planGrowth times as many Machines, a decision may take maxPlanGrowth times as long: linear growth plus 50% for
+	// CPU cache effects.
 	planGrowth    = 4
 	maxPlanGrowth = 6
 
@@ -40,8 +40,8 @@ func measurePlan(_ context.Context, s sizes) ([]result, error) {
 	return []result{took, growth}, err
 }
 
-// timeDecision returns the median time of a decision, and its growth. It alternates between a small and a large cluster, so that other load
-// on the host affects both alike.
+// timeDecision returns the median time of a decision, and its growth. It alternates between a small and a large
+// cluster, so that other load on the host affects both alike.
 func timeDecision[T any](name string, s sizes, cluster func(machines int) T, decide func(T) error) (took, growth result, _ error) {
 	clusters := [2]T{cluster(s.planMachines), cluster(planGrowth * s.planMachines)}
 

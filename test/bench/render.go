@@ -23,8 +23,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// The max constants limit the cost of rendering a machine config, as multiples of the cost with Talos machinery alone. The other constants
-// describe the benchmark's cluster.
+// The max constants limit the cost of rendering a machine config, as multiples of the cost with Talos machinery alone.
+// The other constants describe the benchmark's cluster.
 const (
 	maxRenderTime      = 1.25
 	maxRenderAllocs    = 1.3
@@ -174,10 +174,12 @@ func typedPatch(name, text string) (*machineconfig.Patch, error) {
 		return nil, err
 	}
 
-	kind, field := "Config", "config"
+	kind := "Config"
+	field := "config"
 
 	if modern, ok := document["kind"].(string); ok {
-		kind, field = modern, strings.ToLower(modern[:1])+modern[1:]
+		kind = modern
+		field = strings.ToLower(modern[:1]) + modern[1:]
 
 		delete(document, "kind")
 		delete(document, "apiVersion")

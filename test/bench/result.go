@@ -32,7 +32,8 @@ func informational(name string, measured float64, unit, note string) result {
 // noiseMargin is how far a figure that is close to its goal may exceed it by chance.
 const noiseMargin = 1.2
 
-// noisy lets a result exceed its goal by noiseMargin before it fails the run. Use it for measurements that are close to their goal.
+// noisy lets a result exceed its goal by noiseMargin before it fails the run. Use it for measurements that are close to
+// their goal.
 func (r result) noisy() result { return r.failsAbove(r.goal * noiseMargin) }
 
 // failsAbove sets the value above which a result fails the run. Use it for measurements that are known to miss their goal.
@@ -65,7 +66,8 @@ func printResults(out io.Writer, results []result) (int, error) {
 	failed := 0
 
 	for _, r := range results {
-		goal, limit := "-", "-"
+		goal := "-"
+		limit := "-"
 		if r.hasGoal {
 			goal, limit = amount(r.goal, r.unit), amount(r.limit, r.unit)
 		}

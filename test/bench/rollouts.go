@@ -50,7 +50,8 @@ type patchRollout struct {
 // measureRollouts measures rolling out a config patch to all workers: against two loops, and in two more sizes.
 func measureRollouts(ctx context.Context, s sizes) ([]result, error) {
 	now := &patchRollout{workers: s.fleet}
-	small, large := &patchRollout{workers: s.fleet / 2}, &patchRollout{workers: s.fleet / 2 * patchGrowth}
+	small := &patchRollout{workers: s.fleet / 2}
+	large := &patchRollout{workers: s.fleet / 2 * patchGrowth}
 	small.idlePeriod = time.Duration(min(s.steadyIntervals, 1)) * healthInterval
 	large.idlePeriod = small.idlePeriod
 	moreMemory := fmt.Sprintf("GOMEMLIMIT=%dKiB", memoryPerWorker*max(large.workers, 1000))

@@ -59,8 +59,8 @@ func (o *operations) bareRollout(ctx context.Context) (time.Duration, error) {
 	})
 }
 
-// requiredRollout makes the Talos calls that a change in try mode requires, with the manager's client. It reads the node and tries a
-// config, and then reads it on a new connection and confirms the config.
+// requiredRollout makes the Talos calls that a change in try mode requires, with the manager's client. It reads the
+// node and tries a config, and then reads it on a new connection and confirms the config.
 func (o *operations) requiredRollout(ctx context.Context) (time.Duration, error) {
 	pool := talos.NewPool(talos.Options{})
 	defer pool.Close()

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// lightScenario is the test in test/framework/scenario that creates a Cluster of five simulated machines, bootstraps it, waits for it
-	// to settle and deletes it.
+	// lightScenario is the test in test/framework/scenario that creates a Cluster of five simulated machines, bootstraps
+	// it, waits for it to settle and deletes it.
 	lightScenario = "TestClusterWithoutKubernetesIsBootstrappedAndDeleted"
 
 	// maxScenario limits the seconds that lightScenario may take, excluding startup of the test environment.

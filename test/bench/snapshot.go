@@ -27,8 +27,8 @@ const (
 	maxSnapshotMegabytes = 100
 )
 
-// measureSnapshot measures how far the manager's memory rises while it streams a large snapshot from a node to an S3 endpoint that
-// discards it. S3 needs more memory than a directory, because it buffers a part.
+// measureSnapshot measures how far the manager's memory rises while it streams a large snapshot from a node to an S3
+// endpoint that discards it. S3 needs more memory than a directory, because it buffers a part.
 func measureSnapshot(ctx context.Context, _ sizes) ([]result, error) {
 	var received atomic.Int64
 

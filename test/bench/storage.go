@@ -23,8 +23,8 @@ const (
 	maxVerdictMegabytes = 200
 )
 
-// measureStorage times indexing decoded Longhorn objects and running the storage checks for a reboot and a deletion. In the case with 4
-// nodes, one node holds most volumes.
+// measureStorage times indexing decoded Longhorn objects and running the storage checks for a reboot and a deletion. In
+// the case with 4 nodes, one node holds most volumes.
 func measureStorage(context.Context, sizes) ([]result, error) {
 	var results []result
 
@@ -33,13 +33,15 @@ func measureStorage(context.Context, sizes) ([]result, error) {
 
 		runtime.ReadMemStats(&before)
 
-		objects, took := storageObjects(nodes), make([]time.Duration, verdictRounds)
+		objects := storageObjects(nodes)
+		took := make([]time.Duration, verdictRounds)
 		request := storage.Request{Node: storageNode(0), Policy: storage.PolicyOf(nil)}
 
 		for round := range took {
 			begin := time.Now()
 			state := longhorn.NewState(objects)
-			reboot, deletion := state.Reboot(request), state.Delete(request)
+			reboot := state.Reboot(request)
+			deletion := state.Delete(request)
 			took[round] = time.Since(begin)
 
 			if !reboot.OK() || deletion.Eviction != storage.EvictionFeasible {
@@ -71,25 +73,41 @@ func storageObjects(nodes int) *longhorn.Objects {
 	healthy := longhorn.Conditions{{Type: "Ready", Status: "True"}, {Type: "Schedulable", Status: "True"}}
 
 	for i := range nodes {
-		name, node := storageNode(i), &o.Nodes[i]
-		o.KubernetesNodes[i].Name, o.KubernetesNodes[i].Status.Conditions = name, healthy
-		o.InstanceManagers[i].Spec.NodeID, o.InstanceManagers[i].Status.CurrentState = name, "running"
-		o.ManagerPods[i].Spec.NodeName, o.ManagerPods[i].Status.Conditions = name, []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
-		node.Name, node.Spec.AllowScheduling, node.Status.Conditions = name, true, healthy
+		name := storageNode(i)
+		node := &o.Nodes[i]
+		o.KubernetesNodes[i].Name = name
+		o.KubernetesNodes[i].Status.Conditions = healthy
+		o.InstanceManagers[i].Spec.NodeID = name
+		o.InstanceManagers[i].Status.CurrentState = "running"
+		o.ManagerPods[i].Spec.NodeName = name
+		o.ManagerPods[i].Status.Conditions = []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
+		node.Name = name
+		node.Spec.AllowScheduling = true
+		node.Status.Conditions = healthy
 		node.Spec.Disks = map[string]longhorn.DiskSpec{"disk": {AllowScheduling: true}}
 		node.Status.DiskStatus = map[string]longhorn.DiskStatus{"disk": {UUID: name, Conditions: healthy, StorageMaximum: 1 << 46, StorageAvailable: 1 << 46}}
 	}
 
 	for i := range o.Volumes {
-		v, e := &o.Volumes[i], &o.Engines[i]
-		v.Name, v.Spec.NumberOfReplicas, v.Spec.Size = fmt.Sprintf("pvc-%036d", i), storageReplicas, resource.MustParse("1Gi")
-		v.Status.State, v.Status.CurrentNodeID = "attached", storageNode(i%nodes)
-		e.Spec.VolumeName, e.Spec.Active, e.Status.CurrentState, e.Status.ReplicaModeMap = v.Name, true, "running", map[string]string{}
+		v := &o.Volumes[i]
+		e := &o.Engines[i]
+		v.Name = fmt.Sprintf("pvc-%036d", i)
+		v.Spec.NumberOfReplicas = storageReplicas
+		v.Spec.Size = resource.MustParse("1Gi")
+		v.Status.State = "attached"
+		v.Status.CurrentNodeID = storageNode(i % nodes)
+		e.Spec.VolumeName = v.Name
+		e.Spec.Active = true
+		e.Status.CurrentState = "running"
+		e.Status.ReplicaModeMap = map[string]string{}
 
 		for j := range storageReplicas {
-			r, node := &o.Replicas[i*storageReplicas+j], storageNode((i+j)%nodes)
+			r := &o.Replicas[i*storageReplicas+j]
+			node := storageNode((i + j) % nodes)
 			r.Name, r.Spec.VolumeName, r.Spec.NodeID, r.Spec.DiskID = fmt.Sprintf("%s-r-%d", v.Name, j), v.Name, node, node
-			r.Spec.Active, r.Spec.HealthyAt, e.Status.ReplicaModeMap[r.Name] = true, "2026-01-01T00:00:00Z", "RW"
+			r.Spec.Active = true
+			r.Spec.HealthyAt = "2026-01-01T00:00:00Z"
+			e.Status.ReplicaModeMap[r.Name] = "RW"
 		}
 	}
 

@@ -35,7 +35,8 @@ type dumpCheck struct {
 	peakMegabytes float64
 }
 
-// measureStorageDump runs the CLI on dumps of two sizes. It compares CPU time, which other processes affect less than elapsed time.
+// measureStorageDump runs the CLI on dumps of two sizes. It compares CPU time, which other processes affect less than
+// elapsed time.
 func measureStorageDump(ctx context.Context, s sizes) ([]result, error) {
 	folder, err := os.MkdirTemp("", "ichor-bench-")
 	if err != nil {
@@ -103,7 +104,8 @@ func checkDump(ctx context.Context, program, file string, format dumpFormat, vol
 	var output bytes.Buffer
 
 	command := exec.CommandContext(ctx, program, "storage", "check", "--node", storageNode(0), "--for", "reboot", "-f", file)
-	command.Stdout, command.Stderr = &output, &output
+	command.Stdout = &output
+	command.Stderr = &output
 	command.Env = withDefaultGC(os.Environ())
 
 	peak, err := runForPeakMemory(command)
@@ -127,8 +129,8 @@ func withDefaultGC(environment []string) []string {
 	})
 }
 
-// runForPeakMemory runs a command and returns its peak memory. It polls /proc, because the peak in a child process's rusage includes the
-// memory of its parent.
+// runForPeakMemory runs a command and returns its peak memory. It polls /proc, because the peak in a child process's
+// rusage includes the memory of its parent.
 func runForPeakMemory(command *exec.Cmd) (peak uint64, err error) {
 	if err := command.Start(); err != nil {
 		return 0, err

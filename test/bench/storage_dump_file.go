@@ -43,8 +43,8 @@ var (
 	}
 )
 
-// writeDump writes one list with three nodes and their attached volumes, and returns its size. The volumes are in descending order, which
-// is the worst case for sorted insertion.
+// writeDump writes one list with three nodes and their attached volumes, and returns its size. The volumes are in
+// descending order, which is the worst case for sorted insertion.
 func writeDump(name string, format dumpFormat, volumes int) (size int, err error) {
 	nodes := []string{storageNode(0), storageNode(1), storageNode(2)}
 

@@ -27,7 +27,8 @@ import (
 
 const maxCheckRatio = 1.3
 
-// storageBench is a cluster of three nodes with a real API server, and the control-plane manager as a process with its default flags.
+// storageBench is a cluster of three nodes with a real API server, and the control-plane manager as a process with its
+// default flags.
 type storageBench struct {
 	*operations
 
@@ -35,8 +36,8 @@ type storageBench struct {
 	volumes *volumeCluster
 }
 
-// measureStorageReads measures the cost of reading Longhorn's objects. The controllers must read them from the API server before they
-// permit a disruption, but only from their cache while they wait.
+// measureStorageReads measures the cost of reading Longhorn's objects. The controllers must read them from the API
+// server before they permit a disruption, but only from their cache while they wait.
 func measureStorageReads(ctx context.Context, s sizes) ([]result, error) {
 	return withManager(ctx, stage.Options{}, func(o *operations) ([]result, error) {
 		b := &storageBench{operations: o}
@@ -58,7 +59,8 @@ func measureStorageReads(ctx context.Context, s sizes) ([]result, error) {
 
 func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
 	b.storage = &bootstrapv1.TalosStorage{ObjectMeta: b.meta()}
-	b.storage.Spec.ClusterName, b.storage.Spec.Preset = b.key.Name, bootstrapv1.StoragePresetLonghornV1
+	b.storage.Spec.ClusterName = b.key.Name
+	b.storage.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
 	b.storage.Spec.Volume.Type = bootstrapv1.StorageVolumeDirectory
 
 	cluster := builder.Cluster(b.key.Name).On(builder.Sim{Fidelity: "Full"}).ControlPlane(builder.ControlPlane(b.key.Name, "cp", 1))
@@ -89,9 +91,11 @@ func (b *storageBench) createCluster(ctx context.Context, volumes int) error {
 	return b.volumes.createVolumes(ctx, volumes)
 }
 
-// measureCheck times the storage check that the controllers and the CLI run, against a baseline that only sends the same list requests.
+// measureCheck times the storage check that the controllers and the CLI run, against a baseline that only sends the
+// same list requests.
 func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, error) {
-	source, size := longhornapi.Source{Reader: b.volumes.client, Config: b.volumes.config}, 0
+	source := longhornapi.Source{Reader: b.volumes.client, Config: b.volumes.config}
+	size := 0
 	request := storage.Request{Node: "w1", Policy: storage.PolicyOf(nil)}
 
 	progress("comparing the check with bare lists")
@@ -116,8 +120,8 @@ func (b *storageBench) measureCheck(ctx context.Context, s sizes) ([]result, err
 	)}, err
 }
 
-// measureControllers makes Longhorn block a node reboot and a Machine deletion. It counts the controllers' list requests for Longhorn
-// objects while both wait, and when the deletion is finally permitted.
+// measureControllers makes Longhorn block a node reboot and a Machine deletion. It counts the controllers' list
+// requests for Longhorn objects while both wait, and when the deletion is finally permitted.
 func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]result, error) {
 	progress("blocking a reboot and a deletion")
 
@@ -152,8 +156,8 @@ func (b *storageBench) measureControllers(ctx context.Context, s sizes) ([]resul
 	}, errors.Join(err, memoryErr)
 }
 
-// block marks one replica on w2 as failed, so that a reboot of w1 is unsafe. Deleting w2 is blocked too, because no node can take its other
-// replicas.
+// block marks one replica on w2 as failed, so that a reboot of w1 is unsafe. Deleting w2 is blocked too, because no
+// node can take its other replicas.
 func (b *storageBench) block(ctx context.Context) error {
 	if err := errors.Join(
 		b.volumes.patch(ctx, "replicas/"+volumeName(0)+"-r-2", `{"spec":{"failedAt":"2026-01-02T00:00:00Z"}}`),

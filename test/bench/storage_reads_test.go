@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// Unlike durations, the number of list requests does not depend on the hardware. In CI, test/integration/longhorn checks that
-// waiting needs no lists.
+// Unlike durations, the number of list requests does not depend on the hardware. In CI, test/integration/longhorn
+// checks that waiting needs no lists.
 func TestWaitingControllersMakeNoLonghornListRequests(t *testing.T) {
 	tier.OnlyLong(t)
 	t.Parallel()

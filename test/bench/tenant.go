@@ -105,9 +105,12 @@ func (o *operations) holdAtLargeGate(ctx context.Context, daemonSets int) error 
 		return err
 	}
 
-	before, machine := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}
-	before.Namespace, before.Name = o.key.Namespace, "cp"
-	machine.Namespace, machine.Name = o.key.Namespace, "w"
+	before := &controlplanev1.TalosControlPlane{}
+	machine := &clusterv1.Machine{}
+	before.Namespace = o.key.Namespace
+	before.Name = "cp"
+	machine.Namespace = o.key.Namespace
+	machine.Name = "w"
 
 	tcp := before.DeepCopy()
 	tcp.Spec.NodeOperations.Gates = []controlplanev1.Gate{gate}

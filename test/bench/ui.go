@@ -31,7 +31,8 @@ const (
 	warmTimeout = 10 * time.Minute
 )
 
-// uiPage is a page to request. want is text that appears once the page is complete. The placeholder FLEET stands for the number of nodes.
+// uiPage is a page to request. want is text that appears once the page is complete. The placeholder FLEET stands for
+// the number of nodes.
 type uiPage struct {
 	name, path, panel, want string
 	form                    url.Values
@@ -119,7 +120,8 @@ func comparePage(ctx context.Context, page uiPage, small, large *uiProcess) (res
 			return result{}, err
 		}
 
-		few, many = append(few, short), append(many, long)
+		few = append(few, short)
+		many = append(many, long)
 	}
 
 	return limited("ui: "+page.name, float64(median(many))/float64(median(few)), times, maxPageGrowth,
@@ -132,7 +134,8 @@ func (p *uiProcess) start(ctx context.Context, program string) error {
 	}
 
 	p.command = exec.CommandContext(ctx, program, "ui", "--kubeconfig", p.fleet.KubeconfigPath(), "-n", uiNamespace)
-	p.command.Env, p.command.Stderr = withDefaultGC(os.Environ()), os.Stderr
+	p.command.Env = withDefaultGC(os.Environ())
+	p.command.Stderr = os.Stderr
 
 	out, err := p.command.StdoutPipe()
 	if err != nil {
@@ -181,7 +184,8 @@ func (p *uiProcess) request(page uiPage) (time.Duration, error) {
 		err  error
 	)
 
-	path, begin := strings.Replace(page.path, "CLUSTER", "/clusters/"+uiNamespace+"/c", 1), time.Now()
+	path := strings.Replace(page.path, "CLUSTER", "/clusters/"+uiNamespace+"/c", 1)
+	begin := time.Now()
 
 	if page.form != nil {
 		body, err = p.Post(path, page.form)

@@ -38,8 +38,8 @@ const (
 	uiControlPlanes = 3
 )
 
-// uiFleet is a cluster at the start of an upgrade, as stored objects without managers or nodes. One API server is both its management
-// cluster and its workload cluster.
+// uiFleet is a cluster at the start of an upgrade, as stored objects without managers or nodes. One API server is both
+// its management cluster and its workload cluster.
 type uiFleet struct {
 	*scale.World
 
@@ -82,7 +82,8 @@ func (f *uiFleet) start(ctx context.Context) (err error) {
 
 // addNode creates a Machine with the conditions of a running one, its TalosConfig, its TalosHost and an event.
 func (f *uiFleet) addNode(ctx context.Context, i int) error {
-	name, machine := scale.MachineName(i), &clusterv1.Machine{}
+	name := scale.MachineName(i)
+	machine := &clusterv1.Machine{}
 	host := builder.Host(name, fmt.Sprintf("198.18.%d.%d", i/250, i%250+1))
 	host.Namespace = uiNamespace
 
@@ -91,7 +92,8 @@ func (f *uiFleet) addNode(ctx context.Context, i int) error {
 		return err
 	}
 
-	host.Status.Phase, machine.Status.NodeRef.Name = infrastructurev1.HostProvisioned, name
+	host.Status.Phase = infrastructurev1.HostProvisioned
+	machine.Status.NodeRef.Name = name
 
 	for condition := range strings.FieldsSeq("Available Ready UpToDate BootstrapConfigReady InfrastructureReady NodeReady NodeHealthy TalosHealthy") {
 		machine.Status.Conditions = append(machine.Status.Conditions, metav1.Condition{
@@ -140,8 +142,8 @@ func (f *uiFleet) addLonghorn(ctx context.Context) error {
 	return scale.Each(ctx, f.nodes, scale.Workers, func(ctx context.Context, i int) error { return f.addLonghornNode(ctx, scale.MachineName(i)) })
 }
 
-// storeVolumes spreads attached volumes with three replicas evenly over the nodes. It writes to etcd, because the API server would need
-// minutes to create them.
+// storeVolumes spreads attached volumes with three replicas evenly over the nodes. It writes to etcd, because the API
+// server would need minutes to create them.
 func (f *uiFleet) storeVolumes(ctx context.Context) error {
 	templates, err := dumpFormat{marshal: json.Marshal}.templates()
 	if err != nil {

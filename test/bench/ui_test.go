@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// The UI benchmark runs on a small cluster and must load every page completely. Its time and memory limits apply to large clusters, so they
-// are not checked here. In CI, test/integration/ui loads the same pages.
+// The UI benchmark runs on a small cluster and must load every page completely. Its time and memory limits apply to
+// large clusters, so they are not checked here. In CI, test/integration/ui loads the same pages.
 func TestUIBenchmarkLoadsEveryPage(t *testing.T) {
 	tier.OnlyLong(t)
 

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// The limits for a run with nothing to do are a quarter of what it takes to start the management cluster on the machine of
-	// docs/performance.md.
+	// The limits for a run with nothing to do are a quarter of what it takes to start the management cluster on the
+	// machine of docs/performance.md.
 	maxIdleUpSeconds   = 3.25
 	maxIdleUpMegabytes = 240
 
@@ -141,7 +141,8 @@ func timeUp(ctx context.Context, user *workstation.Workstation, flags ...string)
 			pids, _ := user.Processes()
 			for _, pid := range pids {
 				memory, _ := scale.MemoryOf(pid) // The process may have exited.
-				sum.Resident, sum.Program = sum.Resident+memory.Resident, sum.Program+memory.Program
+				sum.Resident = sum.Resident + memory.Resident
+				sum.Program = sum.Program + memory.Program
 			}
 
 			if sum.Resident > measured.peak.Resident {

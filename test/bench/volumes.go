@@ -39,8 +39,8 @@ const (
 //go:embed longhorn.yaml
 var longhornObjects string
 
-// volumeCluster is a workload cluster with many Longhorn volumes. The Longhorn simulator only registers the nodes, because it cannot
-// simulate that many volumes.
+// volumeCluster is a workload cluster with many Longhorn volumes. The Longhorn simulator only registers the nodes,
+// because it cannot simulate that many volumes.
 type volumeCluster struct {
 	config *rest.Config
 	client client.Client
@@ -86,8 +86,9 @@ func newVolumeCluster(ctx context.Context, config *rest.Config) (*volumeCluster,
 	return c, nil
 }
 
-// installCRDs installs the simulator's Longhorn CRDs. It makes Volume, Engine and Replica schemaless, so that they keep the fields that the
-// simulator does not know. It also drops their status subresource, so that their status can be set at creation.
+// installCRDs installs the simulator's Longhorn CRDs. It makes Volume, Engine and Replica schemaless, so that they keep
+// the fields that the simulator does not know. It also drops their status subresource, so that their status can be set
+// at creation.
 func installCRDs(config *rest.Config) error {
 	crds, err := longhornsim.CRDs()
 	if err != nil {
@@ -161,7 +162,8 @@ func (c *volumeCluster) write(ctx context.Context) error {
 	return nil
 }
 
-// bareLists fetches what a storage check reads, in pages of the same size and without decoding it. It returns the number of bytes.
+// bareLists fetches what a storage check reads, in pages of the same size and without decoding it. It returns the
+// number of bytes.
 func (c *volumeCluster) bareLists(ctx context.Context) (size int, err error) {
 	paths := []string{"/api/v1/nodes", "/api/v1/namespaces/" + longhornsim.DefaultNamespace + "/pods"}
 	for resource := range strings.FieldsSeq("settings backingimages instancemanagers shards shardgroups replicas volumes engines volumeattachments nodes") {
@@ -177,7 +179,8 @@ func (c *volumeCluster) bareLists(ctx context.Context) (size int, err error) {
 
 			_, remainder, _ := bytes.Cut(page, []byte(`"continue":"`))
 			token, _, _ := bytes.Cut(remainder, []byte(`"`))
-			size, next = size+len(page), string(token)
+			size = size + len(page)
+			next = string(token)
 		}
 	}
 
@@ -191,7 +194,8 @@ func (c *volumeCluster) listRequests(ctx context.Context) (float64, error) {
 
 	for _, match := range listRequestMetric.FindAllSubmatch(metrics, -1) {
 		count, parseErr := strconv.ParseFloat(string(match[1]), 64)
-		total, err = total+count, errors.Join(err, parseErr)
+		total = total + count
+		err = errors.Join(err, parseErr)
 	}
 
 	return total, err

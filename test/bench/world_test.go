@@ -22,9 +22,10 @@ var small = sizes{
 	hostileTries: 1, hostile: regexp.MustCompile(`^(128 large documents|10,000 keys|comprehensions)$`),
 }
 
-// The benchmarks of the bootstrap manager run one after the other in one management cluster. "hostile" must run last, because it leaves
-// webhook configurations behind that no manager serves. In CI, TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite and
-// TestHostilePatchesAreValidatedInBoundedMemory check the same writes and patches.
+// The benchmarks of the bootstrap manager run one after the other in one management cluster. "hostile" must run last,
+// because it leaves webhook configurations behind that no manager serves. In CI,
+// TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite and TestHostilePatchesAreValidatedInBoundedMemory check the
+// same writes and patches.
 func TestBootstrapManagerBenchmarksRunAtASmallSize(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -82,8 +83,8 @@ func checkMemory(t *testing.T, world *scale.World) {
 	}
 }
 
-// checkHostile submits a few worst-case patches by each method. test/integration/admission submits all of them, and make bench checks the
-// duration.
+// checkHostile submits a few worst-case patches by each method. test/integration/admission submits all of them, and
+// make bench checks the duration.
 func checkHostile(t *testing.T, world *scale.World) {
 	t.Helper()
 
@@ -95,8 +96,8 @@ func checkHostile(t *testing.T, world *scale.World) {
 	g.Expect(named(results, "hostile patches: manager's memory").note).To(ContainSubstring("HTTP status"))
 }
 
-// A few clusters come up, and the manager stays within its limit of goroutines per cluster. Durations and idle writes depend on the host's
-// load, so only make bench checks them.
+// A few clusters come up, and the manager stays within its limit of goroutines per cluster. Durations and idle writes
+// depend on the host's load, so only make bench checks them.
 func TestClustersComeUpWithinTheGoroutineLimit(t *testing.T) {
 	t.Parallel()
 
@@ -123,8 +124,8 @@ func TestClustersComeUpWithinTheGoroutineLimit(t *testing.T) {
 	g.Expect(named(results, "a new cluster: longest detection delay").measured).To(BeNumerically(">", 0))
 }
 
-// The "nodes" benchmark starts a few simulated nodes, both without Kubernetes and with real etcd and API servers. Only make bench checks
-// the startup times. In CI, the tests of talossim start the same nodes.
+// The "nodes" benchmark starts a few simulated nodes, both without Kubernetes and with real etcd and API servers. Only
+// make bench checks the startup times. In CI, the tests of talossim start the same nodes.
 func TestNodeBenchmarkStartsNodesOfEachFidelity(t *testing.T) {
 	tier.OnlyLong(t)
 

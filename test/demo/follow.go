@@ -24,7 +24,9 @@ const (
 
 // follow polls a status until it is done, and prints each distinct line once.
 func (s *show) follow(status func(context.Context) (line string, done bool, err error)) error {
-	begin, last, printed := time.Now(), "", map[string]bool{"": true}
+	begin := time.Now()
+	last := ""
+	printed := map[string]bool{"": true}
 
 	fmt.Fprintln(out)
 	defer fmt.Fprintln(out)

@@ -109,7 +109,8 @@ func follow(t *testing.T, dir string, steps []step) {
 	}
 }
 
-// excerptPattern matches output that has the lines of an excerpt in order. Within a line, spacing is free and "..." matches any text.
+// excerptPattern matches output that has the lines of an excerpt in order. Within a line, spacing is free and "..."
+// matches any text.
 func excerptPattern(excerpt string) string {
 	wildcards := strings.NewReplacer(regexp.QuoteMeta("..."), ".*", " ", " +")
 

@@ -67,7 +67,8 @@ func serve(ctx context.Context, s state) (err error) {
 		return err
 	}
 
-	bootstrap.Subcommand, controlPlane.Subcommand = []string{"ichor-bootstrap-manager"}, []string{"ichor-controlplane-manager"}
+	bootstrap.Subcommand = []string{"ichor-bootstrap-manager"}
+	controlPlane.Subcommand = []string{"ichor-controlplane-manager"}
 
 	bootstrapManager, err := bootstrap.StartProcess(ctx, cluster, s.path(cliPath))
 	if err != nil {

@@ -66,8 +66,10 @@ func (s *show) command(name string, args ...string) error {
 	fmt.Fprintln(out, strings.Join(words, " "))
 
 	command := exec.CommandContext(s.ctx, s.state.path("bin/"+name), args...)
-	command.Dir, command.Env = s.state.root, append(os.Environ(), "KUBECONFIG="+s.state.kubeconfig())
-	command.Stdout, command.Stderr = out, out
+	command.Dir = s.state.root
+	command.Env = append(os.Environ(), "KUBECONFIG="+s.state.kubeconfig())
+	command.Stdout = out
+	command.Stderr = out
 
 	if err := command.Run(); err != nil {
 		return fmt.Errorf("%s: %w", name, err)

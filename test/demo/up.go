@@ -74,7 +74,8 @@ func wantedControlPlanes() (int, error) {
 	}
 }
 
-// build puts the programs that the demo runs into its directory. The Makefile announces the first step, which builds this command.
+// build puts the programs that the demo runs into its directory. The Makefile announces the first step, which builds
+// this command.
 func build(ctx context.Context, s state) error {
 	fmt.Fprintln(out, "Build 2 of 3: clusterctl-ichor, which contains the managers")
 
@@ -121,7 +122,8 @@ func startWorld(ctx context.Context, s state) error {
 
 	world := exec.Command(s.path("bin/demo"), serveCommand)
 	world.Dir = s.root
-	world.Stdout, world.Stderr = log, log
+	world.Stdout = log
+	world.Stderr = log
 	world.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 
 	if err = world.Start(); err != nil {

@@ -70,8 +70,8 @@ func (r *reader) usesCAPD() {
 	Expect(nodes.Bootstraps()).To(Equal(1))
 }
 
-// capdNodes runs a simulated Talos node for each Machine that CAPD has provisioned. CAPD's in-memory backend itself reads no
-// bootstrap data and reports no address.
+// capdNodes runs a simulated Talos node for each Machine that CAPD has provisioned. CAPD's in-memory backend itself
+// reads no bootstrap data and reports no address.
 type capdNodes struct {
 	*talossim.World
 

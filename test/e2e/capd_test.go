@@ -14,8 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/builder"
 )
 
-// capdCluster returns a Cluster on CAPD's in-memory machines, which become Nodes as soon as they have bootstrap data, without reading it.
-// No Talos node runs, so that the cluster can be large, and the control-plane Machine is created directly.
+// capdCluster returns a Cluster on CAPD's in-memory machines, which become Nodes as soon as they have bootstrap data,
+// without reading it. No Talos node runs, so that the cluster can be large, and the control-plane Machine is created
+// directly.
 func capdCluster(w *world) []builder.Builder {
 	createRSAAuthorities(w.t.Context(), w, w.Client(), w.key("c"))
 
@@ -26,8 +27,8 @@ func capdCluster(w *world) []builder.Builder {
 	}
 }
 
-// createRSAAuthorities creates CAs for Ichor to import into the secrets bundle, because CAPD signs certificates with the cluster's CA keys
-// and supports only RSA.
+// createRSAAuthorities creates CAs for Ichor to import into the secrets bundle, because CAPD signs certificates with
+// the cluster's CA keys and supports only RSA.
 func createRSAAuthorities(ctx context.Context, g Gomega, api client.Client, cluster client.ObjectKey) {
 	for _, name := range []string{cluster.Name + "-ca", cluster.Name + "-etcd"} {
 		certificate, key, err := builder.RSAAuthority(name)

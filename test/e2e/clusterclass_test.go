@@ -60,7 +60,8 @@ func (r *reader) usesTheHostsClass() {
 	r.eventually("kubectl get taloshosts -o jsonpath={..phase}").Should(Equal("Available Available Available"))
 }
 
-// expandsTheProxmoxClass compares the class with the plain template, which other tests boot and check against the provider's CRDs.
+// expandsTheProxmoxClass compares the class with the plain template, which other tests boot and check against the
+// provider's CRDs.
 func (r *reader) expandsTheProxmoxClass() {
 	commands := quickStart("Proxmox")[1]
 	exports := strings.Join(regexp.MustCompile(`(?m)^export .*\n`).FindAllString(commands, -1), "") +
@@ -68,7 +69,8 @@ func (r *reader) expandsTheProxmoxClass() {
 	generate := func(block, files string) []*unstructured.Unstructured {
 		return must(management.DecodeYAML([]byte(r.follow(exports, line(block, "clusterctl generate"), "for f in "+files+"; do cat $f; printf '\\n---\\n'; done"))))
 	}
-	plain, input := generate(commands, "my-cluster.yaml"), generate(classGuide("On Proxmox"), "my-cluster.yaml clusterclass-ichor-proxmox.yaml")
+	plain := generate(commands, "my-cluster.yaml")
+	input := generate(classGuide("On Proxmox"), "my-cluster.yaml clusterclass-ichor-proxmox.yaml")
 
 	for _, object := range input {
 		object.SetNamespace("default")
@@ -76,7 +78,8 @@ func (r *reader) expandsTheProxmoxClass() {
 
 	Expect(r.home.Client().Create(context.Background(), ofKind(input, "ClusterClass"), client.DryRunAll, client.FieldValidation("Strict"))).To(Succeed())
 
-	cluster, class := &clusterv1.Cluster{}, &clusterv1.ClusterClass{}
+	cluster := &clusterv1.Cluster{}
+	class := &clusterv1.ClusterClass{}
 	Expect(runtime.DefaultUnstructuredConverter.FromUnstructured(ofKind(input, "Cluster").Object, cluster)).To(Succeed())
 	Expect(runtime.DefaultUnstructuredConverter.FromUnstructured(ofKind(input, "ClusterClass").Object, class)).To(Succeed())
 

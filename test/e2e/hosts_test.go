@@ -16,7 +16,8 @@ import (
 
 // inspectsAHost checks Ichor's own infrastructure provider and its cluster template.
 func inspectsAHost(t *testing.T, w *clusterctl.World) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	node, err := talossim.ForTest(t, talossim.Options{}).Start(ctx, talossim.NodeOptions{Name: "h", Blank: true}, nil)
 	g.Expect(err).NotTo(HaveOccurred())
 

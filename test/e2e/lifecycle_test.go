@@ -34,15 +34,15 @@ import (
 
 // subject is one of Ichor's providers that clusterctl installs.
 type subject struct {
-	// name is the name prefix of the manager's objects, and label is the value of the provider label on them. flag is the clusterctl flag
-	// for this type of provider, and kind is the type as clusterctl prints it.
+	// name is the name prefix of the manager's objects, and label is the value of the provider label on them. flag is the
+	// clusterctl flag for this type of provider, and kind is the type as clusterctl prints it.
 	name, label, flag, kind string
 
 	// definitions is the number of its CRDs.
 	definitions int
 
-	// good is the manifest of an object that the provider's webhook accepts, and bad of one that it rejects. refusal holds parts of the
-	// expected error.
+	// good is the manifest of an object that the provider's webhook accepts, and bad of one that it rejects. refusal holds
+	// parts of the expected error.
 	good, bad string
 	refusal   []string
 
@@ -79,10 +79,11 @@ func (s *subject) provided() client.MatchingLabels {
 	return client.MatchingLabels{"cluster.x-k8s.io/provider": s.label}
 }
 
-// The real clusterctl installs the providers from release files, and upgrades them. They run as their Deployments specify, manage clusters,
-// and leave nothing behind when they are deleted.
+// The real clusterctl installs the providers from release files, and upgrades them. They run as their Deployments
+// specify, manage clusters, and leave nothing behind when they are deleted.
 func TestProvidersWorkFromTheirInstallationToTheirDeletion(t *testing.T) {
-	g, w := NewWithT(t), startWorld(t)
+	g := NewWithT(t)
+	w := startWorld(t)
 
 	run := func(name string, step func(*testing.T)) {
 		if !t.Run(name, step) {
@@ -172,8 +173,8 @@ func isOldest(t *testing.T, w *clusterctl.World) {
 		To(HaveField("GitVersion", HavePrefix("v"+launch.OldestKubernetes+".")))
 }
 
-// answers checks that the API server reaches the installed webhooks through their Service, trusting the CA that cert-manager injected, and
-// that they reject an invalid object.
+// answers checks that the API server reaches the installed webhooks through their Service, trusting the CA that
+// cert-manager injected, and that they reject an invalid object.
 func answers(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
 
@@ -215,8 +216,9 @@ func restarts(t *testing.T, w *clusterctl.World, s *subject) {
 	}, waitTimeout, time.Second/4).Should(Succeed())
 }
 
-// upgrades uses clusterctl to upgrade the provider from clusterctl.EarlierVersion to this checkout. It checks that the manager gets its new binary and
-// arguments, the CRD gets its new field, obsolete objects are deleted, and the user's objects remain.
+// upgrades uses clusterctl to upgrade the provider from clusterctl.EarlierVersion to this checkout. It checks that the
+// manager gets its new binary and arguments, the CRD gets its new field, obsolete objects are deleted, and the user's
+// objects remain.
 func upgrades(t *testing.T, w *clusterctl.World, s *subject) {
 	g := NewWithT(t)
 	field := clusterctl.LaterFields[s.label][s.later]

@@ -75,7 +75,8 @@ func (w *world) workersRun(replicas int) {
 		list := &clusterv1.MachineList{}
 		g.Expect(w.Client().List(w.t.Context(), list, client.InNamespace(w.namespace), client.MatchingLabels{clusterv1.MachineDeploymentNameLabel: "workers"})).To(Succeed())
 
-		running, secrets := 0, map[string]bool{}
+		running := 0
+		secrets := map[string]bool{}
 
 		for _, machine := range list.Items {
 			if machine.Status.NodeRef.Name == "" || machine.Status.GetTypedPhase() != clusterv1.MachinePhaseRunning || machine.Spec.Bootstrap.DataSecretName == nil {
@@ -106,7 +107,8 @@ func (w *world) workload() client.Client {
 func (w *world) nodes(count int) []corev1.Node {
 	w.t.Helper()
 
-	workload, list := w.workload(), &corev1.NodeList{}
+	workload := w.workload()
+	list := &corev1.NodeList{}
 	w.Eventually(func(g Gomega) {
 		g.Expect(workload.List(w.t.Context(), list)).To(Succeed())
 		g.Expect(list.Items).To(HaveLen(count))
@@ -115,7 +117,8 @@ func (w *world) nodes(count int) []corev1.Node {
 	return list.Items
 }
 
-// describes checks that the output of clusterctl describe lists the workers' MachineDeployment, TalosConfigs and infrastructure machines.
+// describes checks that the output of clusterctl describe lists the workers' MachineDeployment, TalosConfigs and
+// infrastructure machines.
 func (w *world) describes() {
 	w.t.Helper()
 

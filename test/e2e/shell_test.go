@@ -89,7 +89,9 @@ func (s shell) try(commands ...string) (string, error) {
 	defer cancel()
 
 	command := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", strings.Join(commands, "\n"))
-	command.Dir, command.Env, command.WaitDelay = s.dir, s.env, time.Second
+	command.Dir = s.dir
+	command.Env = s.env
+	command.WaitDelay = time.Second
 	output, err := command.CombinedOutput()
 
 	return string(output), err

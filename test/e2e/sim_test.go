@@ -16,8 +16,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// simCluster returns a Cluster on full-fidelity simulated machines. Its TalosControlPlane has one machine, with a real etcd member and API
-// server.
+// simCluster returns a Cluster on full-fidelity simulated machines. Its TalosControlPlane has one machine, with a real
+// etcd member and API server.
 func simCluster(*world) []builder.Builder {
 	return []builder.Builder{
 		builder.Cluster("c").ControlPlane(builder.ControlPlane("c", "cp", 1)),
@@ -28,8 +28,8 @@ func simCluster(*world) []builder.Builder {
 // simProvider is the namespace of the simulated infrastructure provider.
 const simProvider = "ichor-infrastructure-sim-system"
 
-// rebootsMachines crashes the sim provider. Its machines reboot with their etcd data, as after a power failure. In CI, talossim's
-// TestMachinesKeepTheirStateAcrossASimulatorRestart covers that.
+// rebootsMachines crashes the sim provider. Its machines reboot with their etcd data, as after a power failure. In CI,
+// talossim's TestMachinesKeepTheirStateAcrossASimulatorRestart covers that.
 func rebootsMachines(t *testing.T, home *clusterctl.World) {
 	tier.OnlyLong(t)
 

@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/clusterctl"
 )
 
-// generatesClusters generates cluster manifests from the templates with clusterctl, and checks that the API server and webhooks accept
-// them.
+// generatesClusters generates cluster manifests from the templates with clusterctl, and checks that the API server and
+// webhooks accept them.
 func generatesClusters(t *testing.T, w *clusterctl.World) {
 	for flavor, kinds := range map[string]map[string]int{
 		"": {
@@ -61,8 +61,8 @@ func generatesClusters(t *testing.T, w *clusterctl.World) {
 			})
 
 			for _, object := range objects {
-				// Really create the ClusterClass and its templates, because validating the Cluster needs them. The Cluster is created only
-				// as a dry run, so that nothing is provisioned.
+				// Really create the ClusterClass and its templates, because validating the Cluster needs them. The Cluster is
+				// created only as a dry run, so that nothing is provisioned.
 				if flavor == "topology" && object.GetKind() != "Cluster" {
 					g.Expect(w.Client().Create(t.Context(), object, client.FieldValidation("Strict"))).To(Succeed(), "%s %s", object.GetKind(), object.GetName())
 					t.Cleanup(func() { g.Expect(w.Client().Delete(context.WithoutCancel(t.Context()), object)).To(Succeed()) })

@@ -76,7 +76,8 @@ func startWorld(t *testing.T) *clusterctl.World {
 	g.Expect(*machines).To(BeNumerically(">=", 2), "-machines")
 
 	infra = infrastructures[name]
-	infra.options.Earlier, infra.options.Oldest = true, !tier.Long
+	infra.options.Earlier = true
+	infra.options.Oldest = !tier.Long
 
 	// The sim infrastructure provider stores the state of its machines there.
 	dir, err := scratch.Dir("e2e")
@@ -160,7 +161,8 @@ func (w *world) scale(replicas int) {
 	w.t.Helper()
 
 	deployment := &clusterv1.MachineDeployment{}
-	deployment.Namespace, deployment.Name = w.namespace, "workers"
+	deployment.Namespace = w.namespace
+	deployment.Name = "workers"
 	patch := client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"replicas":%d}}`, replicas))
 	w.Expect(w.Client().Patch(w.t.Context(), deployment, patch)).To(Succeed())
 }

@@ -98,7 +98,8 @@ func (t *turnover) run(ctx context.Context) error {
 	return nil
 }
 
-// cluster creates a cluster with one Machine that is never deleted, because secrets are only generated for a cluster with a TalosConfig.
+// cluster creates a cluster with one Machine that is never deleted, because secrets are only generated for a cluster
+// with a TalosConfig.
 func (t *turnover) cluster(ctx context.Context, name string) error {
 	if _, err := t.world.NewCluster(ctx, namespace, name); err != nil {
 		return err
@@ -123,7 +124,8 @@ func (t *turnover) come(ctx context.Context, i int) error {
 		// Reuse a deleted Machine's name only once its TalosConfig is gone. Its data Secret may still exist.
 		err := t.world.Admin.Get(ctx, client.ObjectKey{Namespace: namespace, Name: again}, &bootstrapv1.TalosConfig{})
 		if apierrors.IsNotFound(err) {
-			name, cluster = again, again[:2]
+			name = again
+			cluster = again[:2]
 			t.gone = slices.Delete(t.gone, chosen, chosen+1)
 		}
 	}
@@ -137,7 +139,8 @@ func (t *turnover) come(ctx context.Context, i int) error {
 func (t *turnover) goAway(ctx context.Context) error {
 	chosen := t.random.IntN(len(t.alive))
 	name := t.alive[chosen]
-	t.alive, t.gone = slices.Delete(t.alive, chosen, chosen+1), append(t.gone, name)
+	t.alive = slices.Delete(t.alive, chosen, chosen+1)
+	t.gone = append(t.gone, name)
 
 	return t.world.Admin.Delete(ctx, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}})
 }

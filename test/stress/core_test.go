@@ -20,14 +20,15 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scale"
 )
 
-// handedOver records a data Secret's UID and config hash at the time its name was set on the Machine. The machine boots from that config.
+// handedOver records a data Secret's UID and config hash at the time its name was set on the Machine. The machine boots
+// from that config.
 type handedOver struct {
 	secret types.UID
 	config [sha256.Size]byte
 }
 
-// fakeCore fakes the core manager's side of the bootstrap contract: it sets the Machine's data Secret name once the TalosConfig reports
-// the Secret.
+// fakeCore fakes the core manager's side of the bootstrap contract: it sets the Machine's data Secret name once the
+// TalosConfig reports the Secret.
 type fakeCore struct {
 	client client.Client
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package stress tests two concurrent managers without leader election, which are killed at random while machines are created and deleted.
+// Package stress tests two concurrent managers without leader election, which are killed at random while machines are
+// created and deleted.
 //
 // It runs weekly. CI has TestConcurrentManagersCreateOneBundlePerClusterAndStopWriting and
 // TestMissingSecretsAreDerivedFromTheBundleAfterTheManagerIsKilled.

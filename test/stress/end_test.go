@@ -40,7 +40,9 @@ type objects struct {
 
 func (e *endState) read(ctx context.Context) (objects, error) {
 	read := objects{map[string]*clusterv1.Machine{}, map[string]*bootstrapv1.TalosConfig{}, map[string]*corev1.Secret{}}
-	machineList, configList, secretList := &clusterv1.MachineList{}, &bootstrapv1.TalosConfigList{}, &corev1.SecretList{}
+	machineList := &clusterv1.MachineList{}
+	configList := &bootstrapv1.TalosConfigList{}
+	secretList := &corev1.SecretList{}
 
 	for _, list := range []client.ObjectList{machineList, configList, secretList} {
 		if err := e.world.Admin.List(ctx, list, client.InNamespace(namespace)); err != nil {
@@ -181,7 +183,8 @@ func checkCluster(now objects, cluster string) (*secrets.Bundle, error) {
 	return bundle, nil
 }
 
-// checkMachine returns an error if a data Secret changed after it was set on its Machine, or does not match the cluster's secrets bundle.
+// checkMachine returns an error if a data Secret changed after it was set on its Machine, or does not match the
+// cluster's secrets bundle.
 func (e *endState) checkMachine(now objects, machine *clusterv1.Machine, bundle *secrets.Bundle) error {
 	secret := now.secrets[machine.Name]
 
@@ -230,7 +233,8 @@ func checkConfig(config []byte, bundle *secrets.Bundle) error {
 	return nil
 }
 
-// holds reports whether the config contains the value: verbatim, base64-encoded as in older documents, or indented as in newer ones.
+// holds reports whether the config contains the value: verbatim, base64-encoded as in older documents, or indented as
+// in newer ones.
 func holds(config, value []byte) bool {
 	if bytes.Contains(config, []byte(base64.StdEncoding.EncodeToString(value))) {
 		return true

@@ -102,8 +102,9 @@ func (h *history) versions() int {
 	return h.seen.Len()
 }
 
-// check returns an error if a Secret's data ever changed, a Secret selected by once was created twice, or an existing TalosConfig ever had
-// two Secrets. Deleted TalosConfigs are exempt, because one may lose its Secret before a manager sees the deletion.
+// check returns an error if a Secret's data ever changed, a Secret selected by once was created twice, or an existing
+// TalosConfig ever had two Secrets. Deleted TalosConfigs are exempt, because one may lose its Secret before a manager
+// sees the deletion.
 func (h *history) check(once func(name string) bool, there map[types.UID]bool) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()

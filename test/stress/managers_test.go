@@ -48,9 +48,10 @@ const (
 // machines returns the number of Machines created per round. About half are deleted again.
 func machines() int { return tier.Pick(60, 200) }
 
-// Two managers without leader election are killed at random while machines of several clusters are created and deleted. In the end every
-// Machine has one data Secret, which matches its cluster's secrets and has not changed since Cluster API handed it over. No existing
-// TalosConfig ever had two, each cluster's secrets were created once, and deleted Machines leave nothing behind.
+// Two managers without leader election are killed at random while machines of several clusters are created and deleted.
+// In the end every Machine has one data Secret, which matches its cluster's secrets and has not changed since Cluster
+// API handed it over. No existing TalosConfig ever had two, each cluster's secrets were created once, and deleted
+// Machines leave nothing behind.
 func TestSecretsStayConsistentWhenManagersAreKilledAtRandom(t *testing.T) {
 	tier.OnlyLong(t)
 
@@ -94,15 +95,15 @@ func fight(t *testing.T, seed uint64) {
 	t.Logf("%d kills, %d Machines came, %d are left, %d versions of Secrets seen, %d of them before the kills ended",
 		kills, machines(), left, history.versions(), made)
 
-	// Guard against an idle round: each manager must have been killed within its maximum lifetime, and they must have done some of the
-	// work.
+	// Guard against an idle round: each manager must have been killed within its maximum lifetime, and they must have done
+	// some of the work.
 	g.Expect(kills).To(BeNumerically(">=", int(*turmoil/longestLife)))
 	g.Expect(made).To(BeNumerically(">", 0))
 	g.Expect(left).To(And(BeNumerically(">", machines()/4), BeNumerically("<", machines())))
 }
 
-// disturb runs one round of creating Machines and killing managers, and returns the number of kills. On a busy host, it continues until a
-// manager has lived long enough to create a Secret.
+// disturb runs one round of creating Machines and killing managers, and returns the number of kills. On a busy host, it
+// continues until a manager has lived long enough to create a Secret.
 func disturb(t *testing.T, world *scale.World, core *fakeCore, secrets *history, seed uint64) int {
 	t.Helper()
 

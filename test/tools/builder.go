@@ -33,7 +33,8 @@ type Builder struct {
 	// Platform, such as darwin_arm64, selects static and reproducible binaries for a release. Empty builds for this computer.
 	Platform string
 
-	// Kubernetes is a directory that LinkKubernetes has filled. If it is unset or has no links, the builder returns the pinned version.
+	// Kubernetes is a directory that LinkKubernetes has filled. If it is unset or has no links, the builder returns the
+	// pinned version.
 	Kubernetes string
 
 	// Progress receives a line when a build starts, periodically while it runs, and when it ends. Cached tools produce no output.
@@ -62,8 +63,8 @@ func NewBuilder(progress io.Writer) (*Builder, error) {
 	return &Builder{Sources: filepath.Join(root, "test", "tools"), Cache: cache, Kubernetes: os.Getenv(KubernetesEnv), Progress: progress}, nil
 }
 
-// Path returns the absolute path of the named tool, which is one of this package's constants, and builds it if it is not cached. Progress
-// goes to stderr. An error names the tool and the cause.
+// Path returns the absolute path of the named tool, which is one of this package's constants, and builds it if it is
+// not cached. Progress goes to stderr. An error names the tool and the cause.
 func Path(ctx context.Context, name string) (string, error) {
 	b, err := NewBuilder(os.Stderr)
 	if err != nil {
@@ -235,7 +236,8 @@ func isFile(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// RepositoryRoot finds the repository's root above the working directory. This source file's path is unknown in a build with -trimpath.
+// RepositoryRoot finds the repository's root above the working directory. This source file's path is unknown in a build
+// with -trimpath.
 func RepositoryRoot() (string, error) {
 	start, err := os.Getwd()
 	if err != nil {

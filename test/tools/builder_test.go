@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// fakeCatalog replaces the catalog with one small program that builds quickly and offline. Its module requires only itself, which gives the
-// tool a version.
+// fakeCatalog replaces the catalog with one small program that builds quickly and offline. Its module requires only
+// itself, which gives the tool a version.
 func fakeCatalog(t *testing.T) *Builder {
 	t.Helper()
 	sources := t.TempDir()

@@ -18,8 +18,9 @@ var (
 		insertBefore("crdMigratorConfig := ",
 			"clusterCache.(interface{ SetConnectionCreationRetryInterval(time.Duration) }).SetConnectionCreationRetryInterval(time.Second)\n"),
 
-		// Tests turn off the gate ReconcilerRateLimiting, so controllers do not wait for their own writes to reach the cache. A MachineSet
-		// that misses its new Machine deletes that Machine's bootstrap config and infrastructure as orphans, so it lists Machines live.
+		// Tests turn off the gate ReconcilerRateLimiting, so controllers do not wait for their own writes to reach the cache.
+		// A MachineSet that misses its new Machine deletes that Machine's bootstrap config and infrastructure as orphans, so
+		// it lists Machines live.
 		insertBefore("func main() {", liveMachines),
 		edit{
 			old:         "(&machineset.Reconciler{\n\t\tClient:           mgr.GetClient(),",
@@ -27,8 +28,8 @@ var (
 		},
 	)
 
-	// buildLoopback builds the core manager with a webhook server that accepts only local, authenticated clients. These options have no
-	// flags.
+	// buildLoopback builds the core manager with a webhook server that accepts only local, authenticated clients. These
+	// options have no flags.
 	buildLoopback = editMain(insertBefore("Port:     webhookPort,", `Host: "127.0.0.1", ClientCAName: "ca.crt",`+"\n"))
 )
 
@@ -52,8 +53,8 @@ type edit struct{ old, replacement string }
 
 func insertBefore(anchor, text string) edit { return edit{anchor, text + anchor} }
 
-// editMain builds an edited copy of Cluster API's main.go. The temporary module is named below Cluster API's path, because main.go imports
-// internal packages.
+// editMain builds an edited copy of Cluster API's main.go. The temporary module is named below Cluster API's path,
+// because main.go imports internal packages.
 func editMain(edits ...edit) func(job) error {
 	return func(j job) error {
 		source, err := j.download(j.tool.versionOf)
@@ -68,7 +69,9 @@ func editMain(edits ...edit) func(job) error {
 		); err != nil {
 			return err
 		}
-		j.moduleDir, j.tool.make, j.tool.mainPackage = dir, nil, "."
+		j.moduleDir = dir
+		j.tool.make = nil
+		j.tool.mainPackage = "."
 		return j.run()
 	}
 }

@@ -18,18 +18,19 @@ const (
 	// CAPICore is the Cluster API core manager.
 	CAPICore = "capi-core-manager"
 
-	// CAPICoreFastRetry is the core manager for tests. It retries connections to workload clusters every second instead of every 30, and
-	// its MachineSet controller lists Machines live.
+	// CAPICoreFastRetry is the core manager for tests. It retries connections to workload clusters every second instead of
+	// every 30, and its MachineSet controller lists Machines live.
 	CAPICoreFastRetry = "capi-core-manager-for-tests"
 
-	// CAPICoreLoopback is the core manager that is installed for the up command. Its webhooks accept only local, authenticated clients.
+	// CAPICoreLoopback is the core manager that is installed for the up command. Its webhooks accept only local,
+	// authenticated clients.
 	CAPICoreLoopback = "capi-core-manager-loopback"
 
 	// Clusterctl is Cluster API's command line, for moves between management clusters.
 	Clusterctl = "clusterctl"
 
-	// CAPICoreComponents is the core-components.yaml of a Cluster API release, with CRDs, roles and webhooks. kustomize builds it from the
-	// same module as CAPICore.
+	// CAPICoreComponents is the core-components.yaml of a Cluster API release, with CRDs, roles and webhooks. kustomize
+	// builds it from the same module as CAPICore.
 	CAPICoreComponents = "core-components.yaml"
 
 	// OldestCAPICore and OldestCAPICoreComponents are those of the oldest supported Cluster API.
@@ -59,8 +60,8 @@ type tool struct {
 	// mainPackage is the package to build. It is empty for a file that make produces.
 	mainPackage string
 
-	// versionPackages hold the gitVersion variables. Kubernetes components report and sometimes compare them, so a build without them would
-	// not behave like a release.
+	// versionPackages hold the gitVersion variables. Kubernetes components report and sometimes compare them, so a build
+	// without them would not behave like a release.
 	versionPackages []string
 
 	// make produces a file that is not a Go program.

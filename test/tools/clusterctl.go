@@ -7,8 +7,8 @@ import (
 	"os/exec"
 )
 
-// ClusterctlCommand returns a clusterctl command that is isolated from the user's environment and configuration, with home as its home
-// directory and no version check. Errors are those of Path.
+// ClusterctlCommand returns a clusterctl command that is isolated from the user's environment and configuration, with
+// home as its home directory and no version check. Errors are those of Path.
 func ClusterctlCommand(ctx context.Context, home string, arguments ...string) (*exec.Cmd, error) {
 	program, err := Path(ctx, Clusterctl)
 	if err != nil {

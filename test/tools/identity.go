@@ -25,7 +25,8 @@ func (id identity) directory() string {
 	return fmt.Sprintf("%s-%s-%s", id.name, id.version, id.sum)
 }
 
-// identify reads the version from the nested module and hashes all build inputs. It skips the dependencies' files, which go.sum pins.
+// identify reads the version from the nested module and hashes all build inputs. It skips the dependencies' files,
+// which go.sum pins.
 func (b *Builder) identify(t tool) (identity, error) {
 	dir := filepath.Join(b.Sources, t.module)
 	version, err := requiredVersion(filepath.Join(dir, t.goModFile()), t.versionOf)
@@ -62,8 +63,8 @@ func hashDirectory(h hash.Hash, dir string) error {
 	return nil
 }
 
-// requiredVersion finds a module's version in a go.mod file. A regular expression is enough for this repository's own files, and avoids a
-// dependency.
+// requiredVersion finds a module's version in a go.mod file. A regular expression is enough for this repository's own
+// files, and avoids a dependency.
 func requiredVersion(goMod, module string) (string, error) {
 	content, err := os.ReadFile(goMod)
 	if err != nil {

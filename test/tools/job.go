@@ -23,8 +23,8 @@ type job struct {
 	output    string
 }
 
-// goBuildEnvironment overrides the caller's settings that could change or break the build. The compiler's settings are the
-// Makefile's, because any others would recompile every dependency that the tools share with Ichor.
+// goBuildEnvironment overrides the caller's settings that could change or break the build. The compiler's settings are
+// the Makefile's, because any others would recompile every dependency that the tools share with Ichor.
 var goBuildEnvironment = []string{
 	"GOFLAGS=-trimpath -gcflags=all=-dwarf=false -tags=kustomize_disable_go_plugin_support,grpcnotrace",
 	"CGO_ENABLED=0", "GOWORK=off", "GO111MODULE=on", "GOOS=", "GOARCH=", "GOEXPERIMENT=",
@@ -98,7 +98,8 @@ func (j job) goCommand(args ...string) ([]byte, error) {
 	if system, architecture, cross := strings.Cut(j.platform, "_"); cross {
 		cmd.Env = append(cmd.Env, "GOOS="+system, "GOARCH="+architecture)
 	}
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	// An interrupted go command ends its compilers; a killed one would leave them running.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 20 * time.Second

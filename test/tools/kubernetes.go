@@ -35,8 +35,9 @@ type kubernetesRelease struct {
 
 func (r kubernetesRelease) found() bool { return len(r.paths) == len(kubernetesTools) }
 
-// LinkKubernetes fills dir with links to a supported Kubernetes that needs no compiling, and reports its version. It takes the cached build of the
-// pinned version, an installed one, or conda-forge's, in that order. If there is none, dir stays empty, and Path builds the pinned version.
+// LinkKubernetes fills dir with links to a supported Kubernetes that needs no compiling, and reports its version. It
+// takes the cached build of the pinned version, an installed one, or conda-forge's, in that order. If there is none,
+// dir stays empty, and Path builds the pinned version.
 func (b *Builder) LinkKubernetes(ctx context.Context, dir string) error {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return err

@@ -4,8 +4,8 @@ package v1alpha1
 
 import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-// TalosConfig's Ready condition and its reasons. Ready is the summary of the other conditions of the TalosConfig; Cluster API
-// shows it as the Machine's BootstrapConfigReady.
+// TalosConfig's Ready condition and its reasons. Ready is the summary of the other conditions of the TalosConfig;
+// Cluster API shows it as the Machine's BootstrapConfigReady.
 const (
 	// TalosConfigReadyCondition is true when the machine config has been rendered and its Secret exists.
 	TalosConfigReadyCondition = clusterv1.ReadyCondition
@@ -31,12 +31,12 @@ const (
 	// TalosConfigDataSecretNotAvailableReason means the Secret has not been written; the other conditions give the cause.
 	TalosConfigDataSecretNotAvailableReason = clusterv1.NotAvailableReason
 
-	// TalosConfigDataSecretNotNeededReason is the reason when the Secret was deleted after the machine had joined, which does
-	// not read it again: the condition stays true.
+	// TalosConfigDataSecretNotNeededReason is the reason when the Secret was deleted after the machine had joined, which
+	// does not read it again: the condition stays true.
 	TalosConfigDataSecretNotNeededReason = "NotNeeded"
 
-	// TalosConfigDataSecretForeignReason is the reason when a Secret of the name exists and belongs to something else. It is
-	// never reused: delete or rename it.
+	// TalosConfigDataSecretForeignReason is the reason when a Secret of the name exists and belongs to something else. It
+	// is never reused: delete or rename it.
 	TalosConfigDataSecretForeignReason = "ForeignSecret"
 
 	// TalosConfigNameReservedReason means the TalosConfig's name is reserved for a Cluster Secret, such as "<cluster>-ca".
@@ -64,9 +64,9 @@ const (
 
 // TalosConfig's SecretsBundleAvailable condition and its reasons. TalosClusterConfig has the same condition.
 const (
-	// SecretsBundleAvailableCondition is true when the cluster's secrets bundle exists and is usable. Once a Machine has its
-	// data Secret, this condition no longer affects Ready and may lag by up to the sync period, so that a bundle change does
-	// not requeue thousands of TalosConfigs.
+	// SecretsBundleAvailableCondition is true when the cluster's secrets bundle exists and is usable. Once a Machine has
+	// its data Secret, this condition no longer affects Ready and may lag by up to the sync period, so that a bundle
+	// change does not requeue thousands of TalosConfigs.
 	SecretsBundleAvailableCondition = "SecretsBundleAvailable"
 
 	// SecretsBundleAvailableReason is the reason when the bundle can be used.
@@ -75,15 +75,15 @@ const (
 	// SecretsBundleNotAvailableReason means a quota or an admission policy rejected one of the cluster's Secrets.
 	SecretsBundleNotAvailableReason = clusterv1.NotAvailableReason
 
-	// SecretsBundleMissingReason means the bundle is missing although the cluster is initialized or has bootstrap data. It is
-	// never regenerated: restore it from a backup.
+	// SecretsBundleMissingReason means the bundle is missing although the cluster is initialized or has bootstrap data. It
+	// is never regenerated: restore it from a backup.
 	SecretsBundleMissingReason = "Missing"
 
 	// SecretsBundleInvalidReason is the reason when the bundle cannot be decoded, or lacks something.
 	SecretsBundleInvalidReason = "Invalid"
 
-	// SecretsBundleMismatchReason means the bundle conflicts with the user's bundle or a derived Secret, Secrets of an earlier
-	// Cluster with the same name remain, or bootstrap data occupies a reserved name.
+	// SecretsBundleMismatchReason means the bundle conflicts with the user's bundle or a derived Secret, Secrets of an
+	// earlier Cluster with the same name remain, or bootstrap data occupies a reserved name.
 	SecretsBundleMismatchReason = "Mismatch"
 )
 
@@ -108,11 +108,12 @@ const (
 	// TalosConfigAmbiguousClusterConfigReason is the reason when more than one TalosClusterConfig targets the Cluster.
 	TalosConfigAmbiguousClusterConfigReason = "AmbiguousTalosClusterConfig"
 
-	// TalosConfigMissingClusterConfigReason is the reason when the Cluster has had a TalosClusterConfig, and none targets it any more.
+	// TalosConfigMissingClusterConfigReason is the reason when the Cluster has had a TalosClusterConfig, and none targets
+	// it any more.
 	TalosConfigMissingClusterConfigReason = "MissingTalosClusterConfig"
 
-	// TalosConfigReferenceInvalidReason is the reason when a Secret or patch that is referred to is missing or lacks a key, or
-	// when a patch uses a value that the machine does not have.
+	// TalosConfigReferenceInvalidReason is the reason when a Secret or patch that is referred to is missing or lacks a
+	// key, or when a patch uses a value that the machine does not have.
 	TalosConfigReferenceInvalidReason = "InvalidReference"
 
 	// TalosConfigRenderFailedReason is the reason when a layer cannot be applied.
@@ -122,8 +123,8 @@ const (
 	TalosConfigValidationFailedReason = "ValidationFailed"
 )
 
-// NotReadReason is set, with status Unknown, on every condition of a TalosClusterConfig or TalosConfigPatch whose inputs
-// cannot be read because of missing RBAC permissions or API server failures.
+// NotReadReason is set, with status Unknown, on every condition of a TalosClusterConfig or TalosConfigPatch whose
+// inputs cannot be read because of missing RBAC permissions or API server failures.
 const NotReadReason = "NotRead"
 
 // TalosClusterConfig's Ready condition and its reasons.
@@ -137,15 +138,15 @@ const (
 	// TalosClusterConfigNotReadyReason is the reason when Ready is false.
 	TalosClusterConfigNotReadyReason = clusterv1.NotReadyReason
 
-	// TalosClusterConfigAmbiguousReason is the reason when another TalosClusterConfig targets one of the Clusters too. It is on all of
-	// them, and nothing is rendered until one is left.
+	// TalosClusterConfigAmbiguousReason is the reason when another TalosClusterConfig targets one of the Clusters too. It
+	// is on all of them, and nothing is rendered until one is left.
 	TalosClusterConfigAmbiguousReason = TalosConfigAmbiguousClusterConfigReason
 )
 
 // TalosClusterConfig's RegistriesResolved condition and its reasons.
 const (
-	// RegistriesResolvedCondition is true when every referenced registry Secret exists and has the required keys. The message
-	// then lists any warnings.
+	// RegistriesResolvedCondition is true when every referenced registry Secret exists and has the required keys. The
+	// message then lists any warnings.
 	RegistriesResolvedCondition = "RegistriesResolved"
 
 	// RegistriesResolvedReason is the reason when the registries can be used.
@@ -155,8 +156,8 @@ const (
 	RegistriesInvalidReason = "Invalid"
 )
 
-// The SchematicsRegistered condition of a TalosClusterConfig exists only if there is a schematic to register. Upgrades wait until it is
-// true, but rendering does not.
+// The SchematicsRegistered condition of a TalosClusterConfig exists only if there is a schematic to register. Upgrades
+// wait until it is true, but rendering does not.
 const (
 	// SchematicsRegisteredCondition is true when the Image Factory knows every schematic, and offers its extensions.
 	SchematicsRegisteredCondition = "SchematicsRegistered"
@@ -168,7 +169,8 @@ const (
 	SchematicsNotRegisteredReason = "NotRegistered"
 )
 
-// Reasons of a TalosClusterConfig's SecretsBundleAvailable condition beside those of a TalosConfig's. Neither keeps it from being ready.
+// Reasons of a TalosClusterConfig's SecretsBundleAvailable condition beside those of a TalosConfig's. Neither keeps it
+// from being ready.
 const (
 	// SecretsBundleNotCreatedReason means the Cluster has no bundle yet. It is created with the first machine config.
 	SecretsBundleNotCreatedReason = "NotCreated"
@@ -179,8 +181,8 @@ const (
 
 // TalosConfigPatch's Ready condition and its reasons.
 const (
-	// TalosConfigPatchReadyCondition is false when the patch is invalid or failed on a node. A patch that has no effect, or was not
-	// checked on every machine, is still ready.
+	// TalosConfigPatchReadyCondition is false when the patch is invalid or failed on a node. A patch that has no effect,
+	// or was not checked on every machine, is still ready.
 	TalosConfigPatchReadyCondition = clusterv1.ReadyCondition
 
 	// TalosConfigPatchReadyReason is the reason when Ready is true.
@@ -204,8 +206,8 @@ const (
 	// TalosConfigPatchInvalidReason is the reason when the patch itself is at fault.
 	TalosConfigPatchInvalidReason = "Invalid"
 
-	// TalosConfigPatchMachinesNotRenderedReason means a machine fails to render for a reason unrelated to the patch. Effective
-	// uses it when that prevents evaluation.
+	// TalosConfigPatchMachinesNotRenderedReason means a machine fails to render for a reason unrelated to the patch.
+	// Effective uses it when that prevents evaluation.
 	TalosConfigPatchMachinesNotRenderedReason = "MachinesNotRendered"
 
 	// TalosConfigPatchNotAllRenderedReason means there are too many distinct configurations to check them all, and those
@@ -215,8 +217,8 @@ const (
 
 // TalosConfigPatch's Effective condition and its reasons.
 const (
-	// TalosConfigPatchEffectiveCondition is false when the patch changes nothing on a machine that it applies to. It is unknown when there
-	// is no machine to tell from.
+	// TalosConfigPatchEffectiveCondition is false when the patch changes nothing on a machine that it applies to. It is
+	// unknown when there is no machine to tell from.
 	TalosConfigPatchEffectiveCondition = "Effective"
 
 	// TalosConfigPatchEffectiveReason is the reason when the patch changes something on every machine.
@@ -259,8 +261,8 @@ const (
 
 // TalosStorage's Ready condition and its reasons.
 const (
-	// TalosStorageReadyCondition is true when every governed Machine runs a config that contains this generation, and has its
-	// volumes ready. It is also true if there are none, so that a GitOps tool can go on to create them.
+	// TalosStorageReadyCondition is true when every governed Machine runs a config that contains this generation, and has
+	// its volumes ready. It is also true if there are none, so that a GitOps tool can go on to create them.
 	TalosStorageReadyCondition = clusterv1.ReadyCondition
 
 	// TalosStorageReadyReason means that all governed Machines are prepared.
@@ -272,7 +274,8 @@ const (
 	// TalosStorageNoMachinesSelectedReason means that the TalosStorage governs no Machine.
 	TalosStorageNoMachinesSelectedReason = "NoMachinesSelected"
 
-	// TalosStorageMachinesNotConvergedReason means that a governed Machine has not joined, runs an older config, or waits for a volume.
+	// TalosStorageMachinesNotConvergedReason means that a governed Machine has not joined, runs an older config, or waits
+	// for a volume.
 	TalosStorageMachinesNotConvergedReason = "MachinesNotConverged"
 
 	// TalosStorageVolumeFailedReason means that Talos has failed to create or open a volume on a governed Machine.

@@ -66,8 +66,8 @@ type ImageFactorySpec struct {
 	// +kubebuilder:validation:MaxLength=253
 	URL string `json:"url,omitempty"`
 
-	// registration specifies whether the bootstrap manager sends each schematic to the factory, which serves no images for an unknown
-	// one. Disable it if the installer images are already in a mirror. Defaults to Enabled.
+	// registration specifies whether the bootstrap manager sends each schematic to the factory, which serves no images for
+	// an unknown one. Disable it if the installer images are already in a mirror. Defaults to Enabled.
 	// +optional
 	Registration EnabledState `json:"registration,omitempty"`
 }

@@ -22,8 +22,8 @@ const (
 	// CACertificateKey holds PEM certificates of the CAs that a registry's certificate is checked against.
 	CACertificateKey = "ca.crt"
 
-	// TalosCAKey, KubernetesCAKey and AggregatorCAKey hold PEM certificates of CAs that are accepted beside the cluster's own,
-	// for the Talos API, the Kubernetes API and the aggregation layer.
+	// TalosCAKey, KubernetesCAKey and AggregatorCAKey hold PEM certificates of CAs that are accepted beside the cluster's
+	// own, for the Talos API, the Kubernetes API and the aggregation layer.
 	TalosCAKey      = "talos.crt"
 	KubernetesCAKey = "kubernetes.crt"
 	AggregatorCAKey = "aggregator.crt"
@@ -85,8 +85,9 @@ type TalosClusterConfigSpec struct {
 	AcceptedCAsSecretRef *corev1.LocalObjectReference `json:"acceptedCAsSecretRef,omitempty"`
 
 	// keyDocumentsSecretRef names a Secret in this namespace whose key "documents" holds a KubeEtcdEncryptionConfig, a
-	// KubeServiceAccountConfig or both. They replace what control-plane machines get from the secrets bundle, and must contain its keys.
-	// It keeps the further encryption keys and token issuers of a cluster that was created with another tool.
+	// KubeServiceAccountConfig or both. They replace what control-plane machines get from the secrets bundle, and must
+	// contain its keys. It keeps the further encryption keys and token issuers of a cluster that was created with another
+	// tool.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="has(self.name) && self.name != ''",message="name must be set"
 	KeyDocumentsSecretRef *corev1.LocalObjectReference `json:"keyDocumentsSecretRef,omitempty"`
@@ -108,8 +109,8 @@ type ClusterIdentity struct {
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
 
-	// endpoint is the URL of the Cluster's control-plane endpoint, which is also the issuer of service account tokens. It must have that
-	// endpoint's host and port. Defaults to https://HOST:PORT.
+	// endpoint is the URL of the Cluster's control-plane endpoint, which is also the issuer of service account tokens. It
+	// must have that endpoint's host and port. Defaults to https://HOST:PORT.
 	// +optional
 	// +kubebuilder:validation:MinLength=9
 	// +kubebuilder:validation:MaxLength=512
@@ -170,8 +171,8 @@ type Registry struct {
 
 // RegistryEndpoint is one mirror of a registry host.
 type RegistryEndpoint struct {
-	// url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". It must not contain credentials:
-	// use authSecretRef in the mirror host's own entry.
+	// url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". It must not contain
+	// credentials: use authSecretRef in the mirror host's own entry.
 	// +required
 	// +kubebuilder:validation:Pattern=`^https?://[^@\s]+$`
 	// +kubebuilder:validation:MinLength=8
@@ -254,8 +255,8 @@ type CNISpec struct {
 	URLs []string `json:"urls,omitempty"`
 }
 
-// TalosAPISpec specifies how the controllers reach the Talos API of nodes. The Cluster's endpoint and addresses shared by
-// more than one machine are never used.
+// TalosAPISpec specifies how the controllers reach the Talos API of nodes. The Cluster's endpoint and addresses shared
+// by more than one machine are never used.
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.endpoints) || (!has(self.addressTypes) && !has(self.cidrs))",message="endpoints excludes addressTypes and cidrs"
 type TalosAPISpec struct {
@@ -288,7 +289,8 @@ type TalosAPISpec struct {
 // TalosClusterConfigStatus is the observed state of a TalosClusterConfig.
 // +kubebuilder:validation:MinProperties=1
 type TalosClusterConfigStatus struct {
-	// conditions of the TalosClusterConfig: Ready, RegistriesResolved, SecretsBundleAvailable, SchematicsRegistered, RolledOut, Movable, Paused.
+	// conditions of the TalosClusterConfig: Ready, RegistriesResolved, SecretsBundleAvailable, SchematicsRegistered,
+	// RolledOut, Movable, Paused.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

@@ -16,16 +16,16 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	Version string `json:"version,omitempty"`
 
-	// allowDowngradeTo lets nodes go back to this earlier patch release of their minor version, if it is also their version here
-	// or in a pool. Any other downgrade is only reported.
+	// allowDowngradeTo lets nodes go back to this earlier patch release of their minor version, if it is also their
+	// version here or in a pool. Any other downgrade is only reported.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}\.[0-9]{1,3}$`
 	// +kubebuilder:validation:MinLength=6
 	// +kubebuilder:validation:MaxLength=10
 	AllowDowngradeTo string `json:"allowDowngradeTo,omitempty"`
 
-	// allowUnknownMinor lets nodes run this minor version, for example "v1.16", if it is the one after the newest that Ichor knows.
-	// Ichor has no facts about it, and reports what it cannot check.
+	// allowUnknownMinor lets nodes run this minor version, for example "v1.16", if it is the one after the newest that
+	// Ichor knows. Ichor has no facts about it, and reports what it cannot check.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}$`
 	// +kubebuilder:validation:MinLength=4
@@ -41,8 +41,8 @@ type TalosSpec struct {
 	// +kubebuilder:validation:items:MaxLength=63
 	AcceptedDefects []string `json:"acceptedDefects,omitempty"`
 
-	// bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap data is
-	// validated for it, and they are upgraded after they join. Defaults to version.
+	// bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap
+	// data is validated for it, and they are upgraded after they join. Defaults to version.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$`
 	// +kubebuilder:validation:MinLength=6
@@ -57,8 +57,8 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MaxLength=6
 	ConfigContract string `json:"configContract,omitempty"`
 
-	// configDocuments makes machines of an older config contract use the documents of this one, on running nodes too. They keep
-	// their contract's defaults, and each legacy section that a patch sets. Nodes need at least this Talos version.
+	// configDocuments makes machines of an older config contract use the documents of this one, on running nodes too. They
+	// keep their contract's defaults, and each legacy section that a patch sets. Nodes need at least this Talos version.
 	// +optional
 	// +kubebuilder:validation:Enum=v1.14
 	ConfigDocuments string `json:"configDocuments,omitempty"`
@@ -70,8 +70,8 @@ type TalosSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	SchematicID string `json:"schematicID,omitempty"`
 
-	// schematic lists the system extensions and other contents of the nodes' image, as an alternative to schematicID. Any change,
-	// including one of order, upgrades the nodes.
+	// schematic lists the system extensions and other contents of the nodes' image, as an alternative to schematicID. Any
+	// change, including one of order, upgrades the nodes.
 	// +optional
 	Schematic Schematic `json:"schematic,omitempty,omitzero"`
 
@@ -83,8 +83,8 @@ type TalosSpec struct {
 	// +optional
 	Installer InstallerSpec `json:"installer,omitempty,omitzero"`
 
-	// cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller manager
-	// to set the Node's provider ID. Defaults to None.
+	// cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller
+	// manager to set the Node's provider ID. Defaults to None.
 	// +optional
 	CloudProvider CloudProvider `json:"cloudProvider,omitempty"`
 

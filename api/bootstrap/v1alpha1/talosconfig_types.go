@@ -39,8 +39,9 @@ const (
 // TalosConfigSpec is the desired machine config of one Machine or MachinePool. The machine type is not
 // here: it comes from the Machine's control-plane label.
 type TalosConfigSpec struct {
-	// platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal disk image,
-	// otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to a patch that selects the host.
+	// platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal
+	// disk image, otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to
+	// a patch that selects the host.
 	// +optional
 	Platform Platform `json:"platform,omitempty"`
 
@@ -52,9 +53,9 @@ type TalosConfigSpec struct {
 	// +optional
 	Hostname HostnameSpec `json:"hostname,omitempty,omitzero"`
 
-	// configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
-	// Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its first
-	// render; in a MachinePool, a change applies to new instances.
+	// configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it
+	// boots. Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its
+	// first render; in a MachinePool, a change applies to new instances.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}$`
 	// +kubebuilder:validation:MinLength=4
@@ -70,8 +71,8 @@ type TalosConfigSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	PatchRefs []PatchReference `json:"patchRefs,omitempty"`
 
-	// addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with the Machine.
-	// Changing them needs a new Machine, and a MachinePool cannot have any.
+	// addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with
+	// the Machine. Changing them needs a new Machine, and a MachinePool cannot have any.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -82,8 +83,8 @@ type TalosConfigSpec struct {
 
 // AddressClaim requests one IP address for a Machine.
 type AddressClaim struct {
-	// name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The IPAddressClaim is
-	// named MACHINE-NAME.
+	// name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The
+	// IPAddressClaim is named MACHINE-NAME.
 	// +required
 	// +kubebuilder:validation:Pattern=`^[a-z][a-z0-9]*$`
 	// +kubebuilder:validation:MinLength=1

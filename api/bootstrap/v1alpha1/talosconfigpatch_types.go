@@ -59,7 +59,8 @@ type TalosConfigPatchSpec struct {
 	// +optional
 	Priority *int32 `json:"priority,omitempty"`
 
-	// values is Enabled to replace placeholders such as $(host.address) in the documents' strings for each machine. Defaults to Disabled.
+	// values is Enabled to replace placeholders such as $(host.address) in the documents' strings for each machine.
+	// Defaults to Disabled.
 	// +optional
 	Values EnabledState `json:"values,omitempty"`
 

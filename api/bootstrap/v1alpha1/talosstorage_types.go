@@ -57,8 +57,8 @@ type TalosStorageSpec struct {
 	// +optional
 	StorageReserved *resource.Quantity `json:"storageReserved,omitempty"`
 
-	// additionalDisks are further Longhorn disks on each node, each on its own Talos volume. On a node that Longhorn already knows,
-	// the condition DisksReady gives the command that adds one.
+	// additionalDisks are further Longhorn disks on each node, each on its own Talos volume. On a node that Longhorn
+	// already knows, the condition DisksReady gives the command that adds one.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -129,8 +129,8 @@ const (
 	// StorageVolumeDisk is a whole disk that the selector matches.
 	StorageVolumeDisk StorageVolumeType = "Disk"
 
-	// StorageVolumeExisting means that patches prepare the nodes, as on an adopted cluster. The TalosStorage adds nothing to their configs,
-	// and only protects the volumes.
+	// StorageVolumeExisting means that patches prepare the nodes, as on an adopted cluster. The TalosStorage adds nothing
+	// to their configs, and only protects the volumes.
 	StorageVolumeExisting StorageVolumeType = "Existing"
 )
 
@@ -142,8 +142,8 @@ type StorageVolume struct {
 	// +required
 	Type StorageVolumeType `json:"type,omitempty"`
 
-	// diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`. With
-	// type Disk, it must match exactly one disk, and cannot use system_disk.
+	// diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`.
+	// With type Disk, it must match exactly one disk, and cannot use system_disk.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=2048
@@ -156,17 +156,17 @@ type StorageVolume struct {
 	// +kubebuilder:validation:MaxLength=32
 	MinSize string `json:"minSize,omitempty"`
 
-	// maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example "80%".
-	// Defaults to all of it.
+	// maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example
+	// "80%". Defaults to all of it.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$`
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=32
 	MaxSize string `json:"maxSize,omitempty"`
 
-	// grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it, or then raising
-	// maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset or not a percentage. Defaults to
-	// Disabled.
+	// grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it,
+	// or then raising maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset
+	// or not a percentage. Defaults to Disabled.
 	// +optional
 	Grow EnabledState `json:"grow,omitempty"`
 
@@ -297,10 +297,10 @@ type StorageRebootPolicy struct {
 	// +optional
 	Strategy StorageStrategy `json:"strategy,omitempty"`
 
-	// minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to Auto,
-	// which is one less than the volume's replica count, but at least one, at most two, and no more than there are other
-	// storage nodes, including prepared Nodes that Longhorn has yet to register. Replicas that share a node count once. It also
-	// applies to delete strategy WaitHealthy, with a minimum of one.
+	// minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to
+	// Auto, which is one less than the volume's replica count, but at least one, at most two, and no more than there are
+	// other storage nodes, including prepared Nodes that Longhorn has yet to register. Replicas that share a node count
+	// once. It also applies to delete strategy WaitHealthy, with a minimum of one.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 && self <= 20 : self == 'Auto'",message="minHealthyElsewhere must be Auto or a number from 0 to 20"
@@ -404,8 +404,8 @@ type BlockingVolume struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are disrupted.
-// Where several match a machine, the first by name governs it.
+// TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are
+// disrupted. Where several match a machine, the first by name governs it.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=talosstorages,scope=Namespaced,categories=cluster-api

@@ -16,38 +16,39 @@ const TalosControlPlaneFinalizer = "controlplane.ichor.maesh.dev/taloscontrolpla
 const BootstrapAnnotation = "controlplane.ichor.maesh.dev/bootstrap"
 
 // EtcdLostAnnotation on the TalosControlPlane confirms that all etcd data is lost. Set it to the name of the deleted
-// Machine in the bootstrap record, or to the TalosControlPlane's name if there is no record. It allows one new bootstrap,
-// subject to the usual checks.
+// Machine in the bootstrap record, or to the TalosControlPlane's name if there is no record. It allows one new
+// bootstrap, subject to the usual checks.
 const EtcdLostAnnotation = "controlplane.ichor.maesh.dev/etcd-lost"
 
-// ServedElsewhereAnnotation on the TalosControlPlane records an endpoint, such as "10.0.0.10:6443", at which an API server
-// signed by the cluster CA responded before etcd was bootstrapped. It blocks bootstrap while the Cluster has that
-// endpoint, even if it is unreachable. Remove it to confirm that the server is permanently gone; Ichor checks once more
-// before bootstrapping.
+// ServedElsewhereAnnotation on the TalosControlPlane records an endpoint, such as "10.0.0.10:6443", at which an API
+// server signed by the cluster CA responded before etcd was bootstrapped. It blocks bootstrap while the Cluster has
+// that endpoint, even if it is unreachable. Remove it to confirm that the server is permanently gone; Ichor checks once
+// more before bootstrapping.
 const ServedElsewhereAnnotation = "controlplane.ichor.maesh.dev/served-elsewhere"
 
-// AdoptedAnnotation on a TalosControlPlane with origin Adopted records that every etcd member has had a Machine. Ichor sets it, and from
-// then on manages the control plane like any other.
+// AdoptedAnnotation on a TalosControlPlane with origin Adopted records that every etcd member has had a Machine. Ichor
+// sets it, and from then on manages the control plane like any other.
 const AdoptedAnnotation = "controlplane.ichor.maesh.dev/adopted"
 
-// PreTerminateHookAnnotation keeps a Machine's infrastructure until its etcd member has left. Every control-plane Machine
-// is created with it. Removing it manually may leave a stale etcd member.
+// PreTerminateHookAnnotation keeps a Machine's infrastructure until its etcd member has left. Every control-plane
+// Machine is created with it. Removing it manually may leave a stale etcd member.
 const PreTerminateHookAnnotation = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/ichor-etcd"
 
-// EtcdMembersAnnotation on a Machine lists the etcd member IDs that its node has reported, as comma-separated hex, newest
-// last. It identifies the member to remove when the node is unreachable.
+// EtcdMembersAnnotation on a Machine lists the etcd member IDs that its node has reported, as comma-separated hex,
+// newest last. It identifies the member to remove when the node is unreachable.
 const EtcdMembersAnnotation = "controlplane.ichor.maesh.dev/etcd-members"
 
 // HadAddressAnnotation, with any value, records that a Machine once had an address and so may hold etcd data. Bootstrap
 // waits until every such Machine reports no data, even after a move drops its status.
 const HadAddressAnnotation = "controlplane.ichor.maesh.dev/had-address"
 
-// InfrastructureTemplateAnnotation on a control-plane Machine is NAME/DIGEST: the last infrastructure template that it matched, and a
-// digest of that template's content. A template with another name and the same content does not make the Machine outdated.
+// InfrastructureTemplateAnnotation on a control-plane Machine is NAME/DIGEST: the last infrastructure template that it
+// matched, and a digest of that template's content. A template with another name and the same content does not make the
+// Machine outdated.
 const InfrastructureTemplateAnnotation = "controlplane.ichor.maesh.dev/infrastructure-template"
 
-// SkipsPreflightChecksAnnotation, with any value, records that Ichor has set Cluster API's skip-preflight-checks annotation on a
-// MachineSet while a Kubernetes upgrade waits. Ichor removes both when the wait ends.
+// SkipsPreflightChecksAnnotation, with any value, records that Ichor has set Cluster API's skip-preflight-checks
+// annotation on a MachineSet while a Kubernetes upgrade waits. Ichor removes both when the wait ends.
 const SkipsPreflightChecksAnnotation = "controlplane.ichor.maesh.dev/skips-preflight-checks"
 
 // Annotations that follow a remediation, as JSON: {"machine":"cp-x7k2p","timestamp":"2026-01-02T03:04:05Z","retryCount":1}.
@@ -62,22 +63,22 @@ const (
 
 // Annotations of the Secret <cluster>-kubeconfig.
 const (
-	// RotateAnnotation requests a new client certificate. Each new value triggers one rotation, as does removing and re-adding
-	// the annotation. A user-managed Secret is not rotated, which CertificatesAvailable reports.
+	// RotateAnnotation requests a new client certificate. Each new value triggers one rotation, as does removing and
+	// re-adding the annotation. A user-managed Secret is not rotated, which CertificatesAvailable reports.
 	RotateAnnotation = "controlplane.ichor.maesh.dev/rotate"
 
 	// RotatedAnnotation is the last value of RotateAnnotation that was handled.
 	RotatedAnnotation = "controlplane.ichor.maesh.dev/rotated"
 )
 
-// FormerMembersAnnotation on the TalosControlPlane lists the nodes that may still have etcd data although their Machine is gone, as JSON.
-// Ichor shuts such a node down when it responds. Do not edit it.
+// FormerMembersAnnotation on the TalosControlPlane lists the nodes that may still have etcd data although their Machine
+// is gone, as JSON. Ichor shuts such a node down when it responds. Do not edit it.
 const FormerMembersAnnotation = "controlplane.ichor.maesh.dev/former-members"
 
-// EraseFormerMembersAnnotation on the TalosControlPlane names the Machines of former etcd members, separated by commas, whose nodes Ichor
-// may erase instead of shutting them down. The controller removes each name once the node is wiped.
+// EraseFormerMembersAnnotation on the TalosControlPlane names the Machines of former etcd members, separated by commas,
+// whose nodes Ichor may erase instead of shutting them down. The controller removes each name once the node is wiped.
 const EraseFormerMembersAnnotation = "controlplane.ichor.maesh.dev/erase-former-members"
 
-// SecondClusterAnnotation on the TalosControlPlane says what serves the data from before an etcd restore, while something does.
-// Do not edit it.
+// SecondClusterAnnotation on the TalosControlPlane says what serves the data from before an etcd restore, while
+// something does. Do not edit it.
 const SecondClusterAnnotation = "controlplane.ichor.maesh.dev/second-cluster"

@@ -2,7 +2,8 @@
 
 package v1alpha1
 
-// CanaryPodSpec configures the short-lived pod that tests the first node of each pool before and after a config change or an upgrade.
+// CanaryPodSpec configures the short-lived pod that tests the first node of each pool before and after a config change
+// or an upgrade.
 // +kubebuilder:validation:MinProperties=1
 type CanaryPodSpec struct {
 	// mode is Enabled (default) or Disabled.
@@ -23,8 +24,8 @@ type CanaryPodSpec struct {
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	Namespace string `json:"namespace,omitempty"`
 
-	// storageClassName names the CSI StorageClass of the volume that tests a Talos upgrade. Its reclaimPolicy must be Delete. Defaults to
-	// such a class of Longhorn, if there is one.
+	// storageClassName names the CSI StorageClass of the volume that tests a Talos upgrade. Its reclaimPolicy must be
+	// Delete. Defaults to such a class of Longhorn, if there is one.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253

@@ -4,7 +4,8 @@ package v1alpha1
 
 import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-// TalosControlPlane's conditions. Cluster API mirrors Available to the Cluster, and aggregates RollingOut, ScalingUp and ScalingDown.
+// TalosControlPlane's conditions. Cluster API mirrors Available to the Cluster, and aggregates RollingOut, ScalingUp
+// and ScalingDown.
 const (
 	// AvailableCondition is true when etcd has a quorum, a machine has all control-plane components healthy, and the
 	// certificates exist.
@@ -66,8 +67,8 @@ const (
 	RolloutStoppedReason = "RolloutStopped"
 )
 
-// Conditions that the control-plane provider keeps on each control-plane Machine. They can be used as readiness gates and
-// in MachineHealthChecks. A node that has been unreachable for a short time is not unhealthy.
+// Conditions that the control-plane provider keeps on each control-plane Machine. They can be used as readiness gates
+// and in MachineHealthChecks. A node that has been unreachable for a short time is not unhealthy.
 const (
 	// MachineAPIServerPodHealthyCondition reports on the machine's kube-apiserver.
 	MachineAPIServerPodHealthyCondition = "APIServerPodHealthy"

@@ -9,8 +9,8 @@ const (
 	// StoragePreDrainHookAnnotation holds the drain of a deleted Machine until its node is evacuated.
 	StoragePreDrainHookAnnotation = clusterv1.PreDrainDeleteHookAnnotationPrefix + "/ichor-storage"
 
-	// StoragePreTerminateHookAnnotation keeps the infrastructure until a second check passes. It also covers deletions for which
-	// Cluster API skips the drain.
+	// StoragePreTerminateHookAnnotation keeps the infrastructure until a second check passes. It also covers deletions for
+	// which Cluster API skips the drain.
 	StoragePreTerminateHookAnnotation = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/ichor-storage"
 )
 

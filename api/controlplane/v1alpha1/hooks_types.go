@@ -2,7 +2,8 @@
 
 package v1alpha1
 
-// RebootHooks are Jobs that run in the workload cluster around each reboot. Each is created from the jobTemplate of a suspended CronJob.
+// RebootHooks are Jobs that run in the workload cluster around each reboot. Each is created from the jobTemplate of a
+// suspended CronJob.
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="has(self.beforeDrain) || has(self.afterReboot)",message="set beforeDrain, afterReboot or both"
 type RebootHooks struct {
@@ -14,7 +15,8 @@ type RebootHooks struct {
 	// +optional
 	AfterReboot CronJobReference `json:"afterReboot,omitempty,omitzero"`
 
-	// timeoutSeconds is how long each Job may take before the operation is reported as stuck. It never skips a hook. Defaults to 600.
+	// timeoutSeconds is how long each Job may take before the operation is reported as stuck. It never skips a hook.
+	// Defaults to 600.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`

@@ -8,8 +8,8 @@ import (
 
 // TalosControlPlaneMachineTemplate specifies how the machines of a control plane are created.
 type TalosControlPlaneMachineTemplate struct {
-	// metadata holds labels and annotations for Machines, infrastructure machines and TalosConfigs. Changes propagate without
-	// a rollout.
+	// metadata holds labels and annotations for Machines, infrastructure machines and TalosConfigs. Changes propagate
+	// without a rollout.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
 
@@ -18,8 +18,8 @@ type TalosControlPlaneMachineTemplate struct {
 	Spec TalosControlPlaneMachineTemplateSpec `json:"spec,omitempty,omitzero"`
 }
 
-// TalosControlPlaneMachineTemplateSpec is the user-defined part of a Machine's spec. All fields except infrastructureRef
-// propagate without a rollout.
+// TalosControlPlaneMachineTemplateSpec is the user-defined part of a Machine's spec. All fields except
+// infrastructureRef propagate without a rollout.
 type TalosControlPlaneMachineTemplateSpec struct {
 	// infrastructureRef references the infrastructure machine template. Changing it triggers a rollout.
 	// +required
@@ -60,8 +60,8 @@ type MachineDeletionTimeouts struct {
 	// +kubebuilder:validation:Minimum=0
 	NodeVolumeDetachTimeoutSeconds *int32 `json:"nodeVolumeDetachTimeoutSeconds,omitempty"`
 
-	// nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Defaults to Cluster API's default for
-	// Machines.
+	// nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Defaults to Cluster API's default
+	// for Machines.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	NodeDeletionTimeoutSeconds *int32 `json:"nodeDeletionTimeoutSeconds,omitempty"`
@@ -70,9 +70,9 @@ type MachineDeletionTimeouts struct {
 // MachineNamingSpec specifies how Machines are named. Infrastructure machine and TalosConfig have their Machine's name.
 // +kubebuilder:validation:MinProperties=1
 type MachineNamingSpec struct {
-	// template is a Go template with the variables .cluster.name, .talosControlPlane.name and .random (five random characters,
-	// required). Defaults to "{{ .talosControlPlane.name }}-{{ .random }}". Names longer than 63 characters are truncated to
-	// 58 and get five random characters.
+	// template is a Go template with the variables .cluster.name, .talosControlPlane.name and .random (five random
+	// characters, required). Defaults to "{{ .talosControlPlane.name }}-{{ .random }}". Names longer than 63 characters
+	// are truncated to 58 and get five random characters.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256

@@ -15,8 +15,8 @@ const (
 	// NodeOperationsEnabledValue is the value of NodeOperationsAnnotation that activates node operations.
 	NodeOperationsEnabledValue = "Enabled"
 
-	// InsistAnnotation on a TalosControlPlane keeps a config change that Ichor would take back. Its value is the ID from the message of
-	// the failure. It ends with the next edit of any input.
+	// InsistAnnotation on a TalosControlPlane keeps a config change that Ichor would take back. Its value is the ID from
+	// the message of the failure. It ends with the next edit of any input.
 	InsistAnnotation = "controlplane.ichor.maesh.dev/insist"
 
 	// GatesOpenAnnotation on a TalosControlPlane records when the gates were last found open after a config change. Do not edit it.
@@ -39,22 +39,23 @@ const (
 	// DropExtensionAnnotation names a system extension that an upgrade may remove although the infrastructure provider needs it.
 	DropExtensionAnnotation = "controlplane.ichor.maesh.dev/drop-extension"
 
-	// OverwriteDisksAnnotation lists the disks that a new volume may get although that overwrites data or is unsafe, separated by commas, as the plan names them.
-	// The controller removes it once the node has the volume.
+	// OverwriteDisksAnnotation lists the disks that a new volume may get although that overwrites data or is unsafe,
+	// separated by commas, as the plan names them. The controller removes it once the node has the volume.
 	OverwriteDisksAnnotation = "controlplane.ichor.maesh.dev/overwrite-disks"
 
-	// AcceptDisksAnnotation gives up each lost volume of the node for which Talos has created a replacement. The controller removes it.
+	// AcceptDisksAnnotation gives up each lost volume of the node for which Talos has created a replacement. The
+	// controller removes it.
 	AcceptDisksAnnotation = "controlplane.ichor.maesh.dev/accept-disks"
 
-	// EraseVolumesAnnotation lists the UUIDs of volumes, separated by commas, that may be erased if a config change cannot be applied to them.
-	// The controller removes it once the node has its desired config.
+	// EraseVolumesAnnotation lists the UUIDs of volumes, separated by commas, that may be erased if a config change cannot
+	// be applied to them. The controller removes it once the node has its desired config.
 	EraseVolumesAnnotation = "controlplane.ichor.maesh.dev/erase-volumes"
 
 	// VolumesAnnotation identifies the volumes that the node has had ready, as JSON. Do not edit it.
 	VolumesAnnotation = "controlplane.ichor.maesh.dev/volumes"
 
-	// LastKnownNodeAnnotation holds the node's identity and addresses, as JSON, for when the infrastructure provider reports no IP address.
-	// Remove it to have it recorded again from the Machine's Node.
+	// LastKnownNodeAnnotation holds the node's identity and addresses, as JSON, for when the infrastructure provider
+	// reports no IP address. Remove it to have it recorded again from the Machine's Node.
 	LastKnownNodeAnnotation = "controlplane.ichor.maesh.dev/last-known-node"
 
 	// OperationAnnotation is the write-ahead record of the running operation, as JSON. Do not edit it.
@@ -63,7 +64,8 @@ const (
 	// OperationHistoryAnnotation holds what later operations need to know about earlier ones, as JSON. Do not edit it.
 	OperationHistoryAnnotation = "controlplane.ichor.maesh.dev/operation-history"
 
-	// OperationFailedAnnotation describes a failed operation, as JSON. It stops the rollout until the target changes. Remove it to retry.
+	// OperationFailedAnnotation describes a failed operation, as JSON. It stops the rollout until the target changes.
+	// Remove it to retry.
 	OperationFailedAnnotation = "controlplane.ichor.maesh.dev/operation-failed"
 
 	// GatesHookAnnotation holds the drain of a deleted Machine until the gates with deletions: Hold are open.
@@ -79,8 +81,8 @@ const NodeChangesAnnotation = "controlplane.ichor.maesh.dev/changes"
 // RebootPendingTaint is the key of the PreferNoSchedule taint on a Node that a running rollout has yet to drain.
 const RebootPendingTaint = "controlplane.ichor.maesh.dev/reboot-pending"
 
-// Reasons of the NodeOperations condition. It is true only with PlanUpToDateReason. When the control plane has nothing else to do,
-// status.plan has the same reason and message. A running operation has PlanOperationRunningReason.
+// Reasons of the NodeOperations condition. It is true only with PlanUpToDateReason. When the control plane has nothing
+// else to do, status.plan has the same reason and message. A running operation has PlanOperationRunningReason.
 const (
 	// NodesUnknownReason means that a node has not joined, is unreachable or has not been probed.
 	NodesUnknownReason = "NodesUnknown"
@@ -115,7 +117,8 @@ const (
 	// VolumeLostReason means that a volume which the node has had is missing, has been replaced by an empty one, or exists twice.
 	VolumeLostReason = "VolumeLost"
 
-	// PlacementUnsafeReason means that a new volume could be lost or doubled with a disk, and waits for the overwrite-disks annotation.
+	// PlacementUnsafeReason means that a new volume could be lost or doubled with a disk, and waits for the
+	// overwrite-disks annotation.
 	PlacementUnsafeReason = "PlacementUnsafe"
 
 	// VolumePendingReason means that a volume of the node's config is not yet ready and mounted.

@@ -10,8 +10,8 @@ import (
 // LockLabel on a Machine keeps node operations off it, whatever its value.
 const LockLabel = "ichor.maesh.dev/lock"
 
-// InPlaceUpdatesLabel on a Namespace, with the value Enabled, lets Cluster API update its workers in place. The ExtensionConfig that
-// Ichor ships selects it.
+// InPlaceUpdatesLabel on a Namespace, with the value Enabled, lets Cluster API update its workers in place. The
+// ExtensionConfig that Ichor ships selects it.
 const InPlaceUpdatesLabel = "controlplane.ichor.maesh.dev/in-place-updates"
 
 // NodeOperationsSpec specifies how the nodes of a Cluster may be disrupted: upgrades, config changes and reboots.
@@ -22,8 +22,8 @@ type NodeOperationsSpec struct {
 	// +optional
 	Mode NodeOperationsMode `json:"mode,omitempty"`
 
-	// maxUnavailableWorkers limits how many workers may be unavailable at once, for any reason: a number, or a percentage of
-	// all workers (rounded down, at least 1). Defaults to 1. Control-plane nodes are always handled one at a time.
+	// maxUnavailableWorkers limits how many workers may be unavailable at once, for any reason: a number, or a percentage
+	// of all workers (rounded down, at least 1). Defaults to 1. Control-plane nodes are always handled one at a time.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4
@@ -67,8 +67,8 @@ type NodeOperationsSpec struct {
 	// +optional
 	Drain DrainSpec `json:"drain,omitempty,omitzero"`
 
-	// readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as failed.
-	// Defaults to 1200.
+	// readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as
+	// failed. Defaults to 1200.
 	// +optional
 	// +kubebuilder:validation:Minimum=60
 	ReadyTimeoutSeconds int32 `json:"readyTimeoutSeconds,omitempty"`
@@ -77,13 +77,14 @@ type NodeOperationsSpec struct {
 	// +optional
 	RebootMode RebootMode `json:"rebootMode,omitempty"`
 
-	// allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
-	// with its sole replicas. It also permits defragmenting an etcd that needs every member. It never covers the reboot of two-member etcd, or a deletion. Defaults to false.
+	// allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a
+	// cluster with its sole replicas. It also permits defragmenting an etcd that needs every member. It never covers the
+	// reboot of two-member etcd, or a deletion. Defaults to false.
 	// +optional
 	AllowDowntime *bool `json:"allowDowntime,omitempty"`
 
-	// acceptRemovedAPIsOf lets the control plane go to this Kubernetes minor version, for example "v1.38", although it removes APIs
-	// that clients have used.
+	// acceptRemovedAPIsOf lets the control plane go to this Kubernetes minor version, for example "v1.38", although it
+	// removes APIs that clients have used.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^v1\.[0-9]{1,3}$`
 	// +kubebuilder:validation:MinLength=4
@@ -94,8 +95,8 @@ type NodeOperationsSpec struct {
 	// +optional
 	ConfigChanges ConfigChanges `json:"configChanges,omitempty"`
 
-	// pruneManifests deletes the objects that a config change removes from inline and extra manifests. Namespaces, CRDs, volumes and
-	// objects that another tool has taken over always stay. Defaults to false.
+	// pruneManifests deletes the objects that a config change removes from inline and extra manifests. Namespaces, CRDs,
+	// volumes and objects that another tool has taken over always stay. Defaults to false.
 	// +optional
 	PruneManifests *bool `json:"pruneManifests,omitempty"`
 
@@ -120,8 +121,8 @@ type NodeOperationsSpec struct {
 	// +optional
 	EtcdSnapshot EtcdSnapshotSpec `json:"etcdSnapshot,omitempty,omitzero"`
 
-	// etcdDefragmentation is Automatic (default), which defragments etcd's members when their databases near the quota or have reached it,
-	// or Off.
+	// etcdDefragmentation is Automatic (default), which defragments etcd's members when their databases near the quota or
+	// have reached it, or Off.
 	// +optional
 	EtcdDefragmentation EtcdDefragmentation `json:"etcdDefragmentation,omitempty"`
 }
@@ -189,8 +190,8 @@ const (
 // StorageChecks configures the protection of local volumes and of Ceph.
 // +kubebuilder:validation:MinProperties=1
 type StorageChecks struct {
-	// localVolumes is Enforce (default), which blocks deleting or resetting a node that may store a PersistentVolume, Warn, which
-	// only names the claims in the plan, or Ignore.
+	// localVolumes is Enforce (default), which blocks deleting or resetting a node that may store a PersistentVolume,
+	// Warn, which only names the claims in the plan, or Ignore.
 	// +optional
 	LocalVolumes StorageCheckMode `json:"localVolumes,omitempty"`
 
@@ -203,13 +204,13 @@ type StorageChecks struct {
 	// +kubebuilder:validation:items:MaxLength=253
 	DisposableStorageClasses []string `json:"disposableStorageClasses,omitempty"`
 
-	// pooledReboots applies to storage whose replicas Ichor cannot see, such as Mayastor and LINSTOR. It is Block (default), which
-	// holds reboots until a gate or a hook is set, or Allow.
+	// pooledReboots applies to storage whose replicas Ichor cannot see, such as Mayastor and LINSTOR. It is Block
+	// (default), which holds reboots until a gate or a hook is set, or Allow.
 	// +optional
 	PooledReboots PooledReboots `json:"pooledReboots,omitempty"`
 
-	// ceph is Enforce (default), which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn, which
-	// only names the claims in the plan, or Ignore.
+	// ceph is Enforce (default), which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node,
+	// Warn, which only names the claims in the plan, or Ignore.
 	// +optional
 	Ceph StorageCheckMode `json:"ceph,omitempty"`
 }
@@ -374,14 +375,14 @@ type GateObject struct {
 // DrainSpec specifies how a node is emptied before it is rebooted.
 // +kubebuilder:validation:MinProperties=1
 type DrainSpec struct {
-	// timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
-	// never forced. Defaults to 1800.
+	// timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported.
+	// Eviction is never forced. Defaults to 1800.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	TimeoutSeconds int32 `json:"timeoutSeconds,omitempty"`
 
-	// workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its operation.
-	// The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
+	// workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its
+	// operation. The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	WorkloadsTimeoutSeconds *int32 `json:"workloadsTimeoutSeconds,omitempty"`
@@ -416,10 +417,11 @@ type NodeOperationsPool struct {
 	// +optional
 	Mode NodeOperationsMode `json:"mode,omitempty"`
 
-	// maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of the
-	// pool (rounded down, at least 1). The cluster-wide limit always applies too.
+	// maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of
+	// the pool (rounded down, at least 1). The cluster-wide limit always applies too.
 	// ---
-	// Kubernetes 1.33 ignores MaxLength when it estimates the cost of a rule on this type. In a list, == and matches exceed its budget.
+	// Kubernetes 1.33 ignores MaxLength when it estimates the cost of a rule on this type. In a list, == and matches
+	// exceed its budget.
 	// +optional
 	// +kubebuilder:validation:XIntOrString
 	// +kubebuilder:validation:MaxLength=4

@@ -9,8 +9,8 @@ import corev1 "k8s.io/api/core/v1"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Scheduled' || has(self.schedule) && has(self.directory) != has(self.s3)",message="mode Scheduled needs schedule and exactly one of directory and s3"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Off' || !has(self.schedule)",message="schedule needs mode Scheduled or BeforeUpgrade"
 type EtcdSnapshotSpec struct {
-	// mode BeforeUpgrade takes one before control-plane nodes are upgraded or replaced by a rollout; neither begins without it. Scheduled takes
-	// only those of schedule. Off takes none.
+	// mode BeforeUpgrade takes one before control-plane nodes are upgraded or replaced by a rollout; neither begins
+	// without it. Scheduled takes only those of schedule. Off takes none.
 	// +required
 	Mode EtcdSnapshotMode `json:"mode,omitempty"`
 

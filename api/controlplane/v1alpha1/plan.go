@@ -10,8 +10,8 @@ const (
 	// PlanAdoptingReason means a control-plane Machine without an owner becomes the control plane's.
 	PlanAdoptingReason = "Adopting"
 
-	// PlanAdoptionIncompleteReason means that a running control plane is not fully represented by Machines of the TalosControlPlane, which
-	// therefore creates and removes nothing.
+	// PlanAdoptionIncompleteReason means that a running control plane is not fully represented by Machines of the
+	// TalosControlPlane, which therefore creates and removes nothing.
 	PlanAdoptionIncompleteReason = "AdoptionIncomplete"
 
 	// PlanProtectingReason means a Machine gets the hook that keeps its infrastructure until its etcd member has left.
@@ -89,19 +89,19 @@ const (
 	// PlanBootstrapUnprovenReason means a machine does not report whether it has etcd data, so that nothing is bootstrapped.
 	PlanBootstrapUnprovenReason = "BootstrapUnproven"
 
-	// PlanBootstrapMachineGoneReason means etcd was bootstrapped on a Machine that does not exist any more. It needs manual
-	// action.
+	// PlanBootstrapMachineGoneReason means etcd was bootstrapped on a Machine that does not exist any more. It needs
+	// manual action.
 	PlanBootstrapMachineGoneReason = "BootstrapMachineGone"
 
 	// PlanControlPlaneLostReason means etcd was bootstrapped and no control-plane Machine is left. It needs manual action.
 	PlanControlPlaneLostReason = "ControlPlaneLost"
 
-	// PlanBootstrapRecordInvalidReason means the records of the bootstrap contradict each other or cannot be read. It needs
-	// manual action.
+	// PlanBootstrapRecordInvalidReason means the records of the bootstrap contradict each other or cannot be read. It
+	// needs manual action.
 	PlanBootstrapRecordInvalidReason = "BootstrapRecordInvalid"
 
-	// PlanServedElsewhereReason means bootstrap is blocked because an API server that no known Machine runs responds at the
-	// cluster's endpoint.
+	// PlanServedElsewhereReason means bootstrap is blocked because an API server that no known Machine runs responds at
+	// the cluster's endpoint.
 	PlanServedElsewhereReason = "ServedElsewhere"
 
 	// PlanMachineDeletingReason means a Machine is being deleted, one at a time.
@@ -144,8 +144,8 @@ const (
 	// PlanInPlaceReason means machines differ from the spec in what is changed in place.
 	PlanInPlaceReason = "WaitingForInPlaceUpdate"
 
-	// PlanInPlaceImpossibleReason means machines differ from the spec in what cannot be changed in place, and no fallback is
-	// allowed.
+	// PlanInPlaceImpossibleReason means machines differ from the spec in what cannot be changed in place, and no fallback
+	// is allowed.
 	PlanInPlaceImpossibleReason = "InPlaceImpossible"
 
 	// PlanOnDeleteReason means machines differ from the spec, and the user deletes them.

@@ -16,8 +16,8 @@ type RemediationSpec struct {
 	// +kubebuilder:validation:Minimum=0
 	RetryPeriodSeconds *int32 `json:"retryPeriodSeconds,omitempty"`
 
-	// minHealthyPeriodSeconds is the time after a remediation at which a new failure counts as unrelated and resets the retry
-	// count. Defaults to 3600.
+	// minHealthyPeriodSeconds is the time after a remediation at which a new failure counts as unrelated and resets the
+	// retry count. Defaults to 3600.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	MinHealthyPeriodSeconds *int32 `json:"minHealthyPeriodSeconds,omitempty"`

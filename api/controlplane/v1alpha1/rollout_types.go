@@ -55,8 +55,8 @@ type RolloutStrategy struct {
 // RollingUpdate specifies how machines are replaced.
 // +kubebuilder:validation:MinProperties=1
 type RollingUpdate struct {
-	// maxSurge is the number of machines allowed above replicas. 1 (default) creates the new machine first. 0 deletes the old
-	// one first and requires at least 3 replicas.
+	// maxSurge is the number of machines allowed above replicas. 1 (default) creates the new machine first. 0 deletes the
+	// old one first and requires at least 3 replicas.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=1
@@ -66,8 +66,8 @@ type RollingUpdate struct {
 // InPlaceUpdate specifies what happens when something cannot be changed in place.
 // +kubebuilder:validation:MinProperties=1
 type InPlaceUpdate struct {
-	// fallback handles changes that cannot be applied in place. None (default) reports them and waits. Replace replaces the
-	// machine, like RollingUpdate with maxSurge 1.
+	// fallback handles changes that cannot be applied in place. None (default) reports them and waits. Replace replaces
+	// the machine, like RollingUpdate with maxSurge 1.
 	// +optional
 	Fallback InPlaceFallback `json:"fallback,omitempty"`
 }

@@ -7,8 +7,8 @@ const PlanSnapshotBeforeRolloutReason = "SnapshotBeforeRollout"
 
 // TalosControlPlane's EtcdSnapshotsCurrent condition and its reasons.
 const (
-	// EtcdSnapshotsCurrentCondition is true unless the last automatic etcd snapshot has failed, or a scheduled one is overdue. It is
-	// absent without automatic snapshots.
+	// EtcdSnapshotsCurrentCondition is true unless the last automatic etcd snapshot has failed, or a scheduled one is
+	// overdue. It is absent without automatic snapshots.
 	EtcdSnapshotsCurrentCondition = "EtcdSnapshotsCurrent"
 
 	// SnapshotsCurrentReason means that no snapshot is missing.

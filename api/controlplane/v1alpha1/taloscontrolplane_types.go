@@ -26,8 +26,8 @@ type TalosControlPlaneSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	Version string `json:"version,omitempty"`
 
-	// origin is New or Adopted. For an adopted control plane, Ichor creates, deletes and bootstraps nothing, and removes no etcd member,
-	// until every member has a Machine. Defaults to New.
+	// origin is New or Adopted. For an adopted control plane, Ichor creates, deletes and bootstraps nothing, and removes
+	// no etcd member, until every member has a Machine. Defaults to New.
 	// +optional
 	Origin ControlPlaneOrigin `json:"origin,omitempty"`
 
@@ -72,8 +72,8 @@ const (
 // +kubebuilder:validation:MinProperties=1
 type TalosControlPlaneStatus struct {
 	// conditions of the control plane: Available, Initialized, CertificatesAvailable, EtcdClusterHealthy,
-	// ControlPlaneComponentsHealthy, MachinesReady, MachinesUpToDate, RollingOut, ScalingUp, ScalingDown, Remediating, Deleting,
-	// Paused, NodeOperations, RolledOut.
+	// ControlPlaneComponentsHealthy, MachinesReady, MachinesUpToDate, RollingOut, ScalingUp, ScalingDown, Remediating,
+	// Deleting, Paused, NodeOperations, RolledOut.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -170,8 +170,8 @@ type LastRemediationStatus struct {
 
 // PlanStatus is a decision about the control plane: what is done next, or what it waits for.
 type PlanStatus struct {
-	// action that is taken, for example CreateMachine or RemoveEtcdMember; Wait when something has to happen first; None when there
-	// is nothing to do.
+	// action that is taken, for example CreateMachine or RemoveEtcdMember; Wait when something has to happen first; None
+	// when there is nothing to do.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
@@ -194,7 +194,8 @@ type PlanStatus struct {
 	Since metav1.Time `json:"since,omitempty,omitzero"`
 }
 
-// TalosControlPlane is the control plane of a Cluster: Machines that run Talos, with etcd and the Kubernetes control plane on them.
+// TalosControlPlane is the control plane of a Cluster: Machines that run Talos, with etcd and the Kubernetes control
+// plane on them.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=taloscontrolplanes,shortName=tcp,scope=Namespaced,categories=cluster-api

@@ -2,11 +2,12 @@
 
 package v1alpha1
 
-// KubernetesHopAnnotation on a control-plane Machine is the Kubernetes version of the hop that is being applied to its node in place.
-// The controller removes it when the Machine has that version. Do not edit it.
+// KubernetesHopAnnotation on a control-plane Machine is the Kubernetes version of the hop that is being applied to its
+// node in place. The controller removes it when the Machine has that version. Do not edit it.
 const KubernetesHopAnnotation = "controlplane.ichor.maesh.dev/kubernetes-hop"
 
-// MachineWaitingForUpgradePathReason of the UpToDate condition means that the Machine needs no change until a later hop of the upgrade path.
+// MachineWaitingForUpgradePathReason of the UpToDate condition means that the Machine needs no change until a later hop
+// of the upgrade path.
 const MachineWaitingForUpgradePathReason = "WaitingForUpgradePath"
 
 // UpgradePathSpec configures upgrades across several minor versions.

@@ -12,8 +12,9 @@ const (
 	TalosHostMachineTemplateKind = "TalosHostMachineTemplate"
 )
 
-// The Ready condition of a TalosHost is true if the host can be claimed, or runs as the node of its Machine. A TalosHostMachine repeats
-// the condition of its host. That of a TalosHostCluster is always true, with ProvisionedReason.
+// The Ready condition of a TalosHost is true if the host can be claimed, or runs as the node of its Machine. A
+// TalosHostMachine repeats the condition of its host. That of a TalosHostCluster is always true, with
+// ProvisionedReason.
 const (
 	// ReadyCondition is the condition's type.
 	ReadyCondition = clusterv1.ReadyCondition

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package v1alpha1 defines the infrastructure provider's kinds: TalosHost, and TalosHostCluster and TalosHostMachine with their templates.
+// Package v1alpha1 defines the infrastructure provider's kinds: TalosHost, and TalosHostCluster and TalosHostMachine
+// with their templates.
 //
 // It imports only apimachinery and Cluster API types.
 //

@@ -9,18 +9,19 @@ import (
 )
 
 const (
-	// HostLabel is set on a Machine to the name of its TalosHost, before its config is rendered. Select it in a patch to configure one
-	// host.
+	// HostLabel is set on a Machine to the name of its TalosHost, before its config is rendered. Select it in a patch to
+	// configure one host.
 	HostLabel = "infrastructure.ichor.maesh.dev/host"
 
-	// HostValuesAnnotation on a Machine holds the address and the values of its TalosHost as a JSON object, for rendering its config.
+	// HostValuesAnnotation on a Machine holds the address and the values of its TalosHost as a JSON object, for rendering
+	// its config.
 	HostValuesAnnotation = "infrastructure.ichor.maesh.dev/host-values"
 
 	// RecordAnnotation holds a TalosHost's claim and progress as JSON. Status cannot hold them, because clusterctl move drops it.
 	RecordAnnotation = "infrastructure.ichor.maesh.dev/record"
 
-	// SurvivorAnnotation names the Cluster of which a free TalosHost still runs a worker. The next worker Machine of that Cluster that
-	// selects the host adopts it. The etcd restore command sets it, and any claim removes it.
+	// SurvivorAnnotation names the Cluster of which a free TalosHost still runs a worker. The next worker Machine of that
+	// Cluster that selects the host adopts it. The etcd restore command sets it, and any claim removes it.
 	SurvivorAnnotation = "infrastructure.ichor.maesh.dev/survivor"
 
 	// Finalizer keeps a TalosHost and its TalosHostMachine until the host is released.
@@ -43,17 +44,17 @@ type TalosHostSpec struct {
 	// +kubebuilder:validation:XValidation:rule="isIP(self) && ip.isCanonical(self)",message="must be an IP address in canonical form, such as 192.0.2.10 or 2001:db8::10"
 	MaintenanceAddress string `json:"maintenanceAddress,omitempty"`
 
-	// systemUUID is the SMBIOS UUID that the host must report to receive a config or a reset. Defaults to the first UUID that was seen
-	// at the address.
+	// systemUUID is the SMBIOS UUID that the host must report to receive a config or a reset. Defaults to the first UUID
+	// that was seen at the address.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`
 	// +kubebuilder:validation:MinLength=36
 	// +kubebuilder:validation:MaxLength=36
 	SystemUUID string `json:"systemUUID,omitempty"`
 
-	// certificateFingerprint is the fingerprint that the host prints on its console in maintenance mode. If it is set, no other server
-	// receives the host's config. It changes at every boot, every 12 hours, and with the host's time or address, so set it shortly before
-	// the host is claimed.
+	// certificateFingerprint is the fingerprint that the host prints on its console in maintenance mode. If it is set, no
+	// other server receives the host's config. It changes at every boot, every 12 hours, and with the host's time or
+	// address, so set it shortly before the host is claimed.
 	// +optional
 	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9+/]{43}=$`
 	// +kubebuilder:validation:MinLength=44
@@ -66,7 +67,8 @@ type TalosHostSpec struct {
 	// +kubebuilder:validation:MaxLength=256
 	FailureDomain string `json:"failureDomain,omitempty"`
 
-	// values are settings of this host, such as a MAC address or a disk, that patches use as $(host.values.KEY). They are not secret.
+	// values are settings of this host, such as a MAC address or a disk, that patches use as $(host.values.KEY). They are
+	// not secret.
 	// +optional
 	// +kubebuilder:validation:MinProperties=1
 	// +kubebuilder:validation:MaxProperties=64
@@ -98,12 +100,13 @@ const (
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.wipeDisks) || !has(self.policy) || self.policy != 'Retain'",message="wipeDisks has no effect with policy Retain"
 type ReleaseSpec struct {
-	// policy is Reset or Retain. By default a host is reset, unless it was adopted, or its whole Cluster or control plane is being deleted.
+	// policy is Reset or Retain. By default a host is reset, unless it was adopted, or its whole Cluster or control plane
+	// is being deleted.
 	// +optional
 	Policy ReleasePolicy `json:"policy,omitempty"`
 
-	// wipeDisks are disks other than the system disk that a reset also wipes, each as a device path or a link below /dev/disk. Prefer
-	// a link in /dev/disk/by-id, because device paths can change at boot.
+	// wipeDisks are disks other than the system disk that a reset also wipes, each as a device path or a link below
+	// /dev/disk. Prefer a link in /dev/disk/by-id, because device paths can change at boot.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
@@ -134,8 +137,8 @@ const (
 	// HostReleasing means that the host is being reset.
 	HostReleasing HostPhase = "Releasing"
 
-	// HostRetained means that the host's Machine was deleted, and that it may still hold secrets and data. It becomes Available once it
-	// is seen in maintenance mode.
+	// HostRetained means that the host's Machine was deleted, and that it may still hold secrets and data. It becomes
+	// Available once it is seen in maintenance mode.
 	HostRetained HostPhase = "Retained"
 )
 

@@ -27,8 +27,8 @@ type TalosHostClusterInitializationStatus struct {
 	Provisioned *bool `json:"provisioned,omitempty"`
 }
 
-// TalosHostCluster is the infrastructure of a Cluster on TalosHosts, which Cluster API requires before it reports the Cluster as Available.
-// It has no settings. The provider creates it, and sets the Cluster's spec.infrastructureRef.
+// TalosHostCluster is the infrastructure of a Cluster on TalosHosts, which Cluster API requires before it reports the
+// Cluster as Available. It has no settings. The provider creates it, and sets the Cluster's spec.infrastructureRef.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=taloshostclusters,scope=Namespaced,categories=cluster-api

@@ -4,7 +4,8 @@ package v1alpha1
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// TalosHostClusterTemplate is the infrastructure template of a ClusterClass on TalosHosts. Like a TalosHostCluster, it has no settings.
+// TalosHostClusterTemplate is the infrastructure template of a ClusterClass on TalosHosts. Like a TalosHostCluster, it
+// has no settings.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:path=taloshostclustertemplates,scope=Namespaced,categories=cluster-api

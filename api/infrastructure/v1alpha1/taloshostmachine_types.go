@@ -40,8 +40,8 @@ const (
 type TalosHostMachineSpec struct {
 	HostSelection `json:",inline"`
 
-	// mode is Provision or Adopt. An adopted host already runs as a node of the cluster, receives no config from this provider, and is
-	// retained on release unless its release policy is Reset. Defaults to Provision.
+	// mode is Provision or Adopt. An adopted host already runs as a node of the cluster, receives no config from this
+	// provider, and is retained on release unless its release policy is Reset. Defaults to Provision.
 	// +optional
 	Mode HostMode `json:"mode,omitempty"`
 

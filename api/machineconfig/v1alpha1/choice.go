@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// checkChoice checks a field whose content follows from the value of a field beside it, as the arguments of a scheduler plugin
-// follow from its name: tag by names that field, and tag choices lists which fields each value has, "A:x,y;B:z,kind=K". The
-// schema says the same; this holds where no API server was asked.
+// checkChoice checks a field whose content follows from the value of a field beside it, as the arguments of a scheduler
+// plugin follow from its name: tag by names that field, and tag choices lists which fields each value has,
+// "A:x,y;B:z,kind=K". The schema says the same; this holds where no API server was asked.
 func checkChoice(owner reflect.Value, field reflect.StructField, content reflect.Value, at string) error {
 	by, decided := field.Tag.Lookup("by")
 	if !decided {

@@ -13,8 +13,8 @@ import (
 // talosVersion is the one apiVersion that Talos' documents have, and the legacy document's version.
 const talosVersion = "v1alpha1"
 
-// Body returns the content of the document: the field that kind names, as a pointer to its struct. ok is false if that field
-// is not set, if kind is unknown, or if another field is set as well; the API server admits no such document.
+// Body returns the content of the document: the field that kind names, as a pointer to its struct. ok is false if that
+// field is not set, if kind is unknown, or if another field is set as well; the API server admits no such document.
 func (d *Document) Body() (kind string, body any, ok bool) {
 	populated := d.populated()
 	if len(populated) != 1 || populated[0] != d.Kind {
@@ -27,8 +27,8 @@ func (d *Document) Body() (kind string, body any, ok bool) {
 // TalosJSON is the document as Talos reads it: its content with apiVersion and kind, or version for the legacy document
 // (kind Config). What was written is kept, explicit zeros included, and nothing is added but the values of its references.
 //
-// A single newline at the end of a credential of one line is dropped, since files often end with one; other values are kept as
-// they are. A pod is read strictly, in YAML or JSON.
+// A single newline at the end of a credential of one line is dropped, since files often end with one; other values are
+// kept as they are. A pod is read strictly, in YAML or JSON.
 //
 // It fails if the document does not set exactly the field that kind names, with a *RefusedError if it sets fields that no patch
 // may set, and with a *ReferenceError if a reference cannot be used: values is nil or does not know the source, the field that
@@ -59,7 +59,8 @@ func (d *Document) TalosJSON(values Values) ([]byte, error) {
 	if d.Kind == KindConfig {
 		object["version"] = talosVersion
 	} else {
-		object["apiVersion"], object["kind"] = talosVersion, d.talosKind()
+		object["apiVersion"] = talosVersion
+		object["kind"] = d.talosKind()
 	}
 
 	out, err := json.Marshal(object)

@@ -70,7 +70,8 @@ func TestDocumentsEncodeAsTalosJSON(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, doc := NewWithT(t), decode(t, tc.document)
+			g := NewWithT(t)
+			doc := decode(t, tc.document)
 
 			g.Expect(json.Marshal(doc)).To(MatchJSON(tc.document), "what the API server gets")
 			g.Expect(doc.TalosJSON(nil)).To(BeEquivalentTo(tc.want))
@@ -133,8 +134,8 @@ func TestForbiddenFieldIsEmptiedOnDecodeAndBlocksConversionToTalosConfig(t *test
 	g := NewWithT(t)
 	doc := decode(t, `{"kind":"Config","config":{"machine":{"token":"hunter2","ca":{"key":"hunter2"},"acceptedCAs":[{"crt":"hunter2"}]}}}`)
 
-	// Re-encoding keeps the forbidden fields with empty values, so that the API server rejects them instead of the client dropping them
-	// silently.
+	// Re-encoding keeps the forbidden fields with empty values, so that the API server rejects them instead of the client
+	// dropping them silently.
 	want := `{"kind":"Config","config":{"machine":{"token":"","ca":{},"acceptedCAs":[{}]}}}`
 	g.Expect(json.Marshal(doc)).To(BeEquivalentTo(want))
 

@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// Numbers that a schema's integers cannot hold (fractions, and integers beyond 63 bits) are integers or strings in the API
-// server and JSON numbers in Talos. Their text is never parsed to a float, so no digit is lost.
+// Numbers that a schema's integers cannot hold (fractions, and integers beyond 63 bits) are integers or strings in the
+// API server and JSON numbers in Talos. Their text is never parsed to a float, so no digit is lost.
 
 // unmarshalNumber reads a number, or a string. What the string holds is the schema's to check.
 func unmarshalNumber(data []byte, out *intstr.IntOrString) error {
@@ -56,7 +56,7 @@ func marshalNumber(v intstr.IntOrString) ([]byte, error) {
 // talosNumber is the number that Talos reads. Text that is no number, such as a duration, stays text.
 func talosNumber(v intstr.IntOrString) any {
 	text := v.String()
-	if text == "" || text[0] != '-' && (text[0] < '0' || text[0] > '9') || !json.Valid([]byte(text)) {
+	if text == "" || (text[0] != '-' && (text[0] < '0' || text[0] > '9')) || !json.Valid([]byte(text)) {
 		return text
 	}
 

@@ -41,8 +41,8 @@ func Denied(kind string) (DeniedKind, bool) {
 	return denied, ok
 }
 
-// OwnedField is a field that only its owner may set, even if the schema accepts it. A render compares it with the owner's value.
-// It stands within no list and no map.
+// OwnedField is a field that only its owner may set, even if the schema accepts it. A render compares it with the
+// owner's value. It stands within no list and no map.
 //
 // +kubebuilder:object:generate=false
 type OwnedField struct {

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// decodePod reads a Pod in YAML or JSON, strictly, and returns it as it was written, in JSON. Errors carry no value; what a
-// secret text holds is shown by its fields' names at most, and only once it is plain that it is a Pod.
+// decodePod reads a Pod in YAML or JSON, strictly, and returns it as it was written, in JSON. Errors carry no value;
+// what a secret text holds is shown by its fields' names at most, and only once it is plain that it is a Pod.
 func decodePod(text string, secret bool) (json.RawMessage, error) {
 	content, err := oneDocument(text, "Pod")
 	if err != nil {

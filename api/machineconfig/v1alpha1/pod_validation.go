@@ -15,8 +15,8 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// incompletePod reports the fields that a pod needs before a kubelet runs it. No later step reports them: Talos passes pods on
-// unchanged, and the kubelet only logs the rejection.
+// incompletePod reports the fields that a pod needs before a kubelet runs it. No later step reports them: Talos passes
+// pods on unchanged, and the kubelet only logs the rejection.
 func incompletePod(pod *corev1.Pod) error {
 	var faults []error
 
@@ -47,8 +47,8 @@ func incompletePod(pod *corev1.Pod) error {
 	return errors.Join(faults...)
 }
 
-// misshapen says which field of an object in JSON has a value of the wrong form, and what its type takes. It shows names of fields and
-// no value. It is for what a decoder has refused.
+// misshapen says which field of an object in JSON has a value of the wrong form, and what its type takes. It shows
+// names of fields and no value. It is for what a decoder has refused.
 func misshapen(data json.RawMessage, t reflect.Type, path string) error {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
@@ -93,9 +93,11 @@ func misshapenField(data json.RawMessage, t reflect.Type, path string) error {
 	for field := range t.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 
-		value, at := data, path // of an embedded struct, whose fields stand in the same object
+		value := data
+		at := path // of an embedded struct, whose fields stand in the same object
 		if name != "" {
-			value, at = values[name], strings.TrimPrefix(path+"."+name, ".")
+			value = values[name]
+			at = strings.TrimPrefix(path+"."+name, ".")
 		}
 
 		if value == nil {

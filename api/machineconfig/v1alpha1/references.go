@@ -75,8 +75,8 @@ func (s Source) String() string { return fmt.Sprintf("key %q of %s %q", s.Key, s
 type Reference struct {
 	// Path leads to the reference within the document's content: machine.env or peers[0].presharedKeySecretRef.
 	Path string
-	// Field is the field that gets the value, as a JSON Pointer (RFC 6901) into the Talos document. Of a map or list with several
-	// references it is the whole of it.
+	// Field is the field that gets the value, as a JSON Pointer (RFC 6901) into the Talos document. Of a map or list with
+	// several references it is the whole of it.
 	Field string
 	// Pod tells that the value is a whole pod, in YAML or JSON.
 	Pod bool
@@ -84,8 +84,8 @@ type Reference struct {
 	Object bool
 	// Source is what is referred to.
 	Source Source
-	// Credential tells that the field is a secret by its nature, so that it cannot be written in a document at all. The values
-	// of other fields may be secret as well, as everything is that comes from a Secret.
+	// Credential tells that the field is a secret by its nature, so that it cannot be written in a document at all. The
+	// values of other fields may be secret as well, as everything is that comes from a Secret.
 	Credential bool
 }
 
@@ -94,8 +94,8 @@ type Reference struct {
 // +kubebuilder:object:generate=false
 type Values func(Source) (string, bool)
 
-// References lists every reference in the document, in a fixed order. A source that sets none or both of its fields, which the
-// API server admits in no document, is left out; TalosJSON reports it.
+// References lists every reference in the document, in a fixed order. A source that sets none or both of its fields,
+// which the API server admits in no document, is left out; TalosJSON reports it.
 func (d *Document) References() []Reference {
 	var out []Reference
 
@@ -106,8 +106,8 @@ func (d *Document) References() []Reference {
 	return out
 }
 
-// ResolvedSecrets lists what TalosJSON takes from Secrets: JSON Pointers (RFC 6901) into the Talos document, in a fixed order.
-// A pointer leads to a string, or for a whole pod to an object.
+// ResolvedSecrets lists what TalosJSON takes from Secrets: JSON Pointers (RFC 6901) into the Talos document, in a fixed
+// order. A pointer leads to a string, or for a whole pod to an object.
 func (d *Document) ResolvedSecrets() []string {
 	var out []string
 

@@ -30,7 +30,8 @@ func errorWithoutValue(want string) OmegaMatcher {
 }
 
 func TestSecretReferencesAreResolvedToTheirValues(t *testing.T) {
-	g, doc := NewWithT(t), decode(t, wireguard)
+	g := NewWithT(t)
+	doc := decode(t, wireguard)
 	values := inSecret("wg", map[string]string{"private": "hunter2\n", "psk": "hunter3\r\n"})
 
 	want := `{"apiVersion":"v1alpha1","kind":"WireguardConfig","name":"wg0","peers":[{"publicKey":"a"},{"presharedKey":"hunter3"}],"privateKey":"hunter2"}`
@@ -154,7 +155,8 @@ func TestReferencedContentIsResolved(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, doc := NewWithT(t), decode(t, tc.document)
+			g := NewWithT(t)
+			doc := decode(t, tc.document)
 
 			g.Expect(doc.TalosJSON(values)).To(BeEquivalentTo(tc.want))
 			g.Expect(doc.ResolvedSecrets()).To(Equal(tc.secrets))

@@ -21,8 +21,8 @@ func (*RefusedValue) UnmarshalJSON([]byte) error { return nil }
 // MarshalJSON writes an empty value, which the API server refuses like any other.
 func (RefusedValue) MarshalJSON() ([]byte, error) { return []byte(`""`), nil }
 
-// RefusedObject stands in the place of an object that no patch may set, like RefusedValue. Its inner fields are preserved in
-// the schema only so that they cannot hide the message.
+// RefusedObject stands in the place of an object that no patch may set, like RefusedValue. Its inner fields are
+// preserved in the schema only so that they cannot hide the message.
 //
 // ---
 // +kubebuilder:validation:Type=object
@@ -59,8 +59,8 @@ func (*RefusedNumber) UnmarshalJSON([]byte) error { return nil }
 // MarshalJSON writes a zero, which the API server refuses like any other.
 func (RefusedNumber) MarshalJSON() ([]byte, error) { return []byte(`0`), nil }
 
-// Refusal is the message that refuses a field of a document's struct, empty for one that a patch may set. It begins with the field as the
-// schema knows it, and ": ".
+// Refusal is the message that refuses a field of a document's struct, empty for one that a patch may set. It begins
+// with the field as the schema knows it, and ": ".
 func Refusal(field reflect.StructField) string { return field.Tag.Get("refused") }
 
 // RefusedField is a field that a document sets and no patch may set.

@@ -27,8 +27,8 @@ const (
 	FormObject ValueForm = "object"
 )
 
-// Resolves tells of a field of a document's struct whether it says where the value of a field beside it comes from: the JSON name of
-// that field, and the form that the value gets there.
+// Resolves tells of a field of a document's struct whether it says where the value of a field beside it comes from: the
+// JSON name of that field, and the form that the value gets there.
 func Resolves(field reflect.StructField) (name string, form ValueForm, ok bool) {
 	name, ok = field.Tag.Lookup("resolves")
 
@@ -199,7 +199,8 @@ func (e *talosEncoder) take(ref Reference, to place, form ValueForm) (any, bool)
 		return nil, false
 	}
 
-	value, ok := "", false
+	value := ""
+	ok := false
 	if e.values != nil {
 		value, ok = e.values(ref.Source)
 	}
@@ -212,7 +213,8 @@ func (e *talosEncoder) take(ref Reference, to place, form ValueForm) (any, bool)
 
 	most := 0
 	if ref.Credential {
-		value, most = Credential(value), MaxCredential
+		value = Credential(value)
+		most = MaxCredential
 	}
 
 	if err := CheckValue(value, most); err != nil {
@@ -247,8 +249,8 @@ func (e *talosEncoder) take(ref Reference, to place, form ValueForm) (any, bool)
 	return nil, false
 }
 
-// Credential is the credential in the value of a Secret's key: without the newline with which many tools end a file of one line. A value
-// of several lines, such as a key in PEM, is kept as it is.
+// Credential is the credential in the value of a Secret's key: without the newline with which many tools end a file of
+// one line. A value of several lines, such as a key in PEM, is kept as it is.
 func Credential(value string) string {
 	line, rest, found := strings.Cut(value, "\n")
 	if !found || rest != "" {

@@ -10,13 +10,13 @@ import (
 	"unicode/utf8"
 )
 
-// MaxCredential bounds a credential that comes out of a Secret, in bytes: some ten times what the longest key, token or chain of
-// certificates has. Other content is bounded by the machine config, which a Secret of at most 1 MiB holds.
+// MaxCredential bounds a credential that comes out of a Secret, in bytes: some ten times what the longest key, token or
+// chain of certificates has. Other content is bounded by the machine config, which a Secret of at most 1 MiB holds.
 const MaxCredential = 64 << 10
 
-// CheckValue tells what keeps the value of a Secret's or ConfigMap's key out of a machine config: it is no text in UTF-8, has a NUL, or
-// has more than most bytes, where most is not 0. The error begins with a verb, goes behind the name of the key, and has nothing of the
-// value.
+// CheckValue tells what keeps the value of a Secret's or ConfigMap's key out of a machine config: it is no text in
+// UTF-8, has a NUL, or has more than most bytes, where most is not 0. The error begins with a verb, goes behind the
+// name of the key, and has nothing of the value.
 func CheckValue(value string, most int) error {
 	switch {
 	case most != 0 && len(value) > most:

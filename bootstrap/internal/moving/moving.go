@@ -35,8 +35,8 @@ const (
 
 // Labeller sets the clusterctl move label on Secrets and ConfigMaps. All reconcilers of a manager share one.
 //
-// Each object is patched once, to avoid fighting a controller that removes the label. The condition then asks the user to
-// add it at the object's source.
+// Each object is patched once, to avoid fighting a controller that removes the label. The condition then asks the user
+// to add it at the object's source.
 type Labeller struct {
 	writer   client.Writer
 	reader   *inputs.Reader
@@ -64,8 +64,8 @@ type attempt struct {
 }
 
 // Label labels the existing objects among keys, unless paused names a Cluster, which may be in the middle of a move. It
-// reads and changes nothing else in them. It returns the Movable condition, or nil if none of the objects exists. On error
-// the caller must retry, and the condition is nil unless the failure is persistent.
+// reads and changes nothing else in them. It returns the Movable condition, or nil if none of the objects exists. On
+// error the caller must retry, and the condition is nil unless the failure is persistent.
 func (l *Labeller) Label(ctx context.Context, namespace string, paused []string, keys ...machineconfig.ObjectKey) (*metav1.Condition, error) {
 	var (
 		faults      prose.Findings
@@ -89,7 +89,8 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 
 		fault, err := l.label(ctx, key, object, len(paused) > 0)
 		if err != nil {
-			failed, unexplained = append(failed, err), unexplained || fault == (missingLabel{})
+			failed = append(failed, err)
+			unexplained = unexplained || fault == (missingLabel{})
 		}
 
 		if fault != (missingLabel{}) {

@@ -59,7 +59,8 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// expectMovable runs the Labeller, then checks the status and reason of the Movable condition and how many label writes it has made so far.
+// expectMovable runs the Labeller, then checks the status and reason of the Movable condition and how many label writes
+// it has made so far.
 func (w *world) expectMovable(writes int, status metav1.ConditionStatus, reason string, paused ...string) {
 	w.t.Helper()
 
@@ -121,8 +122,8 @@ func TestMoveLabelIsNotWrittenWhilePaused(t *testing.T) {
 	w.expectMovable(1, metav1.ConditionTrue, bootstrapv1.MovableReason)
 }
 
-// If RBAC or a webhook rejects the clusterctl move label, the manager continues and retries later. The condition omits the text of the
-// rejection, which may quote a Secret.
+// If RBAC or a webhook rejects the clusterctl move label, the manager continues and retries later. The condition omits
+// the text of the rejection, which may quote a Secret.
 func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 	for answer, refusal := range map[string]error{
 		"Forbidden": apierrors.NewForbidden(corev1.Resource("secrets"), "s", errors.New("its value is hunter2")),
@@ -147,8 +148,8 @@ func TestRejectedMoveLabelIsRetriedLater(t *testing.T) {
 	}
 }
 
-// If writing the clusterctl move label fails with a server error, the Labeller returns an error so that the write is retried. After a
-// conflict it returns no error, and writes the label on its next run.
+// If writing the clusterctl move label fails with a server error, the Labeller returns an error so that the write is
+// retried. After a conflict it returns no error, and writes the label on its next run.
 func TestLabelWriteIsRetriedOnTransientErrors(t *testing.T) {
 	w := newWorld(t)
 	w.refusal = apierrors.NewInternalError(errors.New("failed calling webhook: its value is hunter2"))
@@ -164,7 +165,8 @@ func TestLabelWriteIsRetriedOnTransientErrors(t *testing.T) {
 	w.Expect(w.secret().Labels).To(HaveKey(label))
 }
 
-// A label write that keeps failing is reported in the condition, with any other missing labels, and retried. Success clears the message.
+// A label write that keeps failing is reported in the condition, with any other missing labels, and retried. Success
+// clears the message.
 func TestPersistentLabelFailureIsReported(t *testing.T) {
 	w := newWorld(t)
 	w.Expect(w.client.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{

@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	// ReportDelay is how long a failure must last before conditions report it, and how long that message is kept. It spares an
-	// overloaded API server a write per retry.
+	// ReportDelay is how long a failure must last before conditions report it, and how long that message is kept. It
+	// spares an overloaded API server a write per retry.
 	ReportDelay = 30 * time.Second
 
-	// maxFailing limits the tracked objects. It must exceed the number of machines, or entries would be evicted before they
-	// are reported.
+	// maxFailing limits the tracked objects. It must exceed the number of machines, or entries would be evicted before
+	// they are reported.
 	maxFailing = 1 << 15
 )
 
@@ -87,8 +87,9 @@ func (f *Failing) Message(object types.UID, err error) string {
 	}
 
 	// Keep the message stable when errors vary.
-	if reported != known.reported && (known.reported == "" || reported != "" && now.Sub(known.reportedAt) >= ReportDelay) {
-		known.reported, known.reportedAt = reported, now
+	if reported != known.reported && (known.reported == "" || (reported != "" && now.Sub(known.reportedAt) >= ReportDelay)) {
+		known.reported = reported
+		known.reportedAt = now
 	}
 
 	f.objects.Add(object, known)

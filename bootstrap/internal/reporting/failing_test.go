@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A missing RBAC permission is reported immediately, with the remedy. A transient error is reported only if it persists. The message
-// changes at most twice a minute, however the failures vary.
+// A missing RBAC permission is reported immediately, with the remedy. A transient error is reported only if it
+// persists. The message changes at most twice a minute, however the failures vary.
 func TestFailuresAreReportedWithoutFlapping(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 	denied := fmt.Errorf("registries: %w", &secrets.ReadError{Object: "Secret registry", Err: apierrors.NewForbidden(resource, "x", errors.New("hunter2"))})

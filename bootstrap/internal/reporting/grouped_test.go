@@ -20,7 +20,8 @@ import (
 
 func TestEachBurstOfEventsListsItsGroupOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, lists := NewWithT(t), 0
+		g := NewWithT(t)
+		lists := 0
 
 		queue := workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[reconcile.Request]())
 		defer queue.ShutDown()

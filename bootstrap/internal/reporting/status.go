@@ -31,8 +31,8 @@ type Writer struct {
 	Client client.StatusClient
 	Kind   capicontroller.GroupVersionKindType
 
-	// Deferrer delays the next reconcile until the cache has this write. A stale read could skip a needed update, and status
-	// changes trigger no reconcile.
+	// Deferrer delays the next reconcile until the cache has this write. A stale read could skip a needed update, and
+	// status changes trigger no reconcile.
 	Deferrer capicontroller.Controller
 }
 

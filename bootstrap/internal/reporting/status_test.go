@@ -31,8 +31,8 @@ func (d *deferred) DeferNextReconcileUntilCacheUpToDate(_ metav1.Object, _ capic
 	d.versions = append(d.versions, version)
 }
 
-// After a successful status write, the next reconcile waits until the cache has seen it. It does not wait if the write was rejected or
-// there was nothing to write.
+// After a successful status write, the next reconcile waits until the cache has seen it. It does not wait if the write
+// was rejected or there was nothing to write.
 func TestNextReconcileWaitsForTheCacheAfterAWrite(t *testing.T) {
 	conflict := apierrors.NewConflict(schema.GroupResource{Resource: "talosconfigpatches"}, "p", nil)
 

@@ -55,8 +55,8 @@ func EnqueueAfter(forObject MapFunc, after time.Duration) handler.EventHandler {
 	})
 }
 
-// EnqueueGrouped calls forObject once for all events of a group within a delay. It suits a function that lists the whole group, and whose
-// result is the same for each member.
+// EnqueueGrouped calls forObject once for all events of a group within a delay. It suits a function that lists the
+// whole group, and whose result is the same for each member.
 func EnqueueGrouped(groupOf func(client.Object) string, forObject MapFunc, delay time.Duration) handler.EventHandler {
 	var pending sync.Map
 
@@ -95,7 +95,8 @@ func Metadata(metadata cache.Cache, kind string, wakes handler.EventHandler, mgr
 // EditedOrResynced accepts resyncs and changes to spec, labels or annotations, and ignores status updates.
 func EditedOrResynced() predicate.Predicate {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
-		before, now := e.ObjectOld, e.ObjectNew
+		before := e.ObjectOld
+		now := e.ObjectNew
 
 		return before.GetResourceVersion() == now.GetResourceVersion() ||
 			before.GetUID() != now.GetUID() ||

@@ -143,7 +143,8 @@ func clusterChanged() predicate.Predicate {
 	return changed
 }
 
-// addressesChanged passes the events that change the talosconfig's endpoints. Only control-plane Machines are cached with addresses.
+// addressesChanged passes the events that change the talosconfig's endpoints. Only control-plane Machines are cached
+// with addresses.
 func addressesChanged() predicate.Predicate {
 	addresses := func(object client.Object) clusterv1.MachineAddresses {
 		if machine, ok := object.(*clusterv1.Machine); ok {

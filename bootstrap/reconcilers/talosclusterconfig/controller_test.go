@@ -75,7 +75,8 @@ func newReconcilerFixture(t *testing.T, objects ...client.Object) *reconcilerFix
 	return d
 }
 
-// upToDate makes the reconciler's wait for an up-to-date cache a no-op. The fake client has no cache, so it always sees its own writes.
+// upToDate makes the reconciler's wait for an up-to-date cache a no-op. The fake client has no cache, so it always sees
+// its own writes.
 type upToDate struct{ capicontroller.Controller }
 
 func (upToDate) DeferNextReconcileUntilCacheUpToDate(metav1.Object, capicontroller.GroupVersionKindType, string) {
@@ -97,8 +98,8 @@ func named(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID("uid-" + name)}
 }
 
-// If reading a referenced Secret keeps failing, the TalosClusterConfig reports the failure in a condition, once. The report is cleared when
-// reads succeed again.
+// If reading a referenced Secret keeps failing, the TalosClusterConfig reports the failure in a condition, once. The
+// report is cleared when reads succeed again.
 func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterName = "c"
@@ -136,8 +137,8 @@ func TestPersistentReadFailuresAreReportedOnce(t *testing.T) {
 	d.Expect(conditions.IsTrue(now, "RegistriesResolved")).To(BeTrue())
 }
 
-// An object that admission once accepted but now rejects would fail clusterctl move. Its status warns of that in advance, and lists the
-// objects that a move would leave behind.
+// An object that admission once accepted but now rejects would fail clusterctl move. Its status warns of that in
+// advance, and lists the objects that a move would leave behind.
 func TestClusterConfigThatWouldFailAMoveIsReportedAsNotMovable(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterSelector = &metav1.LabelSelector{}
@@ -149,7 +150,8 @@ func TestClusterConfigThatWouldFailAMoveIsReportedAsNotMovable(t *testing.T) {
 	d.Expect(conditions.Get(now, "Movable")).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Reason", "CannotBeCreated"),
 		HaveField("Message", And(ContainSubstring("clusterctl move"), ContainSubstring("set clusterName")))))
 
-	now.Spec.ClusterSelector, now.Spec.ClusterName = nil, "c"
+	now.Spec.ClusterSelector = nil
+	now.Spec.ClusterName = "c"
 	d.Expect(d.client.Update(t.Context(), now)).To(Succeed())
 
 	now, err = d.reconcile()

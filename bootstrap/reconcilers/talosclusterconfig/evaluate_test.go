@@ -24,8 +24,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Two Clusters must not share a user-supplied secrets bundle. Changes to the other Cluster's bundle trigger no reconcile, so the reconciler
-// requeues to repeat the check until it has copied the user's bundle.
+// Two Clusters must not share a user-supplied secrets bundle. Changes to the other Cluster's bundle trigger no
+// reconcile, so the reconciler requeues to repeat the check until it has copied the user's bundle.
 func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 	g := NewWithT(t)
 	made, err := secrets.New(clock.RealClock{}, version.Newest(), secrets.WithECDSAServiceAccountKey())
@@ -37,7 +37,8 @@ func TestCheckThatNoOtherClusterUsesTheBundleIsRequeued(t *testing.T) {
 		return &corev1.Secret{ObjectMeta: named(name), Data: map[string][]byte{secrets.BundleKey: data}}
 	}
 
-	cluster, other := &clusterv1.Cluster{ObjectMeta: named("c")}, &clusterv1.Cluster{ObjectMeta: named("b")}
+	cluster := &clusterv1.Cluster{ObjectMeta: named("c")}
+	other := &clusterv1.Cluster{ObjectMeta: named("b")}
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: named("config")}
 	config.Spec.ClusterName = "c"
 	config.Spec.Talos.Version = "v1.14.1"

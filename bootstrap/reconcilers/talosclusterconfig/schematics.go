@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// registerSchematics sets the SchematicsRegistered condition, and returns false if registration must be retried. The factory is
-// contacted only until a generation has been registered.
+// registerSchematics sets the SchematicsRegistered condition, and returns false if registration must be retried. The
+// factory is contacted only until a generation has been registered.
 func registerSchematics(ctx context.Context, config *bootstrapv1.TalosClusterConfig) bool {
 	const conditionType = bootstrapv1.SchematicsRegisteredCondition
 

@@ -41,7 +41,8 @@ import (
 //	Machine, MachinePool, TalosConfig, data Secret
 //	                            those that target its Cluster, when it starts or stops using the cluster's secrets
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	r.objects, r.secrets = lru.New[types.UID, cachedObjectResult](maxObjects), lru.New[clusterKey, cachedClusterResult](maxClusters)
+	r.objects = lru.New[types.UID, cachedObjectResult](maxObjects)
+	r.secrets = lru.New[clusterKey, cachedClusterResult](maxClusters)
 	r.failing = reporting.NewFailing(clock.RealClock{})
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosclusterconfig")
 	bundleUser := reporting.EnqueueAfter(r.forBundleUser, r.Settle)
@@ -118,7 +119,7 @@ func (r *Reconciler) forSecret(ctx context.Context, secret client.Object) ([]cli
 	}
 
 	keys, err := r.matching(ctx, secret.GetNamespace(), func(config *bootstrapv1.TalosClusterConfig) bool {
-		return slices.Contains(inputs.ReferencedSecrets(config), secret.GetName()) || owner != nil && targets(config, owner)
+		return slices.Contains(inputs.ReferencedSecrets(config), secret.GetName()) || (owner != nil && targets(config, owner))
 	})
 
 	return keys, errors.Join(ownerErr, err)

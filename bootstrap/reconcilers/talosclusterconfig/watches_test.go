@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A status update requeues a TalosClusterConfig when its status first reports that no Cluster matches, because a Cluster may have been
-// created since the reconcile read them. Other status updates cause no requeue.
+// A status update requeues a TalosClusterConfig when its status first reports that no Cluster matches, because a
+// Cluster may have been created since the reconcile read them. Other status updates cause no requeue.
 func TestStatusUpdateRequeuesOnlyWhenItFirstReportsNoMatchingCluster(t *testing.T) {
 	with := func(version string, conditions ...metav1.Condition) *bootstrapv1.TalosClusterConfig {
 		config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Name: "c", Generation: 1, ResourceVersion: version}}

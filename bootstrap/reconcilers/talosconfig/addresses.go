@@ -97,8 +97,8 @@ func poolOf(wanted bootstrapv1.AddressClaim) ipamv1.IPPoolReference {
 	return ipamv1.IPPoolReference{APIGroup: wanted.PoolRef.APIGroup, Kind: wanted.PoolRef.Kind, Name: wanted.PoolRef.Name}
 }
 
-// whyUnusable returns why a claim gives the machine no address now, or "". The claim of an earlier Machine of the same name is about to be
-// released.
+// whyUnusable returns why a claim gives the machine no address now, or "". The claim of an earlier Machine of the same
+// name is about to be released.
 func whyUnusable(claim *ipamv1.IPAddressClaim, machine *owner, wanted bootstrapv1.AddressClaim) string {
 	pool := wanted.PoolRef.Kind + " " + wanted.PoolRef.Name
 
@@ -118,8 +118,8 @@ func whyUnusable(claim *ipamv1.IPAddressClaim, machine *owner, wanted bootstrapv
 	}
 }
 
-// recordAddresses stores the addresses before a config has them, so that node operations and the CLI render the same one. The write
-// triggers the reconcile that renders it.
+// recordAddresses stores the addresses before a config has them, so that node operations and the CLI render the same
+// one. The write triggers the reconcile that renders it.
 func (r *Reconciler) recordAddresses(ctx context.Context, config *bootstrapv1.TalosConfig, allocated values.Set) error {
 	recorded := config.DeepCopy()
 	metav1.SetMetaDataAnnotation(&recorded.ObjectMeta, bootstrapv1.AddressesAnnotation, allocated.Encode())

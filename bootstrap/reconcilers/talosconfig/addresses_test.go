@@ -26,11 +26,14 @@ func TestOnlyTheMachinesOwnClaimGivesItAnAddress(t *testing.T) {
 			c.Status = ipamv1.IPAddressClaimStatus{Conditions: []metav1.Condition{{Type: ipamv1.IPAddressClaimReadyCondition, Message: "full"}}}
 		},
 	} {
-		claim := &ipamv1.IPAddressClaim{}
-		claim.OwnerReferences = []metav1.OwnerReference{{UID: machine.UID, Controller: new(true)}}
-		claim.Spec.PoolRef, claim.Status.AddressRef.Name = poolOf(wanted), "w-1-lan"
-		edit(claim)
+		t.Run(want, func(t *testing.T) {
+			claim := &ipamv1.IPAddressClaim{}
+			claim.OwnerReferences = []metav1.OwnerReference{{UID: machine.UID, Controller: new(true)}}
+			claim.Spec.PoolRef = poolOf(wanted)
+			claim.Status.AddressRef.Name = "w-1-lan"
+			edit(claim)
 
-		NewWithT(t).Expect(whyUnusable(claim, machineOwner(machine), wanted)).To(MatchRegexp(want))
+			NewWithT(t).Expect(whyUnusable(claim, machineOwner(machine), wanted)).To(MatchRegexp(want))
+		})
 	}
 }

@@ -28,8 +28,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// An API server's error may quote the Secret's values. The reconciler therefore repeats the failed request without the values, and takes
-// the condition's message from the second response.
+// An API server's error may quote the Secret's values. The reconciler therefore repeats the failed request without the
+// values, and takes the condition's message from the second response.
 func TestFailedSecretCreationIsReportedWithoutItsValues(t *testing.T) {
 	const token = "abcdef.0123456789abcdef"
 
@@ -191,7 +191,8 @@ func TestFailedPoolSecretUpdateIsReported(t *testing.T) {
 	}
 }
 
-// A failure to take ownership of the data Secret is always retried. Only a rejection fails the condition, and only until the machine has joined.
+// A failure to take ownership of the data Secret is always retried. Only a rejection fails the condition, and only
+// until the machine has joined.
 func TestFailedSecretAdoptionIsRetriedAndOnlyARejectionIsReported(t *testing.T) {
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "w-1"}, Data: map[string][]byte{dataKey: []byte("x")}}
 	denied := &apierrors.StatusError{ErrStatus: metav1.Status{Status: metav1.StatusFailure, Code: 400, Message: "code 400"}}

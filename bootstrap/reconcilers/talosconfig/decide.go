@@ -57,7 +57,8 @@ func (skipLostSecret) isAction() {}
 
 // decide picks the next action. It is pure. Existing data is checked before any wait, so a machine always keeps its config.
 func decide(seen observation) action {
-	config, owner := seen.config, seen.owner
+	config := seen.config
+	owner := seen.owner
 
 	switch {
 	case owner == nil:
@@ -90,15 +91,16 @@ func decide(seen observation) action {
 	return render{again: owner.dataSecretName != "" || ptr.Deref(config.Status.Initialization.DataSecretCreated, false)}
 }
 
-// mayHaveJoined is true if the Secret is gone and the status that shows whether the machine joined was lost, as in a move.
-// A new render would not match what the node booted from.
+// mayHaveJoined is true if the Secret is gone and the status that shows whether the machine joined was lost, as in a
+// move. A new render would not match what the node booted from.
 func mayHaveJoined(seen observation) bool {
 	return seen.owner.provisioned && seen.owner.dataSecretName == seen.config.Name && !ptr.Deref(seen.config.Status.Initialization.DataSecretCreated, false)
 }
 
 // renderBlocker returns what blocks the render of an owned TalosConfig, or the zero value.
 func renderBlocker(seen observation) wait {
-	owner, cluster := seen.owner, seen.cluster
+	owner := seen.owner
+	cluster := seen.cluster
 
 	switch {
 	case !owner.object.GetDeletionTimestamp().IsZero():

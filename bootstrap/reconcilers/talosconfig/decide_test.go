@@ -38,7 +38,8 @@ func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 	other := secretOf(reference("TalosConfig", "w2", "another"))
 
 	emptied, formerEmptied := own.DeepCopy(), former.DeepCopy()
-	emptied.Data[dataKey], formerEmptied.Data = nil, nil
+	emptied.Data[dataKey] = nil
+	formerEmptied.Data = nil
 
 	const another = "Secret w1 was replaced by one that belongs to TalosConfig w2 (UID uid-another); the machine has joined and does not read it again"
 
@@ -48,55 +49,123 @@ func TestRenderPreconditionsAreCheckedInOrder(t *testing.T) {
 		change func(*observation)
 		want   string
 	}{
-		"all preconditions met":                      {func(*observation) {}, "render"},
-		"no owner":                                   {func(o *observation) { o.owner = nil }, "wait WaitingForOwner"},
-		"no cluster":                                 {func(o *observation) { o.cluster = nil }, "wait WaitingForCluster"},
-		"no infrastructure":                          {func(o *observation) { o.cluster.Status.Initialization.InfrastructureProvisioned = nil }, "wait WaitingForClusterInfrastructureReady"},
-		"no endpoint":                                {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{} }, "wait WaitingForControlPlaneEndpoint"},
-		"endpoint without port":                      {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 0 }, "wait WaitingForControlPlaneEndpoint"},
-		"cluster is being deleted":                   {func(o *observation) { o.cluster.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} }, "wait NotAvailable"},
-		"machine is being deleted":                   {func(o *observation) { o.owner.object.SetDeletionTimestamp(&metav1.Time{Time: time.Unix(1, 0)}) }, "wait NotAvailable"},
-		"own Secret":                                 {func(o *observation) { o.secret = own }, "keep"},
-		"own Secret, and the cluster is gone":        {func(o *observation) { o.secret, o.cluster = own, nil }, "keep"},
-		"own Secret, and the machine has joined":     {func(o *observation) { o.secret, o.owner.joined = own, true }, "keep"},
-		"pool's own Secret":                          {func(o *observation) { o.secret, o.owner = own, poolOfTest() }, "refresh"},
-		"pool's own Secret, and the cluster is gone": {func(o *observation) { o.secret, o.owner, o.cluster = own, poolOfTest(), nil }, "keep"},
+		"all preconditions met":    {func(*observation) {}, "render"},
+		"no owner":                 {func(o *observation) { o.owner = nil }, "wait WaitingForOwner"},
+		"no cluster":               {func(o *observation) { o.cluster = nil }, "wait WaitingForCluster"},
+		"no infrastructure":        {func(o *observation) { o.cluster.Status.Initialization.InfrastructureProvisioned = nil }, "wait WaitingForClusterInfrastructureReady"},
+		"no endpoint":              {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{} }, "wait WaitingForControlPlaneEndpoint"},
+		"endpoint without port":    {func(o *observation) { o.cluster.Spec.ControlPlaneEndpoint.Port = 0 }, "wait WaitingForControlPlaneEndpoint"},
+		"cluster is being deleted": {func(o *observation) { o.cluster.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} }, "wait NotAvailable"},
+		"machine is being deleted": {func(o *observation) { o.owner.object.SetDeletionTimestamp(&metav1.Time{Time: time.Unix(1, 0)}) }, "wait NotAvailable"},
+		"own Secret":               {func(o *observation) { o.secret = own }, "keep"},
+		"own Secret, and the cluster is gone": {func(o *observation) {
+			o.secret = own
+			o.cluster = nil
+		}, "keep"},
+		"own Secret, and the machine has joined": {func(o *observation) {
+			o.secret = own
+			o.owner.joined = true
+		}, "keep"},
+		"pool's own Secret": {func(o *observation) {
+			o.secret = own
+			o.owner = poolOfTest()
+		}, "refresh"},
+		"pool's own Secret, and the cluster is gone": {func(o *observation) {
+			o.secret = own
+			o.owner = poolOfTest()
+			o.cluster = nil
+		}, "keep"},
 		"pool's own Secret, and no endpoint": {func(o *observation) {
-			o.secret, o.owner, o.cluster.Spec.ControlPlaneEndpoint = own, poolOfTest(), clusterv1.APIEndpoint{}
+			o.secret = own
+			o.owner = poolOfTest()
+			o.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
 		}, "keep"},
 		"pool's own Secret, and the pool is being deleted": {func(o *observation) {
-			o.secret, o.owner = own, poolOfTest()
+			o.secret = own
+			o.owner = poolOfTest()
 			o.owner.object.SetDeletionTimestamp(&metav1.Time{Time: time.Unix(1, 0)})
 		}, "keep"},
-		"pool without Secret":                                      {func(o *observation) { o.owner = poolOfTest() }, "render"},
-		"own Secret without its label":                             {func(o *observation) { o.secret = unlabelled }, "claim"},
-		"Secret deleted before the machine joined":                 {func(o *observation) { o.owner.dataSecretName = "w1" }, "render again"},
-		"Secret deleted before CAPI has seen it":                   {func(o *observation) { o.config.Status.Initialization.DataSecretCreated = new(true) }, "render again"},
-		"Secret deleted after the machine joined":                  {func(o *observation) { o.owner.dataSecretName, o.owner.joined = "w1", true }, "forgo: Secret w1 does not exist; the machine has joined and does not read it again"},
-		"Secret deleted after provisioning, status lost in a move": {func(o *observation) { o.owner.dataSecretName, o.owner.provisioned = "w1", true }, "wait NotAvailable"},
+		"pool without Secret":                      {func(o *observation) { o.owner = poolOfTest() }, "render"},
+		"own Secret without its label":             {func(o *observation) { o.secret = unlabelled }, "claim"},
+		"Secret deleted before the machine joined": {func(o *observation) { o.owner.dataSecretName = "w1" }, "render again"},
+		"Secret deleted before CAPI has seen it":   {func(o *observation) { o.config.Status.Initialization.DataSecretCreated = new(true) }, "render again"},
+		"Secret deleted after the machine joined": {func(o *observation) {
+			o.owner.dataSecretName = "w1"
+			o.owner.joined = true
+		}, "forgo: Secret w1 does not exist; the machine has joined and does not read it again"},
+		"Secret deleted after provisioning, status lost in a move": {func(o *observation) {
+			o.owner.dataSecretName = "w1"
+			o.owner.provisioned = true
+		}, "wait NotAvailable"},
 		"Secret deleted after provisioning, status present": {func(o *observation) {
-			o.owner.dataSecretName, o.owner.provisioned, o.config.Status.Initialization.DataSecretCreated = "w1", true, new(true)
+			o.owner.dataSecretName = "w1"
+			o.owner.provisioned = true
+			o.config.Status.Initialization.DataSecretCreated = new(true)
 		}, "render again"},
-		"bootstrap data of another name":                   {func(o *observation) { o.owner.dataSecretName = "handmade" }, "adopt handmade"},
-		"unowned Secret that the machine boots from":       {func(o *observation) { o.secret, o.owner.dataSecretName = orphan, "w1" }, "claim"},
-		"unowned Secret that a pool boots from":            {func(o *observation) { o.secret, o.owner = orphan, poolOfTest(); o.owner.dataSecretName = "w1" }, "claim"},
-		"Secret that a user wrote for the machine":         {func(o *observation) { o.secret, o.owner.dataSecretName = handmade, "w1" }, "adopt w1"},
-		"Secret that a user wrote for the pool":            {func(o *observation) { o.secret, o.owner = handmade, poolOfTest(); o.owner.dataSecretName = "w1" }, "adopt w1"},
-		"Secret of another provider's kind":                {func(o *observation) { o.secret, o.owner.dataSecretName = foreign, "w1" }, "refuse ForeignSecret"},
-		"name of a cluster's own Secret":                   {func(o *observation) { o.config.Name = "c-ca" }, "refuse NameReserved"},
-		"name of another cluster's bundle":                 {func(o *observation) { o.config.Name = "b-talos" }, "refuse NameReserved"},
-		"name of a kubeconfig":                             {func(o *observation) { o.config.Name = "b-kubeconfig" }, "refuse NameReserved"},
-		"reserved name with nothing to create":             {func(o *observation) { o.config.Name, o.owner.joined = "b-talos", true }, "forgo: Secret b-talos does not exist; the machine has joined and does not read it again"},
-		"unowned Secret that the machine does not use":     {func(o *observation) { o.secret = orphan }, "refuse ForeignSecret"},
-		"predecessor's Secret that the machine boots from": {func(o *observation) { o.secret, o.owner.dataSecretName = former, "w1" }, "claim"},
-		"Secret of an earlier machine of the name":         {func(o *observation) { o.secret = former }, "refuse ForeignSecret"},
-		"own Secret, emptied":                              {func(o *observation) { o.secret = emptied }, "keep"},
-		"own Secret, emptied when the machine runs":        {func(o *observation) { o.secret, o.owner.joined = emptied, true }, "forgo: " + empty},
-		"predecessor's Secret, emptied":                    {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = formerEmptied, "w1", true }, "forgo: " + empty},
-		"predecessor's Secret, machine running":            {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = former, "w1", true }, "claim"},
-		"foreign Secret, machine running":                  {func(o *observation) { o.secret, o.owner.dataSecretName, o.owner.joined = other, "w1", true }, "forgo: " + another},
-		"foreign Secret that the machine never used":       {func(o *observation) { o.secret, o.owner.joined = other, true }, "refuse ForeignSecret"},
-		"Secret of another TalosConfig":                    {func(o *observation) { o.secret, o.owner.dataSecretName = other, "w1" }, "refuse ForeignSecret"},
+		"bootstrap data of another name": {func(o *observation) { o.owner.dataSecretName = "handmade" }, "adopt handmade"},
+		"unowned Secret that the machine boots from": {func(o *observation) {
+			o.secret = orphan
+			o.owner.dataSecretName = "w1"
+		}, "claim"},
+		"unowned Secret that a pool boots from": {func(o *observation) {
+			o.secret = orphan
+			o.owner = poolOfTest()
+			o.owner.dataSecretName = "w1"
+		}, "claim"},
+		"Secret that a user wrote for the machine": {func(o *observation) {
+			o.secret = handmade
+			o.owner.dataSecretName = "w1"
+		}, "adopt w1"},
+		"Secret that a user wrote for the pool": {func(o *observation) {
+			o.secret = handmade
+			o.owner = poolOfTest()
+			o.owner.dataSecretName = "w1"
+		}, "adopt w1"},
+		"Secret of another provider's kind": {func(o *observation) {
+			o.secret = foreign
+			o.owner.dataSecretName = "w1"
+		}, "refuse ForeignSecret"},
+		"name of a cluster's own Secret":   {func(o *observation) { o.config.Name = "c-ca" }, "refuse NameReserved"},
+		"name of another cluster's bundle": {func(o *observation) { o.config.Name = "b-talos" }, "refuse NameReserved"},
+		"name of a kubeconfig":             {func(o *observation) { o.config.Name = "b-kubeconfig" }, "refuse NameReserved"},
+		"reserved name with nothing to create": {func(o *observation) {
+			o.config.Name = "b-talos"
+			o.owner.joined = true
+		}, "forgo: Secret b-talos does not exist; the machine has joined and does not read it again"},
+		"unowned Secret that the machine does not use": {func(o *observation) { o.secret = orphan }, "refuse ForeignSecret"},
+		"predecessor's Secret that the machine boots from": {func(o *observation) {
+			o.secret = former
+			o.owner.dataSecretName = "w1"
+		}, "claim"},
+		"Secret of an earlier machine of the name": {func(o *observation) { o.secret = former }, "refuse ForeignSecret"},
+		"own Secret, emptied":                      {func(o *observation) { o.secret = emptied }, "keep"},
+		"own Secret, emptied when the machine runs": {func(o *observation) {
+			o.secret = emptied
+			o.owner.joined = true
+		}, "forgo: " + empty},
+		"predecessor's Secret, emptied": {func(o *observation) {
+			o.secret = formerEmptied
+			o.owner.dataSecretName = "w1"
+			o.owner.joined = true
+		}, "forgo: " + empty},
+		"predecessor's Secret, machine running": {func(o *observation) {
+			o.secret = former
+			o.owner.dataSecretName = "w1"
+			o.owner.joined = true
+		}, "claim"},
+		"foreign Secret, machine running": {func(o *observation) {
+			o.secret = other
+			o.owner.dataSecretName = "w1"
+			o.owner.joined = true
+		}, "forgo: " + another},
+		"foreign Secret that the machine never used": {func(o *observation) {
+			o.secret = other
+			o.owner.joined = true
+		}, "refuse ForeignSecret"},
+		"Secret of another TalosConfig": {func(o *observation) {
+			o.secret = other
+			o.owner.dataSecretName = "w1"
+		}, "refuse ForeignSecret"},
 	}
 
 	for name, test := range tests {

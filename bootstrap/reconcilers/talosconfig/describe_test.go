@@ -84,8 +84,8 @@ func TestOnlyAnnotationValuesWithinCRDLimitsAreCopiedToStatus(t *testing.T) {
 	}
 }
 
-// The data Secrets of two machines rendered from the same objects get identical annotations, which the cache stores once. Each status still
-// shows the machine's own names.
+// The data Secrets of two machines rendered from the same objects get identical annotations, which the cache stores
+// once. Each status still shows the machine's own names.
 func TestDataSecretAnnotationsOmitTheMachinesOwnNames(t *testing.T) {
 	noted := map[string]bool{}
 
@@ -115,5 +115,7 @@ func TestDataSecretAnnotationsOmitTheMachinesOwnNames(t *testing.T) {
 }
 
 func longest(i *bootstrapv1.RenderedInput) {
-	i.Kind, i.Name, i.Layer = strings.Repeat("k", maxKind), strings.Repeat("ä", maxName), strings.Repeat("l", maxLayer)
+	i.Kind = strings.Repeat("k", maxKind)
+	i.Name = strings.Repeat("ä", maxName)
+	i.Layer = strings.Repeat("l", maxLayer)
 }

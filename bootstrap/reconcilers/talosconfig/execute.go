@@ -215,7 +215,8 @@ func (r *Reconciler) createSecret(ctx context.Context, seen observation, again b
 	return available(secret), nil
 }
 
-// renderSlots limits the concurrent renders to the number of processors. A render makes no request, so more would only hold more memory.
+// renderSlots limits the concurrent renders to the number of processors. A render makes no request, so more would only
+// hold more memory.
 var renderSlots = semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))
 
 // renderConfig renders the config of resolved inputs.
@@ -246,8 +247,8 @@ func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed,
 	return config, nil
 }
 
-// handleExistingSecret handles a Secret of the name that the cache did not have: one that another manager has just written, or one
-// without the cluster-name label.
+// handleExistingSecret handles a Secret of the name that the cache did not have: one that another manager has just
+// written, or one without the cluster-name label.
 func (r *Reconciler) handleExistingSecret(ctx context.Context, seen observation) (outcome, error) {
 	secret := &corev1.Secret{}
 	if err := r.APIReader.Get(ctx, client.ObjectKeyFromObject(seen.config), secret); err != nil {
@@ -266,8 +267,8 @@ var (
 	configKind = capicontroller.StructuredObject(bootstrapv1.GroupVersion, machineconfig.KindTalosConfig)
 )
 
-// dataSecret builds the Secret that Cluster API passes to the infrastructure provider. Its annotations duplicate the status,
-// which a move drops.
+// dataSecret builds the Secret that Cluster API passes to the infrastructure provider. Its annotations duplicate the
+// status, which a move drops.
 func dataSecret(seen observation, config machineconfig.Config, in renderInputs) (*corev1.Secret, error) {
 	annotations, err := describe(seen.config.Name, config, in)
 	if err != nil {

@@ -19,12 +19,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// explain adds a condition message for failures unrelated to inputs. Except for RBAC errors the message is fixed, because
-// varying error text would cause a write per retry. Conflicts are just retried.
+// explain adds a condition message for failures unrelated to inputs. Except for RBAC errors the message is fixed,
+// because varying error text would cause a write per retry. Conflicts are just retried.
 func (r *Reconciler) explain(seen observation, next action, done outcome, fault error) outcome {
 	_, rendering := next.(render)
 
-	if unexplained := done == (outcome{}) || rendering && done.dataSecret == (conditionState{}); fault == nil || !unexplained {
+	if unexplained := done == (outcome{}) || (rendering && done.dataSecret == (conditionState{})); fault == nil || !unexplained {
 		r.failing.Clear(seen.config.UID)
 
 		return done
@@ -85,8 +85,8 @@ func outOfDate(secret *corev1.Secret, cause string) outcome {
 	return done
 }
 
-// createRejected reports a failed Secret creation. A rejection by a quota, policy or webhook is shown to the user and retried.
-// For transient errors see creationFailed.
+// createRejected reports a failed Secret creation. A rejection by a quota, policy or webhook is shown to the user and
+// retried. For transient errors see creationFailed.
 func (r *Reconciler) createRejected(ctx context.Context, secret *corev1.Secret, err error) (outcome, error) {
 	err = clustersecrets.RedactCreateError(ctx, r.Client, secret, err)
 	fault := fmt.Errorf("secret %s: create: %w", secret.Name, err)

@@ -81,8 +81,10 @@ func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 // No watch event signals that a bundle's CAs have become valid, so the reconciler must requeue.
 func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	for message, want := range map[string]time.Duration{"": 0, "not valid before then": noticeDelay} {
-		got := requeueForNotice(outcome{bundle: trueState(bootstrapv1.SecretsBundleAvailableReason, message)})
-		check.EqualIn(t, message, want, got.RequeueAfter)
+		t.Run(message, func(t *testing.T) {
+			got := requeueForNotice(outcome{bundle: trueState(bootstrapv1.SecretsBundleAvailableReason, message)})
+			check.EqualIn(t, message, want, got.RequeueAfter)
+		})
 	}
 
 	if got := requeueForNotice(outcome{bundle: falseState(bootstrapv1.SecretsBundleInvalidReason, "it is no bundle")}); !got.IsZero() {
@@ -90,8 +92,8 @@ func TestReconcileIsRequeuedWhileTheBundlesCAsAreNotYetValid(t *testing.T) {
 	}
 }
 
-// When an action fails for a reason other than user input, the conditions that depend on it report the failure and the remedy, without quoting
-// the error. Other conditions are unchanged.
+// When an action fails for a reason other than user input, the conditions that depend on it report the failure and the
+// remedy, without quoting the error. Other conditions are unchanged.
 func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 	down := apierrors.NewInternalError(errors.New("hunter2"))
 	denied := fmt.Errorf("resolve: %w", &secrets.ReadError{
@@ -108,8 +110,8 @@ func TestInternalFailuresAreExplainedInConditions(t *testing.T) {
 		// has is true if the TalosConfig's data Secret exists.
 		has bool
 
-		// condition is the type of the condition to check. atOnce and later are substrings of its message right after the failure and once
-		// the failure has persisted. An empty string means that nothing is reported.
+		// condition is the type of the condition to check. atOnce and later are substrings of its message right after the
+		// failure and once the failure has persisted. An empty string means that nothing is reported.
 		atOnce, later, condition string
 	}{
 		"render is forbidden":                    {render{}, denied, false, right, right, bootstrapv1.TalosConfigDataSecretAvailableCondition},

@@ -54,7 +54,9 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 
 	in.bundle = opened
 	in.render, err = observed.Resolve(r.Inputs.Live(ctx, seen.config.Namespace))
-	in.render.Contract, in.render.Bundle, in.render.CARotation = contract, bundle, rotation
+	in.render.Contract = contract
+	in.render.Bundle = bundle
+	in.render.CARotation = rotation
 	in.render.NewerRules = rules.NewerThan(opened.Annotations[bootstrapv1.KnownRulesAnnotation])
 
 	if err != nil || seen.owner.machine.Kind != machineconfig.KindMachinePool {

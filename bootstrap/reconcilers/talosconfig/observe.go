@@ -84,8 +84,8 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosConfi
 	return seen, err
 }
 
-// secret returns the Secret with the TalosConfig's name, or nil. An unlabeled Secret is only in the metadata cache and is
-// read live.
+// secret returns the Secret with the TalosConfig's name, or nil. An unlabeled Secret is only in the metadata cache and
+// is read live.
 func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig) (*corev1.Secret, error) {
 	key := client.ObjectKeyFromObject(config)
 	if secret, err := objects.FindSecret(ctx, r.Client, key); secret != nil || err != nil {
@@ -100,8 +100,8 @@ func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig
 	return objects.FindSecret(ctx, r.APIReader, key)
 }
 
-// owner returns the owning Machine or MachinePool, or nil. An owner that is not cached yet counts as none; its create event
-// triggers a reconcile.
+// owner returns the owning Machine or MachinePool, or nil. An owner that is not cached yet counts as none; its create
+// event triggers a reconcile.
 func (r *Reconciler) owner(ctx context.Context, config *bootstrapv1.TalosConfig) (*owner, error) {
 	machine, err := util.GetOwnerMachine(ctx, r.Client, config.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {
@@ -166,8 +166,8 @@ const (
 	ownedByOther
 )
 
-// ownershipOf determines who owns the Secret. A matching name is not enough, because it may belong to a deleted Machine of
-// the same name. An ownerless Secret may be the user's; only the hash annotation shows that Ichor rendered it.
+// ownershipOf determines who owns the Secret. A matching name is not enough, because it may belong to a deleted Machine
+// of the same name. An ownerless Secret may be the user's; only the hash annotation shows that Ichor rendered it.
 func ownershipOf(secret *corev1.Secret, config *bootstrapv1.TalosConfig, owner *owner) ownership {
 	controller := metav1.GetControllerOf(secret)
 

@@ -16,11 +16,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// ensurePaused maintains the Paused condition and reports whether to stop. Normally the condition is only set in memory and
-// is written with the rest of the status. Pausing and unpausing are written immediately, and the next reconcile waits for
-// the cache so that it does not repeat the write.
+// ensurePaused maintains the Paused condition and reports whether to stop. Normally the condition is only set in memory
+// and is written with the rest of the status. Pausing and unpausing are written immediately, and the next reconcile
+// waits for the cache so that it does not repeat the write.
 func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosConfig) (bool, error) {
-	paused := annotations.HasPaused(config) || cluster != nil && annotations.IsPaused(cluster, config)
+	paused := annotations.HasPaused(config) || (cluster != nil && annotations.IsPaused(cluster, config))
 	if !paused && !conditions.IsTrue(config, clusterv1.PausedCondition) {
 		pause.SetCondition(config, false, "")
 
@@ -42,7 +42,8 @@ func (r *Reconciler) ensurePaused(ctx context.Context, cluster *clusterv1.Cluste
 // isPausedNow rechecks the cache just before a write, because clusterctl move may have paused the cluster during the
 // render. A deleted or recreated object also counts as paused, so that no stale Secret blocks its successor.
 func (r *Reconciler) isPausedNow(ctx context.Context, seen observation) (bool, error) {
-	cluster, config := &clusterv1.Cluster{}, &bootstrapv1.TalosConfig{}
+	cluster := &clusterv1.Cluster{}
+	config := &bootstrapv1.TalosConfig{}
 
 	for _, object := range []struct{ then, now client.Object }{{seen.cluster, cluster}, {seen.config, config}} {
 		if err := r.Client.Get(ctx, client.ObjectKeyFromObject(object.then), object.now); err != nil {

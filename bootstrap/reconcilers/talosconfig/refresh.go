@@ -69,8 +69,8 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 		return r.keepSecretAfterFailure(seen, secret, current, in, err)
 	}
 
-	// Another manager rewrote the Secret for inputs already handled here. Keep its version, or the two would overwrite each
-	// other forever.
+	// Another manager rewrote the Secret for inputs already handled here. Keep its version, or the two would overwrite
+	// each other forever.
 	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && handled {
 		ctrl.LoggerFrom(ctx).Info("Keeping the machine config that another manager rendered from the same inputs", "Secret", klog.KObj(secret))
 	} else if !isRenderedFrom(secret, in.fingerprint) {
@@ -98,8 +98,8 @@ func isRenderedFrom(secret *corev1.Secret, fingerprint string) bool {
 	return isRendered(secret) && fingerprint != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] == fingerprint
 }
 
-// isRendered reports whether the Secret has a config, a hash and an input fingerprint. A missing config or hash means that
-// it was damaged.
+// isRendered reports whether the Secret has a config, a hash and an input fingerprint. A missing config or hash means
+// that it was damaged.
 func isRendered(secret *corev1.Secret) bool {
 	return !isEmpty(secret) && descriptionOf(secret).hash != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] != ""
 }

@@ -206,8 +206,8 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 	return r.updateStatus(ctx, config)
 }
 
-// updateStatus replaces the status, which costs the API server less than merging a patch. This status has one writer, and the
-// resource version detects any other.
+// updateStatus replaces the status, which costs the API server less than merging a patch. This status has one writer,
+// and the resource version detects any other.
 func (r *Reconciler) updateStatus(ctx context.Context, config *bootstrapv1.TalosConfig) error {
 	err := r.Client.Status().Update(ctx, config)
 

@@ -100,8 +100,8 @@ func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 	}
 }
 
-// If one TalosConfig condition is False only because another one is, it names the other as its cause. Only the cause appears in the Ready
-// condition and in events.
+// If one TalosConfig condition is False only because another one is, it names the other as its cause. Only the cause
+// appears in the Ready condition and in events.
 func TestDependentConditionsNameTheirCause(t *testing.T) {
 	bundle := &clustersecrets.FaultError{Reason: "Missing", Err: errors.New("secret c-talos does not exist")}
 	render := &machineconfig.Error{Reason: machineconfig.ReasonRenderFailed, Err: errors.New("no")}

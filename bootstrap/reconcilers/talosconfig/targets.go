@@ -44,7 +44,7 @@ func (r *Reconciler) forPatch(ctx context.Context, patch *bootstrapv1.TalosConfi
 		rejected := conditions.GetReason(config, bootstrapv1.TalosConfigConfigRenderedCondition) == bootstrapv1.TalosConfigValidationFailedReason
 		applies := (patch.Spec.Role == "" || patch.Spec.Role == machine.Role()) && selects(patch.Spec.MachineTargeting, machine)
 
-		return applies || rejected && inputs.TouchesHostname(patch)
+		return applies || (rejected && inputs.TouchesHostname(patch))
 	})
 
 	return append(referring, selected...), err

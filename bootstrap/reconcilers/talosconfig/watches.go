@@ -50,11 +50,13 @@ import (
 //
 // A TalosConfig is waiting if it has no data Secret or belongs to a MachinePool. Input changes affect no others.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	r.refreshed, r.lastReported = lru.New[types.UID, refreshed](maxRefreshed), lru.New[string, string](maxReported)
+	r.refreshed = lru.New[types.UID, refreshed](maxRefreshed)
+	r.lastReported = lru.New[string, string](maxReported)
 	r.failing = reporting.NewFailing(r.Clock)
 	bundleUser := reporting.EnqueueGrouped(clustersecrets.ClusterOfBundleUser, r.forBundleUser, 250*time.Millisecond)
 
-	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfig")
+	scheme := mgr.GetScheme()
+	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfig")
 
 	built, err := capicontroller.NewControllerManagedBy(mgr, log).
 		For(&bootstrapv1.TalosConfig{}, builder.WithPredicates(predicates.ResourceHasFilterLabel(scheme, log, r.WatchFilter))).
@@ -127,8 +129,8 @@ func (r *Reconciler) forCluster(ctx context.Context, object client.Object) ([]cl
 	return r.configs(ctx, object.GetNamespace(), object.GetName(), func(*bootstrapv1.TalosConfig) bool { return true })
 }
 
-// forSecretName maps a Secret by name: data Secrets are named after their TalosConfig, and cluster Secrets start with the
-// cluster's name.
+// forSecretName maps a Secret by name: data Secrets are named after their TalosConfig, and cluster Secrets start with
+// the cluster's name.
 func (r *Reconciler) forSecretName(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	var keys []client.ObjectKey
 
@@ -164,7 +166,8 @@ func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([
 	return r.configs(ctx, object.GetNamespace(), cluster, isWaiting)
 }
 
-// forSecretMetadata handles Secrets that the manager's cache may not have, and those that TalosClusterConfigs and patches refer to.
+// forSecretMetadata handles Secrets that the manager's cache may not have, and those that TalosClusterConfigs and
+// patches refer to.
 func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	var (
 		namespace, name = object.GetNamespace(), object.GetName()
@@ -175,7 +178,8 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 	// The manager's cache reports labeled Secrets once it has the change.
 	if object.GetLabels()[clusterv1.ClusterNameLabel] == "" {
 		concerned, err := r.forSecretName(ctx, object)
-		keys, errs = concerned, append(errs, err)
+		keys = concerned
+		errs = append(errs, err)
 	}
 
 	list := &bootstrapv1.TalosClusterConfigList{}
@@ -187,7 +191,8 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 		}
 
 		concerned, err := r.forClusterConfig(ctx, &list.Items[i])
-		keys, errs = append(keys, concerned...), append(errs, err)
+		keys = append(keys, concerned...)
+		errs = append(errs, err)
 	}
 
 	concerned, err := r.forReferenced(ctx, namespace, machineconfig.ObjectKey{Kind: machineconfig.KindSecret, Name: name})
@@ -217,7 +222,8 @@ func (r *Reconciler) forReferenced(ctx context.Context, namespace string, object
 		}
 
 		concerned, err := r.forPatch(ctx, patch.Object())
-		keys, errs = append(keys, concerned...), append(errs, err)
+		keys = append(keys, concerned...)
+		errs = append(errs, err)
 	}
 
 	return keys, errors.Join(errs...)

@@ -23,8 +23,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/watchfilter"
 )
 
-// watchedWorld has cluster "a" with a control-plane machine and two workers, one of them a GPU node, and cluster "b" with one worker. All
-// are waiting, except the worker "a-done" and the GPU MachinePool "a-pool", which have their data Secrets.
+// watchedWorld has cluster "a" with a control-plane machine and two workers, one of them a GPU node, and cluster "b"
+// with one worker. All are waiting, except the worker "a-done" and the GPU MachinePool "a-pool", which have their data
+// Secrets.
 func watchedWorld(t *testing.T) client.Client {
 	t.Helper()
 

@@ -106,7 +106,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{RequeueAfter: wait}, nil
 	}
 
-	found, unread := surveyed.patches[patch.Name], ""
+	found := surveyed.patches[patch.Name]
+	unread := ""
 
 	// Report partial results once the read failure is due to be reported.
 	if found.unread == nil {

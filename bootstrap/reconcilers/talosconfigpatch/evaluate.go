@@ -128,7 +128,10 @@ func (p *pass) config(seen inputs.Observed, pin string) (machineconfig.Config, e
 		in.Cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "endpoint.invalid", Port: 6443}
 	}
 
-	in.Contract, in.Provenance, in.PlaceholderBundle, in.Descriptive = contract, true, true, true
+	in.Contract = contract
+	in.Provenance = true
+	in.PlaceholderBundle = true
+	in.Descriptive = true
 	in.Bundle, err = p.bundles.GetOrCompute(contract, func() (*secrets.Bundle, error) {
 		return secrets.New(p.clock, contract, secrets.WithECDSAServiceAccountKey())
 	})

@@ -28,12 +28,14 @@ func report(patch *bootstrapv1.TalosConfigPatch, found *findings, unread string,
 	// Reaching the render limit must not make the patch unready, or GitOps tools would wait forever.
 	switch {
 	case valid.Status == metav1.ConditionFalse:
-		ready.Status, ready.Reason = metav1.ConditionFalse, bootstrapv1.TalosConfigPatchNotReadyReason
+		ready.Status = metav1.ConditionFalse
+		ready.Reason = bootstrapv1.TalosConfigPatchNotReadyReason
 	case len(found.applyFailures) > 0:
 		ready = reporting.Condition(bootstrapv1.TalosConfigPatchReadyCondition, metav1.ConditionFalse, bootstrapv1.TalosConfigPatchApplyFailedReason,
 			slices.Min(found.applyFailures)+". The rollout is stopped: correct or delete the patch")
 	case unread != "":
-		ready.Status, ready.Reason = metav1.ConditionUnknown, bootstrapv1.NotReadReason
+		ready.Status = metav1.ConditionUnknown
+		ready.Reason = bootstrapv1.NotReadReason
 	}
 
 	for _, each := range []metav1.Condition{valid, effectiveCondition(patch, found, unread, clusters), ready} {

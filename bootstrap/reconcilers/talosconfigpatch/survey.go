@@ -64,8 +64,8 @@ type findings struct {
 	// clusters have a machine that it applies to.
 	clusters sets.Set[string]
 
-	// selected, applied, rendered and failed count the machines that the patch targets, that run its current generation, that
-	// were evaluated, and that failed to render.
+	// selected, applied, rendered and failed count the machines that the patch targets, that run its current generation,
+	// that were evaluated, and that failed to render.
 	selected, applied, rendered, failed int32
 
 	// own holds the errors caused by this patch, and foreign those caused by other objects.
@@ -240,8 +240,8 @@ func configFailure(owner metav1.Object) string {
 	return ""
 }
 
-// runningGenerations returns the patch generations that a node runs: from the running-inputs annotation, or else from the bootstrap data
-// once it has joined.
+// runningGenerations returns the patch generations that a node runs: from the running-inputs annotation, or else from
+// the bootstrap data once it has joined.
 func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map[string]int64, error) {
 	machine, ok := owner.(*clusterv1.Machine)
 

@@ -37,10 +37,12 @@ func (u *unreadable) Get(ctx context.Context, key client.ObjectKey, object clien
 	return u.Reader.Get(ctx, key, object, options...)
 }
 
-// An unreadable Secret is reported only by the patches that apply to machines which need it. Other patches report as usual. The reconciler
-// tries to read the Secret once, however many machines need it, and retries soon.
+// An unreadable Secret is reported only by the patches that apply to machines which need it. Other patches report as
+// usual. The reconciler tries to read the Secret once, however many machines need it, and retries soon.
 func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
-	tunnel, elsewhere, everywhere := sysctl("tunnel", ""), sysctl("elsewhere", "kernel.a"), sysctl("everywhere", "kernel.b")
+	tunnel := sysctl("tunnel", "")
+	elsewhere := sysctl("elsewhere", "kernel.a")
+	everywhere := sysctl("everywhere", "kernel.b")
 	tunnel.Spec.Documents = []machineconfigv1alpha1.Document{{
 		Kind: machineconfigv1alpha1.KindWireguardConfig,
 		WireguardConfig: &machineconfigv1alpha1.WireguardConfig{
@@ -66,7 +68,8 @@ func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
 		got := map[string]string{}
 
 		for name, found := range made.patches {
-			patch, unread := sysctl(name, "kernel.a"), ""
+			patch := sysctl(name, "kernel.a")
+			unread := ""
 			if found.unread != nil {
 				unread = "it may not be read"
 			}

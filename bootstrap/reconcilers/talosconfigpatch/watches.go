@@ -36,7 +36,8 @@ import (
 // SetupWithManager registers the reconciler. A patch is reconciled when it changes, and after a delay when any render
 // input in its namespace does, because patches affect each other. Unchanged machine groups are not rendered again.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	r.results, r.windows = lru.New[inputs.Fingerprint, groupResult](maxResults), lru.New[string, *window](maxWindows)
+	r.results = lru.New[inputs.Fingerprint, groupResult](maxResults)
+	r.windows = lru.New[string, *window](maxWindows)
 	r.bundles = lru.New[version.Contract, *secrets.Bundle](maxPlaceholders)
 	r.failing = reporting.NewFailing(r.Clock)
 	log := ctrl.LoggerFrom(ctx).WithValues("controller", "talosconfigpatch")

@@ -33,8 +33,8 @@ type window struct {
 	last   *survey
 }
 
-// survey returns a survey that covers the patch, or the delay until one is allowed. Surveys run at most once per Settle,
-// or sooner for an edited patch.
+// survey returns a survey that covers the patch, or the delay until one is allowed. Surveys run at most once per
+// Settle, or sooner for an edited patch.
 func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) (*survey, time.Duration, error) {
 	window := r.windows.GetOrAdd(patch.Namespace, &window{})
 
@@ -45,7 +45,9 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 	changes := window.changes.Load()
 
 	if last := window.last; last != nil {
-		age, pause, has := r.Clock.Since(last.made), r.Settle, last.has(patch)
+		age := r.Clock.Since(last.made)
+		pause := r.Settle
+		has := last.has(patch)
 		if has && last.changes == changes && age < last.lifetime(r.Settle) {
 			return last, 0, nil
 		}
@@ -68,7 +70,8 @@ func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigP
 		return nil, 0, err
 	}
 
-	made.changes, made.made = changes, r.Clock.Now()
+	made.changes = changes
+	made.made = r.Clock.Now()
 	window.last = made
 
 	if !made.has(patch) {

@@ -45,13 +45,15 @@ func newWorld(t *testing.T, machines int, objects ...client.Object) *world {
 	cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = []string{"10.244.0.0/16"}
 	cluster.Spec.ClusterNetwork.Services.CIDRBlocks = []string{"10.96.0.0/12"}
 	settings := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "c", UID: "cc"}}
-	settings.Spec.ClusterName, settings.Spec.Talos.Version = "c", "v1.14.1"
+	settings.Spec.ClusterName = "c"
+	settings.Spec.Talos.Version = "v1.14.1"
 	objects = append(objects, cluster, settings)
 
 	for i := range machines {
 		name := fmt.Sprintf("w-%04d", i)
 		machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID(name)}}
-		machine.Spec.ClusterName, machine.Spec.Version = "c", "v1.36.1"
+		machine.Spec.ClusterName = "c"
+		machine.Spec.Version = "v1.36.1"
 		machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{
 			APIGroup: bootstrapv1.GroupVersion.Group, Kind: "TalosConfig", Name: name,
 		}
@@ -72,7 +74,8 @@ func newWorld(t *testing.T, machines int, objects ...client.Object) *world {
 
 func sysctl(name, key string) *bootstrapv1.TalosConfigPatch {
 	patch := &bootstrapv1.TalosConfigPatch{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, UID: types.UID(name), Generation: 1}}
-	patch.Spec.ClusterName, patch.Spec.Layer = "c", bootstrapv1.PatchLayerCluster
+	patch.Spec.ClusterName = "c"
+	patch.Spec.Layer = bootstrapv1.PatchLayerCluster
 	patch.Spec.Documents = []machineconfigv1alpha1.Document{{
 		Kind: machineconfigv1alpha1.KindSysctlConfig, SysctlConfig: &machineconfigv1alpha1.SysctlConfig{Params: map[string]string{key: "1"}},
 	}}
@@ -207,8 +210,8 @@ func TestRenderFailureOnAllMachinesIsReported(t *testing.T) {
 	w.Expect(effective.Message).To(Equal("7 of 7 machines fail to render; see the condition Valid"))
 }
 
-// The machine's TalosConfig sets kernel arguments, which config contract v1.13 supports and v1.14 does not. The patch's status reports a
-// render error only once the machine is pinned to v1.14.
+// The machine's TalosConfig sets kernel arguments, which config contract v1.13 supports and v1.14 does not. The patch's
+// status reports a render error only once the machine is pinned to v1.14.
 func TestPatchStatusUsesEachMachinesPinnedContract(t *testing.T) {
 	a := sysctl("a", "kernel.a")
 	w := newWorld(t, 1, a)

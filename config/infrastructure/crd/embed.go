@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package crd carries the infrastructure provider's CustomResourceDefinitions, so that programs can check manifests as the API
-// server does, without one. It is data: it imports nothing, and the command line imports it.
+// Package crd carries the infrastructure provider's CustomResourceDefinitions, so that programs can check manifests as
+// the API server does, without one. It is data: it imports nothing, and the command line imports it.
 package crd
 
 import (

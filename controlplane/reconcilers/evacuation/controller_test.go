@@ -76,7 +76,8 @@ func reconcilerForClusterWatchedBy(clusterFilter string, objects ...client.Objec
 func reconcileAndGetMachine(t *testing.T, r *Reconciler) (*clusterv1.Machine, time.Duration) {
 	t.Helper()
 
-	g, machine := NewWithT(t), newMachine()
+	g := NewWithT(t)
+	machine := newMachine()
 
 	result, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(machine)})
 	g.Expect(err).NotTo(HaveOccurred())
@@ -87,7 +88,8 @@ func reconcileAndGetMachine(t *testing.T, r *Reconciler) (*clusterv1.Machine, ti
 
 func storageFor(cluster, filter string) *bootstrapv1.TalosStorage {
 	object := &bootstrapv1.TalosStorage{ObjectMeta: metaWatchedBy(filter)}
-	object.Name, object.Spec.ClusterName = cluster, cluster
+	object.Name = cluster
+	object.Spec.ClusterName = cluster
 
 	return object
 }
@@ -111,19 +113,22 @@ func TestWatchFilterAssignsEachClustersStorageToOneManager(t *testing.T) {
 		"another manager's control plane":     {controlPlane: otherManager, storage: thisManager, protected: false},
 		"no label, for an unfiltered manager": {protected: false},
 	} {
-		// The label of a TalosStorage for another Cluster does not count.
-		r := reconcilerForClusterWatchedBy(test.cluster, storageFor("another-cluster", otherManager), storageFor(commonName, test.storage),
-			&controlplanev1.TalosControlPlane{ObjectMeta: metaWatchedBy(test.controlPlane)}, newMachine())
+		t.Run(name, func(t *testing.T) {
+			// The label of a TalosStorage for another Cluster does not count.
+			r := reconcilerForClusterWatchedBy(test.cluster, storageFor("another-cluster", otherManager), storageFor(commonName, test.storage),
+				&controlplanev1.TalosControlPlane{ObjectMeta: metaWatchedBy(test.controlPlane)}, newMachine())
 
-		machine, _ := reconcileAndGetMachine(t, r)
-		NewWithT(t).Expect(hasAnyHook(machine)).To(Equal(test.protected), name)
+			machine, _ := reconcileAndGetMachine(t, r)
+			NewWithT(t).Expect(hasAnyHook(machine)).To(Equal(test.protected), name)
 
-		hasDrainRule := r.Client.Get(t.Context(), client.ObjectKey{Namespace: "team", Name: commonName + "-longhorn"}, &clusterv1.MachineDrainRule{}) == nil
-		NewWithT(t).Expect(hasDrainRule).To(Equal(test.protected), name)
+			hasDrainRule := r.Client.Get(t.Context(), client.ObjectKey{Namespace: "team", Name: commonName + "-longhorn"}, &clusterv1.MachineDrainRule{}) == nil
+			NewWithT(t).Expect(hasDrainRule).To(Equal(test.protected), name)
+		})
 	}
 }
 
-// The ClusterCache ignores an unlabeled Cluster of a filtered manager, and may not be connected yet. The manager then uses the kubeconfig.
+// The ClusterCache ignores an unlabeled Cluster of a filtered manager, and may not be connected yet. The manager then
+// uses the kubeconfig.
 func TestUnlabeledClusterIsCheckedForLonghornOncePerHealthInterval(t *testing.T) {
 	var queried atomic.Bool
 
@@ -133,30 +138,34 @@ func TestUnlabeledClusterIsCheckedForLonghornOncePerHealthInterval(t *testing.T)
 	const queries, staysQuiet, unfiltered = true, false, ""
 
 	for filter, reconciles := range map[string][]bool{thisManager: {queries, staysQuiet}, unfiltered: {queries, staysQuiet}} {
-		kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: commonName + "-kubeconfig"}, Data: map[string][]byte{
-			"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
-		}}
-		r := reconcilerForClusterWatchedBy(unlabeled, controlPlaneWithNodeOperations(thisManager), kubeconfig, newMachine())
-		r.WatchFilter = filter
+		t.Run(filter, func(t *testing.T) {
+			kubeconfig := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Name: commonName + "-kubeconfig"}, Data: map[string][]byte{
+				"value": []byte("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"),
+			}}
+			r := reconcilerForClusterWatchedBy(unlabeled, controlPlaneWithNodeOperations(thisManager), kubeconfig, newMachine())
+			r.WatchFilter = filter
 
-		for _, wantsQuery := range reconciles {
-			_, delay := reconcileAndGetMachine(t, r)
-			NewWithT(t).Expect(queried.Swap(false)).To(Equal(wantsQuery), "filter %q", filter)
-			NewWithT(t).Expect(delay).To(Equal(r.HealthInterval))
-		}
+			for _, wantsQuery := range reconciles {
+				_, delay := reconcileAndGetMachine(t, r)
+				NewWithT(t).Expect(queried.Swap(false)).To(Equal(wantsQuery), "filter %q", filter)
+				NewWithT(t).Expect(delay).To(Equal(r.HealthInterval))
+			}
+		})
 	}
 }
 
 // No Machine is protected, because the Cluster has no TalosStorage and nothing shows that it runs Longhorn.
 func TestClusterWithoutProtectedMachinesGetsNoDrainRule(t *testing.T) {
-	r, rules := reconcilerForClusterWatchedBy(thisManager, newMachine()), &clusterv1.MachineDrainRuleList{}
+	r := reconcilerForClusterWatchedBy(thisManager, newMachine())
+	rules := &clusterv1.MachineDrainRuleList{}
 	reconcileAndGetMachine(t, r)
 
 	NewWithT(t).Expect(r.Client.List(t.Context(), rules)).To(Succeed())
 	NewWithT(t).Expect(rules.Items).To(BeEmpty())
 }
 
-// Without a TalosStorage, the hooks record that Longhorn was found. The Machine starts with a hook, and the workload cluster is unreachable.
+// Without a TalosStorage, the hooks record that Longhorn was found. The Machine starts with a hook, and the workload
+// cluster is unreachable.
 func TestStorageHooksStayUntilProtectionIsDisabledOrTheMachinesControlPlaneIsDeleted(t *testing.T) {
 	deleted := func(object client.Object) {
 		object.SetDeletionTimestamp(new(metav1.Now()))
@@ -184,20 +193,23 @@ func TestStorageHooksStayUntilProtectionIsDisabledOrTheMachinesControlPlaneIsDel
 			m.Spec.ProviderID = "sim://c" // it may have a Node
 		}, stay: true, pollsForStorage: true},
 	} {
-		tcp, machine := controlPlaneWithNodeOperations(unlabeled), newMachine()
-		machine.Annotations = map[string]string{preDrainHook: ""}
-		test.change(tcp, machine)
+		t.Run(name, func(t *testing.T) {
+			tcp := controlPlaneWithNodeOperations(unlabeled)
+			machine := newMachine()
+			machine.Annotations = map[string]string{preDrainHook: ""}
+			test.change(tcp, machine)
 
-		r := reconcilerForClusterWatchedBy(unlabeled, tcp, machine)
-		r.WatchFilter = unlabeled
+			r := reconcilerForClusterWatchedBy(unlabeled, tcp, machine)
+			r.WatchFilter = unlabeled
 
-		machine, delay := reconcileAndGetMachine(t, r)
-		waits := conditions.GetReason(machine, controlplanev1.MachineStorageEvacuatedCondition) == controlplanev1.StorageUnknownReason
+			machine, delay := reconcileAndGetMachine(t, r)
+			waits := conditions.GetReason(machine, controlplanev1.MachineStorageEvacuatedCondition) == controlplanev1.StorageUnknownReason
 
-		g := NewWithT(t)
-		g.Expect(hasAnyHook(machine)).To(Equal(test.stay), name)
-		g.Expect(waits).To(Equal(test.pollsForStorage), name)
-		g.Expect(delay == r.PollInterval).To(Equal(test.pollsForStorage), name)
+			g := NewWithT(t)
+			g.Expect(hasAnyHook(machine)).To(Equal(test.stay), name)
+			g.Expect(waits).To(Equal(test.pollsForStorage), name)
+			g.Expect(delay == r.PollInterval).To(Equal(test.pollsForStorage), name)
+		})
 	}
 }
 
@@ -208,8 +220,10 @@ func TestBootstrapRecordShowsThatAClusterWasInitialized(t *testing.T) {
 		controlplane.BootstrapRecord{Machine: "cp", Done: true}.Marshal():  true,
 		"not JSON": true, // the safe assumption
 	} {
-		tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.BootstrapAnnotation: record}}}
-		NewWithT(t).Expect(everInitialized(&clusterv1.Cluster{}, tcp)).To(Equal(initialized), record)
+		t.Run(record, func(t *testing.T) {
+			tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.BootstrapAnnotation: record}}}
+			NewWithT(t).Expect(everInitialized(&clusterv1.Cluster{}, tcp)).To(Equal(initialized), record)
+		})
 	}
 }
 

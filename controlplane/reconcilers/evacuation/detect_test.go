@@ -19,7 +19,8 @@ import (
 // While a cluster has no local volumes, its Machines carry only a standby hook. Deleting a Machine checks for volumes again.
 func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T) {
 	volume, claim := storagetest.LocalVolume("db", commonName)
-	standbyHook, bothHooks := Equal(map[string]string{preDrainHook: standbyValue}), Equal(map[string]string{preDrainHook: "", preTerminateHook: ""})
+	standbyHook := Equal(map[string]string{preDrainHook: standbyValue})
+	bothHooks := Equal(map[string]string{preDrainHook: "", preTerminateHook: ""})
 
 	for name, test := range map[string]struct {
 		remote    client.Client // the workload cluster at the time of the deletion
@@ -31,26 +32,31 @@ func TestStandbyHookHoldsADeletionUntilLocalVolumesAreCheckedAgain(t *testing.T)
 		"one request fails":                              {remote: unreachableAPI(), nodeReady: metav1.ConditionTrue, hooks: standbyHook},
 		"the API stays down, as NodeReady Unknown shows": {remote: unreachableAPI(), nodeReady: metav1.ConditionUnknown, hooks: BeEmpty()},
 	} {
-		g, tcp, machine := NewWithT(t), &controlplanev1.TalosControlPlane{ObjectMeta: metaWatchedBy(unlabeled)}, newMachine()
-		machine.Finalizers = []string{"test"}
-		machine.Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineNodeReadyCondition, Status: test.nodeReady}}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metaWatchedBy(unlabeled)}
+			machine := newMachine()
+			machine.Finalizers = []string{"test"}
+			machine.Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineNodeReadyCondition, Status: test.nodeReady}}
 
-		r := reconcilerForClusterWatchedBy(thisManager, tcp, machine)
-		r.ClusterCache = &connectedCache{remote: newClient()}
+			r := reconcilerForClusterWatchedBy(thisManager, tcp, machine)
+			r.ClusterCache = &connectedCache{remote: newClient()}
 
-		machine, _ = reconcileAndGetMachine(t, r)
-		g.Expect(machine.Annotations).To(standbyHook, name)
-		g.Expect(r.Client.Delete(t.Context(), machine)).To(Succeed())
+			machine, _ = reconcileAndGetMachine(t, r)
+			g.Expect(machine.Annotations).To(standbyHook, name)
+			g.Expect(r.Client.Delete(t.Context(), machine)).To(Succeed())
 
-		r.ClusterCache = &connectedCache{remote: test.remote}
+			r.ClusterCache = &connectedCache{remote: test.remote}
 
-		machine, _ = reconcileAndGetMachine(t, r)
-		g.Expect(machine.Annotations).To(test.hooks, name)
+			machine, _ = reconcileAndGetMachine(t, r)
+			g.Expect(machine.Annotations).To(test.hooks, name)
+		})
 	}
 }
 
 func TestDeletionWaitsForTheFirstSearch(t *testing.T) {
-	g, machine := NewWithT(t), newMachine()
+	g := NewWithT(t)
+	machine := newMachine()
 	machine.Finalizers = []string{"test"}
 
 	r := reconcilerForClusterWatchedBy(thisManager, machine)
@@ -73,7 +79,9 @@ func TestDeletionWaitsForTheFirstSearch(t *testing.T) {
 func TestWithAnotherControlPlaneOnlyIchorsMachinesGetHooks(t *testing.T) {
 	for group, protected := range map[string]bool{bootstrapv1.GroupVersion.Group: true, "bootstrap.cluster.x-k8s.io": false} {
 		t.Run(group, func(t *testing.T) {
-			g, machine, cluster := NewWithT(t), newMachine(), &clusterv1.Cluster{}
+			g := NewWithT(t)
+			machine := newMachine()
+			cluster := &clusterv1.Cluster{}
 			machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: "TalosConfig", Name: commonName}
 
 			r := reconcilerForClusterWatchedBy(thisManager, machine)

@@ -57,7 +57,8 @@ func (r *Reconciler) evacuate(ctx context.Context, seen *observation) error {
 		return err
 	}
 
-	deletions, identities := make([]storage.Deletion, len(seen.deleted)), make([]nodelookup.Identity, len(seen.deleted))
+	deletions := make([]storage.Deletion, len(seen.deleted))
+	identities := make([]nodelookup.Identity, len(seen.deleted))
 
 	for i, machine := range seen.deleted {
 		identities[i], err = nodelookup.Read(ctx, r.Client, r.APIReader, machine)
@@ -99,11 +100,13 @@ func (r *Reconciler) plan(
 
 		// Longhorn may have taken long to read.
 		if expiry.Age(opened, now) > expiry.Recent {
-			source, opened = reader.Source(ctx), now
+			source = reader.Source(ctx)
+			opened = now
 			others = seen.enforced.Open(source, now)
 		}
 
-		p.state, p.checked = state, nodeops.Earliest(opened, now.Add(-state.Age()))
+		p.state = state
+		p.checked = nodeops.Earliest(opened, now.Add(-state.Age()))
 
 		cluster := state.Cluster().With(others, source)
 		for i, identity := range identities {
@@ -230,8 +233,8 @@ func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, deci
 		return nil
 	}
 
-	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node anyway. Any other
-	// error suggests that the managers, on whose status the verdict relied, do not respond.
+	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node
+	// anyway. Any other error suggests that the managers, on whose status the verdict relied, do not respond.
 	rejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err)
 	harmless := !p.state.Reachable(request.Node) && (rejected || !p.state.Managed())
 

@@ -61,7 +61,8 @@ func schedulableLonghornNodeW1(t *testing.T) *unstructured.Unstructured {
 }
 
 func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) {
-	g, node := NewWithT(t), schedulableLonghornNodeW1(t)
+	g := NewWithT(t)
+	node := schedulableLonghornNodeW1(t)
 	p := pass{remote: newClient(node), state: longhornWithNodesUp(t, "w1")}
 
 	for _, step := range []struct {
@@ -79,10 +80,11 @@ func TestEvacuationStepsSetSchedulingAndEvictionOnTheLonghornNode(t *testing.T) 
 	}
 }
 
-// The Machine of node w1 is deleted, and Longhorn responds to the update with err. A node that is not up gets no replicas anyway, but a timeout
-// while managers run makes the state uncertain. The default strategy is Evict.
+// The Machine of node w1 is deleted, and Longhorn responds to the update with err. A node that is not up gets no
+// replicas anyway, but a timeout while managers run makes the state uncertain. The default strategy is Evict.
 func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T) {
-	forbidden, invalid := apierrors.NewForbidden(schema.GroupResource{}, "w1", errors.New("down")), apierrors.NewInvalid(schema.GroupKind{}, "w1", nil)
+	forbidden := apierrors.NewForbidden(schema.GroupResource{}, "w1", errors.New("down"))
+	invalid := apierrors.NewInvalid(schema.GroupKind{}, "w1", nil)
 	timeout := apierrors.NewInternalError(errors.New("the webhook timed out"))
 
 	for name, test := range map[string]struct {
@@ -99,17 +101,19 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 		"no manager is left":                  {state: longhornWithNodesUp(t), err: timeout, holds: false},
 		"Longhorn is not installed":           {state: longhorn.NotInstalled(), err: timeout, holds: false},
 	} {
-		p := pass{state: test.state, remote: interceptor.NewClient(newClient(schedulableLonghornNodeW1(t)), interceptor.Funcs{
-			Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
-				return test.err
-			},
-		})}
+		t.Run(name, func(t *testing.T) {
+			p := pass{state: test.state, remote: interceptor.NewClient(newClient(schedulableLonghornNodeW1(t)), interceptor.Funcs{
+				Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
+					return test.err
+				},
+			})}
 
-		request := storage.Request{Node: "w1"}
-		request.Policy.Delete.Strategy = cmp.Or(test.strategy, bootstrapv1.StorageStrategyEvict)
+			request := storage.Request{Node: "w1"}
+			request.Policy.Delete.Strategy = cmp.Or(test.strategy, bootstrapv1.StorageStrategyEvict)
 
-		err := p.updateLonghorn(t.Context(), request, storage.DeletionDecision{Action: storage.ActionAllowTermination})
-		NewWithT(t).Expect(err != nil).To(Equal(test.holds), "%s: %v", name, err)
+			err := p.updateLonghorn(t.Context(), request, storage.DeletionDecision{Action: storage.ActionAllowTermination})
+			NewWithT(t).Expect(err != nil).To(Equal(test.holds), "%s: %v", name, err)
+		})
 	}
 }
 
@@ -123,27 +127,32 @@ func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 		"a member that died during its operation": {held: &disruption.Entry{Operation: "upgrade", ControlPlane: true}, wantControlPlane: true},
 		"an entry without the control-plane slot": {held: &disruption.Entry{Operation: "upgrade"}, controlPlane: true, wantControlPlane: false},
 	} {
-		g, machine, cluster := NewWithT(t), newMachine(), &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}
-		c, recorder := newClient(machine), events.NewFakeRecorder(2)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			machine := newMachine()
+			cluster := &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}
+			c := newClient(machine)
+			recorder := events.NewFakeRecorder(2)
 
-		lease, err := disruption.Read(t.Context(), c, cluster)
-		g.Expect(err).NotTo(HaveOccurred())
+			lease, err := disruption.Read(t.Context(), c, cluster)
+			g.Expect(err).NotTo(HaveOccurred())
 
-		if test.held != nil {
-			g.Expect(lease.Acquire(t.Context(), c, map[string]disruption.Entry{commonName: *test.held})).To(Succeed())
-		}
+			if test.held != nil {
+				g.Expect(lease.Acquire(t.Context(), c, map[string]disruption.Entry{commonName: *test.held})).To(Succeed())
+			}
 
-		p := pass{client: c, recorder: recorder, lease: lease, state: longhorn.NotInstalled()}
+			p := pass{client: c, recorder: recorder, lease: lease, state: longhorn.NotInstalled()}
 
-		for _, message := range []string{"10%", "20%"} {
-			decision := storage.DeletionDecision{Action: storage.ActionEvict, Acquire: true, Reason: controlplanev1.StorageEvacuatingReason, Message: message}
-			g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName, ControlPlane: test.controlPlane}, decision)).To(Succeed())
-		}
+			for _, message := range []string{"10%", "20%"} {
+				decision := storage.DeletionDecision{Action: storage.ActionEvict, Acquire: true, Reason: controlplanev1.StorageEvacuatingReason, Message: message}
+				g.Expect(p.execute(t.Context(), machine, storage.Deletion{Machine: commonName, ControlPlane: test.controlPlane}, decision)).To(Succeed())
+			}
 
-		want := disruption.Entry{Operation: disruption.Deletion, ControlPlane: test.wantControlPlane}
-		g.Expect(disruption.Read(t.Context(), c, cluster)).To(HaveField("Entries", HaveKeyWithValue(commonName, want)), name)
-		g.Expect(recorder.Events).To(Receive(HaveSuffix("10%")))
-		g.Expect(recorder.Events).NotTo(Receive(), "only a new reason is an event")
+			want := disruption.Entry{Operation: disruption.Deletion, ControlPlane: test.wantControlPlane}
+			g.Expect(disruption.Read(t.Context(), c, cluster)).To(HaveField("Entries", HaveKeyWithValue(commonName, want)), name)
+			g.Expect(recorder.Events).To(Receive(HaveSuffix("10%")))
+			g.Expect(recorder.Events).NotTo(Receive(), "only a new reason is an event")
+		})
 	}
 }
 
@@ -179,13 +188,16 @@ func TestMachineShowsWhetherItsDeletionMayHaveANodeDisruptsEtcdOrIsTerminating(t
 		"its etcd member is dead already":         {machine: controlPlane + "\nstatus: {conditions: [{type: " + controlplanev1.MachineEtcdMemberHealthyCondition + `, status: "False"}]}`, want: facts{disruptsEtcd: false}},
 		"drained":                                 {machine: "status: {conditions: [{type: Deleting, reason: WaitingForPreTerminateHook}]}", want: facts{terminating: true}},
 	} {
-		g, seen := NewWithT(t), &observation{cluster: &clusterv1.Cluster{}, initialized: test.initialized}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			seen := &observation{cluster: &clusterv1.Cluster{}, initialized: test.initialized}
 
-		machine := parse[clusterv1.Machine](t, test.machine)
+			machine := parse[clusterv1.Machine](t, test.machine)
 
-		d, err := seen.deletionOf(machine, nodelookup.Of(machine, nil, nil))
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(facts{mayHaveNode: d.MayHaveNode, disruptsEtcd: d.ControlPlane, terminating: d.Terminating}).To(Equal(test.want), name)
+			d, err := seen.deletionOf(machine, nodelookup.Of(machine, nil, nil))
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(facts{mayHaveNode: d.MayHaveNode, disruptsEtcd: d.ControlPlane, terminating: d.Terminating}).To(Equal(test.want), name)
+		})
 	}
 }
 
@@ -197,8 +209,10 @@ func TestDeletionWithoutANodeChangesNothingInLonghorn(t *testing.T) {
 }
 
 func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
-	g, machine := NewWithT(t), newMachine()
-	r, cluster := reconcilerForClusterWatchedBy(unlabeled, machine), &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}
+	g := NewWithT(t)
+	machine := newMachine()
+	r := reconcilerForClusterWatchedBy(unlabeled, machine)
+	cluster := &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}
 
 	lease, err := disruption.Read(t.Context(), r.Client, cluster)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -210,7 +224,8 @@ func TestWaitingDeletionDoesNotTakeTheLease(t *testing.T) {
 }
 
 func TestLeaseIsReadLiveOnlyForADeletion(t *testing.T) {
-	g, r := NewWithT(t), &Reconciler{Client: newClient(), APIReader: unreachableAPI()}
+	g := NewWithT(t)
+	r := &Reconciler{Client: newClient(), APIReader: unreachableAPI()}
 
 	seen := &observation{cluster: &clusterv1.Cluster{ObjectMeta: metaWatchedBy(unlabeled)}}
 	g.Expect(r.readLease(t.Context(), seen)).Error().NotTo(HaveOccurred(), "the cached Client is used")
@@ -219,7 +234,8 @@ func TestLeaseIsReadLiveOnlyForADeletion(t *testing.T) {
 	g.Expect(r.readLease(t.Context(), seen)).Error().To(MatchError(errUnreachable), "the live APIReader is used")
 }
 
-// A user can delete a Node too, so a remediated Machine without one is gone only if its infrastructure is also reported as not ready.
+// A user can delete a Node too, so a remediated Machine without one is gone only if its infrastructure is also reported
+// as not ready.
 func TestMachineIsGoneOnlyIfItsProviderShowsIt(t *testing.T) {
 	const remediated, nodeDeleted = `{type: HealthCheckSucceeded, status: "False"}`, "{type: NodeReady, reason: " + clusterv1.MachineNodeDeletedReason + "}"
 
@@ -230,7 +246,9 @@ func TestMachineIsGoneOnlyIfItsProviderShowsIt(t *testing.T) {
 		remediated + "," + nodeDeleted + `, {type: InfrastructureReady, status: "True"}`:            false,
 		"{type: InfrastructureReady, reason: " + clusterv1.MachineInfrastructureDeletedReason + "}": true,
 	} {
-		machine := parse[clusterv1.Machine](t, "status: {conditions: ["+list+"]}")
-		NewWithT(t).Expect(storageguard.RequestFor(&clusterv1.Cluster{}, nil, machine)).To(HaveField("Gone", gone), list)
+		t.Run(list, func(t *testing.T) {
+			machine := parse[clusterv1.Machine](t, "status: {conditions: ["+list+"]}")
+			NewWithT(t).Expect(storageguard.RequestFor(&clusterv1.Cluster{}, nil, machine)).To(HaveField("Gone", gone), list)
+		})
 	}
 }

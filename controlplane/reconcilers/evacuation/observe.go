@@ -97,8 +97,9 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	return seen, nil
 }
 
-// selects applies the watch filter. A Cluster without the label takes that of its TalosControlPlane, or else that of its first labeled
-// TalosStorage. The manager that reports on those objects therefore also protects the Machines, and no other does.
+// selects applies the watch filter. A Cluster without the label takes that of its TalosControlPlane, or else that of
+// its first labeled TalosStorage. The manager that reports on those objects therefore also protects the Machines, and
+// no other does.
 func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (bool, error) {
 	if r.WatchFilter == "" {
 		return true, nil
@@ -138,8 +139,8 @@ func everInitialized(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosContro
 	return controlplane.BootstrapMarkOf(tcp.Annotations).MayBeDone() || ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-// protectedByDefault reports whether a Machine is protected without a TalosStorage: it or its control plane is Ichor's, and the user has
-// not turned the protection off.
+// protectedByDefault reports whether a Machine is protected without a TalosStorage: it or its control plane is Ichor's,
+// and the user has not turned the protection off.
 func protectedByDefault(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) bool {
 	managed := cluster.Spec.ControlPlaneRef.APIGroup == controlplanev1.GroupVersion.Group || nodeops.Covers(machine)
 
@@ -170,8 +171,8 @@ func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.T
 	}
 }
 
-// needsStandby holds a deleted Machine after a failed search. If an earlier search has found no data, that verdict counts once the Node
-// is no longer ready, so that a cluster without data can be repaired while its API server is down.
+// needsStandby holds a deleted Machine after a failed search. If an earlier search has found no data, that verdict
+// counts once the Node is no longer ready, so that a cluster without data can be repaired while its API server is down.
 func (o *observation) needsStandby(machine *clusterv1.Machine) bool {
 	if machine.DeletionTimestamp.IsZero() {
 		return true

@@ -24,7 +24,8 @@ const (
 	preDrainHook     = controlplanev1.StoragePreDrainHookAnnotation
 	preTerminateHook = controlplanev1.StoragePreTerminateHookAnnotation
 
-	// standbyValue marks the pre-drain hook of a cluster in which no data was found yet. Such a hook holds a deletion for one more search.
+	// standbyValue marks the pre-drain hook of a cluster in which no data was found yet. Such a hook holds a deletion for
+	// one more search.
 	standbyValue = "standby"
 
 	// uncheckedValue takes its place until a search has succeeded.
@@ -69,7 +70,8 @@ func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	return errors.Join(errs...)
 }
 
-// setHooks adds or removes hooks. The patch is unconditional, because Cluster API writes to a new Machine too often to win a race.
+// setHooks adds or removes hooks. The patch is unconditional, because Cluster API writes to a new Machine too often to
+// win a race.
 func setHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine, present bool, hooks ...string) error {
 	if !slices.ContainsFunc(hooks, func(hook string) bool { return metav1.HasAnnotation(machine.ObjectMeta, hook) != present }) {
 		return nil
@@ -95,8 +97,8 @@ func patchHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine
 	return nil
 }
 
-// ensureDrainRule makes Cluster API drain Longhorn's pods last, because the other pods need them to detach their volumes. It leaves an
-// existing rule unchanged.
+// ensureDrainRule makes Cluster API drain Longhorn's pods last, because the other pods need them to detach their
+// volumes. It leaves an existing rule unchanged.
 func (r *Reconciler) ensureDrainRule(ctx context.Context, seen *observation) error {
 	if seen.memo.hasDrainRule || len(seen.protected) == 0 {
 		return nil

@@ -40,9 +40,11 @@ func joinedMachine() *clusterv1.Machine {
 }
 
 func TestSearchForReinstalledNodesRepeatsOnlyAfterAFailureOrANewlyJoinedMachine(t *testing.T) {
-	g, cache := NewWithT(t), &connectedCache{remote: unreachableAPI()}
+	g := NewWithT(t)
+	cache := &connectedCache{remote: unreachableAPI()}
 	notJoined := &clusterv1.Machine{}
-	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{}, protected: []*clusterv1.Machine{notJoined}}
+	r := &Reconciler{ClusterCache: cache}
+	seen := &observation{memo: &memo{}, protected: []*clusterv1.Machine{notJoined}}
 	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed(), "no Machine has joined, so the unreachable API is not searched")
 
 	seen.protected = append(seen.protected, joinedMachine())
@@ -55,11 +57,15 @@ func TestSearchForReinstalledNodesRepeatsOnlyAfterAFailureOrANewlyJoinedMachine(
 	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed(), "no other Machine has joined, so it is not searched")
 }
 
-// A recovery of a reinstalled node's disks is in progress. Longhorn's state is read through the cache, which is unreachable at first.
+// A recovery of a reinstalled node's disks is in progress. Longhorn's state is read through the cache, which is
+// unreachable at first.
 func TestDiskRecoveryEndsOnlyAfterAFreshReadOfLonghornConfirmsIt(t *testing.T) {
-	g, cache := NewWithT(t), &connectedCache{remote: unreachableAPI()}
-	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{recovering: true}}
-	failingSearch, searchFindsNothing := unreachableAPI(), newClient()
+	g := NewWithT(t)
+	cache := &connectedCache{remote: unreachableAPI()}
+	r := &Reconciler{ClusterCache: cache}
+	seen := &observation{memo: &memo{recovering: true}}
+	failingSearch := unreachableAPI()
+	searchFindsNothing := newClient()
 
 	g.Expect(r.advanceRecovery(t.Context(), seen, failingSearch)).To(MatchError(errUnreachable))
 	g.Expect(seen.memo.recovering).To(BeTrue(), "the search for replacements failed")
@@ -68,14 +74,16 @@ func TestDiskRecoveryEndsOnlyAfterAFreshReadOfLonghornConfirmsIt(t *testing.T) {
 	g.Expect(seen.memo.recovering).To(BeTrue(), "the state is unreadable")
 	g.Expect(cache.storageReads).To(Equal(1), "only a cached read: a pending recovery needs no fresh state")
 
-	cache.remote, cache.storageReads = newClient(), 0
+	cache.remote = newClient()
+	cache.storageReads = 0
 	g.Expect(r.advanceRecovery(t.Context(), seen, searchFindsNothing)).To(Succeed())
 	g.Expect(seen.memo.recovering).To(BeFalse())
 	g.Expect(cache.storageReads).To(Equal(2), "a cached read, and a fresh one that confirms the end")
 }
 
 func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T) {
-	g, cache := NewWithT(t), &connectedCache{remote: newClient()}
+	g := NewWithT(t)
+	cache := &connectedCache{remote: newClient()}
 	message, _ := storageguard.Obstacle(t.Context(), newClient(), cache, &clusterv1.Cluster{}, joinedMachine())
 	g.Expect(message).To(BeEmpty(), "a readable cluster without volumes blocks nothing")
 	g.Expect(cache.storageReads).To(Equal(2), "one read for Longhorn, and one for the other systems")
@@ -86,14 +94,17 @@ func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T)
 }
 
 func TestSearchForDegradedVolumesRepeatsWhileAnOperationAwaitsRebuildsAndOnceMore(t *testing.T) {
-	g, cache := NewWithT(t), &connectedCache{remote: newClient()}
-	r, seen := &Reconciler{ClusterCache: cache}, &observation{memo: &memo{}, protected: []*clusterv1.Machine{joinedMachine()}}
+	g := NewWithT(t)
+	cache := &connectedCache{remote: newClient()}
+	r := &Reconciler{ClusterCache: cache}
+	seen := &observation{memo: &memo{}, protected: []*clusterv1.Machine{joinedMachine()}}
 	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed())
 
 	seen.awaitsRebuilds = true
 	g.Expect(r.recoverStorage(t.Context(), seen)).To(Succeed())
 
-	seen.awaitsRebuilds, cache.remote = false, unreachableAPI()
+	seen.awaitsRebuilds = false
+	cache.remote = unreachableAPI()
 	g.Expect(r.recoverStorage(t.Context(), seen)).To(MatchError(errUnreachable), "the operation may have degraded a volume after the last search")
 }
 
@@ -105,7 +116,9 @@ func TestPlanThatBeginsToWaitForStorageStartsAReconcile(t *testing.T) {
 		return tcp
 	}
 
-	g, running, unsafe := NewWithT(t), plan(controlplanev1.PlanOperationRunningReason), plan(controlplanev1.StorageUnsafeReason)
+	g := NewWithT(t)
+	running := plan(controlplanev1.PlanOperationRunningReason)
+	unsafe := plan(controlplanev1.StorageUnsafeReason)
 	g.Expect(storageWaitBegins.Update(event.UpdateEvent{ObjectOld: running, ObjectNew: unsafe})).To(BeTrue())
 	g.Expect(storageWaitBegins.Update(event.UpdateEvent{ObjectOld: unsafe, ObjectNew: unsafe})).To(BeFalse())
 	g.Expect(storageWaitBegins.Update(event.UpdateEvent{ObjectOld: unsafe, ObjectNew: running})).To(BeFalse())

@@ -13,7 +13,8 @@ import (
 func TestEvacuationIsReportedAsStalledAfterTheTimeout(t *testing.T) {
 	const blockingVolumes = 1
 
-	m, deletions := &memo{}, []storage.Deletion{{Machine: "w1"}}
+	m := &memo{}
+	deletions := []storage.Deletion{{Machine: "w1"}}
 	deletions[0].Request.Policy.Delete.StallTimeoutSeconds = 60
 
 	for _, test := range []struct {

@@ -54,7 +54,8 @@ var storageWaitBegins predicate.Predicate = objects.Updated(func(before, after *
 
 var machineEvents = objects.OnEvent(enqueueCluster)
 
-// enqueueCluster merges the events of Machines, because each reconcile reads them all. A deletion may need a hook, and does not wait.
+// enqueueCluster merges the events of Machines, because each reconcile reads them all. A deletion may need a hook, and
+// does not wait.
 func enqueueCluster(ctx context.Context, machine client.Object, q objects.Queue) {
 	for _, request := range objects.LabeledCluster(ctx, machine) {
 		if machine.GetDeletionTimestamp().IsZero() {
@@ -74,8 +75,8 @@ func (r *Reconciler) evacuatingCluster(ctx context.Context, lease client.Object)
 	})
 }
 
-// machineChanged ignores the steps of node operations except Heal, because each reconcile reads all Machines. The lease reports their
-// start and end.
+// machineChanged ignores the steps of node operations except Heal, because each reconcile reads all Machines. The lease
+// reports their start and end.
 func machineChanged(e event.UpdateEvent) bool {
 	before, _ := e.ObjectOld.(*clusterv1.Machine)
 	after, _ := e.ObjectNew.(*clusterv1.Machine)

@@ -22,6 +22,8 @@ func TestOnlyRelevantChangesOfAMachineCauseAReconcile(t *testing.T) {
 		"status: {conditions: [{type: Ready, reason: Ready}]}":                        false, // no deletion depends on it
 		"metadata: {annotations: {" + controlplanev1.OperationAnnotation + ": '{}'}}": false, // an operation's frequent progress records
 	} {
-		check.EqualIn(t, change, reconciles, machineChanged(event.UpdateEvent{ObjectOld: &clusterv1.Machine{}, ObjectNew: parse[clusterv1.Machine](t, change)}))
+		t.Run(change, func(t *testing.T) {
+			check.EqualIn(t, change, reconciles, machineChanged(event.UpdateEvent{ObjectOld: &clusterv1.Machine{}, ObjectNew: parse[clusterv1.Machine](t, change)}))
+		})
 	}
 }

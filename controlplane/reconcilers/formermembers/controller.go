@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package formermembers watches the nodes that may have etcd data although their Machine is gone. It shuts down or erases one that
-// responds, and reports a second cluster. Package former makes the decisions.
+// Package formermembers watches the nodes that may have etcd data although their Machine is gone. It shuts down or
+// erases one that responds, and reports a second cluster. Package former makes the decisions.
 package formermembers
 
 import (
@@ -81,7 +81,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	members, err := former.Read(tcp.Annotations)
 	reported := metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation)
 
-	if len(members) == 0 && !reported || !tcp.DeletionTimestamp.IsZero() || !watchfilter.Selects(r.WatchFilter, tcp) {
+	if (len(members) == 0 && !reported) || !tcp.DeletionTimestamp.IsZero() || !watchfilter.Selects(r.WatchFilter, tcp) {
 		r.lastServed.Delete(request.NamespacedName)
 		r.Talos.Forget(request.NamespacedName)
 
@@ -136,7 +136,8 @@ func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosCon
 
 // secondClusterReport keeps the first message until nothing has served for a while.
 func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, serving string) string {
-	key, now := client.ObjectKeyFromObject(tcp), r.Clock.Now()
+	key := client.ObjectKeyFromObject(tcp)
+	now := r.Clock.Now()
 	reported := tcp.Annotations[controlplanev1.SecondClusterAnnotation]
 
 	if serving != "" {
@@ -157,7 +158,8 @@ func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, 
 	return reported
 }
 
-// save reads the TalosControlPlane again, because its status has often changed during the probes, and their evidence is gone by the next pass.
+// save reads the TalosControlPlane again, because its status has often changed during the probes, and their evidence is
+// gone by the next pass.
 func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten []string, report string) error {
 	return clientretry.RetryOnConflict(clientretry.DefaultBackoff, func() error {
 		tcp := &controlplanev1.TalosControlPlane{}

@@ -98,7 +98,8 @@ func (w *watch) restoring() bool {
 func (w *watch) visitAll(ctx context.Context, members former.Members) []visit {
 	var probes sync.WaitGroup
 
-	visits, byAPI := make([]visit, len(members)), make([]string, len(members))
+	visits := make([]visit, len(members))
+	byAPI := make([]string, len(members))
 
 	for i, m := range members {
 		probes.Go(func() { visits[i] = w.visit(ctx, m) })
@@ -123,7 +124,8 @@ func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
 
 	if !w.hasMachine(m) {
 		node := w.nodes.Observe(ctx, m.Machine)[m.Machine]
-		seen.Etcd, seen.Wiped = node.Etcd, errors.Is(node.Err, talos.ErrMaintenance)
+		seen.Etcd = node.Etcd
+		seen.Wiped = errors.Is(node.Err, talos.ErrMaintenance)
 	}
 
 	if seen.Now.Sub(m.Since) > former.Lifetime {
@@ -216,7 +218,8 @@ func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []stri
 	return host.Spec.Release.WipeDisks, "", age
 }
 
-// checkAPIServers needs no Talos API. The restore has deleted the member's Node, so one that is older can only be the old cluster's.
+// checkAPIServers needs no Talos API. The restore has deleted the member's Node, so one that is older can only be the
+// old cluster's.
 func (w *watch) checkAPIServers(ctx context.Context, m former.Member) string {
 	if m.NodeName != "" {
 		if created, _ := workload.NodeCreated(ctx, w.client, client.ObjectKeyFromObject(w.cluster), m.NodeName); !created.IsZero() && created.Before(m.Since) {

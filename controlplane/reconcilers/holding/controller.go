@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package holding records in each workload cluster that this management cluster manages it, and pauses a Cluster that another one holds.
-// A pause is the only signal that also stops Cluster API and the infrastructure provider. Package holder makes the decisions.
+// Package holding records in each workload cluster that this management cluster manages it, and pauses a Cluster that
+// another one holds. A pause is the only signal that also stops Cluster API and the infrastructure provider. Package
+// holder makes the decisions.
 //
-// While the record cannot be read, nothing changes: the last holder can repair the cluster, and any other stays paused until its
-// user takes over.
+// While the record cannot be read, nothing changes: the last holder can repair the cluster, and any other stays paused
+// until its user takes over.
 //
 // A copy of the holder's objects stays paused while it claims the cluster in the record. A live holder objects at its next check.
 package holding
@@ -59,7 +60,8 @@ type Reconciler struct {
 	// claims holds the pendingClaim of each waiting copy.
 	claims sync.Map
 
-	// arrivals holds the UID of each copy that was seen paused by someone else, as the target of a move is. After a restart, it waits.
+	// arrivals holds the UID of each copy that was seen paused by someone else, as the target of a move is. After a
+	// restart, it waits.
 	arrivals sync.Map
 }
 
@@ -104,7 +106,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		}
 	}
 
-	result, changed := ctrl.Result{RequeueAfter: r.HealthInterval}, cluster.DeepCopy()
+	result := ctrl.Result{RequeueAfter: r.HealthInterval}
+	changed := cluster.DeepCopy()
 
 	if err := r.hold(ctx, changed, since); err != nil {
 		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check who manages the cluster, retrying", "err", err)

@@ -68,12 +68,14 @@ type management struct {
 }
 
 func newManagement(t *testing.T, api *workloadAPI, uid types.UID, annotations map[string]string) *management {
-	m, scheme := &management{WithT: NewWithT(t), ctx: t.Context(), api: api, clock: clocktesting.NewFakeClock(time.Now())}, runtime.NewScheme()
+	m := &management{WithT: NewWithT(t), ctx: t.Context(), api: api, clock: clocktesting.NewFakeClock(time.Now())}
+	scheme := runtime.NewScheme()
 	m.Expect(errors.Join(corev1.AddToScheme(scheme), clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme))).To(Succeed())
 
 	meta := metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name, UID: uid, Annotations: annotations, Finalizers: []string{clusterv1.ClusterFinalizer}}
 	cluster := &clusterv1.Cluster{ObjectMeta: meta}
-	cluster.Spec.ControlPlaneRef.APIGroup, cluster.Spec.ControlPlaneRef.Name = controlplanev1.GroupVersion.Group, key.Name
+	cluster.Spec.ControlPlaneRef.APIGroup = controlplanev1.GroupVersion.Group
+	cluster.Spec.ControlPlaneRef.Name = key.Name
 
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(cluster, &controlplanev1.TalosControlPlane{ObjectMeta: meta}).Build()
 	m.Reconciler = &Reconciler{Client: c, Clusters: api, Recorder: &events.FakeRecorder{}, Name: string(uid), Clock: m.clock, HealthInterval: time.Minute}

@@ -22,7 +22,8 @@ import (
 // checksToObject is how many of its periodic checks a holder has to object to a copy.
 const checksToObject = 3
 
-// pendingClaim is since when a copy has found its claim in the record. It is not stored: an outage or a restart begins the wait again.
+// pendingClaim is since when a copy has found its claim in the record. It is not stored: an outage or a restart begins
+// the wait again.
 type pendingClaim struct {
 	cluster types.UID
 	since   time.Time
@@ -41,7 +42,8 @@ func (r *Reconciler) awaitObjection(ctx context.Context, c client.Writer, held *
 	}
 
 	if !slices.Contains(held.Claimants, string(cluster.UID)) {
-		held.Claimants, pending = append(held.Claimants, string(cluster.UID)), pendingClaim{}
+		held.Claimants = append(held.Claimants, string(cluster.UID))
+		pending = pendingClaim{}
 
 		if err := held.Write(ctx, c); err != nil {
 			return false, err
@@ -63,15 +65,17 @@ func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
 	pause(cluster, holder.Waiting(cluster, r.objectionTimeout()), term)
 }
 
-// endsMove reports whether a copy may succeed the holder at once. A pause of the holder alone could be maintenance during a drill.
+// endsMove reports whether a copy may succeed the holder at once. A pause of the holder alone could be maintenance
+// during a drill.
 func (r *Reconciler) endsMove(held *workload.Holding, cluster *clusterv1.Cluster) bool {
 	_, arrivedPaused := r.arrivals.Load(cluster.UID)
 
 	return arrivedPaused && !holder.WasRefused(cluster) && held.Yields(holder.ManagerOf(cluster, ""))
 }
 
-// whilePaused keeps the record of a holder that its user has paused. A move deletes the kubeconfig before the Cluster, so the pause is
-// the source's only chance to spare the target its wait. A holder whose control plane alone is paused still objects.
+// whilePaused keeps the record of a holder that its user has paused. A move deletes the kubeconfig before the Cluster,
+// so the pause is the source's only chance to spare the target its wait. A holder whose control plane alone is paused
+// still objects.
 func (r *Reconciler) whilePaused(ctx context.Context, cluster *clusterv1.Cluster) ctrl.Result {
 	if id, _ := holder.LastKnown(cluster); id != string(cluster.UID) {
 		r.arrivals.Store(cluster.UID, true)

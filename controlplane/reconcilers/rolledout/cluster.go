@@ -24,8 +24,9 @@ import (
 
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters/status,verbs=patch
 
-// ClusterReconciler copies the RolledOut condition of a TalosControlPlane to its Cluster, if that has a ClusterClass. The TalosControlPlane
-// is then not in Git, and Cluster API's own conditions cannot tell a stopped rollout from a running one.
+// ClusterReconciler copies the RolledOut condition of a TalosControlPlane to its Cluster, if that has a ClusterClass.
+// The TalosControlPlane is then not in Git, and Cluster API's own conditions cannot tell a stopped rollout from a
+// running one.
 type ClusterReconciler struct {
 	Client    client.Client
 	APIReader client.Reader
@@ -86,13 +87,17 @@ func clusterCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
 
 	switch own := conditions.Get(tcp, controlplanev1.RolledOutCondition); {
 	case plan.Reason == controlplanev1.PlanPausedReason:
-		condition.Reason, condition.Message = plan.Reason, plan.Message
+		condition.Reason = plan.Reason
+		condition.Message = plan.Message
 	case !isCurrent(tcp, controlplanev1.RolledOutCondition):
-		condition.Reason, condition.Message = controlplanev1.RolloutPendingReason, "Waiting for the manager to see the change"
+		condition.Reason = controlplanev1.RolloutPendingReason
+		condition.Message = "Waiting for the manager to see the change"
 	case own.Reason == controlplanev1.RolloutInProgressReason:
 		condition.Reason, condition.Message = own.Reason, controlplane.Headline(plan.Reason, plan.Message)
 	default:
-		condition.Status, condition.Reason, condition.Message = own.Status, own.Reason, own.Message
+		condition.Status = own.Status
+		condition.Reason = own.Reason
+		condition.Message = own.Message
 	}
 
 	return condition

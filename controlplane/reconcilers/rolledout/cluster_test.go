@@ -41,25 +41,32 @@ func TestClusterWithAClassReportsOnlyACurrentRollout(t *testing.T) {
 		"a paused Cluster":                  {func(c *cluster, _ *plane) { c.Spec.Paused = new(true) }, ""},
 		"no class":                          {func(c *cluster, _ *plane) { c.Spec.Topology = clusterv1.Topology{} }, ""},
 	} {
-		g, ctx, scheme := NewWithT(t), t.Context(), runtime.NewScheme()
-		g.Expect(errors.Join(clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme))).To(Succeed())
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			ctx := t.Context()
+			scheme := runtime.NewScheme()
+			g.Expect(errors.Join(clusterv1.AddToScheme(scheme), controlplanev1.AddToScheme(scheme))).To(Succeed())
 
-		named := metav1.ObjectMeta{Namespace: "team", Name: "c", Generation: 1}
-		c, cached := &cluster{ObjectMeta: named}, &plane{ObjectMeta: named}
-		c.Spec.ControlPlaneRef.APIGroup, c.Spec.ControlPlaneRef.Name, c.Spec.Topology.Version = controlplanev1.GroupVersion.Group, cached.Name, "v1.36.1"
-		conditions.Set(c, metav1.Condition{Type: clusterv1.ClusterTopologyReconciledCondition, Status: metav1.ConditionTrue, Reason: "Done"})
-		conditions.Set(cached, controlplane.RolledOut(controlplanev1.PlanUpToDateReason, ""))
+			named := metav1.ObjectMeta{Namespace: "team", Name: "c", Generation: 1}
+			c := &cluster{ObjectMeta: named}
+			cached := &plane{ObjectMeta: named}
+			c.Spec.ControlPlaneRef.APIGroup = controlplanev1.GroupVersion.Group
+			c.Spec.ControlPlaneRef.Name = cached.Name
+			c.Spec.Topology.Version = "v1.36.1"
+			conditions.Set(c, metav1.Condition{Type: clusterv1.ClusterTopologyReconciledCondition, Status: metav1.ConditionTrue, Reason: "Done"})
+			conditions.Set(cached, controlplane.RolledOut(controlplanev1.PlanUpToDateReason, ""))
 
-		live := cached.DeepCopy()
-		test.change(c, live)
+			live := cached.DeepCopy()
+			test.change(c, live)
 
-		r := &ClusterReconciler{
-			Client:    fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(c).WithObjects(c, cached).Build(),
-			APIReader: fake.NewClientBuilder().WithScheme(scheme).WithObjects(live).Build(),
-		}
+			r := &ClusterReconciler{
+				Client:    fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(c).WithObjects(c, cached).Build(),
+				APIReader: fake.NewClientBuilder().WithScheme(scheme).WithObjects(live).Build(),
+			}
 
-		_, err := r.Reconcile(ctx, ctrl.Request{NamespacedName: client.ObjectKeyFromObject(c)})
-		g.Expect(errors.Join(err, r.Client.Get(ctx, client.ObjectKeyFromObject(c), c))).To(Succeed(), name)
-		g.Expect(conditions.GetReason(c, controlplanev1.RolledOutCondition)).To(Equal(test.reason), name)
+			_, err := r.Reconcile(ctx, ctrl.Request{NamespacedName: client.ObjectKeyFromObject(c)})
+			g.Expect(errors.Join(err, r.Client.Get(ctx, client.ObjectKeyFromObject(c), c))).To(Succeed(), name)
+			g.Expect(conditions.GetReason(c, controlplanev1.RolledOutCondition)).To(Equal(test.reason), name)
+		})
 	}
 }

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rolledout sets the RolledOut condition of the settings: TalosClusterConfigs, TalosConfigPatches and TalosStorages. It also
-// sets that of a Cluster with a ClusterClass.
+// Package rolledout sets the RolledOut condition of the settings: TalosClusterConfigs, TalosConfigPatches and
+// TalosStorages. It also sets that of a Cluster with a ClusterClass.
 //
-// A GitOps tool assesses each object alone, right after it has applied a commit. The TalosControlPlane still reports the previous rollout
-// then, and only the edited object shows by its generation that its status is stale. That object therefore has to report the rollout.
+// A GitOps tool assesses each object alone, right after it has applied a commit. The TalosControlPlane still reports
+// the previous rollout then, and only the edited object shows by its generation that its status is stale. That object
+// therefore has to report the rollout.
 package rolledout
 
 import (
@@ -84,7 +85,8 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 }
 
 func rolledOutChanged(e event.UpdateEvent) bool {
-	before, after := e.ObjectOld.(object), e.ObjectNew.(object)
+	before := e.ObjectOld.(object)
+	after := e.ObjectNew.(object)
 
 	return conditions.IsTrue(before, controlplanev1.RolledOutCondition) != conditions.IsTrue(after, controlplanev1.RolledOutCondition)
 }
@@ -109,9 +111,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	return retry.OnConflict(ctrl.Result{}, err)
 }
 
-// unfinished leaves out the settings whose generation has been rolled out. Each later rollout would otherwise write to all of them.
+// unfinished leaves out the settings whose generation has been rolled out. Each later rollout would otherwise write to
+// all of them.
 func (r *Reconciler) unfinished(ctx context.Context, namespace string) (settings []setting, _ error) {
-	configs, patches, storages := &bootstrapv1.TalosClusterConfigList{}, &bootstrapv1.TalosConfigPatchList{}, &bootstrapv1.TalosStorageList{}
+	configs := &bootstrapv1.TalosClusterConfigList{}
+	patches := &bootstrapv1.TalosConfigPatchList{}
+	storages := &bootstrapv1.TalosStorageList{}
 	if err := r.list(ctx, namespace, configs, patches, storages); err != nil {
 		return nil, err
 	}
@@ -178,7 +183,8 @@ func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]
 		return nil, err
 	}
 
-	clusters, configs := &clusterv1.ClusterList{}, &bootstrapv1.TalosConfigList{}
+	clusters := &clusterv1.ClusterList{}
+	configs := &bootstrapv1.TalosConfigList{}
 	if err := r.list(ctx, namespace, clusters, configs); err != nil {
 		return nil, err
 	}
@@ -216,14 +222,15 @@ func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]
 	return found, nil
 }
 
-// reasonOf returns RolloutPendingReason only for a state that ends without another change, because Argo CD's next sync wave waits for it.
+// reasonOf returns RolloutPendingReason only for a state that ends without another change, because Argo CD's next sync
+// wave waits for it.
 func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, plan schedule.Summary, revision string) string {
 	reason := controlplanev1.RolloutInProgressReason
 	if plan.Settings == revision {
 		reason = controlplane.RolledOut(plan.Reason, "").Reason
 	}
 
-	unreported := conditions.IsTrue(tcp, controlplanev1.RolledOutCondition) || reportsOn(cluster) && conditions.IsTrue(cluster, controlplanev1.RolledOutCondition)
+	unreported := conditions.IsTrue(tcp, controlplanev1.RolledOutCondition) || (reportsOn(cluster) && conditions.IsTrue(cluster, controlplanev1.RolledOutCondition))
 
 	if reason != controlplanev1.RolledOutReason && unreported && !annotations.IsPaused(cluster, tcp) {
 		return controlplanev1.RolloutPendingReason
@@ -232,13 +239,14 @@ func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane,
 	return reason
 }
 
-// conditionOf is true without a Cluster, so that a GitOps tool can go on to create it. Its message has no details, which change with each step.
+// conditionOf is true without a Cluster, so that a GitOps tool can go on to create it. Its message has no details,
+// which change with each step.
 func conditionOf(s setting, clusters map[string]progress) metav1.Condition {
 	_, isPatch := s.object.(*bootstrapv1.TalosConfigPatch)
 	names := map[string][]string{}
 
 	for name, p := range clusters {
-		if targeting.Matches(s.target, s.object.GetNamespace(), p.cluster) || isPatch && p.referenced[s.object.GetName()] {
+		if targeting.Matches(s.target, s.object.GetNamespace(), p.cluster) || (isPatch && p.referenced[s.object.GetName()]) {
 			names[p.reason] = append(names[p.reason], name)
 		}
 	}

@@ -44,13 +44,17 @@ func TestSettingFollowsTheRolloutOfItsGeneration(t *testing.T) {
 		&bootstrapv1.TalosConfigPatch{ObjectMeta: named("referenced")},
 	} {
 		t.Run(edited.GetName(), func(t *testing.T) {
-			g, ctx, scheme := NewWithT(t), t.Context(), runtime.NewScheme()
+			g := NewWithT(t)
+			ctx := t.Context()
+			scheme := runtime.NewScheme()
 			for _, add := range []func(*runtime.Scheme) error{corev1.AddToScheme, clusterv1.AddToScheme, bootstrapv1.AddToScheme, controlplanev1.AddToScheme} {
 				g.Expect(add(scheme)).To(Succeed())
 			}
 
-			cluster, tcp := &clusterv1.Cluster{ObjectMeta: named("c")}, &controlplanev1.TalosControlPlane{ObjectMeta: named("cp")}
-			cluster.Spec.ControlPlaneRef.APIGroup, cluster.Spec.ControlPlaneRef.Name = controlplanev1.GroupVersion.Group, tcp.Name
+			cluster := &clusterv1.Cluster{ObjectMeta: named("c")}
+			tcp := &controlplanev1.TalosControlPlane{ObjectMeta: named("cp")}
+			cluster.Spec.ControlPlaneRef.APIGroup = controlplanev1.GroupVersion.Group
+			cluster.Spec.ControlPlaneRef.Name = tcp.Name
 			config := &bootstrapv1.TalosConfig{ObjectMeta: named("w1"), Spec: bootstrapv1.TalosConfigSpec{PatchRefs: []bootstrapv1.PatchReference{{Name: "referenced"}}}}
 			unrelated := &bootstrapv1.TalosConfigPatch{ObjectMeta: named("unrelated")}
 

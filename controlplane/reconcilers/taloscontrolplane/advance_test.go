@@ -94,7 +94,9 @@ func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 
 	if w.deleting != nil {
 		last := &seen.snapshot.Machines[2]
-		last.Deletion, last.Hook, last.ShutdownCalled = &controlplane.Deletion{}, w.deleting.Hook, w.deleting.ShutdownCalled
+		last.Deletion = &controlplane.Deletion{}
+		last.Hook = w.deleting.Hook
+		last.ShutdownCalled = w.deleting.ShutdownCalled
 	}
 
 	if w.r.prober().isProbeDue(seen) || w.r.prober().startingNodeChanged(ctx, seen) {
@@ -107,8 +109,8 @@ func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 	return seen.fresh
 }
 
-// A starting node is noticed within two seconds, without probing healthy nodes more often. A node that never responds is not probed at that
-// rate forever.
+// A starting node is noticed within two seconds, without probing healthy nodes more often. A node that never responds
+// is not probed at that rate forever.
 func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 	t.Parallel()
 
@@ -145,8 +147,9 @@ func TestStartingNodeIsProbedMoreOftenThanHealthyNodes(t *testing.T) {
 	}
 }
 
-// A node is probed frequently in two phases of its Machine's deletion. After the pre-terminate hook is removed, the node can still join
-// etcd in the seconds until its infrastructure is deleted. While the node shuts down, the deletion is waiting for it.
+// A node is probed frequently in two phases of its Machine's deletion. After the pre-terminate hook is removed, the
+// node can still join etcd in the seconds until its infrastructure is deleted. While the node shuts down, the deletion
+// is waiting for it.
 func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 	t.Parallel()
 
@@ -191,8 +194,8 @@ func TestNodeIsProbedFrequentlyAfterHookRemovalOrDuringShutdown(t *testing.T) {
 	}
 }
 
-// Until the control plane is initialized, all nodes are probed at least every two seconds, because the same probe detects the first
-// response of the workload cluster's API server.
+// Until the control plane is initialized, all nodes are probed at least every two seconds, because the same probe
+// detects the first response of the workload cluster's API server.
 func TestFirstAPIServerResponseIsNoticedQuickly(t *testing.T) {
 	t.Parallel()
 

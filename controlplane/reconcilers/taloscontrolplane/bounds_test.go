@@ -26,8 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Messages stay within the API's limit for any input from nodes, users and Cluster API, and any number of machines. So do the summaries
-// that Cluster API builds from a Machine's conditions.
+// Messages stay within the API's limit for any input from nodes, users and Cluster API, and any number of machines. So
+// do the summaries that Cluster API builds from a Machine's conditions.
 func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	content, err := os.ReadFile("../../../config/controlplane/crd/bases/controlplane.ichor.maesh.dev_taloscontrolplanes.yaml")
 	check.NoError(t, err)
@@ -36,7 +36,8 @@ func TestStatusMessagesStayWithinCRDLimits(t *testing.T) {
 	check.NoError(t, yaml.Unmarshal(content, definition))
 
 	status := definition.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"].Properties
-	planLimit, conditionLimit := status["plan"].Properties["message"].MaxLength, status["conditions"].Items.Schema.Properties["message"].MaxLength
+	planLimit := status["plan"].Properties["message"].MaxLength
+	conditionLimit := status["conditions"].Items.Schema.Properties["message"].MaxLength
 
 	long := strings.Repeat("endless ", 20_000)
 	seen := healthyPlane()

@@ -16,10 +16,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// setConditions derives the control plane's conditions from those of its Machines, so a briefly unreachable node changes
-// none.
+// setConditions derives the control plane's conditions from those of its Machines, so a briefly unreachable node
+// changes none.
 func setConditions(ctx context.Context, seen *observation, decision controlplane.Decision) {
-	tcp, machines := seen.controlPlane, seen.own()
+	tcp := seen.controlPlane
+	machines := seen.own()
 	members := controlplane.EtcdOf(seen.snapshot)
 
 	for _, condition := range []metav1.Condition{

@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// etcdCondition combines the member list with the Machines' conditions. A member that is unreachable past the grace period
-// is unknown rather than unhealthy, because it may still vote.
+// etcdCondition combines the member list with the Machines' conditions. A member that is unreachable past the grace
+// period is unknown rather than unhealthy, because it may still vote.
 //
 //nolint:gocyclo // One case for each member state.
 func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
@@ -49,7 +49,8 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		case member.Evidence < etcd.ByNameAndAddress:
 			problems = append(problems, fmt.Sprintf("member %s matches no Machine", member))
 		case member.Name == "":
-			problems, reportedAlarms[member.ID] = append(problems, fmt.Sprintf("member %s %s", member, member.Problem)), true
+			problems = append(problems, fmt.Sprintf("member %s %s", member, member.Problem))
+			reportedAlarms[member.ID] = true
 		case member.Learner:
 			problems = append(problems, fmt.Sprintf("member %s is a learner and cannot vote until it catches up", member))
 		case member.Healthy():
@@ -57,7 +58,8 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		case seen.etcdMemberStatus(member.Host) == metav1.ConditionUnknown && !alarmed(members, member.ID):
 			silent = append(silent, fmt.Sprintf("member %s %s", member, member.Problem))
 		default:
-			problems, reportedAlarms[member.ID] = append(problems, fmt.Sprintf("member %s %s", member, member.Problem)), true
+			problems = append(problems, fmt.Sprintf("member %s %s", member, member.Problem))
+			reportedAlarms[member.ID] = true
 		}
 	}
 
@@ -131,8 +133,8 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 	}
 }
 
-// availableCondition is true when etcd has a quorum and a machine has a whole Kubernetes control plane, unless the endpoint
-// is down.
+// availableCondition is true when etcd has a quorum and a machine has a whole Kubernetes control plane, unless the
+// endpoint is down.
 func availableCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.AvailableCondition
 

@@ -51,10 +51,11 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 	return trueCondition(controlplanev1.RollingOutCondition, controlplanev1.RollingOutReason, message)
 }
 
-// pendingNodes describes the nodes that lack their Talos version or config, workers included, or returns "". Cluster API cannot see that
-// from their Machines. A node that is only unreachable or being deleted does not count.
+// pendingNodes describes the nodes that lack their Talos version or config, workers included, or returns "". Cluster
+// API cannot see that from their Machines. A node that is only unreachable or being deleted does not count.
 func (o *observation) pendingNodes() string {
-	summary, deleting := o.operations, 0
+	summary := o.operations
+	deleting := 0
 
 	for i := range o.all {
 		if !o.all[i].DeletionTimestamp.IsZero() {
@@ -82,7 +83,8 @@ func withNodeOperations(rollingOut metav1.Condition, seen *observation) metav1.C
 	return trueCondition(rollingOut.Type, controlplanev1.RollingOutReason, prose.JoinNonEmpty("\n", rollingOut.Message, pending))
 }
 
-// withRollout adds the pending nodes to a true Available condition, the only one whose message clusterctl describe prints by default.
+// withRollout adds the pending nodes to a true Available condition, the only one whose message clusterctl describe
+// prints by default.
 func withRollout(available metav1.Condition, seen *observation) metav1.Condition {
 	if available.Status == metav1.ConditionTrue {
 		available.Message = seen.pendingNodes()
@@ -101,7 +103,8 @@ func (o *observation) desiredReplicas() int {
 }
 
 func scalingUpCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
-	have, want := len(seen.own()), seen.desiredReplicas()
+	have := len(seen.own())
+	want := seen.desiredReplicas()
 
 	if have >= want {
 		message := ""
@@ -116,7 +119,8 @@ func scalingUpCondition(seen *observation, decision controlplane.Decision) metav
 }
 
 func scalingDownCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
-	have, want := len(seen.own()), seen.desiredReplicas()
+	have := len(seen.own())
+	want := seen.desiredReplicas()
 	if have <= want {
 		return falseCondition(controlplanev1.ScalingDownCondition, controlplanev1.NotScalingDownReason, "")
 	}
@@ -176,7 +180,8 @@ func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.D
 	}
 }
 
-// withPath keeps a Machine that waits for a later hop from being reported as up to date. It has no differences, so it is not replaced.
+// withPath keeps a Machine that waits for a later hop from being reported as up to date. It has no differences, so it
+// is not replaced.
 func (o *observation) withPath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
 	spec := &o.controlPlane.Spec
 

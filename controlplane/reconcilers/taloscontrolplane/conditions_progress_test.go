@@ -24,13 +24,16 @@ func TestRollingOutCoversNodesThatLackTheirSettings(t *testing.T) {
 		controlplanev1.NodesUnknownReason:         {},
 		controlplanev1.GateClosedReason:           {deleting: true},
 	} {
-		g, seen := NewWithT(t), &observation{operations: schedule.Summary{Reason: reason, Message: "the details", UpToDate: 2, Total: 3}}
-		if test.deleting {
-			seen.all = []clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now())}}}
-		}
+		t.Run(reason, func(t *testing.T) {
+			g := NewWithT(t)
+			seen := &observation{operations: schedule.Summary{Reason: reason, Message: "the details", UpToDate: 2, Total: 3}}
+			if test.deleting {
+				seen.all = []clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: new(metav1.Now())}}}
+			}
 
-		condition := withNodeOperations(rollingOutCondition(nil), seen)
-		g.Expect(condition.Status == metav1.ConditionTrue).To(Equal(test.message != ""), reason)
-		g.Expect(condition.Message).To(ContainSubstring(test.message), reason)
+			condition := withNodeOperations(rollingOutCondition(nil), seen)
+			g.Expect(condition.Status == metav1.ConditionTrue).To(Equal(test.message != ""), reason)
+			g.Expect(condition.Message).To(ContainSubstring(test.message), reason)
+		})
 	}
 }

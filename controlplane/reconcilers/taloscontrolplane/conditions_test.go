@@ -85,8 +85,8 @@ func combine(changes ...func(*observation)) func(*observation) {
 	}
 }
 
-// The control plane's conditions depend only on its current state: each reason is set whichever state came before, and cleared when its
-// cause ends.
+// The control plane's conditions depend only on its current state: each reason is set whichever state came before, and
+// cleared when its cause ends.
 //
 // contract: a control plane is available while etcd has quorum, one machine serves and the certificates exist.
 func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
@@ -146,7 +146,10 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 		"a learner": {combine(withCondition(member, isFalse, "", 3), changeMembers(func(all []etcd.Member) { all[2].Learner = true }), func(seen *observation) {
 			seen.snapshot.Machines[2].Etcd.Members = nil
 		}), etcdCluster, "False NotHealthy: Member 3 (Machine cp-3) is a learner and cannot vote until it catches up"},
-		"a member that has not started": {combine(withCondition(member, isFalse, "", 3), changeMembers(func(all []etcd.Member) { all[2].Learner, all[2].Name = true, "" }), func(seen *observation) {
+		"a member that has not started": {combine(withCondition(member, isFalse, "", 3), changeMembers(func(all []etcd.Member) {
+			all[2].Learner = true
+			all[2].Name = ""
+		}), func(seen *observation) {
 			seen.snapshot.Machines[2].Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent, Problem: "service etcd is preparing"}
 		}), etcdCluster, "False NotHealthy: Member 3 (Machine cp-3) has not started: service etcd is preparing"},
 		"an unreachable member": {
@@ -158,7 +161,8 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 		"unreachable machine and the serving count": {combine(withCondition(member, isUnknown, "", 3), withCondition(server, isUnknown, "", 3), unreachable(3)), available, "True Available: "},
 		"one member unreachable, another unhealthy": {
 			combine(withCondition(member, isUnknown, "", 3), unreachable(3), withCondition(member, isFalse, "", 2), func(seen *observation) {
-				seen.snapshot.Machines[1].Etcd.Self, seen.snapshot.Machines[1].Etcd.Problem = 0, "service etcd has failed"
+				seen.snapshot.Machines[1].Etcd.Self = 0
+				seen.snapshot.Machines[1].Etcd.Problem = "service etcd has failed"
 				seen.snapshot.Machines[1].Etcd.Members = nil
 			}), etcdCluster, "Unknown InspectionFailed: ",
 		},
@@ -173,7 +177,8 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 		"two clusters": {func(seen *observation) {
 			for i := range 3 {
 				view := &seen.snapshot.Machines[i].Etcd
-				view.Members, view.Leader = []etcd.Member{view.Members[i]}, view.Self
+				view.Members = []etcd.Member{view.Members[i]}
+				view.Leader = view.Self
 			}
 		}, etcdCluster, "False NotHealthy: Found two separate etcd clusters"},
 		"no bundle yet":       {func(seen *observation) { seen.bundle = nil }, controlplanev1.CertificatesAvailableCondition, "False NotCreated: "},
@@ -202,7 +207,7 @@ func TestEveryConditionReasonIsSetAndClearedAsTheStateChanges(t *testing.T) {
 			setConditions(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Message: "it waits"})
 
 			got := conditions.Get(seen.controlPlane, test.condition)
-			if text := inWords(*got); !strings.HasPrefix(text, test.want) || strings.HasSuffix(test.want, ": ") && text != test.want && got.Status == metav1.ConditionTrue {
+			if text := inWords(*got); !strings.HasPrefix(text, test.want) || (strings.HasSuffix(test.want, ": ") && text != test.want && got.Status == metav1.ConditionTrue) {
 				t.Errorf("%s\nwant %s", text, test.want)
 			}
 		})
@@ -243,21 +248,27 @@ func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 		"a Machine with a Node":           {func(seen *observation) { seen.snapshot.Machines[1].NodeName = "cp-2" }, true},
 		"released Machine with a Node": {func(seen *observation) {
 			m := &seen.snapshot.Machines[1]
-			m.NodeName, m.Hook, m.Deletion = "cp-2", false, &controlplane.Deletion{}
+			m.NodeName = "cp-2"
+			m.Hook = false
+			m.Deletion = &controlplane.Deletion{}
 		}, false},
 		"deleting Machine with a Node": {func(seen *observation) {
 			m := &seen.snapshot.Machines[1]
-			m.NodeName, m.Hook, m.Deletion = "cp-2", true, &controlplane.Deletion{}
+			m.NodeName = "cp-2"
+			m.Hook = true
+			m.Deletion = &controlplane.Deletion{}
 		}, true},
 		"its own status, or the Cluster's": {func(seen *observation) { seen.snapshot.ControlPlane.Initialized = true }, true},
 		"previous status": {func(seen *observation) {
 			seen.controlPlane.Status.Initialization.ControlPlaneInitialized = new(true)
 		}, true},
 		"previous status without an owning Cluster": {func(seen *observation) {
-			seen.cluster, seen.controlPlane.Status.Initialization.ControlPlaneInitialized = nil, new(true)
+			seen.cluster = nil
+			seen.controlPlane.Status.Initialization.ControlPlaneInitialized = new(true)
 		}, true},
 		"bundle record is not trusted without an owning Cluster": {func(seen *observation) {
-			seen.cluster, seen.snapshot.ControlPlane.BundleBootstrap = nil, done
+			seen.cluster = nil
+			seen.snapshot.ControlPlane.BundleBootstrap = done
 		}, false},
 	}
 
@@ -270,7 +281,7 @@ func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 
 			setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Rest{}}, nil)
 
-			if got := seen.controlPlane.Status.Initialization.ControlPlaneInitialized; (got != nil) != test.want || got != nil && !*got {
+			if got := seen.controlPlane.Status.Initialization.ControlPlaneInitialized; (got != nil) != test.want || (got != nil && !*got) {
 				t.Errorf("initialized: %v", got)
 			}
 		})
@@ -280,7 +291,8 @@ func TestInitializedIsRecoveredAfterStatusLoss(t *testing.T) {
 // contract: counters are written even if zero, versions only if there are any.
 func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
 	seen := healthyPlane()
-	seen.machines, seen.snapshot.Machines = nil, nil
+	seen.machines = nil
+	seen.snapshot.Machines = nil
 
 	setStatus(t.Context(), seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: "X", Message: "it waits"}, nil)
 
@@ -288,9 +300,11 @@ func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
 	for name, count := range map[string]*int32{
 		"replicas": status.Replicas, "ready": status.ReadyReplicas, "available": status.AvailableReplicas, "up to date": status.UpToDateReplicas,
 	} {
-		if count == nil || *count != 0 {
-			t.Errorf("%s: %v", name, count)
-		}
+		t.Run(name, func(t *testing.T) {
+			if count == nil || *count != 0 {
+				t.Errorf("%s: %v", name, count)
+			}
+		})
 	}
 
 	if status.Versions != nil || status.Version != "" || !strings.Contains(status.Selector, "prod") {
@@ -298,7 +312,8 @@ func TestStatusWithoutMachinesHasZeroCounters(t *testing.T) {
 	}
 }
 
-// The helper each calls its function for every machine even if some calls fail, and returns all the errors. A conflict causes a requeue.
+// The helper each calls its function for every machine even if some calls fail, and returns all the errors. A conflict
+// causes a requeue.
 func TestEveryMachineErrorIsReported(t *testing.T) {
 	conflict := apierrors.NewConflict(schema.GroupResource{}, "b", errors.New("changed"))
 	fails := map[string]error{"a": errors.New("a is refused"), "c": errors.New("c is refused")}
@@ -375,10 +390,12 @@ func TestRolledOutCoversTheControlPlaneAndAllNodes(t *testing.T) {
 		"a lock during a replacement":      {controlplanev1.PlanRollingOutReason, controlplanev1.MachineLockedReason, inProgress},
 		"a change that needs new Machines": {controlplanev1.PlanInPlaceImpossibleReason, upToDate, stopped},
 	} {
-		seen := healthyPlane()
-		seen.operations.Reason = test.nodes
+		t.Run(name, func(t *testing.T) {
+			seen := healthyPlane()
+			seen.operations.Reason = test.nodes
 
-		setPlan(seen.controlPlane, reportNodeOperations(seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: test.own}), "", seen.snapshot.Now)
-		check.EqualIn(t, name, test.want, rolledOutCondition(seen.controlPlane).Reason)
+			setPlan(seen.controlPlane, reportNodeOperations(seen, controlplane.Decision{Action: controlplane.Wait{}, Reason: test.own}), "", seen.snapshot.Now)
+			check.EqualIn(t, name, test.want, rolledOutCondition(seen.controlPlane).Reason)
+		})
 	}
 }

@@ -146,7 +146,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return result, nil
 }
 
-// retryDelay is the longest wait after the first failure. Each further one doubles it, up to the interval at which nodes are polled.
+// retryDelay is the longest wait after the first failure. Each further one doubles it, up to the interval at which
+// nodes are polled.
 const retryDelay = time.Second
 
 // newRetries returns an exponential backoff capped at longest.

@@ -60,8 +60,8 @@ func forgetDatabases(cluster types.NamespacedName) {
 	}
 }
 
-// quotaOf returns the quota of a node's member, or zero if it is unknown. It reads the config only when the member has started, and while an
-// alarm may make the user raise the quota.
+// quotaOf returns the quota of a node's member, or zero if it is unknown. It reads the config only when the member has
+// started, and while an alarm may make the user raise the quota.
 func quotaOf(ctx context.Context, nodes nodes, node, last talos.Node) int64 {
 	if node.Etcd.Self == 0 {
 		return 0
@@ -81,8 +81,8 @@ func quotaOf(ctx context.Context, nodes nodes, node, last talos.Node) int64 {
 	return quota
 }
 
-// defragment holds the control plane's entry of the lease during the call. If that is taken, the plan defragments only a full etcd, for
-// which the entry's operation waits.
+// defragment holds the control plane's entry of the lease during the call. If that is taken, the plan defragments only
+// a full etcd, for which the entry's operation waits.
 func (r actor) defragment(ctx context.Context, seen *observation, name string) error {
 	if seen.lease == nil {
 		return nil

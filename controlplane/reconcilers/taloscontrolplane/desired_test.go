@@ -108,7 +108,8 @@ func TestStatusVersionsAreSortedAndUseTheKubeletVersionOverTheSpec(t *testing.T)
 }
 
 func TestPlanTimestampChangesOnlyWithItsActionOrReason(t *testing.T) {
-	tcp, begin := planeWith(nil), time.Unix(1000, 0).UTC()
+	tcp := planeWith(nil)
+	begin := time.Unix(1000, 0).UTC()
 	wait := controlplane.Decision{Action: controlplane.Wait{}, Reason: "A", Message: "one"}
 
 	setPlan(tcp, wait, "", begin)

@@ -95,8 +95,8 @@ func releaseUnusedEntry(ctx context.Context, c client.Client, live client.Reader
 	return nil
 }
 
-// checkStorage plans again with the storage verdict if a rollout or scale-down would delete a Machine. Reading Longhorn is too expensive
-// for every reconcile.
+// checkStorage plans again with the storage verdict if a rollout or scale-down would delete a Machine. Reading Longhorn
+// is too expensive for every reconcile.
 func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decision controlplane.Decision) controlplane.Decision {
 	action, deletes := decision.Action.(controlplane.DeleteMachine)
 	if !deletes || decision.Reason == controlplanev1.PlanRemediatingReason {

@@ -19,15 +19,22 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// A NotReady Node makes its Machine unhealthy only once another Machine's Node is Ready. The test also checks which nodes count as shutting
-// down, because that determines whether other operations may run.
+// A NotReady Node makes its Machine unhealthy only once another Machine's Node is Ready. The test also checks which
+// nodes count as shutting down, because that determines whether other operations may run.
 func TestNotReadyNodeIsUnhealthyOnlyIfAnotherNodeIsReady(t *testing.T) {
 	ready := func(*talos.Node) {}
 	notReady := func(n *talos.Node) {
-		n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: "node is not ready"}}
+		n.Ready = false
+		n.Unmet = []talos.Unmet{{Name: "nodeReady", Reason: "node is not ready"}}
 	}
-	booting := func(n *talos.Node) { n.Ready, n.Stage = false, talos.StageBooting }
-	rebooting := func(n *talos.Node) { n.Ready, n.Stage = false, "rebooting" }
+	booting := func(n *talos.Node) {
+		n.Ready = false
+		n.Stage = talos.StageBooting
+	}
+	rebooting := func(n *talos.Node) {
+		n.Ready = false
+		n.Stage = "rebooting"
+	}
 	unreachable := func(n *talos.Node) { *n = talos.Node{Err: errors.New("no answer")} }
 
 	tests := map[string]struct {

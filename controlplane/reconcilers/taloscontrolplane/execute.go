@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
-// execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig, which
-// is needed to detect the first API server.
+// execute runs the action. If there is none or it fails, it propagates Machine fields and maintains the kubeconfig,
+// which is needed to detect the first API server.
 func (r *Reconciler) execute(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	if seen.snapshot.ControlPlane.HeldForRestore {
 		if err := r.actor().recordFormerMembers(ctx, seen, func(*controlplane.Machine) bool { return true }); err != nil {
@@ -57,8 +57,8 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 	return err
 }
 
-// hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. The deletion of a Cluster
-// waits only for its pause.
+// hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. The deletion
+// of a Cluster waits only for its pause.
 func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
 	switch any(action).(type) {
 	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode,
@@ -75,7 +75,8 @@ func (r maintainer) settle(ctx context.Context, seen *observation) error {
 		return nil
 	}
 
-	seen.kubeconfigErr, seen.kubeconfigChecked = r.ensureKubeconfig(ctx, seen), true
+	seen.kubeconfigErr = r.ensureKubeconfig(ctx, seen)
+	seen.kubeconfigChecked = true
 
 	err := errors.Join(seen.kubeconfigErr, r.ownTemplate(ctx, seen), r.propagate(ctx, seen), r.sweep(ctx, seen), releaseUnusedEntry(ctx, r.client, r.live, seen),
 		r.keepSecrets(ctx, seen))

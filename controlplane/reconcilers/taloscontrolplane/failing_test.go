@@ -52,8 +52,8 @@ func (f *fixture) hasDependents(count int) {
 	}
 }
 
-// However often creating a Machine is retried, neither an infrastructure machine, which costs money, nor a TalosConfig is left behind. The
-// objects are too young for the periodic cleanup to delete them.
+// However often creating a Machine is retried, neither an infrastructure machine, which costs money, nor a TalosConfig
+// is left behind. The objects are too young for the periodic cleanup to delete them.
 func TestRejectedMachineLeavesNothingBehind(t *testing.T) {
 	for _, rejected := range []string{talosConfigKind, machineKind} {
 		t.Run(rejected, func(t *testing.T) {
@@ -69,8 +69,8 @@ func TestRejectedMachineLeavesNothingBehind(t *testing.T) {
 	}
 }
 
-// If the manager cannot tell whether a Machine was created, it keeps the TalosConfig and infrastructure machine, and deletes them once they
-// are old.
+// If the manager cannot tell whether a Machine was created, it keeps the TalosConfig and infrastructure machine, and
+// deletes them once they are old.
 func TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay(t *testing.T) {
 	f := newFixture(t)
 	f.setProvisioned(false)
@@ -90,8 +90,8 @@ func TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay(t *testing.T)
 	f.hasDependents(1)
 }
 
-// A failed read is reported once in the control plane's status, without quoting the API server. Reconcile returns the error, so that
-// controller-runtime counts it in controller_runtime_reconcile_errors_total.
+// A failed read is reported once in the control plane's status, without quoting the API server. Reconcile returns the
+// error, so that controller-runtime counts it in controller_runtime_reconcile_errors_total.
 func TestFailureToReadClusterStateIsReported(t *testing.T) {
 	const serverMessage = "etcdserver: secret-ish words"
 
@@ -99,7 +99,8 @@ func TestFailureToReadClusterStateIsReported(t *testing.T) {
 	f.settle()
 
 	failures := actionsCounter.WithLabelValues(actionObserve, resultFailure)
-	reason, counted := f.controlPlane().Status.Plan.Reason, testutil.ToFloat64(failures)
+	reason := f.controlPlane().Status.Plan.Reason
+	counted := testutil.ToFloat64(failures)
 	failure := apierrors.NewInternalError(errors.New(serverMessage))
 	f.r.Client = interceptor.NewClient(f.store, interceptor.Funcs{
 		List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error { return failure },

@@ -38,7 +38,8 @@ const (
 
 var planeKey = client.ObjectKey{Namespace: testNamespace, Name: testPlane}
 
-// fixture is a Reconciler and a new control plane of one replica in a fake API server. No other controller runs, so no node ever starts.
+// fixture is a Reconciler and a new control plane of one replica in a fake API server. No other controller runs, so no
+// node ever starts.
 type fixture struct {
 	*WithT
 
@@ -55,7 +56,8 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{WithT: NewWithT(t), ctx: ctrl.LoggerInto(t.Context(), logr.Discard()), clock: clocktesting.NewFakeClock(time.Now())}
 	f.store = newStore(f.clock)
 
-	metadata, recorder := metadataCache{reader: f.store}, &events.FakeRecorder{}
+	metadata := metadataCache{reader: f.store}
+	recorder := &events.FakeRecorder{}
 	f.r = &Reconciler{
 		Client: f.store, APIReader: f.store, Metadata: metadata, Recorder: recorder, Clock: f.clock,
 		Secrets:      clustersecrets.New(f.store, f.store, metadata, recorder, f.clock),
@@ -116,7 +118,8 @@ func (f *fixture) reconcile(times int) (result ctrl.Result, err error) {
 	return result, err
 }
 
-// settle reconciles until the status is current: the finalizer, the Paused condition and the plan are each written in a separate reconcile.
+// settle reconciles until the status is current: the finalizer, the Paused condition and the plan are each written in a
+// separate reconcile.
 func (f *fixture) settle() {
 	f.Expect(f.reconcile(4)).Error().NotTo(HaveOccurred())
 }

@@ -221,7 +221,8 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	}
 }
 
-// followsVotingLeader is true for a voter that follows a voting leader. That implies quorum, because a leader without one steps down.
+// followsVotingLeader is true for a voter that follows a voting leader. That implies quorum, because a leader without
+// one steps down.
 func followsVotingLeader(node talos.Node, members etcd.Cluster) bool {
 	leader, known := members.Member(node.Etcd.Leader)
 	self, votes := members.Member(node.Etcd.Self)
@@ -302,8 +303,8 @@ func (o *observation) readyNodes() int {
 	return ready
 }
 
-// hostnameMismatch describes a hostname that differs from hostname.source, or returns "". It is informational: a patch may set the
-// name, and members and Nodes are matched by ID.
+// hostnameMismatch describes a hostname that differs from hostname.source, or returns "". It is informational: a patch
+// may set the name, and members and Nodes are matched by ID.
 func hostnameMismatch(spec *bootstrapv1.TalosConfigSpec, machine string, node talos.Node) string {
 	// What follows a dot in the name is the domain.
 	wanted, _, _ := strings.Cut(machine, ".")

@@ -72,7 +72,11 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 			controlplanev1.MachineEtcdMemberHealthyCondition:           "Unknown NotInspected: Machine cp-1: connection refused",
 			controlplanev1.MachineTalosHealthyCondition:                "Unknown NotInspected: Machine cp-1: connection refused",
 		}},
-		"an expired kubelet certificate": {func(n *talos.Node) { n.StaticPods, n.PodsKnown, n.KubeletCertificateExpired = nil, false, true }, messages{
+		"an expired kubelet certificate": {func(n *talos.Node) {
+			n.StaticPods = nil
+			n.PodsKnown = false
+			n.KubeletCertificateExpired = true
+		}, messages{
 			controlplanev1.MachineAPIServerPodHealthyCondition:         expired,
 			controlplanev1.MachineControllerManagerPodHealthyCondition: expired,
 			controlplanev1.MachineSchedulerPodHealthyCondition:         expired,
@@ -80,7 +84,8 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 		"a pod that is not ready": {func(n *talos.Node) {
 			for i := range n.StaticPods {
 				if n.StaticPods[i].Component == "kube-scheduler" {
-					n.StaticPods[i].Ready, n.StaticPods[i].Problem = false, "crash loop"
+					n.StaticPods[i].Ready = false
+					n.StaticPods[i].Problem = "crash loop"
 				}
 			}
 		}, messages{controlplanev1.MachineSchedulerPodHealthyCondition: "False NotReady: kube-scheduler is not ready: crash loop"}},
@@ -89,7 +94,10 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 			controlplanev1.MachineControllerManagerPodHealthyCondition: "False DoesNotExist: The node is not running kube-controller-manager",
 			controlplanev1.MachineSchedulerPodHealthyCondition:         "False DoesNotExist: The node is not running kube-scheduler",
 		}},
-		"pods unknown": {func(n *talos.Node) { n.StaticPods, n.PodsKnown = nil, false }, messages{
+		"pods unknown": {func(n *talos.Node) {
+			n.StaticPods = nil
+			n.PodsKnown = false
+		}, messages{
 			controlplanev1.MachineAPIServerPodHealthyCondition:         "Unknown InspectionFailed: The node did not report its static pods",
 			controlplanev1.MachineControllerManagerPodHealthyCondition: "Unknown InspectionFailed: The node did not report its static pods",
 			controlplanev1.MachineSchedulerPodHealthyCondition:         "Unknown InspectionFailed: The node did not report its static pods",
@@ -105,19 +113,24 @@ func TestMachineConditionsReportComponentHealth(t *testing.T) {
 			messages{controlplanev1.MachineEtcdMemberHealthyCondition: "False NoMember: The machine has no etcd member: service etcd is preparing"},
 		},
 		"services unknown": {func(n *talos.Node) {
-			n.Services, n.Etcd = nil, etcd.View{Answered: true, Data: etcd.DataPresent, Problem: "its node did not report the state of etcd"}
+			n.Services = nil
+			n.Etcd = etcd.View{Answered: true, Data: etcd.DataPresent, Problem: "its node did not report the state of etcd"}
 		}, messages{controlplanev1.MachineEtcdMemberHealthyCondition: "Unknown InspectionFailed: The node did not report the state of etcd"}},
 		"no quorum": {func(n *talos.Node) { n.Etcd.Leader = 0 }, messages{
 			controlplanev1.MachineEtcdMemberHealthyCondition: "False NotHealthy: 0 of 1 voting etcd members agree on the member list and the leader, 1 are needed",
 		}},
 		"not ready": {
 			func(n *talos.Node) {
-				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "services", Reason: "kubelet not running"}}
+				n.Ready = false
+				n.Unmet = []talos.Unmet{{Name: "services", Reason: "kubelet not running"}}
 			},
 			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: Services: kubelet not running"},
 		},
 		"rebooting": {
-			func(n *talos.Node) { n.Ready, n.Stage = false, "rebooting" },
+			func(n *talos.Node) {
+				n.Ready = false
+				n.Stage = "rebooting"
+			},
 			messages{controlplanev1.MachineTalosHealthyCondition: "False NotHealthy: The node is rebooting"},
 		},
 		"time not synchronized": {
@@ -170,7 +183,8 @@ func TestUnreachablePeersDoNotMakeAMachineUnhealthy(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			node := healthyNode()
-			node.Etcd.Members, node.Etcd.Leader = list, test.leader
+			node.Etcd.Members = list
+			node.Etcd.Leader = test.leader
 
 			unreachable := etcd.View{Problem: "no answer"}
 			members := etcd.Assess([]etcd.Host{
@@ -188,10 +202,12 @@ func TestUnreachablePeersDoNotMakeAMachineUnhealthy(t *testing.T) {
 	}
 }
 
-// A problem with an optional Talos component is reported but is not a failure. A problem with one that Kubernetes needs is a failure.
+// A problem with an optional Talos component is reported but is not a failure. A problem with one that Kubernetes needs
+// is a failure.
 func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 	nodeNotReady := func(n *talos.Node) {
-		n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: `node "cp-1" is not ready`}}
+		n.Ready = false
+		n.Unmet = []talos.Unmet{{Name: "nodeReady", Reason: `node "cp-1" is not ready`}}
 	}
 
 	tests := map[string]struct {
@@ -207,7 +223,8 @@ func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 		},
 		"an extension waits and blocks the boot": {
 			change: func(n *talos.Node) {
-				n.Stage, n.Services = "booting", []talos.Service{{ID: "ext-qemu-guest-agent", State: "Waiting"}}
+				n.Stage = "booting"
+				n.Services = []talos.Service{{ID: "ext-qemu-guest-agent", State: "Waiting"}}
 			},
 			want: "False NotHealthy: The node is still booting and waiting for services: service ext-qemu-guest-agent is waiting. " +
 				"Provide what they need or remove them; Talos reboots the node after waiting 70 minutes",
@@ -224,7 +241,8 @@ func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 		},
 		"a service is unhealthy, and Talos reports it too": {
 			change: func(n *talos.Node) {
-				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "services", Reason: "etcd not healthy"}}
+				n.Ready = false
+				n.Unmet = []talos.Unmet{{Name: "services", Reason: "etcd not healthy"}}
 				n.Services = []talos.Service{{ID: "etcd", State: "Running", Healthy: new(false)}}
 			},
 			want: "False NotHealthy: Service etcd is not healthy",
@@ -241,7 +259,8 @@ func TestTalosHealthFailsOnlyForEssentialProblems(t *testing.T) {
 		},
 		"no Node is ready, plus another problem": {
 			change: func(n *talos.Node) {
-				n.Ready, n.Unmet = false, []talos.Unmet{{Name: "nodeReady", Reason: "no"}, {Name: "network", Reason: "waiting on: connectivity"}}
+				n.Ready = false
+				n.Unmet = []talos.Unmet{{Name: "nodeReady", Reason: "no"}, {Name: "network", Reason: "waiting on: connectivity"}}
 			},
 			want: "False NotHealthy: Network: waiting on: connectivity",
 		},
@@ -290,7 +309,8 @@ func TestUnreachableNodeKeepsConditionsDuringTheGracePeriod(t *testing.T) {
 	}
 }
 
-// contract: a lost connection changes no condition within the grace period. Afterwards the conditions become Unknown, with the cause.
+// contract: a lost connection changes no condition within the grace period. Afterwards the conditions become Unknown,
+// with the cause.
 func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 	const why = "cluster prod: spec.acceptedCAsSecretRef has no certificates"
 
@@ -311,7 +331,8 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 		return inWords(*conditions.Get(m.object, controlplanev1.MachineTalosHealthyCondition))
 	}
 
-	healthy, lost := "True Healthy: ", "Unknown ConnectionDown: Cannot query the nodes: "+why
+	healthy := "True Healthy: "
+	lost := "Unknown ConnectionDown: Cannot query the nodes: " + why
 
 	for i, step := range []struct {
 		after        time.Duration
@@ -364,7 +385,8 @@ func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 func TestCommandsInAStatusNameTheirNamespaceAndCluster(t *testing.T) {
 	const want = "run 'clusterctl ichor reboot cp-1 --namespace team --cluster c'"
 
-	g, message := NewWithT(t), "run "+prose.Command("reboot", "cp-1")
+	g := NewWithT(t)
+	message := "run " + prose.Command("reboot", "cp-1")
 	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: metav1.ObjectMeta{Namespace: "team", Labels: map[string]string{clusterv1.ClusterNameLabel: "c"}}}
 
 	setPlan(tcp, controlplane.Decision{Action: controlplane.Wait{}, Message: message}, "", time.Time{})

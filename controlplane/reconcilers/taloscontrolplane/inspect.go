@@ -145,8 +145,8 @@ func (r prober) workloadNodes(ctx context.Context, cluster types.NamespacedName)
 	return controlplane.Nodes{Known: true, Items: nodes}
 }
 
-// apiServerResponds checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap record persists the
-// result.
+// apiServerResponds checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap
+// record persists the result.
 func (r prober) apiServerResponds(ctx context.Context, seen *observation) bool {
 	s := &seen.snapshot
 	if s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set || !seen.fresh {
@@ -171,8 +171,8 @@ func (r prober) apiServerResponds(ctx context.Context, seen *observation) bool {
 	return true
 }
 
-// endpointIsServed probes the endpoint before a new cluster is started, because a running cluster's secrets may be restored before
-// its Machines. Only a server signed by the cluster CA counts.
+// endpointIsServed probes the endpoint before a new cluster is started, because a running cluster's secrets may be
+// restored before its Machines. Only a server signed by the cluster CA counts.
 func (r prober) endpointIsServed(ctx context.Context, seen *observation) bool {
 	if seen.cluster == nil || seen.bundle == nil || !seen.cluster.Spec.ControlPlaneEndpoint.IsValid() {
 		return false
@@ -257,15 +257,16 @@ const (
 	// minProbeInterval is the shortest probe interval for a starting node.
 	minProbeInterval = time.Second
 
-	// ageToIntervalRatio divides a Machine's age to give its probe interval: two seconds after five minutes, and the poll interval after
-	// fifty.
+	// ageToIntervalRatio divides a Machine's age to give its probe interval: two seconds after five minutes, and the poll
+	// interval after fifty.
 	ageToIntervalRatio = 150
 )
 
-// fastProbe returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API server has
-// responded, and to deleted Machines that are shutting down or released, which could still join etcd.
+// fastProbe returns the fast probe interval of a node, or zero. It applies until the Machine is healthy and the API
+// server has responded, and to deleted Machines that are shutting down or released, which could still join etcd.
 func (r intervals) fastProbe(seen *observation, i int) time.Duration {
-	m, known := seen.machines[i].object, &seen.snapshot.Machines[i]
+	m := seen.machines[i].object
+	known := &seen.snapshot.Machines[i]
 
 	kept := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
 
@@ -313,7 +314,8 @@ func (r prober) startingNodeChanged(ctx context.Context, seen *observation) bool
 	now := r.clock.Now()
 
 	for _, m := range coming {
-		last, node := seen.plane.views[m.object.UID], observed[m.object.Name]
+		last := seen.plane.views[m.object.UID]
+		node := observed[m.object.Name]
 		if !sameObservation(last.node, node) {
 			return true
 		}

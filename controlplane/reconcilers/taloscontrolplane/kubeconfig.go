@@ -35,8 +35,8 @@ var rotation = secrets.Rotation{Ask: controlplanev1.RotateAnnotation, Answered: 
 // MetadataAnnotations returns the annotations that the metadata cache must keep.
 func MetadataAnnotations() []string { return []string{rotation.Ask, rotation.Answered} }
 
-// ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, when the
-// CA or endpoint changes, and on request.
+// ensureKubeconfig maintains the admin kubeconfig unless it is user-managed. It is renewed at half its lifetime, when
+// the CA or endpoint changes, and on request.
 func (r maintainer) ensureKubeconfig(ctx context.Context, seen *observation) error {
 	endpoint := seen.cluster.Spec.ControlPlaneEndpoint
 	if !endpoint.IsValid() {
@@ -81,7 +81,7 @@ func (r maintainer) authority(ctx context.Context, seen *observation) (*corev1.S
 
 	// A Secret from another phase of a rotation than the bundle would yield a kubeconfig that trusts only one of the two CAs.
 	state := seen.caRotation()
-	if state.Outdates(seen.cluster.Name, found) || state.Phase == secrets.CAAccept && bytes.Equal(found.Data[secret.TLSCrtDataName], state.Accepted) {
+	if state.Outdates(seen.cluster.Name, found) || (state.Phase == secrets.CAAccept && bytes.Equal(found.Data[secret.TLSCrtDataName], state.Accepted)) {
 		return nil, nil
 	}
 

@@ -74,7 +74,9 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 	w.Expect(w.secret().Data).To(Equal(before.Data))
 
 	userOwned := before.DeepCopy()
-	userOwned.Type, userOwned.Immutable, userOwned.ResourceVersion = corev1.SecretTypeOpaque, nil, ""
+	userOwned.Type = corev1.SecretTypeOpaque
+	userOwned.Immutable = nil
+	userOwned.ResourceVersion = ""
 	userOwned.Annotations = map[string]string{controlplanev1.RotateAnnotation: "leaked"}
 
 	w.Expect(w.Client.Delete(t.Context(), before)).To(Succeed())
@@ -96,7 +98,8 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 		// In a reconcile that does not check the kubeconfig, the certificates condition keeps its previous message.
 		conditions.Set(seen.controlPlane, certificatesCondition(seen))
 
-		seen.kubeconfigChecked, seen.kubeconfigNote = false, ""
+		seen.kubeconfigChecked = false
+		seen.kubeconfigNote = ""
 		w.Expect(certificatesCondition(seen).Message).To(Equal(want))
 	}
 
@@ -104,7 +107,8 @@ func TestImmutableOrUserOwnedKubeconfigIsNotRotated(t *testing.T) {
 
 	NewWithT(t).Expect(w.secret()).To(BeComparableTo(userOwned))
 
-	// Hide the user's kubeconfig Secret from the client's cache, so that only the metadata cache has it. It must still not be rotated.
+	// Hide the user's kubeconfig Secret from the client's cache, so that only the metadata cache has it. It must still not
+	// be rotated.
 	all := w.Client
 	w.Reconciler.Client = withoutSecrets(w.stored, userOwned.Name)
 

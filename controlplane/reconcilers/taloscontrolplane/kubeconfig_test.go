@@ -42,7 +42,8 @@ func newCASecretAt(t *testing.T, cluster *clusterv1.Cluster, then time.Time) *co
 	return all[slices.IndexFunc(all, func(each *corev1.Secret) bool { return each.Name == secret.Name(cluster.Name, secret.ClusterCA) })]
 }
 
-// Cluster API's client certificates are valid from the CA's start time, so an old CA must not make a new kubeconfig look due for renewal.
+// Cluster API's client certificates are valid from the CA's start time, so an old CA must not make a new kubeconfig
+// look due for renewal.
 func TestNewKubeconfigWithAnOldCAIsNotDueForRenewal(t *testing.T) {
 	t.Parallel()
 
@@ -154,11 +155,12 @@ func (e secretMetadataCache) Get(ctx context.Context, key client.ObjectKey, obje
 
 // The kubeconfig is created if missing, and adopted if Cluster API generated it.
 //
-// contract: <cluster>-kubeconfig has Cluster API's type and label, the key "value", and the control plane as its controller; a user's own
-// is not modified.
+// contract: <cluster>-kubeconfig has Cluster API's type and label, the key "value", and the control plane as its
+// controller; a user's own is not modified.
 func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 	w := newKubeconfigEnv(t)
-	cluster, ca := w.cluster, w.ca
+	cluster := w.cluster
+	ca := w.ca
 	labelled := map[string]string{clusterv1.ClusterNameLabel: "prod"}
 	before := metav1.OwnerReference{APIVersion: controlplanev1.GroupVersion.String(), Kind: talosControlPlaneKind, Name: "cp", UID: "before", Controller: new(true)}
 
@@ -185,7 +187,8 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 
 			if test.existing != nil {
 				existing := test.existing.DeepCopy()
-				existing.Namespace, existing.Name = key.Namespace, key.Name
+				existing.Namespace = key.Namespace
+				existing.Name = key.Name
 				all = all.WithObjects(existing.DeepCopy())
 
 				if test.cached {
@@ -206,7 +209,7 @@ func TestKubeconfigIsCreatedOrAdoptedUnlessUserOwned(t *testing.T) {
 
 			err := c.Get(t.Context(), key, got)
 			if !test.managed {
-				if test.cached != (err == nil) || test.cached && (string(got.Data["value"]) != "mine" || len(got.OwnerReferences) > 0) {
+				if test.cached != (err == nil) || (test.cached && (string(got.Data["value"]) != "mine" || len(got.OwnerReferences) > 0)) {
 					t.Errorf("the user's Secret was modified: %v %s %v", err, got.Data["value"], got.OwnerReferences)
 				}
 

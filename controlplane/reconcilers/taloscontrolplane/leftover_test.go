@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// A Cluster reuses the name of one that was just deleted. The old secrets bundle, not yet garbage collected, records that etcd was
-// bootstrapped. It is neither used nor trusted, and once it is gone the new cluster starts normally.
+// A Cluster reuses the name of one that was just deleted. The old secrets bundle, not yet garbage collected, records
+// that etcd was bootstrapped. It is neither used nor trusted, and once it is gone the new cluster starts normally.
 func TestSecretsOfADeletedClusterAreNotTrusted(t *testing.T) {
 	for name, cached := range map[string]bool{"in the cache": true, "not in the cache": false} {
 		t.Run(name, func(t *testing.T) {

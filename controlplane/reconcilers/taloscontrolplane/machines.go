@@ -98,8 +98,8 @@ func (r creator) createNamed(ctx context.Context, seen *observation, action cont
 // finalReadTimeout limits the final read after a failed creation, which may outlast the reconcile deadline.
 const finalReadTimeout = 5 * time.Second
 
-// handleCreateFailure cleans up after a failed creation. If the outcome is unknown, the Machine may still appear, so cleanup is left
-// to sweep.
+// handleCreateFailure cleans up after a failed creation. If the outcome is unknown, the Machine may still appear, so
+// cleanup is left to sweep.
 func (r creator) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, created ...client.Object) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
@@ -199,7 +199,8 @@ func (r creator) cleanUp(ctx context.Context, first error, created ...client.Obj
 // deleteMachine deletes a Machine if it is unchanged since the decision.
 func (r actor) deleteMachine(ctx context.Context, seen *observation, name string) error {
 	m := seen.machine(name)
-	uid, version := m.stored.UID, m.stored.ResourceVersion
+	uid := m.stored.UID
+	version := m.stored.ResourceVersion
 
 	deleted, err := r.deletions.Delete(ctx, m.stored, client.Preconditions{UID: &uid, ResourceVersion: &version})
 
@@ -238,8 +239,8 @@ func (r actor) adopt(ctx context.Context, seen *observation, name string) error 
 	return r.changeAsSeen(ctx, seen, m, wanted)
 }
 
-// controlPlaneIsLive verifies live that the control plane is not being deleted before it adopts an object. A stale cache may show an
-// orphaned object before the deletion that orphaned it.
+// controlPlaneIsLive verifies live that the control plane is not being deleted before it adopts an object. A stale
+// cache may show an orphaned object before the deletion that orphaned it.
 func controlPlaneIsLive(ctx context.Context, live client.Reader, cached *controlplanev1.TalosControlPlane) (bool, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := live.Get(ctx, client.ObjectKeyFromObject(cached), tcp); client.IgnoreNotFound(err) != nil {
@@ -282,8 +283,8 @@ func (r actor) changeAsSeen(ctx context.Context, seen *observation, m *machine, 
 	return r.applyPatchResult(seen, m, wanted, r.client.Patch(ctx, wanted, objects.IfUnchanged(m.stored)))
 }
 
-// annotateMachine sets an annotation, or removes it with nil. It takes no lock, because only Ichor writes it and Cluster
-// API updates starting Machines often.
+// annotateMachine sets an annotation, or removes it with nil. It takes no lock, because only Ichor writes it and
+// Cluster API updates starting Machines often.
 func (r actor) annotateMachine(ctx context.Context, seen *observation, name, annotation string, value *string) error {
 	m := seen.machine(name)
 	after := m.stored.DeepCopy()
@@ -303,7 +304,8 @@ func (r actor) applyPatchResult(seen *observation, m *machine, after *clusterv1.
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, after.ResourceVersion)
 
 	// The conditions are reported after this.
-	m.object.ObjectMeta, m.stored.ObjectMeta = *after.ObjectMeta.DeepCopy(), *after.ObjectMeta.DeepCopy()
+	m.object.ObjectMeta = *after.ObjectMeta.DeepCopy()
+	m.stored.ObjectMeta = *after.ObjectMeta.DeepCopy()
 
 	return nil
 }

@@ -68,7 +68,8 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			config := newConfig(planeWith(nil), "prod", "cp-1")
-			config.Namespace, config.UID = "ns", "config"
+			config.Namespace = "ns"
+			config.UID = "config"
 
 			build := newFake().WithObjects(config)
 			if test.machine != nil {
@@ -101,7 +102,7 @@ func TestFailedMachineCreationDeletesItsDependents(t *testing.T) {
 			r := &Reconciler{Client: all, APIReader: live, deferrer: deferrals}
 
 			err := r.actor().creator().handleCreateFailure(ctx, &observation{controlPlane: planeWith(nil)}, test.createErr, "cp-1", config)
-			if created := err == nil; created != test.created || !created && !errors.Is(err, test.createErr) {
+			if created := err == nil; created != test.created || (!created && !errors.Is(err, test.createErr)) {
 				t.Errorf("created: %t, %v", created, err)
 			}
 

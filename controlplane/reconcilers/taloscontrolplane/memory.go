@@ -147,7 +147,9 @@ func (p *plane) bundle(secret *corev1.Secret, read func(*corev1.Secret) (*secret
 		return nil, err
 	}
 
-	p.opened, p.openedSecret, p.openedAt = opened, secret.UID, secret.ResourceVersion
+	p.opened = opened
+	p.openedSecret = secret.UID
+	p.openedAt = secret.ResourceVersion
 
 	return opened, nil
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// activate enables node operations before a new cluster gets its first Machine. Existing clusters wait for the user, so that
-// upgrading Ichor reboots nothing.
+// activate enables node operations before a new cluster gets its first Machine. Existing clusters wait for the user, so
+// that upgrading Ichor reboots nothing.
 func (r actor) activate(ctx context.Context, seen *observation) error {
 	meta := seen.controlPlane.ObjectMeta
 	if len(seen.machines) > 0 || metav1.HasAnnotation(meta, controlplanev1.NodeOperationsAnnotation) || metav1.HasAnnotation(meta, controlplanev1.EtcdLostAnnotation) {
@@ -33,8 +33,8 @@ func (r actor) activate(ctx context.Context, seen *observation) error {
 	return r.annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 }
 
-// observeNodeOperations reads the scheduler's summary. A difference whose config change turned out to be impossible is left to the
-// fallback of the InPlace strategy.
+// observeNodeOperations reads the scheduler's summary. A difference whose config change turned out to be impossible is
+// left to the fallback of the InPlace strategy.
 func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
 	if seen.cluster == nil {
 		return nil
@@ -82,10 +82,11 @@ func joinProblem(seen *observation, config *bootstrapv1.TalosClusterConfig) stri
 	return ""
 }
 
-// reportNodeOperations sets the NodeOperations condition and status.nodes. It returns the decision that status.plan shows: that of the
-// scheduler, unless the control plane has something more urgent to report.
+// reportNodeOperations sets the NodeOperations condition and status.nodes. It returns the decision that status.plan
+// shows: that of the scheduler, unless the control plane has something more urgent to report.
 func reportNodeOperations(seen *observation, decision controlplane.Decision) controlplane.Decision {
-	tcp, summary := seen.controlPlane, seen.operations
+	tcp := seen.controlPlane
+	summary := seen.operations
 	condition := metav1.Condition{
 		Type: controlplanev1.NodeOperationsCondition, Status: metav1.ConditionFalse,
 		Reason: cmp.Or(summary.Reason, controlplanev1.NodesUnknownReason), Message: cmp.Or(summary.Message, "The nodes have not been assessed yet"),
@@ -110,18 +111,20 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 		slices.ContainsFunc(seen.snapshot.Machines, func(m controlplane.Machine) bool { return m.Operation != "" })
 
 	// A replacement that waits for its window is reported only if the nodes merely wait too.
-	idle = idle || reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait
+	idle = idle || (reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait)
 
-	if condition.Status != metav1.ConditionFalse || !idle && !expected {
+	if condition.Status != metav1.ConditionFalse || (!idle && !expected) {
 		return decision
 	}
 
 	return controlplane.Decision{Action: controlplane.Wait{}, Reason: condition.Reason, Message: condition.Message}
 }
 
-// rolledOutCondition follows status.plan, which omits unknown nodes, and the obstacles of the nodes while the control plane is busy.
+// rolledOutCondition follows status.plan, which omits unknown nodes, and the obstacles of the nodes while the control
+// plane is busy.
 func rolledOutCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
-	plan, nodes := tcp.Status.Plan, conditions.Get(tcp, controlplanev1.NodeOperationsCondition)
+	plan := tcp.Status.Plan
+	nodes := conditions.Get(tcp, controlplanev1.NodeOperationsCondition)
 
 	if reasons.Of(nodes.Reason).Prevails() || plan.Reason == controlplanev1.PlanUpToDateReason {
 		return controlplane.RolledOut(nodes.Reason, nodes.Message)

@@ -48,8 +48,8 @@ func newOrphanedPlane(t *testing.T) *orphanedPlane {
 	return l
 }
 
-// orphan acts as the garbage collector: it removes the owner references and then the orphan finalizer. The owner remains because of its
-// other finalizer.
+// orphan acts as the garbage collector: it removes the owner references and then the orphan finalizer. The owner
+// remains because of its other finalizer.
 func (l *orphanedPlane) orphan(object, owner client.Object) {
 	l.t.Helper()
 
@@ -70,8 +70,8 @@ func (l *orphanedPlane) owners(object client.Object) []metav1.OwnerReference {
 	return object.GetOwnerReferences()
 }
 
-// A reconcile that began before the orphaning delete must not restore the owner reference. The garbage collector would then delete the
-// Machine, and the node's data with it.
+// A reconcile that began before the orphaning delete must not restore the owner reference. The garbage collector would
+// then delete the Machine, and the node's data with it.
 func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 	t.Parallel()
 

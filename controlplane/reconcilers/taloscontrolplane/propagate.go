@@ -74,8 +74,10 @@ func (r maintainer) propagateTo(ctx context.Context, seen *observation, m *machi
 
 		seen.plane.remember(m, wanted, stateOf(machine, machine.Spec))
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, after.GetResourceVersion())
-		m.object.ObjectMeta, m.stored.ObjectMeta = *machine.ObjectMeta.DeepCopy(), *machine.ObjectMeta.DeepCopy()
-		m.object.Spec, m.stored.Spec = *machine.Spec.DeepCopy(), *machine.Spec.DeepCopy()
+		m.object.ObjectMeta = *machine.ObjectMeta.DeepCopy()
+		m.stored.ObjectMeta = *machine.ObjectMeta.DeepCopy()
+		m.object.Spec = *machine.Spec.DeepCopy()
+		m.stored.Spec = *machine.Spec.DeepCopy()
 	}
 
 	if m.config != nil {
@@ -171,8 +173,8 @@ func apply(ctx context.Context, c client.Writer, manager string, object *unstruc
 	return c.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(manager))
 }
 
-// applyNew creates an object and transfers the control plane's labels and annotations to the metadata field manager. Those
-// from the infrastructure template are not transferred.
+// applyNew creates an object and transfers the control plane's labels and annotations to the metadata field manager.
+// Those from the infrastructure template are not transferred.
 func (r creator) applyNew(ctx context.Context, seen *observation, object *unstructured.Unstructured) error {
 	rest := object.DeepCopy()
 

@@ -78,15 +78,16 @@ func TestUnchangedObjectsAreNotAppliedAgain(t *testing.T) {
 	}
 }
 
-// A new drain timeout in the template reaches a Machine that is already being deleted, for example to end a drain that a
-// PodDisruptionBudget blocks. Timeouts that Cluster API defaulted are kept, and nothing is written twice.
+// A new drain timeout in the template reaches a Machine that is already being deleted, for example to end a drain that
+// a PodDisruptionBudget blocks. Timeouts that Cluster API defaulted are kept, and nothing is written twice.
 func TestTimeoutsPropagateToDeletingMachines(t *testing.T) {
 	const drain, deletion = 60, 10
 
 	f := newFixture(t)
 	f.settle()
 
-	m, tcp := f.machines()[0], f.controlPlane()
+	m := f.machines()[0]
+	tcp := f.controlPlane()
 	m.Finalizers = []string{clusterv1.MachineFinalizer}
 	m.Spec.Deletion.NodeDeletionTimeoutSeconds = new(int32(deletion))
 	f.Expect(f.store.Update(f.ctx, &m)).To(Succeed())
@@ -117,7 +118,8 @@ func TestTimeoutsPropagateToDeletingMachines(t *testing.T) {
 // settledPlane returns a control plane whose objects already have their desired labels.
 func settledPlane(r *Reconciler, n, machines int) *observation {
 	tcp := planeWith(nil)
-	tcp.Name, tcp.UID = fmt.Sprintf("cp%d", n), types.UID(fmt.Sprintf("plane-%d", n))
+	tcp.Name = fmt.Sprintf("cp%d", n)
+	tcp.UID = types.UID(fmt.Sprintf("plane-%d", n))
 
 	seen := &observation{controlPlane: tcp, clusterName: "prod", plane: r.memory.of(client.ObjectKeyFromObject(tcp), tcp.UID)}
 	meta := func(kind, name string) metav1.ObjectMeta {

@@ -13,8 +13,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// While the control plane waits for something that it watches, such as the Cluster being unpaused, it reports the reason once and does not
-// poll for the change.
+// While the control plane waits for something that it watches, such as the Cluster being unpaused, it reports the
+// reason once and does not poll for the change.
 func TestWaitingForAWatchEventDoesNotPoll(t *testing.T) {
 	tests := map[string]struct {
 		change  func(*fixture)

@@ -24,8 +24,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// recordBootstrap writes the record to the Secret first, because it outlives the control plane. Both writes use optimistic
-// locks.
+// recordBootstrap writes the record to the Secret first, because it outlives the control plane. Both writes use
+// optimistic locks.
 func (r actor) recordBootstrap(ctx context.Context, seen *observation, record controlplane.BootstrapRecord) error {
 	if seen.bundle == nil {
 		return fmt.Errorf("record the bootstrap: Secret %s does not exist", secrets.BundleName(seen.clusterName))
@@ -158,7 +158,8 @@ func (r actor) forwardLeadership(ctx context.Context, seen *observation, action 
 	return err
 }
 
-// shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures. An expired verdict is no attempt.
+// shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures. An expired
+// verdict is no attempt.
 func (r actor) shutDownNode(ctx context.Context, seen *observation, machine string) error {
 	m := seen.machine(machine)
 	began := r.clock.Now()
@@ -182,7 +183,7 @@ func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) erro
 
 		release := host.Spec.Release
 		record, _ := hosts.RecordOf(host) // An invalid one has no claim.
-		retained := release.Policy == infrastructurev1.ReleaseRetain || record.Adopted && release.Policy != infrastructurev1.ReleaseReset
+		retained := release.Policy == infrastructurev1.ReleaseRetain || (record.Adopted && release.Policy != infrastructurev1.ReleaseReset)
 
 		if !retained {
 			obstacle, age := resetguard.Obstacle(ctx, r.client, r.live, seen.cluster, m.object, "")

@@ -30,8 +30,9 @@ type bootstrapStub struct {
 
 func (a bootstrapStub) Bootstrap(context.Context, string) error { return a.err }
 
-// The reconciler records exactly the Bootstrap calls that the node may have acted on. After an unrecorded call, a repeated call would stop
-// the etcd that the first one started. After a needlessly recorded call, the reconciler would wait for nothing.
+// The reconciler records exactly the Bootstrap calls that the node may have acted on. After an unrecorded call, a
+// repeated call would stop the etcd that the first one started. After a needlessly recorded call, the reconciler would
+// wait for nothing.
 func TestBootstrapCallIsRecordedOnlyIfItMayHaveTakenEffect(t *testing.T) {
 	t.Parallel()
 

@@ -26,7 +26,8 @@ import (
 func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 	const poll, health = 20 * time.Second, time.Minute
 
-	key, other := client.ObjectKey{Namespace: "ns", Name: "cp"}, client.ObjectKey{Namespace: "ns", Name: "other"}
+	key := client.ObjectKey{Namespace: "ns", Name: "cp"}
+	other := client.ObjectKey{Namespace: "ns", Name: "other"}
 	failure := errors.New("the label cannot be written")
 
 	tests := map[string]struct {
@@ -114,18 +115,21 @@ func TestEtcdBootstrapTreatsOnlyANotReadyNodeErrorAsAWait(t *testing.T) {
 	}
 
 	for class, isWait := range map[error]bool{talos.ErrNotReady: true, talos.ErrRefused: false, talos.ErrUnreachable: false} {
-		err := call(class)
+		t.Run(fmt.Sprint(class), func(t *testing.T) {
+			err := call(class)
 
-		if _, waits := errors.AsType[*notYetError](err); waits != isWait || !errors.Is(err, class) {
-			t.Errorf("%v: %v, treated as a wait: %t", class, err, waits)
-		}
+			if _, waits := errors.AsType[*notYetError](err); waits != isWait || !errors.Is(err, class) {
+				t.Errorf("%v: %v, treated as a wait: %t", class, err, waits)
+			}
+		})
 	}
 
 	check.NoError(t, call(talos.ErrAlreadyExists))
 }
 
 func TestStatusWriteErrorTakesPrecedenceOverAWaitError(t *testing.T) {
-	wait, failure := &notYetError{talos.ErrNotReady}, errors.New("write status")
+	wait := &notYetError{talos.ErrNotReady}
+	failure := errors.New("write status")
 
 	if err := reconcileError(wait, failure); !errors.Is(err, failure) || errors.Is(err, wait) {
 		t.Errorf("got %v, want only the failure", err)

@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// awaitSnapshot holds each step of a rollout until a recent etcd snapshot exists. The scheduler of node operations takes it when it sees
-// the reason. A remediation does not wait.
+// awaitSnapshot holds each step of a rollout until a recent etcd snapshot exists. The scheduler of node operations
+// takes it when it sees the reason. A remediation does not wait.
 func (r *Reconciler) awaitSnapshot(seen *observation, decision controlplane.Decision) controlplane.Decision {
 	tcp := seen.controlPlane
 	wanted := cmp.Or(tcp.Spec.NodeOperations.EtcdSnapshot, r.DefaultSnapshots).Mode == controlplanev1.SnapshotBeforeUpgrade
@@ -38,9 +38,10 @@ func (r *Reconciler) awaitSnapshot(seen *observation, decision controlplane.Deci
 // reportSnapshots sets EtcdSnapshotsCurrentCondition, also for the snapshots that a manager has attempted by default.
 func reportSnapshots(seen *observation) {
 	tcp := seen.controlPlane
-	spec, record := tcp.Spec.NodeOperations.EtcdSnapshot, schedule.SnapshotRecordOf(tcp)
+	spec := tcp.Spec.NodeOperations.EtcdSnapshot
+	record := schedule.SnapshotRecordOf(tcp)
 
-	if spec.Mode == controlplanev1.SnapshotOff || spec.Mode == "" && record.Failure == "" {
+	if spec.Mode == controlplanev1.SnapshotOff || (spec.Mode == "" && record.Failure == "") {
 		conditions.Delete(tcp, controlplanev1.EtcdSnapshotsCurrentCondition)
 
 		return
@@ -54,8 +55,8 @@ func reportSnapshots(seen *observation) {
 	setCondition(tcp, record.Condition(spec.Schedule, initialized, seen.snapshot.Now), maxMessage)
 }
 
-// keepSecrets lets the secrets bundle outlive a Cluster whose snapshots do. It cannot wait for the deletion, because one in the
-// foreground deletes the Secrets first.
+// keepSecrets lets the secrets bundle outlive a Cluster whose snapshots do. It cannot wait for the deletion, because
+// one in the foreground deletes the Secrets first.
 func (r maintainer) keepSecrets(ctx context.Context, seen *observation) error {
 	if !seen.controlPlane.Spec.NodeOperations.EtcdSnapshot.HasTarget() {
 		return nil

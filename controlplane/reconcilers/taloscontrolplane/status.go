@@ -268,8 +268,8 @@ func versionsOf(machines []*clusterv1.Machine) []clusterv1.StatusVersion {
 	return out
 }
 
-// ensurePaused maintains the Paused condition and reports whether to stop, because of a pause or to wait for the cache. It
-// also updates the plan and observedGeneration, so that tools do not wait for the pause to end.
+// ensurePaused maintains the Paused condition and reports whether to stop, because of a pause or to wait for the cache.
+// It also updates the plan and observedGeneration, so that tools do not wait for the pause to end.
 func (r reporter) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) (bool, error) {
 	stop, _, err := pause.Ensure(ctx, r.client, cluster, tcp, func() {
 		snapshot := controlplane.Snapshot{Cluster: clusterOf(cluster), ControlPlane: controlplane.ControlPlane{Name: tcp.Name, Paused: annotations.HasPaused(tcp)}}
@@ -369,8 +369,8 @@ func isOnlyNotFound(err error) bool {
 	return ok && !slices.ContainsFunc(all.Errors(), func(part error) bool { return !isOnlyNotFound(part) })
 }
 
-// remediation returns a function that updates a Machine's OwnerRemediated condition or removes it after recovery. It returns
-// nil for no change.
+// remediation returns a function that updates a Machine's OwnerRemediated condition or removes it after recovery. It
+// returns nil for no change.
 func remediation(machine *clusterv1.Machine, note *controlplane.RemediationNote) func(*clusterv1.Machine) {
 	asked := conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition)
 

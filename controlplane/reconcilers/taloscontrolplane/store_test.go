@@ -58,8 +58,8 @@ func withStatus() []client.Object {
 	return []client.Object{&clusterv1.Cluster{}, &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}, &bootstrapv1.TalosConfig{}, &infrav1.SimMachine{}}
 }
 
-// store is a management cluster's storage: controller-runtime's fake client plus the API server behavior that matters here. Every object
-// has a creation time and a UID, and UID preconditions are enforced.
+// store is a management cluster's storage: controller-runtime's fake client plus the API server behavior that matters
+// here. Every object has a creation time and a UID, and UID preconditions are enforced.
 type store struct {
 	client.WithWatch
 
@@ -138,8 +138,8 @@ func (s *store) apply(ctx context.Context, c client.WithWatch, applied runtime.A
 
 	object.SetUID("")
 
-	// Skip the apply if the object is being deleted, because the fake client would remove the object. A real API server would merge the
-	// change, which for these tests equals leaving the object unchanged.
+	// Skip the apply if the object is being deleted, because the fake client would remove the object. A real API server
+	// would merge the change, which for these tests equals leaving the object unchanged.
 	if !found.GetDeletionTimestamp().IsZero() {
 		object.SetUID(found.GetUID())
 		object.SetResourceVersion(found.GetResourceVersion())

@@ -20,8 +20,8 @@ import (
 // sweepAge is the minimum age of leftovers, longer than any Machine creation.
 const sweepAge = 2 * time.Minute
 
-// sweep deletes the TalosConfigs and infrastructure machines left by an interrupted creation: those owned by the control
-// plane and by no Machine.
+// sweep deletes the TalosConfigs and infrastructure machines left by an interrupted creation: those owned by the
+// control plane and by no Machine.
 func (r maintainer) sweep(ctx context.Context, seen *observation) error {
 	configs := &bootstrapv1.TalosConfigList{}
 	if err := r.listOwn(ctx, seen, configs); err != nil {
@@ -84,7 +84,8 @@ func (r maintainer) sweepOne(ctx context.Context, seen *observation, object clie
 		return err
 	}
 
-	uid, version := object.GetUID(), object.GetResourceVersion()
+	uid := object.GetUID()
+	version := object.GetResourceVersion()
 
 	err = r.client.Delete(ctx, object, client.Preconditions{UID: &uid, ResourceVersion: &version})
 	if err = client.IgnoreNotFound(err); err != nil {

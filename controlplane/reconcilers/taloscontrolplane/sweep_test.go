@@ -32,7 +32,8 @@ import (
 // errKilled is returned to every call of a killed manager.
 var errKilled = errors.New("the manager was killed")
 
-// sweepEnv is a control plane on a real API server with no other controllers, so only Ichor's cleanup of leftovers deletes anything.
+// sweepEnv is a control plane on a real API server with no other controllers, so only Ichor's cleanup of leftovers
+// deletes anything.
 type sweepEnv struct {
 	*WithT
 
@@ -88,8 +89,8 @@ func (w *sweepEnv) create(objects ...client.Object) {
 	}
 }
 
-// manager returns a new Reconciler that uses the given client, and its observation of the control plane's Machines and template at time
-// now.
+// manager returns a new Reconciler that uses the given client, and its observation of the control plane's Machines and
+// template at time now.
 func (w *sweepEnv) manager(through client.Client, now time.Time) (*Reconciler, *observation) {
 	w.t.Helper()
 
@@ -213,13 +214,15 @@ func (w *sweepEnv) in(t *testing.T) *sweepEnv {
 	t.Helper()
 
 	out := *w
-	out.t, out.ctx, out.WithT = t, t.Context(), NewWithT(t)
+	out.t = t
+	out.ctx = t.Context()
+	out.WithT = NewWithT(t)
 
 	return &out
 }
 
-// checkInterruptedCreation kills the manager at each write of a machine creation. The next manager deletes the leftovers only when they are
-// too old to belong to a creation in progress, and never if the Machine exists.
+// checkInterruptedCreation kills the manager at each write of a machine creation. The next manager deletes the
+// leftovers only when they are too old to belong to a creation in progress, and never if the Machine exists.
 func (w *sweepEnv) checkInterruptedCreation() {
 	w.t.Helper()
 
@@ -232,8 +235,8 @@ func (w *sweepEnv) checkInterruptedCreation() {
 			err := r.actor().createMachine(w.ctx, seen, controlplane.CreateMachine{})
 
 			if !d.dead {
-				// The manager was not killed, so step is 8: creating a Machine takes only seven writes, three each for the infrastructure
-				// machine and the TalosConfig, and one for the Machine.
+				// The manager was not killed, so step is 8: creating a Machine takes only seven writes, three each for the
+				// infrastructure machine and the TalosConfig, and one for the Machine.
 				w.Expect(err).NotTo(HaveOccurred())
 				w.Expect(step).To(Equal(8))
 				w.Expect(created).To(Equal(1))
@@ -281,14 +284,16 @@ func (w *sweepEnv) clear() {
 	w.Expect(w.resourceVersions()).To(BeEmpty())
 }
 
-// checkForeignObjectsAreKept checks, for each kind, that objects which only resemble leftovers or belong to someone else are kept.
+// checkForeignObjectsAreKept checks, for each kind, that objects which only resemble leftovers or belong to someone
+// else are kept.
 func (w *sweepEnv) checkForeignObjectsAreKept() {
 	w.t.Helper()
 
 	ours := referenceTo(w.plane)
 	machine := metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: machineKind, Name: "m", UID: "m", Controller: new(true)}
 	another := ours
-	another.Name, another.UID = "another", "another"
+	another.Name = "another"
+	another.UID = "another"
 	earlier := ours
 	earlier.UID = "earlier"
 
@@ -369,8 +374,8 @@ func (w *sweepEnv) checkForeignObjectsAreKept() {
 	}
 }
 
-// checkNameCollision sets a naming template that allows only one Machine name. It checks that creating a Machine neither modifies nor
-// deletes an existing object with that name.
+// checkNameCollision sets a naming template that allows only one Machine name. It checks that creating a Machine
+// neither modifies nor deletes an existing object with that name.
 func (w *sweepEnv) checkNameCollision() {
 	w.t.Helper()
 	w.clear()
@@ -397,8 +402,8 @@ func (w *sweepEnv) checkNameCollision() {
 	}
 }
 
-// checkOrphaningDeletion checks that a control plane that is being deleted with --cascade=orphan does not adopt its Machine again. The test
-// has no garbage collector, so the deletion stays in progress.
+// checkOrphaningDeletion checks that a control plane that is being deleted with --cascade=orphan does not adopt its
+// Machine again. The test has no garbage collector, so the deletion stays in progress.
 func (w *sweepEnv) checkOrphaningDeletion() {
 	w.t.Helper()
 
@@ -408,8 +413,8 @@ func (w *sweepEnv) checkOrphaningDeletion() {
 	w.Expect(w.client.Delete(w.ctx, plane, client.PropagationPolicy(metav1.DeletePropagationOrphan))).To(Succeed())
 	w.Expect(w.client.Get(w.ctx, client.ObjectKeyFromObject(plane), plane)).To(Succeed())
 
-	// Simulate a stale cache that shows a Machine without an owner. If the control plane adopted the Machine again, the garbage collector
-	// would delete the Machine.
+	// Simulate a stale cache that shows a Machine without an owner. If the control plane adopted the Machine again, the
+	// garbage collector would delete the Machine.
 	machine := completeMachine(plane, "cp-1")
 	machine.OwnerReferences = nil
 	w.create(machine)

@@ -25,7 +25,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// metadataReader serves reads of arbitrary kinds from the metadata cache. It leaves an unstructured object empty, and keeps its metadata.
+// metadataReader serves reads of arbitrary kinds from the metadata cache. It leaves an unstructured object empty, and
+// keeps its metadata.
 type metadataReader struct {
 	client.Reader
 
@@ -233,7 +234,8 @@ func (r creator) newInfrastructure(ctx context.Context, seen *observation, name 
 		return nil, controlplane.TemplateRecord{}, fmt.Errorf("%s %s: %w", ref.Kind, ref.Name, err)
 	}
 
-	owner, record := referenceTo(tcp), controlplane.TemplateRecord{Name: ref.Name, Digest: contentDigest(template)}
+	owner := referenceTo(tcp)
+	record := controlplane.TemplateRecord{Name: ref.Name, Digest: contentDigest(template)}
 
 	infrastructure, err := external.GenerateTemplate(&external.GenerateTemplateInput{
 		Template: template,

@@ -22,7 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// clientResponding returns a fake client whose reads of CRDs succeed. For any other kind, a read returns the result of calling respond.
+// clientResponding returns a fake client whose reads of CRDs succeed. For any other kind, a read returns the result of
+// calling respond.
 func clientResponding(t *testing.T, respond func(ctx context.Context, kind string) error) client.Client {
 	t.Helper()
 
@@ -122,7 +123,8 @@ func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 				cancel()
 			}
 
-			seen, reads := &observation{}, 0
+			seen := &observation{}
+			reads := 0
 
 			for range 2 {
 				err := seen.kinds.try(ctx, kind, func(context.Context) error {

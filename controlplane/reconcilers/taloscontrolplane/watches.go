@@ -44,7 +44,8 @@ const controllerName = "taloscontrolplane"
 //
 // Nodes are polled, not watched.
 func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, options controller.Options) error {
-	r.memory, r.retries = newMemory(), newRetries(r.PollInterval)
+	r.memory = newMemory()
+	r.retries = newRetries(r.PollInterval)
 
 	var err error
 
@@ -54,7 +55,8 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 		return fmt.Errorf("%s: client for deletions: %w", controllerName, err)
 	}
 
-	scheme, log := mgr.GetScheme(), ctrl.LoggerFrom(ctx).WithValues("controller", controllerName)
+	scheme := mgr.GetScheme()
+	log := ctrl.LoggerFrom(ctx).WithValues("controller", controllerName)
 
 	toPlanes := mapper{r.Client}
 
@@ -102,10 +104,12 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}}}
 }
 
-// forLabeled returns the control plane of the Cluster in an object's label. If the Cluster is gone, it returns its former control planes,
-// which may still be deleting. The watched ConfigMaps are the disruption lease and the node operations plan.
+// forLabeled returns the control plane of the Cluster in an object's label. If the Cluster is gone, it returns its
+// former control planes, which may still be deleting. The watched ConfigMaps are the disruption lease and the node
+// operations plan.
 func (r mapper) forLabeled(ctx context.Context, object client.Object) []reconcile.Request {
-	namespace, name := object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel]
+	namespace := object.GetNamespace()
+	name := object.GetLabels()[clusterv1.ClusterNameLabel]
 	if name == "" {
 		return nil
 	}

@@ -14,8 +14,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// If only the control plane is deleted, it keeps serving until the workers are gone, because draining needs it. Workers of other clusters
-// do not count.
+// If only the control plane is deleted, it keeps serving until the workers are gone, because draining needs it. Workers
+// of other clusters do not count.
 //
 // contract: a control plane is deleted after the worker Machines and MachinePools.
 func TestWorkersAreDeletedBeforeTheControlPlane(t *testing.T) {
@@ -26,7 +26,8 @@ func TestWorkersAreDeletedBeforeTheControlPlane(t *testing.T) {
 	meta := func(name, cluster string) metav1.ObjectMeta {
 		return metav1.ObjectMeta{Namespace: testNamespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: cluster}}
 	}
-	worker, pool := &clusterv1.Machine{ObjectMeta: meta("worker", testCluster)}, &clusterv1.MachinePool{ObjectMeta: meta("pool", testCluster)}
+	worker := &clusterv1.Machine{ObjectMeta: meta("worker", testCluster)}
+	pool := &clusterv1.MachinePool{ObjectMeta: meta("pool", testCluster)}
 
 	f.create(worker, pool, &clusterv1.Machine{ObjectMeta: meta("other", "other")}, &clusterv1.MachinePool{ObjectMeta: meta("other-pool", "other")})
 

@@ -49,7 +49,9 @@ type machine struct {
 }
 
 func (r *Reconciler) observe(ctx context.Context, object *bootstrapv1.TalosStorage) ([]cluster, error) {
-	clusters, machines, storages := &clusterv1.ClusterList{}, &clusterv1.MachineList{}, &bootstrapv1.TalosStorageList{}
+	clusters := &clusterv1.ClusterList{}
+	machines := &clusterv1.MachineList{}
+	storages := &bootstrapv1.TalosStorageList{}
 
 	for _, list := range []client.ObjectList{clusters, machines, storages} {
 		if err := r.Client.List(ctx, list, client.InNamespace(object.Namespace), client.UnsafeDisableDeepCopy); err != nil {
@@ -141,8 +143,8 @@ func (r *Reconciler) converged(ctx context.Context, target *clusterv1.Cluster, m
 	})
 }
 
-// sameGeneration accepts a generation from before a move, which resets the current one to 1, only until the next edit. Strict equality
-// would never hold again for a Machine whose inputs are known only from its bootstrap data.
+// sameGeneration accepts a generation from before a move, which resets the current one to 1, only until the next edit.
+// Strict equality would never hold again for a Machine whose inputs are known only from its bootstrap data.
 func sameGeneration(running, current int64) bool {
 	return running == current || (current == 1 && running > 1)
 }

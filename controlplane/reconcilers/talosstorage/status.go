@@ -49,13 +49,18 @@ func (c *check) condition(conditionType, failedReason string) metav1.Condition {
 
 	switch {
 	case !c.problems.Empty():
-		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, failedReason, c.problems.String()
+		condition.Status = metav1.ConditionFalse
+		condition.Reason = failedReason
+		condition.Message = c.problems.String()
 	case !c.unknown.Empty():
-		condition.Reason, condition.Message = c.unknownReason, c.unknown.String()
+		condition.Reason = c.unknownReason
+		condition.Message = c.unknown.String()
 	case !c.evaluated:
-		condition.Reason, condition.Message = bootstrapv1.StorageNodesNotObservedReason, "No governed Machine has a Node yet"
+		condition.Reason = bootstrapv1.StorageNodesNotObservedReason
+		condition.Message = "No governed Machine has a Node yet"
 	default:
-		condition.Status, condition.Reason = metav1.ConditionTrue, bootstrapv1.StorageCheckPassedReason
+		condition.Status = metav1.ConditionTrue
+		condition.Reason = bootstrapv1.StorageCheckPassedReason
 	}
 
 	return condition
@@ -142,9 +147,11 @@ func (s *survey) checkVolumes(c cluster) {
 	listed := map[string]bool{}
 
 	for _, m := range c.machines {
-		evaluate, node := c.state.Reboot, m.Status.NodeRef.Name
+		evaluate := c.state.Reboot
+		node := m.Status.NodeRef.Name
 		if !m.DeletionTimestamp.IsZero() {
-			evaluate, node = c.state.Delete, nodelookup.Of(m.Machine, nil, nil).Find(c.state.Nodes())
+			evaluate = c.state.Delete
+			node = nodelookup.Of(m.Machine, nil, nil).Find(c.state.Nodes())
 		}
 
 		verdict := evaluate(storage.Request{Node: node, Policy: storage.PolicyOf(s.object)}.WithAnnotations(m.Annotations))
@@ -206,19 +213,24 @@ func ready(namespace string, spec *bootstrapv1.TalosStorageSpec, clusters []clus
 
 	switch {
 	case len(clusters) == 0:
-		condition.Reason, condition.Message = bootstrapv1.TalosStorageClusterNotFoundReason, "No Cluster matches spec.clusterName or spec.clusterSelector yet"
+		condition.Reason = bootstrapv1.TalosStorageClusterNotFoundReason
+		condition.Message = "No Cluster matches spec.clusterName or spec.clusterSelector yet"
 	case governed == 0:
 		condition.Reason = bootstrapv1.TalosStorageNoMachinesSelectedReason
 		condition.Message = "No Machine matches spec.machineSelector yet, or a TalosStorage that sorts earlier by name governs them"
 	case !failed.Empty():
-		condition.Status, condition.Reason = metav1.ConditionFalse, bootstrapv1.TalosStorageVolumeFailedReason
+		condition.Status = metav1.ConditionFalse
+		condition.Reason = bootstrapv1.TalosStorageVolumeFailedReason
 		condition.Message = failed.String() + ". Correct the volume, or check the node's disks"
 	case len(waiting) > 0:
-		condition.Status, condition.Reason = metav1.ConditionFalse, bootstrapv1.TalosStorageMachinesNotConvergedReason
+		condition.Status = metav1.ConditionFalse
+		condition.Reason = bootstrapv1.TalosStorageMachinesNotConvergedReason
 		condition.Message = fmt.Sprintf("Waiting for Machines to run a config with this generation: %s. For Machines that have already joined, see %s",
 			prose.Names(waiting), prose.PlanOf(namespace, xslices.Map(clusters, func(c cluster) string { return c.name })...))
 	case !pending.Empty():
-		condition.Status, condition.Reason, condition.Message = metav1.ConditionFalse, bootstrapv1.TalosStorageMachinesNotConvergedReason, pending.String()
+		condition.Status = metav1.ConditionFalse
+		condition.Reason = bootstrapv1.TalosStorageMachinesNotConvergedReason
+		condition.Message = pending.String()
 	}
 
 	return condition

@@ -3,6 +3,7 @@
 package talosstorage
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -38,8 +39,10 @@ func TestMisconfiguredNodeIsReported(t *testing.T) {
 		Namespace: "storage", Nodes: []longhorn.Node{longhornNode},
 		KubernetesNodes: make([]longhorn.KubernetesNode, 1), ManagerPods: make([]longhorn.ManagerPod, 1),
 	}
-	objects.KubernetesNodes[0].Name, objects.KubernetesNodes[0].Status.Conditions = "w1", longhorn.Conditions{{Type: "Ready", Status: "True"}}
-	objects.ManagerPods[0].Spec.NodeName, objects.ManagerPods[0].Status.Conditions = "w1", []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
+	objects.KubernetesNodes[0].Name = "w1"
+	objects.KubernetesNodes[0].Status.Conditions = longhorn.Conditions{{Type: "Ready", Status: "True"}}
+	objects.ManagerPods[0].Spec.NodeName = "w1"
+	objects.ManagerPods[0].Status.Conditions = []longhorn.PodCondition{{Type: "Ready", Status: "True"}}
 
 	object := &bootstrapv1.TalosStorage{}
 	object.Spec.Volume.Type = bootstrapv1.StorageVolumePartition
@@ -55,7 +58,9 @@ func TestMisconfiguredNodeIsReported(t *testing.T) {
 		bootstrapv1.StorageSystemConsistentCondition: "spec.namespace.*create-default-disk-labeled-nodes",
 		bootstrapv1.DisksReadyCondition:              "Node w1: .*size of EPHEMERAL",
 	} {
-		NewWithT(t).Expect(conditions.Get(object, condition)).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Message", MatchRegexp(pattern))))
+		t.Run(condition, func(t *testing.T) {
+			NewWithT(t).Expect(conditions.Get(object, condition)).To(And(HaveField("Status", metav1.ConditionFalse), HaveField("Message", MatchRegexp(pattern))))
+		})
 	}
 }
 
@@ -83,7 +88,9 @@ func withVolume(g *WithT, volume *longhornsim.VolumeBuilder) []cluster {
 }
 
 func TestBlockingVolumeFitsTheLimitsOfItsFields(t *testing.T) {
-	g, object, long := NewWithT(t), &bootstrapv1.TalosStorage{}, strings.Repeat("x", 50_000)
+	g := NewWithT(t)
+	object := &bootstrapv1.TalosStorage{}
+	long := strings.Repeat("x", 50_000)
 
 	setStatus(object, withVolume(g, longhornsim.NewVolume("data").On("a", "b").Claim(long, long).AttachedByAPI(long, "a")))
 	g.Expect(object.Status.BlockingVolumes).To(ConsistOf(And(HaveField("Namespace", HaveLen(63)), HaveField("PVC", HaveLen(253)), HaveField("Detail", HaveLen(2048)))))
@@ -91,14 +98,16 @@ func TestBlockingVolumeFitsTheLimitsOfItsFields(t *testing.T) {
 
 // Node a has the only replica of a volume, and node b has space for it.
 func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
-	g := NewWithT(t)
-
 	for strategy, safe := range map[bootstrapv1.StorageStrategy]bool{bootstrapv1.StorageStrategyWaitHealthy: false, bootstrapv1.StorageStrategyEvict: true} {
-		object := &bootstrapv1.TalosStorage{}
-		object.Spec.Reboot.Strategy = strategy
+		t.Run(fmt.Sprint(strategy), func(t *testing.T) {
+			g := NewWithT(t)
 
-		setStatus(object, withVolume(g, longhornsim.NewVolume("data").On("a")))
-		g.Expect(conditions.IsTrue(object, bootstrapv1.StorageSafeCondition)).To(Equal(safe), string(strategy))
+			object := &bootstrapv1.TalosStorage{}
+			object.Spec.Reboot.Strategy = strategy
+
+			setStatus(object, withVolume(g, longhornsim.NewVolume("data").On("a")))
+			g.Expect(conditions.IsTrue(object, bootstrapv1.StorageSafeCondition)).To(Equal(safe), string(strategy))
+		})
 	}
 }
 
@@ -112,7 +121,9 @@ func TestGenerationChangeCountsAsAnEditUnlessAMoveResetItToOne(t *testing.T) {
 		"moved":               {5, 1, true},
 		"edited after a move": {5, 2, false},
 	} {
-		NewWithT(t).Expect(sameGeneration(test.running, test.current)).To(Equal(test.want), name)
+		t.Run(name, func(t *testing.T) {
+			NewWithT(t).Expect(sameGeneration(test.running, test.current)).To(Equal(test.want), name)
+		})
 	}
 }
 
@@ -135,14 +146,16 @@ func TestStorageIsReadyOnlyWithItsVolumes(t *testing.T) {
 		"the change was undone":  {failure: tryFailed, reason: "VolumeFailed", message: "Machine w1: volume u-longhorn is in phase failed: no space"},
 		"for another cause":      {failure: otherCause, reason: "MachinesNotConverged", message: "w1"},
 	} {
-		m := machine{Machine: &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}, converged: test.failure == ""}
-		m.Annotations = map[string]string{bootstrapv1.UnreadyVolumesAnnotation: test.unready}
+		t.Run(name, func(t *testing.T) {
+			m := machine{Machine: &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "w1"}}, converged: test.failure == ""}
+			m.Annotations = map[string]string{bootstrapv1.UnreadyVolumesAnnotation: test.unready}
 
-		if test.failure != "" {
-			m.Annotations[controlplanev1.OperationFailedAnnotation] = test.failure
-		}
+			if test.failure != "" {
+				m.Annotations[controlplanev1.OperationFailedAnnotation] = test.failure
+			}
 
-		NewWithT(t).Expect(ready("ns", spec, []cluster{{machines: []machine{m}}})).To(And(
-			HaveField("Reason", test.reason), HaveField("Message", ContainSubstring(test.message))), name)
+			NewWithT(t).Expect(ready("ns", spec, []cluster{{machines: []machine{m}}})).To(And(
+				HaveField("Reason", test.reason), HaveField("Message", ContainSubstring(test.message))), name)
+		})
 	}
 }

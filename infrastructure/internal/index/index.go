@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package index looks up TalosHosts in the manager's cache, without a scan of all hosts. Both reconcilers of the infrastructure provider
-// import it.
+// Package index looks up TalosHosts in the manager's cache, without a scan of all hosts. Both reconcilers of the
+// infrastructure provider import it.
 package index
 
 import (
@@ -73,8 +73,8 @@ func recordOf(host *infrastructurev1.TalosHost) hosts.Record {
 	return record
 }
 
-// Hosts returns the hosts of a namespace, or of all if it is empty, whose field has the value. They share their content with the cache,
-// and must not be modified.
+// Hosts returns the hosts of a namespace, or of all if it is empty, whose field has the value. They share their content
+// with the cache, and must not be modified.
 func Hosts(ctx context.Context, cached client.Reader, namespace string, field Field, value string) ([]*infrastructurev1.TalosHost, error) {
 	list := &infrastructurev1.TalosHostList{}
 

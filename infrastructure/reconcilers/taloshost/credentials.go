@@ -19,11 +19,12 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=patch
 
-// keepCredentials lets a cluster's bundle and talosconfig last until its last host is wiped. Each retained host owns them beside the
-// Cluster. So does one host in service, because a deletion in the foreground would delete them before any host is retained.
+// keepCredentials lets a cluster's bundle and talosconfig last until its last host is wiped. Each retained host owns
+// them beside the Cluster. So does one host in service, because a deletion in the foreground would delete them before
+// any host is retained.
 func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Record) error {
 	cluster := s.Record.Claim.ClusterName
-	if cluster == "" || next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned {
+	if cluster == "" || (next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned) {
 		return nil
 	}
 
@@ -42,8 +43,10 @@ func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Reco
 }
 
 func (e executor) updateOwners(ctx context.Context, s *scope, secret *corev1.Secret, next hosts.Record) error {
-	self, changed := secrets.HostReference(s.host), secret.DeepCopy()
-	owns, inUse := slices.Contains(secret.OwnerReferences, self), s.cluster != nil && secrets.OwnedBy(secret, s.cluster)
+	self := secrets.HostReference(s.host)
+	changed := secret.DeepCopy()
+	owns := slices.Contains(secret.OwnerReferences, self)
+	inUse := s.cluster != nil && secrets.OwnedBy(secret, s.cluster)
 
 	switch {
 	case owns && next.Claim.ClusterName == "":

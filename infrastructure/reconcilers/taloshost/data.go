@@ -27,7 +27,8 @@ func (s *scope) config() []byte { return s.data.Data["value"] }
 
 // readData reads the Machine's bootstrap data live, because the cache holds no configs.
 func readData(ctx context.Context, live client.Reader, s *scope, renewed bool) (*corev1.Secret, hosts.Data, error) {
-	name, secret := ptr.Deref(s.machine.Spec.Bootstrap.DataSecretName, ""), &corev1.Secret{}
+	name := ptr.Deref(s.machine.Spec.Bootstrap.DataSecretName, "")
+	secret := &corev1.Secret{}
 
 	switch err := live.Get(ctx, s.key(name), secret); {
 	case apierrors.IsNotFound(err):
@@ -49,8 +50,8 @@ func readData(ctx context.Context, live client.Reader, s *scope, renewed bool) (
 	return secret, hosts.DataCurrent, nil
 }
 
-// trackData remembers that a host was seen without bootstrap data. That data is current until the host has to wait with it for any
-// reason, or the manager restarts.
+// trackData remembers that a host was seen without bootstrap data. That data is current until the host has to wait with
+// it for any reason, or the manager restarts.
 func (r *Reconciler) trackData(s *scope, before hosts.Record, decision hosts.Decision) {
 	key := client.ObjectKeyFromObject(s.host)
 	absent := decision.Record.Phase == infrastructurev1.HostAvailable || s.Install.Data == hosts.DataMissing || decision.Call == hosts.DiscardData

@@ -16,9 +16,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
-// Data rendered from a TalosConfig may be outdated. It is current only if the manager saw it appear and the host has not waited since.
+// Data rendered from a TalosConfig may be outdated. It is current only if the manager saw it appear and the host has
+// not waited since.
 func TestBootstrapDataIsCurrentOnlyRightAfterItsRender(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	c := fake.NewClientBuilder().Build()
 	createDataSecret := func(owners ...metav1.OwnerReference) {
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "data", OwnerReferences: owners}, Data: map[string][]byte{"value": []byte("a config")}}
@@ -33,8 +35,10 @@ func TestBootstrapDataIsCurrentOnlyRightAfterItsRender(t *testing.T) {
 
 		return data, err
 	}
-	s.machine.Spec.Bootstrap.DataSecretName, s.Claimant.HasBootstrapData = new("data"), true
-	discard, wait := hosts.Decision{Call: hosts.DiscardData}, hosts.Decision{}
+	s.machine.Spec.Bootstrap.DataSecretName = new("data")
+	s.Claimant.HasBootstrapData = true
+	discard := hosts.Decision{Call: hosts.DiscardData}
+	wait := hosts.Decision{}
 
 	createDataSecret(ownedByTalosConfig)
 	g.Expect(read()).To(Equal(hosts.DataOld), "a newly started manager has not seen the render")

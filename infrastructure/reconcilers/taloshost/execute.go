@@ -80,7 +80,7 @@ func (e executor) save(ctx context.Context, s *scope, record hosts.Record) error
 		}
 	}
 
-	if record.ClaimedBy() == "" || s.Claimant.HostMachine == hosts.Missing && !changed.DeletionTimestamp.IsZero() {
+	if record.ClaimedBy() == "" || (s.Claimant.HostMachine == hosts.Missing && !changed.DeletionTimestamp.IsZero()) {
 		controllerutil.RemoveFinalizer(changed, infrastructurev1.Finalizer)
 	}
 
@@ -100,7 +100,8 @@ func (e executor) save(ctx context.Context, s *scope, record hosts.Record) error
 			s.Record.Phase, record.Phase, machine)
 	}
 
-	s.host, s.Record = changed, record
+	s.host = changed
+	s.Record = record
 
 	return nil
 }

@@ -119,13 +119,14 @@ func presenceOf(object client.Object) hosts.Presence {
 	}
 }
 
-// drained relies on Cluster API, which deletes the infrastructure only after the drain and all hooks. The deletion of a TalosHostMachine
-// alone proves nothing, because a user or the garbage collector may delete it earlier.
+// drained relies on Cluster API, which deletes the infrastructure only after the drain and all hooks. The deletion of a
+// TalosHostMachine alone proves nothing, because a user or the garbage collector may delete it earlier.
 func drained(machine *clusterv1.Machine) bool {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
 }
 
-// drainSkipped also holds if the TalosHostMachine was deleted before the drain. Cluster API 1.14 then skips the drain, but 1.13 does not.
+// drainSkipped also holds if the TalosHostMachine was deleted before the drain. Cluster API 1.14 then skips the drain,
+// but 1.13 does not.
 func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.TalosHostMachine) bool {
 	_, excluded := machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation]
 	started := machine.Status.Deletion != nil && !machine.Status.Deletion.NodeDrainStartTime.IsZero()
@@ -133,12 +134,13 @@ func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.Talo
 	deletedFirst := hostMachine.DeletionTimestamp.Before(machine.DeletionTimestamp)
 	inOrder := started && !deletedFirst
 
-	return machine.Status.NodeRef.IsDefined() && (foreground || !excluded && !inOrder)
+	return machine.Status.NodeRef.IsDefined() && (foreground || (!excluded && !inOrder))
 }
 
 // hasSpare reports whether a Machine like the claim's could claim another host now.
 func hasSpare(ctx context.Context, cache client.Reader, s *scope) (bool, error) {
-	hostMachine, all := &infrastructurev1.TalosHostMachine{}, &infrastructurev1.TalosHostList{}
+	hostMachine := &infrastructurev1.TalosHostMachine{}
+	all := &infrastructurev1.TalosHostList{}
 	if err := cmp.Or(cache.Get(ctx, s.key(s.Record.Claim.HostMachineName), hostMachine), cache.List(ctx, all, client.InNamespace(s.host.Namespace))); err != nil {
 		return false, client.IgnoreNotFound(err)
 	}

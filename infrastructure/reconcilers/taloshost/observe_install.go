@@ -21,7 +21,7 @@ import (
 
 // observeInstall reads what the first config of a claimed host depends on.
 func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
-	unconfigured := s.Record.Phase == infrastructurev1.HostClaimed || s.Record.Phase == infrastructurev1.HostProvisioning && s.Node.Mode == hosts.Maintenance
+	unconfigured := s.Record.Phase == infrastructurev1.HostClaimed || (s.Record.Phase == infrastructurev1.HostProvisioning && s.Node.Mode == hosts.Maintenance)
 	if !unconfigured || !s.Claimant.HasBootstrapData || s.Claimant.Machine != hosts.Present || s.Record.Adopted || s.data != nil {
 		return nil
 	}
@@ -35,7 +35,8 @@ func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
 		return err
 	}
 
-	s.Install.Cluster, s.Install.SchematicProblem = s.cluster, schedule.CheckSchematics(clusterConfig).Message
+	s.Install.Cluster = s.cluster
+	s.Install.SchematicProblem = schedule.CheckSchematics(clusterConfig).Message
 	s.Install.Config = talos.DescribeConfig(s.config())
 
 	var consent volumes.Consent
@@ -47,7 +48,8 @@ func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
 
 	// Rendering reports invalid settings.
 	settings, _ := machineconfig.TalosFor(clusterConfig, s.machine.Labels)
-	s.Install.SchematicID, s.Install.Schematic = settings.SchematicID, settings.Schematic
+	s.Install.SchematicID = settings.SchematicID
+	s.Install.Schematic = settings.Schematic
 	s.Install.AllowUnknownMinor = settings.AllowUnknownMinor
 
 	if clusterConfig != nil {

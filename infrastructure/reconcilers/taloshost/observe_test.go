@@ -30,22 +30,26 @@ func TestDrainCountsOnlyIfItPrecedesTheDeletionOfTheTalosHostMachine(t *testing.
 		"deleted first on 1.13":        {hostMachineAfter: -time.Minute, drained: true, skipped: true},
 		"deleted first, then excluded": {hostMachineAfter: -time.Minute, excluded: true},
 	} {
-		machine, hostMachine := &clusterv1.Machine{}, &infrastructurev1.TalosHostMachine{}
-		machine.Status.NodeRef.Name, machine.DeletionTimestamp = "node", &deleted
-		hostMachine.DeletionTimestamp = new(metav1.NewTime(deleted.Add(test.hostMachineAfter)))
+		t.Run(name, func(t *testing.T) {
+			machine := &clusterv1.Machine{}
+			hostMachine := &infrastructurev1.TalosHostMachine{}
+			machine.Status.NodeRef.Name = "node"
+			machine.DeletionTimestamp = &deleted
+			hostMachine.DeletionTimestamp = new(metav1.NewTime(deleted.Add(test.hostMachineAfter)))
 
-		if test.drained {
-			machine.Status.Deletion = &clusterv1.MachineDeletionStatus{NodeDrainStartTime: deleted}
-		}
+			if test.drained {
+				machine.Status.Deletion = &clusterv1.MachineDeletionStatus{NodeDrainStartTime: deleted}
+			}
 
-		if test.excluded {
-			machine.Annotations = map[string]string{clusterv1.ExcludeNodeDrainingAnnotation: ""}
-		}
+			if test.excluded {
+				machine.Annotations = map[string]string{clusterv1.ExcludeNodeDrainingAnnotation: ""}
+			}
 
-		if test.foreground {
-			machine.Finalizers = []string{metav1.FinalizerDeleteDependents}
-		}
+			if test.foreground {
+				machine.Finalizers = []string{metav1.FinalizerDeleteDependents}
+			}
 
-		check.EqualIn(t, name, test.skipped, drainSkipped(machine, hostMachine))
+			check.EqualIn(t, name, test.skipped, drainSkipped(machine, hostMachine))
+		})
 	}
 }

@@ -20,7 +20,8 @@ func report(ctx context.Context, c client.StatusClient, s *scope, ready hosts.St
 	updated := s.host.DeepCopy()
 	status := &updated.Status
 
-	status.Phase, status.Claim = s.Record.Phase, s.Record.Claim
+	status.Phase = s.Record.Phase
+	status.Claim = s.Record.Claim
 	pause.SetCondition(updated, s.paused, "")
 
 	if !s.paused {
@@ -31,11 +32,13 @@ func report(ctx context.Context, c client.StatusClient, s *scope, ready hosts.St
 	}
 
 	if s.Node.Mode == hosts.Maintenance || s.Node.Mode == hosts.Member {
-		status.TalosVersion, status.SystemUUID = s.Node.Version, s.Node.SystemUUID
+		status.TalosVersion = s.Node.Version
+		status.SystemUUID = s.Node.SystemUUID
 	}
 
 	if s.Node.Mode == hosts.Maintenance {
-		status.Disks, status.Links = s.Node.Disks, s.Node.Links
+		status.Disks = s.Node.Disks
+		status.Links = s.Node.Links
 	}
 
 	if equality.Semantic.DeepEqual(updated.Status, s.host.Status) {

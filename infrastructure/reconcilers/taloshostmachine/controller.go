@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package taloshostmachine claims a TalosHost for each Machine, reports it to Cluster API, and gives its Node a provider ID. It never
-// contacts a host.
+// Package taloshostmachine claims a TalosHost for each Machine, reports it to Cluster API, and gives its Node a
+// provider ID. It never contacts a host.
 package taloshostmachine
 
 import (
@@ -130,8 +130,8 @@ func (s *scope) act(ctx context.Context, watchFilter string) error {
 	return s.execute(ctx, hosts.Bind(binding))
 }
 
-// execute claims a host before it labels the Machine. Both writes use an optimistic lock, so a host has at most one Machine, and a
-// Machine at most one host.
+// execute claims a host before it labels the Machine. Both writes use an optimistic lock, so a host has at most one
+// Machine, and a Machine at most one host.
 func (s *scope) execute(ctx context.Context, d hosts.BindingDecision) error {
 	s.problem = d.Problem
 

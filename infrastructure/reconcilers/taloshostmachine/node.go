@@ -27,13 +27,14 @@ import (
 
 const workloadTimeout = 5 * time.Second
 
-// linked reports whether Cluster API has found the Machine's Node. A Node that registers again has no provider ID, and counts as deleted.
+// linked reports whether Cluster API has found the Machine's Node. A Node that registers again has no provider ID, and
+// counts as deleted.
 func linked(machine *clusterv1.Machine) bool {
 	return machine.Status.NodeRef.IsDefined() && conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) != clusterv1.MachineNodeDeletedReason
 }
 
-// linkNode gives the host's Node a provider ID if it has none, and returns the ID to report. It connects to the workload cluster only
-// while Cluster API cannot find the Node.
+// linkNode gives the host's Node a provider ID if it has none, and returns the ID to report. It connects to the
+// workload cluster only while Cluster API cannot find the Node.
 func (s *scope) linkNode(ctx context.Context) string {
 	providerID := cmp.Or(s.object.Spec.ProviderID, hosts.ProviderID(s.host))
 

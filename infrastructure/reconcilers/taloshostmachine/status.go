@@ -47,7 +47,8 @@ func (s *scope) report(ctx context.Context) error {
 }
 
 func (s *scope) describeHost(status *infrastructurev1.TalosHostMachineStatus) {
-	status.HostName, status.FailureDomain = s.host.Name, s.host.Spec.FailureDomain
+	status.HostName = s.host.Name
+	status.FailureDomain = s.host.Spec.FailureDomain
 
 	// The control plane needs the address to find an etcd member that joined before the host was seen to start.
 	if s.record.MayBeNode() {

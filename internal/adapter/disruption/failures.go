@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// UpdateFailedChanges stores what update returns for a Cluster's failed changes, if that differs. Their ConfigMap belongs to the Cluster, so it
-// moves with it. It returns a conflict error if another writer was first.
+// UpdateFailedChanges stores what update returns for a Cluster's failed changes, if that differs. Their ConfigMap
+// belongs to the Cluster, so it moves with it. It returns a conflict error if another writer was first.
 func UpdateFailedChanges(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, update func(nodeops.FailedChanges) nodeops.FailedChanges) error {
 	object, err := getConfigMap(ctx, c, cluster, cluster.Name+"-failed-changes")
 	if err != nil {

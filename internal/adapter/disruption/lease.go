@@ -72,8 +72,8 @@ func Read(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster)
 	return lease, nil
 }
 
-// Granted returns the Machines whose entry was added or replaced between two versions of an object. It returns none unless the object
-// is a lease.
+// Granted returns the Machines whose entry was added or replaced between two versions of an object. It returns none
+// unless the object is a lease.
 func Granted(before, after client.Object) []string {
 	previous, previousOK := before.(*corev1.ConfigMap)
 	current, currentOK := after.(*corev1.ConfigMap)
@@ -97,7 +97,8 @@ func isLease(object client.Object) bool {
 	return object.GetName() == Name(object.GetLabels()[clusterv1.ClusterNameLabel])
 }
 
-// OnlyWorkerOperationsChanged reports whether an object is a lease whose two versions differ only in the in-place operations of workers.
+// OnlyWorkerOperationsChanged reports whether an object is a lease whose two versions differ only in the in-place
+// operations of workers.
 func OnlyWorkerOperationsChanged(before, after client.Object) bool {
 	return isLease(after) && maps.Equal(withoutWorkerOperations(before), withoutWorkerOperations(after))
 }
@@ -169,18 +170,20 @@ func (l *Lease) Replace(ctx context.Context, writer client.Writer, release []str
 		return fmt.Errorf("update disruption lease %s: %w", object.Name, err)
 	}
 
-	l.object, l.Entries = object, next
+	l.object = object
+	l.Entries = next
 
 	return nil
 }
 
-// Prune releases the entries of Machines that no longer exist. It confirms each absence from the cache with a live read. Do not
-// call it for a paused Cluster: a move may not have created the Machines yet.
+// Prune releases the entries of Machines that no longer exist. It confirms each absence from the cache with a live
+// read. Do not call it for a paused Cluster: a move may not have created the Machines yet.
 func (l *Lease) Prune(ctx context.Context, cached client.Client, live client.Reader) error {
 	var gone []string
 
 	for name, entry := range l.Entries {
-		key, machine := client.ObjectKey{Namespace: l.object.Namespace, Name: name}, &clusterv1.Machine{}
+		key := client.ObjectKey{Namespace: l.object.Namespace, Name: name}
+		machine := &clusterv1.Machine{}
 
 		err := cached.Get(ctx, key, machine)
 		if apierrors.IsNotFound(err) {

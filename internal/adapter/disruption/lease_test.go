@@ -31,7 +31,9 @@ func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 		"created lease": {&corev1.ConfigMap{}, version(Name("c"), after), []string{"added", "kept", "replaced"}},
 		"plan":          {version(PlanName("c"), before), version(PlanName("c"), after), nil},
 	} {
-		check.EqualIn(t, name, test.want, slices.Sorted(slices.Values(Granted(test.before, test.after))))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, slices.Sorted(slices.Values(Granted(test.before, test.after))))
+		})
 	}
 }
 
@@ -45,11 +47,13 @@ func TestOperationsOfWorkersAreToldFromOtherChangesOfTheLease(t *testing.T) {
 		`{"operation":"delete"}`:                 false,
 		`?`:                                      false,
 	} {
-		empty, held := NewConfigMap(cluster, Name("c")), NewConfigMap(cluster, Name("c"))
-		held.Data = map[string]string{"m": entry}
+		t.Run(entry, func(t *testing.T) {
+			empty, held := NewConfigMap(cluster, Name("c")), NewConfigMap(cluster, Name("c"))
+			held.Data = map[string]string{"m": entry}
 
-		check.EqualIn(t, "acquired "+entry, want, OnlyWorkerOperationsChanged(empty, held))
-		check.EqualIn(t, "released "+entry, want, OnlyWorkerOperationsChanged(held, empty))
+			check.EqualIn(t, "acquired "+entry, want, OnlyWorkerOperationsChanged(empty, held))
+			check.EqualIn(t, "released "+entry, want, OnlyWorkerOperationsChanged(held, empty))
+		})
 	}
 
 	plan := NewConfigMap(cluster, "c-plan")

@@ -25,8 +25,8 @@ const (
 	leaderKey   = "leader"
 )
 
-// PlanName returns the name of the ConfigMap in which the scheduler publishes a Cluster's plan. It is a report: the scheduler
-// rebuilds it from the Machines and their nodes.
+// PlanName returns the name of the ConfigMap in which the scheduler publishes a Cluster's plan. It is a report: the
+// scheduler rebuilds it from the Machines and their nodes.
 func PlanName(cluster string) string { return cluster + "-node-plan" }
 
 func getPlan(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (*corev1.ConfigMap, error) {

@@ -30,8 +30,8 @@ const (
 	maxResponseBytes = 4 << 20
 )
 
-// Register sends a schematic to the factory, after checking its extensions. It is idempotent. Errors quote no part of a response, because
-// the URL comes from a user and the request from the manager.
+// Register sends a schematic to the factory, after checking its extensions. It is idempotent. Errors quote no part of a
+// response, because the URL comes from a user and the request from the manager.
 func Register(ctx context.Context, factory bootstrapv1.ImageFactorySpec, use schematic.Use) error {
 	url := cmp.Or(factory.URL, defaultURL)
 
@@ -87,7 +87,7 @@ func checkExtensions(ctx context.Context, url string, use schematic.Use) error {
 	unknown := slices.DeleteFunc(slices.Clone(use.Schematic.Extensions), func(name string) bool {
 		alias, renamed := aliases[name]
 
-		return slices.Contains(official, extension{name}) || renamed && slices.Contains(official, extension{alias})
+		return slices.Contains(official, extension{name}) || (renamed && slices.Contains(official, extension{alias}))
 	})
 	if len(unknown) > 0 {
 		return fmt.Errorf("%s has no extension %s for Talos %s; correct or remove it", url, strings.Join(unknown, ", "), use.Version)

@@ -21,7 +21,8 @@ func use(extension string) schematic.Use {
 }
 
 func TestSchematicIsRegisteredWithTheFactory(t *testing.T) {
-	g, factory := NewWithT(t), factorysim.Start(t, "siderolabs/zfs")
+	g := NewWithT(t)
+	factory := factorysim.Start(t, "siderolabs/zfs")
 	spec := bootstrapv1.ImageFactorySpec{URL: factory.URL}
 
 	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/zfs"))).To(Succeed())
@@ -34,7 +35,8 @@ func TestSchematicIsRegisteredWithTheFactory(t *testing.T) {
 }
 
 func TestTheFormerNameOfAnExtensionIsAccepted(t *testing.T) {
-	g, spec := NewWithT(t), bootstrapv1.ImageFactorySpec{URL: factorysim.Start(t, "siderolabs/i915").URL}
+	g := NewWithT(t)
+	spec := bootstrapv1.ImageFactorySpec{URL: factorysim.Start(t, "siderolabs/i915").URL}
 
 	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/i915-ucode"))).To(Succeed())
 	g.Expect(imagefactory.Register(t.Context(), spec, use("siderolabs/amdgpu-firmware"))).To(MatchError(ContainSubstring("no extension")))
@@ -57,9 +59,11 @@ func TestRegistrationErrorsOmitTheResponseBody(t *testing.T) {
 		"certificate is not trusted":   httptest.NewTLSServer(respond(http.StatusOK)),
 		"no response":                  stopped,
 	} {
-		t.Cleanup(server.Close)
+		t.Run(want, func(t *testing.T) {
+			t.Cleanup(server.Close)
 
-		err := imagefactory.Register(t.Context(), bootstrapv1.ImageFactorySpec{URL: server.URL}, use("siderolabs/zfs"))
-		NewWithT(t).Expect(err).To(MatchError(And(ContainSubstring(want), Not(ContainSubstring("internal page")))))
+			err := imagefactory.Register(t.Context(), bootstrapv1.ImageFactorySpec{URL: server.URL}, use("siderolabs/zfs"))
+			NewWithT(t).Expect(err).To(MatchError(And(ContainSubstring(want), Not(ContainSubstring("internal page")))))
+		})
 	}
 }

@@ -15,8 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Addresses reads status.addresses of a Machine's infrastructure machine. Cluster API copies them to the Machine only once it is
-// provisioned, and Metal3 reports that only after finding the Node. The cached reader provides the CRD, and the live one the object.
+// Addresses reads status.addresses of a Machine's infrastructure machine. Cluster API copies them to the Machine only
+// once it is provisioned, and Metal3 reports that only after finding the Node. The cached reader provides the CRD, and
+// the live one the object.
 func Addresses(ctx context.Context, cached, live client.Reader, machine *clusterv1.Machine) (clusterv1.MachineAddresses, error) {
 	ref := machine.Spec.InfrastructureRef
 
@@ -35,8 +36,8 @@ func Addresses(ctx context.Context, cached, live client.Reader, machine *cluster
 	return addresses, nil
 }
 
-// listingReader reads unstructured objects with a live list. The cache holds only metadata for infrastructure kinds, and the manager's
-// roles grant list but not get.
+// listingReader reads unstructured objects with a live list. The cache holds only metadata for infrastructure kinds,
+// and the manager's roles grant list but not get.
 type listingReader struct {
 	client.Reader
 

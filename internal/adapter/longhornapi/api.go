@@ -29,8 +29,9 @@ const (
 	watchDuration = 5 * time.Minute
 )
 
-// api lists and watches the objects of one Longhorn installation. It decodes each object from the response straight into its trimmed
-// type. Decoding into unstructured objects first would take longer than the API server needs to send them.
+// api lists and watches the objects of one Longhorn installation. It decodes each object from the response straight
+// into its trimmed type. Decoding into unstructured objects first would take longer than the API server needs to send
+// them.
 type api struct {
 	lists, watches rest.Interface
 	namespace      string
@@ -143,8 +144,8 @@ func (e event) applyTo(items collection) (changed bool, err error) {
 	return items.put(func(into any) error { return json.Unmarshal(e.object, into) })
 }
 
-// watch handles the changes after a resource version for a duration, or until the API server ends the watch, and returns the version to resume from. An
-// empty version starts with the existing objects.
+// watch handles the changes after a resource version for a duration, or until the API server ends the watch, and
+// returns the version to resume from. An empty version starts with the existing objects.
 func (a api) watch(ctx context.Context, k kind, resourceVersion string, duration time.Duration, handle func(event) error) (string, error) {
 	body, err := a.request(a.watches, k).Param("watch", "true").Param("resourceVersion", resourceVersion).
 		Param("allowWatchBookmarks", "true").Param("timeoutSeconds", strconv.Itoa(int(duration.Seconds()))).Stream(bounded.Streamed(ctx))

@@ -49,8 +49,8 @@ func (c *Cache) Subscribe(notify func(cluster client.ObjectKey)) {
 	c.subscribers = append(c.subscribers, notify)
 }
 
-// State returns the storage state of a cluster. Unless the cluster is already watched, it connects, locates Longhorn as Read does, and
-// waits for the initial lists. Only an installed Longhorn is cached.
+// State returns the storage state of a cluster. Unless the cluster is already watched, it connects, locates Longhorn as
+// Read does, and waits for the initial lists. Only an installed Longhorn is cached.
 func (c *Cache) State(ctx context.Context, cluster client.ObjectKey, namespace string, connect func() (Source, error)) *longhorn.State {
 	c.mu.Lock()
 	m := c.mirrors[cluster]

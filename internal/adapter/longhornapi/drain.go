@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// SkipInstanceManagers excludes a node's instance manager pods from Cluster API's drain. The drain would not finish if Longhorn
-// keeps their disruption budget.
+// SkipInstanceManagers excludes a node's instance manager pods from Cluster API's drain. The drain would not finish if
+// Longhorn keeps their disruption budget.
 func SkipInstanceManagers(ctx context.Context, c client.Client, namespace, node string) error {
 	const skip = "skip"
 

@@ -25,7 +25,8 @@ func UsesResource(resource string) bool {
 
 // Add adds an object. It ignores kinds that verdicts do not use.
 func (d *Dump) Add(object *unstructured.Unstructured) error {
-	gvk, all := object.GroupVersionKind(), kinds(&d.objects)
+	gvk := object.GroupVersionKind()
+	all := kinds(&d.objects)
 	i := slices.IndexFunc(all, func(k kind) bool { return k.GroupKind() == gvk.GroupKind() && k.selects(object) })
 	id := gvk.GroupKind().String() + " " + object.GetName()
 

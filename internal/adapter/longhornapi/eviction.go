@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// RecordAnnotation on a Longhorn node holds a Record as JSON. It is written in the same patch as the change that it records, and it
-// outlives the Machine, which a replacement with the same node name relies on.
+// RecordAnnotation on a Longhorn node holds a Record as JSON. It is written in the same patch as the change that it
+// records, and it outlives the Machine, which a replacement with the same node name relies on.
 const RecordAnnotation = "controlplane.ichor.maesh.dev/evacuation"
 
 // Scheduling holds the two fields of a Longhorn node's spec that Ichor changes.
@@ -32,9 +32,9 @@ type Record struct {
 	Applied  Scheduling `json:"applied"`
 }
 
-// RequestEviction disables scheduling on a node and asks Longhorn to move its replicas. Like the other functions that change a node, it
-// needs an uncached client, is idempotent, and does nothing if the Longhorn node does not exist. Retry errors: Longhorn's webhook
-// rejects changes while it syncs disks.
+// RequestEviction disables scheduling on a node and asks Longhorn to move its replicas. Like the other functions that
+// change a node, it needs an uncached client, is idempotent, and does nothing if the Longhorn node does not exist.
+// Retry errors: Longhorn's webhook rejects changes while it syncs disks.
 func RequestEviction(ctx context.Context, c client.Client, namespace, node string) error {
 	return restrict(ctx, c, namespace, node, true)
 }

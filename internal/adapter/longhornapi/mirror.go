@@ -24,8 +24,8 @@ const (
 	absentInterval = time.Minute
 )
 
-// mirror keeps the trimmed objects of one cluster up to date. It stops at its first error, whereas an informer would keep serving old
-// objects and make a Longhorn that cannot be read look healthy.
+// mirror keeps the trimmed objects of one cluster up to date. It stops at its first error, whereas an informer would
+// keep serving old objects and make a Longhorn that cannot be read look healthy.
 type mirror struct {
 	api api
 
@@ -49,7 +49,8 @@ type mirror struct {
 
 func startMirror(ctx context.Context, a api, idle time.Duration, changed func()) *mirror {
 	m := &mirror{api: a, idle: idle, changed: changed, listed: make(chan struct{})}
-	m.objects.Namespace, m.objects.Cached = a.namespace, true
+	m.objects.Namespace = a.namespace
+	m.objects.Cached = true
 	m.ctx, m.stop = context.WithCancelCause(ctx)
 	m.expiry = time.AfterFunc(idle, func() { m.stop(errors.New("the cache was idle")) })
 

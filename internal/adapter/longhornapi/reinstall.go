@@ -18,8 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// RestoreReplaced restores each Longhorn node that was changed for an earlier Kubernetes Node of the same name, which would otherwise
-// never receive replicas. It first lists that Node's disks in longhorn.PreviousDisksAnnotation. It reports whether it found such a node.
+// RestoreReplaced restores each Longhorn node that was changed for an earlier Kubernetes Node of the same name, which
+// would otherwise never receive replicas. It first lists that Node's disks in longhorn.PreviousDisksAnnotation. It
+// reports whether it found such a node.
 func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error) {
 	err := forEach(ctx, c, nodeKind, func(object *unstructured.Unstructured) error {
 		record, err := recordOf(object)
@@ -46,7 +47,8 @@ func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error)
 	return found, err
 }
 
-// GiveUpChangedDisks starts the recovery of a node as after a reinstall, which concerns only those of its disks that have changed.
+// GiveUpChangedDisks starts the recovery of a node as after a reinstall, which concerns only those of its disks that
+// have changed.
 func GiveUpChangedDisks(ctx context.Context, c client.Client, node string) error {
 	if installed, err := HasCRDs(ctx, c); !installed {
 		return err

@@ -113,12 +113,14 @@ func (c *cluster) nodes() []string { return slices.Sorted(maps.Keys(c.KubeNodes)
 func (c *cluster) addNode(name string) {
 	node := longhornsim.NewNode(name)
 	node.Status.NodeInfo.SystemUUID = c.unique("machine")
-	node.Labels[model.LabelCreateDefaultDisk], node.Annotations = "config", map[string]string{model.AnnotationDisks: bothDisks}
+	node.Labels[model.LabelCreateDefaultDisk] = "config"
+	node.Annotations = map[string]string{model.AnnotationDisks: bothDisks}
 	c.KubeNodes[name] = node
 }
 
 func (c *cluster) addVolume(kind string) {
-	name, nodes := c.unique(kind), c.nodes()
+	name := c.unique(kind)
+	nodes := c.nodes()
 	c.random.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 
 	engine := pick(c.random, lh.DataEngineV1, lh.DataEngineV2)
@@ -192,12 +194,14 @@ func (c *cluster) advance() {
 
 	for _, p := range byName(c.Pods) {
 		if p.UID == "" && !model.IsManagerPod(p) {
-			p.UID, p.Status.Conditions[0].LastTransitionTime = types.UID(c.unique("pod")), metav1.NewTime(c.Now)
+			p.UID = types.UID(c.unique("pod"))
+			p.Status.Conditions[0].LastTransitionTime = metav1.NewTime(c.Now)
 		}
 	}
 }
 
-// startWork starts Jobs, and tasks such as backups. A volume with one replica gets none, because they would fault it during a reboot.
+// startWork starts Jobs, and tasks such as backups. A volume with one replica gets none, because they would fault it
+// during a reboot.
 func (c *cluster) startWork(v *lh.Volume) {
 	if c.Now.After(c.busyUntil) || v.Spec.NumberOfReplicas == 1 {
 		return
@@ -216,7 +220,8 @@ func (c *cluster) startWork(v *lh.Volume) {
 
 // runPod ends, evicts and schedules the pod of a volume, and keeps its attachment ticket.
 func (c *cluster) runPod(volume string) {
-	p, attachment := c.pods[volume], &c.VolumeAttachments[volume].Spec
+	p := c.pods[volume]
+	attachment := &c.VolumeAttachments[volume].Spec
 	delete(attachment.AttachmentTickets, "pod")
 
 	switch {

@@ -38,7 +38,8 @@ const (
 	waitTimeout  = 2 * time.Hour
 )
 
-// Every node is upgraded and then replaced. Ichor's decisions are the real ones, and this test applies them in the reconcilers' order.
+// Every node is upgraded and then replaced. Ichor's decisions are the real ones, and this test applies them in the
+// reconcilers' order.
 func TestRolloutWithLonghornFinishesOrNamesTheCommandThatItNeeds(t *testing.T) {
 	t.Parallel()
 
@@ -140,13 +141,15 @@ func (r *rollout) report(reason, message string) string {
 
 func (r *rollout) setEviction(node string, scheduling, eviction bool) {
 	if n := r.Nodes[node]; n != nil {
-		n.Spec.AllowScheduling, n.Spec.EvictionRequested = scheduling, eviction
+		n.Spec.AllowScheduling = scheduling
+		n.Spec.EvictionRequested = eviction
 	}
 }
 
 func (r *rollout) cordon(node string) {
 	r.logf("cordon %s", node)
-	r.KubeNodes[node].Spec.Unschedulable, r.drained = true, node
+	r.KubeNodes[node].Spec.Unschedulable = true
+	r.drained = node
 }
 
 func (r *rollout) upgrade(node string) {
@@ -200,7 +203,8 @@ func (r *rollout) upgrade(node string) {
 	r.KubeNodes[node].Status.NodeInfo.BootID += "+"
 	r.run(1)
 
-	r.KubeNodes[node].Spec.Unschedulable, r.drained = false, ""
+	r.KubeNodes[node].Spec.Unschedulable = false
+	r.drained = ""
 	r.setEviction(node, true, false)
 
 	r.await(waitTimeout, func() string {
@@ -269,7 +273,9 @@ func (r *rollout) hasLastCopy(node string) bool {
 
 // delete acts as the evacuation reconciler and Cluster API's Machine controller.
 func (r *rollout) delete(deletion storage.Deletion) {
-	node, entries, skipsPods := deletion.Machine, map[string]storage.LeaseEntry{}, false
+	node := deletion.Machine
+	entries := map[string]storage.LeaseEntry{}
+	skipsPods := false
 
 	waitsFor := func(goal storage.DeletionAction) string {
 		decision := r.state.Cluster().PlanDeletions([]storage.Deletion{deletion}, entries)[0]
@@ -320,11 +326,13 @@ func (r *rollout) delete(deletion storage.Deletion) {
 	r.run(1)
 	delete(r.KubeNodes, node)
 
-	r.drained, r.recovering = "", true
+	r.drained = ""
+	r.recovering = true
 	r.run(1 + r.random.IntN(4))
 }
 
-// join adds a Node, on which longhorn-manager starts a little later. A Longhorn node of that name is restored as RestoreReplaced does.
+// join adds a Node, on which longhorn-manager starts a little later. A Longhorn node of that name is restored as
+// RestoreReplaced does.
 func (r *rollout) join(node string) {
 	r.logf("%s joins", node)
 	r.addNode(node)
@@ -339,7 +347,8 @@ func (r *rollout) join(node string) {
 		r.setEviction(node, true, false)
 	}
 
-	r.Reality.Faults.NoISCSI[node], r.recovering = true, true
+	r.Reality.Faults.NoISCSI[node] = true
+	r.recovering = true
 	r.run(2)
 	delete(r.Reality.Faults.NoISCSI, node)
 }

@@ -34,7 +34,9 @@ func newWorld(t *testing.T, nodes []string, volumes ...*longhornsim.VolumeBuilde
 
 	w.State, err = longhornsim.Offline(nodes, volumes...)
 	w.Expect(err).NotTo(HaveOccurred())
-	w.Reality.Pace.Attach, w.Reality.Pace.EnginePoll, w.Reality.Pace.EvictionStart = 5*time.Second, 5*time.Second, 20*time.Second
+	w.Reality.Pace.Attach = 5 * time.Second
+	w.Reality.Pace.EnginePoll = 5 * time.Second
+	w.Reality.Pace.EvictionStart = 20 * time.Second
 
 	return w
 }
@@ -87,7 +89,8 @@ func TestOnlyCurrentCopyIsKeptWhileTheManagersAreDown(t *testing.T) {
 func TestEvictionOfDetachedVolumesIsNeverCanceled(t *testing.T) {
 	w := newWorld(t, []string{"a", "b", "c", "d"},
 		longhornsim.NewVolume("one").On("a"), longhornsim.NewVolume("three").On("a", "b", "c"), longhornsim.NewVolume("new").On("a", "b").NeverUsed())
-	w.Nodes["a"].Spec.AllowScheduling, w.Nodes["a"].Spec.EvictionRequested = false, true
+	w.Nodes["a"].Spec.AllowScheduling = false
+	w.Nodes["a"].Spec.EvictionRequested = true
 
 	var decision storage.DeletionDecision
 
@@ -117,7 +120,8 @@ func (w world) recover(recovery longhorn.Recovery, succeeds func() bool) {
 	setRebuilding := func(volumes []longhorn.Volume, value string, annotations map[string]string) {
 		for _, volume := range volumes {
 			write(func() {
-				w.Volumes[volume.Name].Spec.OfflineRebuilding, w.Volumes[volume.Name].Annotations = value, annotations
+				w.Volumes[volume.Name].Spec.OfflineRebuilding = value
+				w.Volumes[volume.Name].Annotations = annotations
 			})
 		}
 	}
@@ -151,7 +155,8 @@ func (w world) recover(recovery longhorn.Recovery, succeeds func() bool) {
 func TestRandomRecoveriesKeepLastReplicasAndRestoreAllOthers(t *testing.T) {
 	for seed := range uint64(15) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			random, nodes := rand.New(rand.NewPCG(seed, 0)), []string{"a", "b", "c"}
+			random := rand.New(rand.NewPCG(seed, 0))
+			nodes := []string{"a", "b", "c"}
 			w := newWorld(t, nodes, longhornsim.NewVolume("busy").On(nodes...).AttachedTo("b"), longhornsim.NewVolume("idle").On(nodes...),
 				longhornsim.NewVolume("new").On(nodes...).NeverUsed(), longhornsim.NewVolume("only").On("a"))
 

@@ -52,8 +52,8 @@ func liveState(g Gomega, s *model.State) *longhorn.State {
 	return longhorn.NewState(&objects)
 }
 
-// The test checks what prevents evicting a node's Longhorn replicas. It builds each state with the Longhorn simulator, so that the objects
-// look like those of a real cluster.
+// The test checks what prevents evicting a node's Longhorn replicas. It builds each state with the Longhorn simulator,
+// so that the objects look like those of a real cluster.
 func TestEvictionObstaclesAreFoundInSimulatedStates(t *testing.T) {
 	on := func(nodes ...string) *longhornsim.VolumeBuilder { return longhornsim.NewVolume("data").On(nodes...) }
 	unchanged := func(*model.State) {}
@@ -63,11 +63,13 @@ func TestEvictionObstaclesAreFoundInSimulatedStates(t *testing.T) {
 		delete(s.InstanceManagers, model.InstanceManagerName("c", lh.DataEngineV1))
 	}
 	noLocalDisk := func(s *model.State) {
-		s.Nodes["c"].Spec.AllowScheduling, s.Volumes["data"].Spec.DataLocality = false, lh.DataLocalityBestEffort
+		s.Nodes["c"].Spec.AllowScheduling = false
+		s.Volumes["data"].Spec.DataLocality = lh.DataLocalityBestEffort
 		s.Settle()
 	}
 	evicted := func(s *model.State) {
-		s.Nodes["a"].Spec.AllowScheduling, s.Nodes["a"].Spec.EvictionRequested = false, true
+		s.Nodes["a"].Spec.AllowScheduling = false
+		s.Nodes["a"].Spec.EvictionRequested = true
 		s.Settle()
 		s.Now = s.Now.Add(time.Hour)
 		s.Settle()

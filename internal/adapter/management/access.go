@@ -39,8 +39,9 @@ func (c *Cluster) KubeconfigPath() string {
 	return c.path("kubeconfig")
 }
 
-// UserConfig returns a REST config that authenticates as another user, with only that user's permissions. A ServiceAccount's user is
-// system:serviceaccount:NAMESPACE:NAME, in the groups system:serviceaccounts and system:serviceaccounts:NAMESPACE.
+// UserConfig returns a REST config that authenticates as another user, with only that user's permissions. A
+// ServiceAccount's user is system:serviceaccount:NAMESPACE:NAME, in the groups system:serviceaccounts and
+// system:serviceaccounts:NAMESPACE.
 func (c *Cluster) UserConfig(user string, groups ...string) (*rest.Config, error) {
 	if c.options.Existing != nil {
 		config := rest.CopyConfig(c.options.Existing)

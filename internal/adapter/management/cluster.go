@@ -23,8 +23,8 @@ const (
 
 	readyInterval = 50 * time.Millisecond
 
-	// stopGrace is the time between SIGTERM and SIGKILL for components that keep their state in etcd. The API server would otherwise
-	// spend seconds draining watches.
+	// stopGrace is the time between SIGTERM and SIGKILL for components that keep their state in etcd. The API server would
+	// otherwise spend seconds draining watches.
 	stopGrace = 200 * time.Millisecond
 )
 
@@ -56,7 +56,8 @@ type Options struct {
 	// FreePort defaults to a port that the kernel selects.
 	FreePort func() (int, error)
 
-	// Existing is an admin REST config of a running local cluster with its own controller manager. If it is set, Start runs no server.
+	// Existing is an admin REST config of a running local cluster with its own controller manager. If it is set, Start
+	// runs no server.
 	Existing *rest.Config
 }
 
@@ -77,8 +78,8 @@ type Cluster struct {
 	processes []*process.Process
 }
 
-// Start starts etcd and the API server, and waits until they are ready. ctx bounds only the start. The cluster runs until Stop, or until
-// this process exits.
+// Start starts etcd and the API server, and waits until they are ready. ctx bounds only the start. The cluster runs
+// until Stop, or until this process exits.
 func Start(ctx context.Context, options Options) (*Cluster, error) {
 	if options.FreePort == nil {
 		options.FreePort = reservePort

@@ -147,8 +147,8 @@ func (c *Cluster) awaitNamespaces(ctx context.Context) error {
 	})
 }
 
-// StartControllerManager starts the controllers that Cluster API needs, and any further ones. Install CRDs first: the garbage collector
-// takes up to 30 seconds to notice later kinds.
+// StartControllerManager starts the controllers that Cluster API needs, and any further ones. Install CRDs first: the
+// garbage collector takes up to 30 seconds to notice later kinds.
 func (c *Cluster) StartControllerManager(ctx context.Context, binary Binary, extraControllers ...string) error {
 	kubeconfig, err := c.UserKubeconfig("system:kube-controller-manager")
 	if err != nil {

@@ -72,7 +72,8 @@ func ParseComponents(content []byte) (Components, error) {
 	return components, nil
 }
 
-// WithoutPods returns the components without the Deployment and the Services, which a manager that runs as a process does not need.
+// WithoutPods returns the components without the Deployment and the Services, which a manager that runs as a process
+// does not need.
 func (c Components) WithoutPods() Components {
 	c.Others = slices.DeleteFunc(slices.Clone(c.Others), func(object *unstructured.Unstructured) bool {
 		return object.GetKind() == "Deployment" || object.GetKind() == "Service"
@@ -90,8 +91,8 @@ type Installation struct {
 	Webhooks WebhookServer
 }
 
-// Install applies all components except the CRDs, with the webhooks pointing to a local port. Until the manager runs, requests that
-// they match fail.
+// Install applies all components except the CRDs, with the webhooks pointing to a local port. Until the manager runs,
+// requests that they match fail.
 func (c *Cluster) Install(ctx context.Context, components Components) (installation Installation, err error) {
 	objects := make([]*unstructured.Unstructured, len(components.Others))
 

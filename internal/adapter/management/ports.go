@@ -23,8 +23,8 @@ func CheckPort(port int) error {
 
 // reservePort returns a free loopback port for a process that will listen on it some seconds later.
 //
-// It leaves a closed connection on the port. While that is in TIME_WAIT, about a minute, the kernel gives the port only to a listener that
-// asks for it by number.
+// It leaves a closed connection on the port. While that is in TIME_WAIT, about a minute, the kernel gives the port only
+// to a listener that asks for it by number.
 func reservePort() (_ int, err error) {
 	listener, err := listen(0)
 	if err != nil {

@@ -22,11 +22,11 @@ const (
 	permissionInterval = 10 * time.Millisecond
 )
 
-// awaitBindings waits until the bindings among the objects are effective. The API server learns of them through a watch, so a manager that starts
-// sooner would log forbidden errors.
+// awaitBindings waits until the bindings among the objects are effective. The API server learns of them through a
+// watch, so a manager that starts sooner would log forbidden errors.
 func (c *Cluster) awaitBindings(ctx context.Context, objects []*unstructured.Unstructured) error {
 	for _, object := range objects {
-		if kind := object.GetKind(); object.GroupVersionKind().Group != rbacv1.GroupName || kind != "RoleBinding" && kind != "ClusterRoleBinding" {
+		if kind := object.GetKind(); object.GroupVersionKind().Group != rbacv1.GroupName || (kind != "RoleBinding" && kind != "ClusterRoleBinding") {
 			continue
 		}
 		binding := &rbacv1.RoleBinding{}
@@ -76,7 +76,8 @@ func reviewOf(namespace string, subject rbacv1.Subject, rule rbacv1.PolicyRule) 
 	spec := authorizationv1.SubjectAccessReviewSpec{User: subject.Name}
 	switch subject.Kind {
 	case rbacv1.GroupKind:
-		spec.User, spec.Groups = "", []string{subject.Name}
+		spec.User = ""
+		spec.Groups = []string{subject.Name}
 	case rbacv1.ServiceAccountKind:
 		spec.User = "system:serviceaccount:" + subject.Namespace + ":" + subject.Name
 	}
@@ -94,8 +95,8 @@ func reviewOf(namespace string, subject rbacv1.Subject, rule rbacv1.PolicyRule) 
 	return spec
 }
 
-// AwaitAggregatedRoles waits until the aggregated ClusterRoles among the objects have rules. Before that, a manager would get forbidden
-// errors and back off. Without a controller manager, it returns immediately.
+// AwaitAggregatedRoles waits until the aggregated ClusterRoles among the objects have rules. Before that, a manager
+// would get forbidden errors and back off. Without a controller manager, it returns immediately.
 func (c *Cluster) AwaitAggregatedRoles(ctx context.Context, objects []*unstructured.Unstructured) error {
 	for _, object := range objects {
 		if !c.aggregatesRoles || !isAggregated(object) {

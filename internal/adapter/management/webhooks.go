@@ -28,8 +28,8 @@ func (c *Cluster) NewWebhookServer() (WebhookServer, error) {
 	return WebhookServer{Port: port, CertDir: c.options.Dir}, err
 }
 
-// PointWebhooks redirects the Service webhooks among the objects to the same path on the server, because Services are unreachable without a
-// pod network. Other objects are unchanged.
+// PointWebhooks redirects the Service webhooks among the objects to the same path on the server, because Services are
+// unreachable without a pod network. Other objects are unchanged.
 func (c *Cluster) PointWebhooks(server WebhookServer, objects ...*unstructured.Unstructured) error {
 	for _, object := range objects {
 		if !strings.HasSuffix(object.GetKind(), "WebhookConfiguration") {

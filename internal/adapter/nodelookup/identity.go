@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodelookup finds the Node of a Machine by every identity that the Machine and its host have. Cluster API links a Node only
-// by its provider ID, so a Machine without status.nodeRef may still have a Node, with pods and data.
+// Package nodelookup finds the Node of a Machine by every identity that the Machine and its host have. Cluster API
+// links a Node only by its provider ID, so a Machine without status.nodeRef may still have a Node, with pods and data.
 //
 // Of and Find are pure. The reconcilers and the CLI import the package.
 package nodelookup
@@ -53,7 +53,8 @@ func Of(machine *clusterv1.Machine, host *infrastructurev1.TalosHost, machines [
 
 	for j := range machines {
 		if other := &machines[j]; other.Name != machine.Name {
-			i.taken[other.Status.NodeRef.Name], i.taken[other.Spec.ProviderID] = true, true
+			i.taken[other.Status.NodeRef.Name] = true
+			i.taken[other.Spec.ProviderID] = true
 		}
 	}
 
@@ -88,7 +89,8 @@ func (i *Identity) addHost(host *infrastructurev1.TalosHost, machine string) {
 		return
 	}
 
-	i.Configured, i.NodeName = true, record.NodeName
+	i.Configured = true
+	i.NodeName = record.NodeName
 	i.providerID = cmp.Or(i.providerID, hosts.ProviderID(host))
 	i.systemUUID = cmp.Or(host.Spec.SystemUUID, record.SystemUUID)
 	i.addresses = append(i.addresses, canonical(host.Spec.Address))
@@ -101,11 +103,13 @@ func (i Identity) Find(nodes []corev1.Node) string {
 		return i.linked
 	}
 
-	name, best := "", 0
+	name := ""
+	best := 0
 
 	for j := range nodes {
 		if evidence := i.evidence(&nodes[j]); evidence > best {
-			name, best = nodes[j].Name, evidence
+			name = nodes[j].Name
+			best = evidence
 		}
 	}
 

@@ -63,15 +63,18 @@ func TestNodeIsFoundByEveryIdentity(t *testing.T) {
 		"same name on other hardware":  {record: sent + `, "nodeName": "a", "systemUUID": "` + otherID + `"`},
 		"other UUID, but same address": {host: "spec: {address: 192.0.2.1}", record: sent + `, "systemUUID": "` + otherID + `"`, want: "a"},
 	} {
-		machine, host := parse[clusterv1.Machine](t, test.machine), parse[infrastructurev1.TalosHost](t, test.host)
-		machine.Name = cmp.Or(machine.Name, "m")
+		t.Run(name, func(t *testing.T) {
+			machine := parse[clusterv1.Machine](t, test.machine)
+			host := parse[infrastructurev1.TalosHost](t, test.host)
+			machine.Name = cmp.Or(machine.Name, "m")
 
-		if test.record != "" {
-			host.Annotations = map[string]string{infrastructurev1.RecordAnnotation: "{" + test.record + "}"}
-		}
+			if test.record != "" {
+				host.Annotations = map[string]string{infrastructurev1.RecordAnnotation: "{" + test.record + "}"}
+			}
 
-		identity := nodelookup.Of(&machine, &host, parse[[]clusterv1.Machine](t, test.others))
-		check.EqualIn(t, name, test.want, identity.Find(parse[[]corev1.Node](t, nodes)))
+			identity := nodelookup.Of(&machine, &host, parse[[]clusterv1.Machine](t, test.others))
+			check.EqualIn(t, name, test.want, identity.Find(parse[[]corev1.Node](t, nodes)))
+		})
 	}
 }
 
@@ -79,11 +82,15 @@ func TestOnlyAMachineThatCannotHaveBootedIsUnconfigured(t *testing.T) {
 	const onHost = "spec: {bootstrap: {dataSecretName: m}, infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev}}"
 
 	for text, want := range map[string]bool{"spec: {}": false, "spec: {providerID: a}": true, "spec: {bootstrap: {dataSecretName: m}}": true, onHost: false} {
-		machine := parse[clusterv1.Machine](t, text)
-		check.EqualIn(t, text, want, nodelookup.Of(&machine, nil, nil).Configured)
+		t.Run(text, func(t *testing.T) {
+			machine := parse[clusterv1.Machine](t, text)
+			check.EqualIn(t, text, want, nodelookup.Of(&machine, nil, nil).Configured)
+		})
 	}
 
-	machine, host := parse[clusterv1.Machine](t, onHost), &infrastructurev1.TalosHost{}
-	machine.Name, host.Annotations = "m", map[string]string{infrastructurev1.RecordAnnotation: "{" + sent + "}"}
+	machine := parse[clusterv1.Machine](t, onHost)
+	host := &infrastructurev1.TalosHost{}
+	machine.Name = "m"
+	host.Annotations = map[string]string{infrastructurev1.RecordAnnotation: "{" + sent + "}"}
 	check.Equal(t, true, nodelookup.Of(&machine, host, nil).Configured)
 }

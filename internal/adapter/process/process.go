@@ -49,8 +49,8 @@ const (
 	logTail       = 20
 )
 
-// Start runs a program with its log in logDir, and waits until it is ready, it exits or ctx is done. If it does not become
-// ready, Start stops it and returns an error with the end of its log.
+// Start runs a program with its log in logDir, and waits until it is ready, it exits or ctx is done. If it does not
+// become ready, Start stops it and returns an error with the end of its log.
 func Start(ctx context.Context, logDir string, p Program) (*Process, error) {
 	proc := &Process{Program: p, logFile: filepath.Join(logDir, p.Name+".log"), done: make(chan struct{})}
 	if err := proc.run(); err != nil {
@@ -70,7 +70,8 @@ func (p *Process) run() error {
 		return err
 	}
 	p.cmd = exec.Command(p.Path, p.Args...)
-	p.cmd.Stdout, p.cmd.Stderr = log, log
+	p.cmd.Stdout = log
+	p.cmd.Stderr = log
 	p.cmd.Env = append(minimalEnvironment(), p.Env...)
 
 	started := make(chan error)

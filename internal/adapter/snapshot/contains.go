@@ -9,8 +9,8 @@ import (
 	"io"
 )
 
-// HasCA reports whether a snapshot contains a PEM-encoded CA certificate. Every Kubernetes cluster stores its own in ConfigMaps, so this
-// identifies the cluster unless it encrypts those.
+// HasCA reports whether a snapshot contains a PEM-encoded CA certificate. Every Kubernetes cluster stores its own in
+// ConfigMaps, so this identifies the cluster unless it encrypts those.
 func HasCA(snapshot io.Reader, ca []byte) (bool, error) {
 	const chunk = 1 << 20
 

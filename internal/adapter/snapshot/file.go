@@ -15,7 +15,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// sectorSize divides the size of every database, so a snapshot's checksum shows in the size of its file. Source: etcd, etcdutl/snapshot.
+// sectorSize divides the size of every database, so a snapshot's checksum shows in the size of its file. Source: etcd,
+// etcdutl/snapshot.
 const sectorSize = 512
 
 // File is an intact snapshot, or an intact copy of a member's database.

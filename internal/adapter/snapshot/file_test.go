@@ -19,7 +19,8 @@ import (
 )
 
 func TestCopyOfADatabaseOpensLikeASnapshotUnlessItIsDamaged(t *testing.T) {
-	g, page := NewWithT(t), os.Getpagesize()
+	g := NewWithT(t)
+	page := os.Getpagesize()
 
 	whole, err := os.ReadFile(etcdfile.Write(t, slices.Repeat([]etcdfile.Change{{Key: "key", Value: strings.Repeat("v", page)}}, 20)...))
 	g.Expect(err).NotTo(HaveOccurred())
@@ -47,7 +48,11 @@ func TestCopyOfADatabaseOpensLikeASnapshotUnlessItIsDamaged(t *testing.T) {
 		"overwritten":         slices.Concat(database[:2*page], bytes.Repeat([]byte{0xff}, len(database)-2*page)),
 		"no database":         make([]byte, 4*page),
 	} {
-		_, err := open(damaged)
-		g.Expect(err).To(HaveOccurred(), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			_, err := open(damaged)
+			g.Expect(err).To(HaveOccurred(), name)
+		})
 	}
 }

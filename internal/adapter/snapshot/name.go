@@ -19,7 +19,8 @@ import (
 const timeLayout = "20060102T150405Z"
 
 var (
-	// names matches etcd-TIME_KEYS-ETCD_KUBERNETES_TALOS[_discarded].snapshot, and etcd-TIME.snapshot of earlier releases. Both sort by time.
+	// names matches etcd-TIME_KEYS-ETCD_KUBERNETES_TALOS[_discarded].snapshot, and etcd-TIME.snapshot of earlier releases.
+	// Both sort by time.
 	names = regexp.MustCompile(`^etcd-(\d{8}T\d{6}Z)(?:_([0-9a-f]{12})-([0-9a-f]{12})_([A-Za-z0-9.-]*)_([A-Za-z0-9.-]*)(_discarded)?)?\.snapshot$`)
 
 	notInVersion = regexp.MustCompile(`[^A-Za-z0-9.]+`)

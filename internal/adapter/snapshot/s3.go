@@ -39,7 +39,8 @@ type Bucket struct {
 
 // NewBucket returns the Store PREFIX/NAMESPACE/CLUSTER in the target's bucket.
 func NewBucket(target controlplanev1.S3Target, secret *corev1.Secret, cluster types.NamespacedName) (Bucket, error) {
-	id, key := strings.TrimSpace(string(secret.Data["accessKeyID"])), strings.TrimSpace(string(secret.Data["secretAccessKey"]))
+	id := strings.TrimSpace(string(secret.Data["accessKeyID"]))
+	key := strings.TrimSpace(string(secret.Data["secretAccessKey"]))
 	if id == "" || key == "" {
 		return Bucket{}, fmt.Errorf("the Secret %s must have the keys accessKeyID and secretAccessKey", secret.Name)
 	}

@@ -21,8 +21,8 @@ import (
 
 var cluster = types.NamespacedName{Namespace: "team", Name: "c"}
 
-// testStore tests a snapshot store with snapshots large enough for a multipart upload. files is the local directory in which the store's
-// objects appear.
+// testStore tests a snapshot store with snapshots large enough for a multipart upload. files is the local directory in
+// which the store's objects appear.
 func testStore(t *testing.T, store snapshot.Store, files string) {
 	t.Helper()
 
@@ -88,7 +88,9 @@ func testStore(t *testing.T, store snapshot.Store, files string) {
 }
 
 func TestSnapshotsAreSavedToADirectory(t *testing.T) {
-	g, root, outside := NewWithT(t), t.TempDir(), t.TempDir()
+	g := NewWithT(t)
+	root := t.TempDir()
+	outside := t.TempDir()
 
 	store, err := snapshot.NewDirectory(root, root+"/etcd", cluster)
 	g.Expect(err).NotTo(HaveOccurred())

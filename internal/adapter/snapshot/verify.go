@@ -36,7 +36,7 @@ func (v *verifier) Read(buffer []byte) (int, error) {
 	}
 
 	// The S3 client takes io.ErrUnexpectedEOF for the regular end of the last part.
-	if errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) && !bytes.Equal(v.hash.Sum(nil), v.tail) {
+	if errors.Is(err, io.ErrUnexpectedEOF) || (errors.Is(err, io.EOF) && !bytes.Equal(v.hash.Sum(nil), v.tail)) {
 		return n, ErrCorrupt
 	}
 

@@ -37,8 +37,8 @@ func (n *Nodes) Revert(ctx context.Context, machine string, config []byte, check
 
 // Try applies a config that Talos undoes after the timeout. A second call would make the tried config the one to return to.
 //
-// A node that has booted from its disk does not report its persistent config. Passing its active config as previous makes it do so,
-// which lets any manager end try mode early.
+// A node that has booted from its disk does not report its persistent config. Passing its active config as previous
+// makes it do so, which lets any manager end try mode early.
 func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte, timeout time.Duration, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := once.claim(ctx, s); err != nil {
@@ -61,8 +61,9 @@ func (n *Nodes) Try(ctx context.Context, machine string, config, previous []byte
 	})
 }
 
-// Confirm persists a config that is in try mode, provided that the node accepts a new connection with it. A firewall lets established
-// connections pass, so only a new one shows that the node stays reachable. With Sharing, that is the connection of the preceding probe.
+// Confirm persists a config that is in try mode, provided that the node accepts a new connection with it. A firewall
+// lets established connections pass, so only a new one shows that the node stays reachable. With Sharing, that is the
+// connection of the preceding probe.
 func (n *Nodes) Confirm(ctx context.Context, machine string, config []byte) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if s.route.node != "" {
@@ -83,8 +84,9 @@ func (n *Nodes) Confirm(ctx context.Context, machine string, config []byte) erro
 	})
 }
 
-// unusedTarget returns a spelling of an address for which an endpoint has no connection yet. apid caches its connections by the target as
-// it is written, and trims any brackets from it to dial. Source: Talos, internal/app/apid/pkg/backend.
+// unusedTarget returns a spelling of an address for which an endpoint has no connection yet. apid caches its
+// connections by the target as it is written, and trims any brackets from it to dial. Source: Talos,
+// internal/app/apid/pkg/backend.
 func unusedTarget(address string) string {
 	nonce := strings.NewReplacer("0", "[", "1", "]").Replace(strconv.FormatUint(rand.Uint64(), 2))
 

@@ -48,7 +48,8 @@ func (s *session) readBootedImage(ctx context.Context) (bootedImage, error) {
 
 	for _, extension := range extensions {
 		if metadata := extension.TypedSpec().Metadata; metadata.Name == schematicExtension {
-			image.schematic, image.schematicYAML = metadata.Version, metadata.ExtraInfo
+			image.schematic = metadata.Version
+			image.schematicYAML = metadata.ExtraInfo
 		} else {
 			image.extensions = append(image.extensions, metadata.Name)
 		}
@@ -59,7 +60,8 @@ func (s *session) readBootedImage(ctx context.Context) (bootedImage, error) {
 	}
 
 	err = read(ctx, s, runtimeres.NewSecurityStateSpec(runtimeres.NamespaceName), func(r *runtimeres.SecurityState) {
-		image.secureBoot, image.uki = r.TypedSpec().SecureBoot, r.TypedSpec().BootedWithUKI
+		image.secureBoot = r.TypedSpec().SecureBoot
+		image.uki = r.TypedSpec().BootedWithUKI
 	})
 
 	return image, err

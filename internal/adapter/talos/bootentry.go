@@ -75,9 +75,10 @@ func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, erro
 	return entry, err
 }
 
-// grubDefault infers the default, because GRUB's config is on a partition that is not mounted. Talos deletes its fallback tag when it goes
-// back by itself, and otherwise once the node is ready. A tag that has outlasted the boot therefore means that Talos did not go back.
-// Source: Talos, internal/app/machined/revert.go and DropUpgradeFallbackController.
+// grubDefault infers the default, because GRUB's config is on a partition that is not mounted. Talos deletes its
+// fallback tag when it goes back by itself, and otherwise once the node is ready. A tag that has outlasted the boot
+// therefore means that Talos did not go back. Source: Talos, internal/app/machined/revert.go and
+// DropUpgradeFallbackController.
 func (s *session) grubDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
 	// GRUB adds this argument. Without it, kexec has started the default entry.
 	if arguments, err := s.readFile(ctx, "/proc/cmdline"); err != nil || !strings.Contains(arguments, "BOOT_IMAGE=") {
@@ -99,8 +100,8 @@ func (s *session) grubDefault(ctx context.Context) (nodeops.DefaultEntry, error)
 	return nodeops.DefaultUnknown, err
 }
 
-// DropFallback keeps Talos from going back to the previous image if the current boot fails. From v1.14.0 on, Talos denies that
-// with ErrRefused.
+// DropFallback keeps Talos from going back to the previous image if the current boot fails. From v1.14.0 on, Talos
+// denies that with ErrRefused.
 func (n *Nodes) DropFallback(ctx context.Context, machine string) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		err := send(ctx, s, operationTimeout, s.conn.machine.MetaDelete, &machineapi.MetaDeleteRequest{Key: meta.Upgrade})

@@ -127,7 +127,8 @@ func (f failure) untrusted(where candidate) *nodeError {
 	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: TLS handshake failed: %s", where, describeConnectionError(f.handshake))}
 }
 
-// errStarting is the error of a node that still has its maintenance certificate, which it keeps for some seconds after its first config.
+// errStarting is the error of a node that still has its maintenance certificate, which it keeps for some seconds after
+// its first config.
 var errStarting = &nodeError{ErrNotReady, "its node is starting, and has no certificate of the cluster yet"}
 
 func (f failure) maintenanceCertificate() bool {
@@ -159,7 +160,7 @@ func describeConnectionError(err error) string {
 		}
 	}
 
-	if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
+	if timeout, ok := errors.AsType[net.Error](err); (ok && timeout.Timeout()) || errors.Is(err, context.DeadlineExceeded) {
 		return "no response"
 	}
 

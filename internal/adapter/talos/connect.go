@@ -22,7 +22,8 @@ import (
 // maxAcceptedCASecrets is the number of Secret versions whose CAs a Pool caches.
 const maxAcceptedCASecrets = 1024
 
-// Readers read a Cluster's connection settings from the management cluster. A caller without caches uses one client for all three.
+// Readers read a Cluster's connection settings from the management cluster. A caller without caches uses one client for
+// all three.
 type Readers struct {
 	// Objects lists TalosClusterConfigs.
 	Objects client.Reader
@@ -34,8 +35,9 @@ type Readers struct {
 	SecretValues func(ctx context.Context, namespace string) ([]string, error)
 }
 
-// Connect returns a client for the nodes of a Cluster's Machines, with the routes and accepted CAs of its TalosClusterConfig. It dials
-// nothing yet. The bundle and the rotation must come from the same version of their Secret.
+// Connect returns a client for the nodes of a Cluster's Machines, with the routes and accepted CAs of its
+// TalosClusterConfig. It dials nothing yet. The bundle and the rotation must come from the same version of their
+// Secret.
 func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation,
 	machines []Machine,
 ) (*Nodes, error) {
@@ -84,9 +86,9 @@ func (p *Pool) ConnectDirectly(cluster client.ObjectKey, bundle *secrets.Bundle,
 	return opened.Nodes(Reach{}, machines), nil
 }
 
-// ClusterConfig returns the TalosClusterConfig that specifies how to reach a Cluster's nodes, or nil. More than one is an error, because
-// guessing could dial wrong addresses or distrust valid nodes. One with an invalid selector is ignored, so that it cannot disconnect
-// every Cluster of its namespace.
+// ClusterConfig returns the TalosClusterConfig that specifies how to reach a Cluster's nodes, or nil. More than one is
+// an error, because guessing could dial wrong addresses or distrust valid nodes. One with an invalid selector is
+// ignored, so that it cannot disconnect every Cluster of its namespace.
 func ClusterConfig(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (*bootstrapv1.TalosClusterConfig, error) {
 	list := &bootstrapv1.TalosClusterConfigList{}
 	if err := reader.List(ctx, list, client.InNamespace(cluster.Namespace)); err != nil {

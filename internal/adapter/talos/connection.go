@@ -41,8 +41,8 @@ type connection struct {
 	dropped bool
 }
 
-// dial creates a connection that is established on the first call. Connecting, including the TLS handshake, may take a third
-// of timeout.
+// dial creates a connection that is established on the first call. Connecting, including the TLS handshake, may take a
+// third of timeout.
 func dial(open Dialer, address string, config *tls.Config, until time.Time, timeout time.Duration) (*connection, error) {
 	seen := &trace{}
 
@@ -144,14 +144,18 @@ func (t *trace) recordDial(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.dial, t.handshake, t.alert, t.connected = err, nil, 0, false
+	t.dial = err
+	t.handshake = nil
+	t.alert = 0
+	t.connected = false
 }
 
 func (t *trace) recordHandshake(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	t.handshake, t.connected = err, err == nil
+	t.handshake = err
+	t.connected = err == nil
 
 	if alert, ok := alertOf(err); ok {
 		t.alert = alert

@@ -19,8 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// APIServerCrash returns a failed check if the container runtime shows that a node's API server keeps exiting. The pod's status does not
-// show that on the only control-plane node: Talos gets it from the kubelet, which needs an API server to authorize the request.
+// APIServerCrash returns a failed check if the container runtime shows that a node's API server keeps exiting. The
+// pod's status does not show that on the only control-plane node: Talos gets it from the kubelet, which needs an API
+// server to authorize the request.
 func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check health.Check, crashes bool) {
 	_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { // After an error, the status counts.
 		pod, container, err := s.exitedContainer(ctx, k8s.APIServerID)
@@ -51,7 +52,8 @@ func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check healt
 	return check, crashes
 }
 
-// exitedContainer returns a component's pod and one of its containers if they all have exited. Source: Talos, internal/pkg/containers/cri.
+// exitedContainer returns a component's pod and one of its containers if they all have exited. Source: Talos,
+// internal/pkg/containers/cri.
 func (s *session) exitedContainer(ctx context.Context, component string) (pod, exited *machineapi.ContainerInfo, _ error) {
 	request := &machineapi.ContainersRequest{Namespace: constants.K8sContainerdNamespace, Driver: common.ContainerDriver_CRI}
 	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.Containers, request)
@@ -73,8 +75,8 @@ func (s *session) exitedContainer(ctx context.Context, component string) (pod, e
 	return pod, exited, err
 }
 
-// restarts reads the restart count of a pod's container from the names of its logs, because Talos does not report it. Source: Kubernetes,
-// pkg/kubelet/kuberuntime, buildContainerLogsPath.
+// restarts reads the restart count of a pod's container from the names of its logs, because Talos does not report it.
+// Source: Kubernetes, pkg/kubelet/kuberuntime, buildContainerLogsPath.
 func (s *session) restarts(ctx context.Context, pod, container *machineapi.ContainerInfo) (restarts int32, _ error) {
 	directory := path.Join("/var/log/pods", strings.ReplaceAll(pod.GetPodId(), "/", "_")+"_"+pod.GetUid(), container.GetName())
 

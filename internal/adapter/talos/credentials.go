@@ -22,8 +22,8 @@ const (
 	// readerLife is the lifetime of a read-only certificate. Connections are reused for half of it.
 	readerLife = time.Hour
 
-	// adminLife is the lifetime of a privileged certificate. The calls of adminReuse share one, because issuing it costs as much as a
-	// handshake.
+	// adminLife is the lifetime of a privileged certificate. The calls of adminReuse share one, because issuing it costs
+	// as much as a handshake.
 	adminLife  = 10 * time.Minute
 	adminReuse = 10 * time.Second
 )
@@ -104,9 +104,11 @@ func (a *authority) certificate(of role.Role) (issued, error) {
 }
 
 func (a *authority) issue(of role.Role) (issued, error) {
-	life, reuse := adminLife, adminReuse
+	life := adminLife
+	reuse := adminReuse
 	if of == role.Reader {
-		life, reuse = readerLife, readerLife/2
+		life = readerLife
+		reuse = readerLife / 2
 	}
 
 	now := a.clock.Now()
@@ -125,8 +127,9 @@ func (a *authority) issue(of role.Role) (issued, error) {
 	return issued{certificate: &certificate, until: now.Add(reuse)}, nil
 }
 
-// config returns a mutual TLS config. The node's certificate must come from a trusted CA, and cover the dialed host or one of the addresses
-// behind it. A node that is older than its load balancer does not have that name, and could be given it only over this connection.
+// config returns a mutual TLS config. The node's certificate must come from a trusted CA, and cover the dialed host or
+// one of the addresses behind it. A node that is older than its load balancer does not have that name, and could be
+// given it only over this connection.
 func (a *authority) config(own issued, host string, behind []string) *tls.Config {
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS13, RootCAs: a.roots, Certificates: []tls.Certificate{*own.certificate}, Time: a.clock.Now,

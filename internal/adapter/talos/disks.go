@@ -64,7 +64,8 @@ func disksOf(node hosts.Node) []volumes.Disk {
 	disks := make([]volumes.Disk, len(node.Disks))
 
 	for i, disk := range node.Disks {
-		details, spec := node.DiskDetails[disk.Path], &blockapi.DiskSpec{}
+		details := node.DiskDetails[disk.Path]
+		spec := &blockapi.DiskSpec{}
 		_ = spec.UnmarshalVT(details.Spec) // readDisks has encoded it.
 
 		disks[i] = volumes.Disk{
@@ -85,7 +86,8 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 	node.FailedKeySyncs = map[string]int{}
 
 	for _, status := range statuses {
-		id, spec := status.Metadata().ID(), status.TypedSpec()
+		id := status.Metadata().ID()
+		spec := status.TypedSpec()
 
 		if len(spec.EncryptionFailedSyncs) > 0 {
 			node.FailedKeySyncs[id] = ptr.Deref(spec.EncryptionSlot, 0)
@@ -121,8 +123,8 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 	return err
 }
 
-// identifyVolumes names the disk of each volume, and those with a copy. It also adds the UUID of a whole-disk volume, which its status
-// lacks in the boot that formats it. Source: Talos, controllers/block/internal/volumes/locate.go.
+// identifyVolumes names the disk of each volume, and those with a copy. It also adds the UUID of a whole-disk volume,
+// which its status lacks in the boot that formats it. Source: Talos, controllers/block/internal/volumes/locate.go.
 func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses) error {
 	if !slices.ContainsFunc(statuses, func(status volumes.Status) bool { return status.Disk != "" }) {
 		return nil

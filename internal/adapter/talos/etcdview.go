@@ -24,8 +24,8 @@ import (
 // etcdService is the ID of Talos' service.
 const etcdService = "etcd"
 
-// observeEtcd reads a control-plane node's etcd state. It skips the etcd calls unless the service is running, because they
-// would block for seconds.
+// observeEtcd reads a control-plane node's etcd state. It skips the etcd calls unless the service is running, because
+// they would block for seconds.
 func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	view := etcd.View{Answered: true}
 
@@ -75,9 +75,13 @@ func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	}
 
 	view.Self, view.Leader = etcd.MemberID(own.GetMemberId()), etcd.MemberID(own.GetLeader())
-	view.Applied, view.Errors, view.Data = own.GetRaftAppliedIndex(), own.GetErrors(), etcd.DataPresent
+	view.Applied = own.GetRaftAppliedIndex()
+	view.Errors = own.GetErrors()
+	view.Data = etcd.DataPresent
 	view.Database = etcd.Database{Size: own.GetDbSize(), InUse: own.GetDbSizeInUse()}
-	node.Learner, node.EtcdServer, node.EtcdStorage = own.GetIsLearner(), own.GetProtocolVersion(), own.GetStorageVersion()
+	node.Learner = own.GetIsLearner()
+	node.EtcdServer = own.GetProtocolVersion()
+	node.EtcdStorage = own.GetStorageVersion()
 
 	// A learner cannot list members, which is not a failure.
 	if membersErr != nil && !node.Learner {
@@ -89,7 +93,8 @@ func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 		node.gap("its etcd alarms", alarmsErr)
 	}
 
-	view.Members, view.Alarms = members, alarms
+	view.Members = members
+	view.Alarms = alarms
 }
 
 func (s *session) etcdStatus(ctx context.Context) (*machineapi.EtcdMemberStatus, error) {

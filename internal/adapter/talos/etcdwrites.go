@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// EtcdWrites reports whether the etcd of an observed node has written its data in this boot. A process that keeps exiting, for example
-// because of an unknown flag, may never have opened it, which the times of the files show.
+// EtcdWrites reports whether the etcd of an observed node has written its data in this boot. A process that keeps
+// exiting, for example because of an unknown flag, may never have opened it, which the times of the files show.
 func (n *Nodes) EtcdWrites(ctx context.Context, node Node) etcd.Writes {
 	service, _ := node.Service(etcdService)
 	first, booted := node.Service("machined")
@@ -38,8 +38,8 @@ func (n *Nodes) EtcdWrites(ctx context.Context, node Node) etcd.Writes {
 	}
 }
 
-// etcdModified returns when a file of the member was last written. The directory above is left out, because etcd tests whether it can
-// write there before it opens any data.
+// etcdModified returns when a file of the member was last written. The directory above is left out, because etcd tests
+// whether it can write there before it opens any data.
 func (n *Nodes) etcdModified(ctx context.Context, machine string) (time.Time, error) {
 	var last int64
 

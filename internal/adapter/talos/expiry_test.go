@@ -25,7 +25,9 @@ func TestNoDisruptiveCallIsSentOnceItsVerdictHasExpired(t *testing.T) {
 	other := newWorld(t, talos.Options{})
 	other.growBare(1)
 
-	nodes, node, unjoined := w.open(), w.nodes[1], other.nodes[0]
+	nodes := w.open()
+	node := w.nodes[1]
+	unjoined := other.nodes[0]
 	checked := time.Now().Add(-expiry.Limit - time.Second)
 	once := talos.Once{BootID: node.BootID(), Checked: checked, Claim: func(context.Context) error { t.Error("the call is recorded"); return nil }}
 

@@ -89,5 +89,5 @@ func matchesPort(match *network.NfTablesLayer4Match, port Port) bool {
 		return int(ports.Lo) <= port.Number && port.Number <= int(ports.Hi)
 	}
 
-	return match == nil || match.Protocol == protocol && (match.MatchDestinationPort == nil || slices.ContainsFunc(match.MatchDestinationPort.Ranges, contains))
+	return match == nil || (match.Protocol == protocol && (match.MatchDestinationPort == nil || slices.ContainsFunc(match.MatchDestinationPort.Ranges, contains)))
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// DescribeConfig returns the settings of a machine config that depend on its host. It finds none in a config that it cannot load, and
-// leaves that to the host's own validation.
+// DescribeConfig returns the settings of a machine config that depend on its host. It finds none in a config that it
+// cannot load, and leaves that to the host's own validation.
 func DescribeConfig(data []byte) hosts.Config {
 	loaded, err := configloader.NewFromBytes(data)
 	if err != nil || loaded.Machine() == nil {

@@ -29,6 +29,8 @@ func TestHostnameAddressesAndNodeIDKeysAreReadFromBothConfigFormats(t *testing.T
 		document + "kind: UserVolumeConfig\nname: data\nencryption: " + nodeID:          {NodeIDKey: true},
 		document + "kind: UserVolumeConfig\nname: data":                                 {},
 	} {
-		NewWithT(t).Expect(talos.DescribeConfig([]byte("version: v1alpha1\n"+config))).To(Equal(want), config)
+		t.Run(config, func(t *testing.T) {
+			NewWithT(t).Expect(talos.DescribeConfig([]byte("version: v1alpha1\n"+config))).To(Equal(want), config)
+		})
 	}
 }

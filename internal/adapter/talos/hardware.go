@@ -55,7 +55,8 @@ func readSystem(ctx context.Context, resources state.State, into *hosts.Node) er
 	for extension := range extensions.All() {
 		switch metadata := extension.TypedSpec().Metadata; metadata.Name {
 		case schematicExtension:
-			into.SchematicID, into.SchematicYAML = reportable(metadata.Version), metadata.ExtraInfo
+			into.SchematicID = reportable(metadata.Version)
+			into.SchematicYAML = metadata.ExtraInfo
 		case "modules.dep": // The imager generates it for the kernel modules of other extensions.
 		default:
 			into.Extensions = firstItems(append(into.Extensions, reportable(metadata.Name)))
@@ -83,10 +84,12 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 		partitions[parent] = append(partitions[parent], reportable(device.Metadata().ID()))
 	}
 
-	into.Disks, into.DiskDetails = nil, map[string]hosts.DiskDetails{}
+	into.Disks = nil
+	into.DiskDetails = map[string]hosts.DiskDetails{}
 
 	for disk := range disks.All() {
-		id, spec := disk.Metadata().ID(), disk.TypedSpec()
+		id := disk.Metadata().ID()
+		spec := disk.TypedSpec()
 
 		virtual := slices.ContainsFunc([]string{"loop", "ram", "zram", "dm-"}, func(prefix string) bool { return strings.HasPrefix(id, prefix) })
 		if virtual || spec.Size == 0 {
@@ -124,9 +127,9 @@ func readDisks(ctx context.Context, resources state.State, into *hosts.Node) err
 	return nil
 }
 
-// tableOf returns the partitions that Talos finds on a disk, in the order of their numbers. Talos reports the offset 0 for a partition that
-// it has last probed by itself, as is common after formatting it. Such a one is taken to follow its predecessor, which is where Talos
-// creates it. Source: Talos, controllers/block/discovery.go.
+// tableOf returns the partitions that Talos finds on a disk, in the order of their numbers. Talos reports the offset 0
+// for a partition that it has last probed by itself, as is common after formatting it. Such a one is taken to follow
+// its predecessor, which is where Talos creates it. Source: Talos, controllers/block/discovery.go.
 func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volumes.Partition {
 	const alignment = 1 << 20
 
@@ -155,7 +158,8 @@ func tableOf(disk string, discovered safe.List[*block.DiscoveredVolume]) []volum
 
 // recognizedContent returns what Talos finds on each disk, by its ID.
 func recognizedContent(discovered safe.List[*block.DiscoveredVolume]) (uses map[string]infrastructurev1.DiskUse, formats map[string]string) {
-	uses, formats = map[string]infrastructurev1.DiskUse{}, map[string]string{}
+	uses = map[string]infrastructurev1.DiskUse{}
+	formats = map[string]string{}
 
 	for volume := range discovered.All() {
 		spec := volume.TypedSpec()
@@ -164,7 +168,7 @@ func recognizedContent(discovered safe.List[*block.DiscoveredVolume]) (uses map[
 
 		// Tools that copy an ISO to a FAT partition keep its label. Ventoy boots ISO files from another partition.
 		bootable := spec.Name == "iso9660" || strings.HasPrefix(spec.Label, "TALOS_") || spec.Label == "VTOYEFI"
-		holdsData := spec.Parent != "" || spec.Name != "" && spec.Name != "gpt"
+		holdsData := spec.Parent != "" || (spec.Name != "" && spec.Name != "gpt")
 
 		switch {
 		case bootable:

@@ -200,17 +200,19 @@ func (s Service) check() health.Check {
 	switch {
 	case s.Error != "" && s.exits >= crashingExits:
 		check.Severity = health.Crashing
-	case check.Problem == "" && (!s.Running() || s.ID == health.CheckKubelet && s.Healthy == nil):
+	case check.Problem == "" && (!s.Running() || (s.ID == health.CheckKubelet && s.Healthy == nil)):
 		check.Problem = "service " + s.ID + " has not started"
 	}
 
 	return check
 }
 
-// apiServerStart is how long an API server may need to serve after its pod is ready, which before contract v1.14 only means that it runs.
+// apiServerStart is how long an API server may need to serve after its pod is ready, which before contract v1.14 only
+// means that it runs.
 const apiServerStart = 30 * time.Second
 
-// exitedBesideAPIServer reports whether a component has exited although the API server had been up. Until then, the others exit too.
+// exitedBesideAPIServer reports whether a component has exited although the API server had been up. Until then, the
+// others exit too.
 func (n Node) exitedBesideAPIServer(pod StaticPod) bool {
 	server, _ := n.StaticPod(k8s.APIServerID)
 
@@ -225,7 +227,8 @@ func (n Node) podCheck(component string) health.Check {
 	case !running:
 		check.Problem = component + " is not running"
 	case pod.Ended:
-		check.Problem, check.Severity = component+" has failed: "+pod.Problem, health.Crashing
+		check.Problem = component + " has failed: " + pod.Problem
+		check.Severity = health.Crashing
 		check.Ended = true
 	case pod.lastError != "":
 		check.Problem = component + " keeps exiting: " + pod.lastError

@@ -36,15 +36,17 @@ func TestHealthCheckRequiresTheEnabledStaticPods(t *testing.T) {
 			"kube-apiserver", "kube-apiserver pod", "kube-controller-manager", "kube-controller-manager pod", "kube-scheduler", "kube-scheduler pod",
 		}},
 	} {
-		var failing []string
+		t.Run(name, func(t *testing.T) {
+			var failing []string
 
-		for _, check := range test.node.Checks() {
-			if check.Problem != "" {
-				failing = append(failing, check.Name)
+			for _, check := range test.node.Checks() {
+				if check.Problem != "" {
+					failing = append(failing, check.Name)
+				}
 			}
-		}
 
-		NewWithT(t).Expect(failing).To(Equal(test.failing), name)
+			NewWithT(t).Expect(failing).To(Equal(test.failing), name)
+		})
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// proof ranks the evidence that a node belongs to a Machine. Weak evidence suffices only while no other Machine has stronger
-// evidence.
+// proof ranks the evidence that a node belongs to a Machine. Weak evidence suffices only while no other Machine has
+// stronger evidence.
 type proof int
 
 const (
@@ -33,8 +33,8 @@ const (
 	byNodeName
 )
 
-// identify verifies that the responding node is the Machine's. An address can lead to another node, because virtual IPs move
-// and released addresses are reused. The Node name is decisive once it is known.
+// identify verifies that the responding node is the Machine's. An address can lead to another node, because virtual IPs
+// move and released addresses are reused. The Node name is decisive once it is known.
 func (n *Nodes) identify(m *Machine, f facts) (proof, error) {
 	switch {
 	case f.controlPlane != m.ControlPlane:

@@ -4,6 +4,7 @@ package talos
 
 import (
 	"errors"
+	"fmt"
 	"net/netip"
 	"testing"
 
@@ -142,10 +143,12 @@ func TestErrorMentionsUntriedAddressesOnlyIfTheNodeCouldBeAtOne(t *testing.T) {
 	const why = "1 more"
 
 	for class, want := range map[error]string{ErrSlow: "no; 1 more", ErrAnotherNode: "no; 1 more", ErrMaintenance: "no", ErrRefused: "no"} {
-		err := withUntriedRoutes(&nodeError{class, "no"}, why)
-		if err.Error() != want || !errors.Is(err, class) {
-			t.Errorf("%v: %q, want %q", class, err, want)
-		}
+		t.Run(fmt.Sprint(class), func(t *testing.T) {
+			err := withUntriedRoutes(&nodeError{class, "no"}, why)
+			if err.Error() != want || !errors.Is(err, class) {
+				t.Errorf("%v: %q, want %q", class, err, want)
+			}
+		})
 	}
 
 	if err := withUntriedRoutes(&nodeError{ErrSlow, "no"}, ""); err.Error() != "no" {

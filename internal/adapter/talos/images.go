@@ -18,8 +18,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// DefaultImages returns the default images of a Talos release, as far as a node shows them. It is empty unless the node is ready and runs
-// that release. A worker shows only the pause image, and no node shows the default for an image that its config sets.
+// DefaultImages returns the default images of a Talos release, as far as a node shows them. It is empty unless the node
+// is ready and runs that release. A worker shows only the pause image, and no node shows the default for an image that
+// its config sets.
 func (n *Nodes) DefaultImages(ctx context.Context, machine, release string) (version.Images, error) {
 	node, err := n.Probe(ctx, machine)
 	if err != nil || node.Version != release || node.NotReady != "" {
@@ -57,7 +58,8 @@ func (s *session) usedImages(ctx context.Context) (version.Images, error) {
 	etcdErr := read(ctx, s, etcdres.NewSpec(etcdres.NamespaceName, etcdres.SpecID), func(r *etcdres.Spec) { used[version.EtcdImage] = r.TypedSpec().Image })
 	manifestsErr := read(ctx, s, k8s.NewBootstrapManifestsConfig(), func(r *k8s.BootstrapManifestsConfig) {
 		spec := r.TypedSpec()
-		used[version.CoreDNSImage], used[version.FlannelImage] = spec.CoreDNSImage, spec.FlannelImage
+		used[version.CoreDNSImage] = spec.CoreDNSImage
+		used[version.FlannelImage] = spec.FlannelImage
 		used[version.NetworkPoliciesImage] = spec.FlannelKubeNetworkPoliciesImage
 	})
 
@@ -79,7 +81,8 @@ func (s *session) newestPauseImage(ctx context.Context) (reference string, _ err
 
 			tag, isPause := strings.CutPrefix(image.GetName(), string(version.PauseImage)+":")
 			if parsed, tagErr := semver.ParseTolerant(tag); isPause && tagErr == nil && parsed.GT(newest) {
-				newest, reference = parsed, image.GetName()
+				newest = parsed
+				reference = image.GetName()
 			}
 		}
 

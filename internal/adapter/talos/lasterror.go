@@ -28,8 +28,8 @@ const (
 	maxQuoted = 400
 )
 
-// quoteErrors sets the last errors of the failing services and static pods. It needs the node's config to mask its secrets, and
-// quotes nothing without it.
+// quoteErrors sets the last errors of the failing services and static pods. It needs the node's config to mask its
+// secrets, and quotes nothing without it.
 func (s *session) quoteErrors(ctx context.Context, node *Node) {
 	if !slices.ContainsFunc(node.Services, Service.failing) && !slices.ContainsFunc(node.StaticPods, func(p StaticPod) bool { return p.Crashing }) {
 		return
@@ -95,8 +95,8 @@ func (s *session) redactor(ctx context.Context) (func(string) string, error) {
 	return merge.Redactor(config, concealed...)
 }
 
-// Conceal masks values in all errors that are quoted from now on. A node's config does not show which values came from Secrets, and a
-// failed container's log outlasts the config that was undone.
+// Conceal masks values in all errors that are quoted from now on. A node's config does not show which values came from
+// Secrets, and a failed container's log outlasts the config that was undone.
 func (n *Nodes) Conceal(values ...string) {
 	n.cluster.mu.Lock()
 	defer n.cluster.mu.Unlock()
@@ -110,8 +110,9 @@ func (n *Nodes) Conceal(values ...string) {
 	}
 }
 
-// podLog returns the end of the log of a pod's last container that exited. The status is up to 15 seconds old, so the kubelet may have
-// removed that container. Another one may be running normally, so its log counts only if it ends with an error.
+// podLog returns the end of the log of a pod's last container that exited. The status is up to 15 seconds old, so the
+// kubelet may have removed that container. Another one may be running normally, so its log counts only if it ends with
+// an error.
 func (s *session) podLog(ctx context.Context, pod StaticPod) string {
 	id := "kube-system/" + pod.Name + ":" + pod.Component
 
@@ -164,7 +165,8 @@ var (
 	commandFailed = regexp.MustCompile(`^"command failed" err=(".*")$`)
 )
 
-// lastError returns the last error of a log, or else its last line. It drops times and process IDs, which differ with every restart.
+// lastError returns the last error of a log, or else its last line. It drops times and process IDs, which differ with
+// every restart.
 func lastError(log string) string {
 	var last, lastErr string
 

@@ -22,6 +22,8 @@ func TestQuotedLogErrorHasNoTimesOrProcessIDs(t *testing.T) {
 			`(last log "E0102 03:04:05.983120 264 run.go:72] \"command failed\" err=\"unknown flag: --max-podz\"")`): "unknown flag: --max-podz",
 		logOfEvent("Failed to run pre stage: no such image"): "Failed to run pre stage: no such image",
 	} {
-		check.Equal(t, want, lastError(log))
+		t.Run(log, func(t *testing.T) {
+			check.Equal(t, want, lastError(log))
+		})
 	}
 }

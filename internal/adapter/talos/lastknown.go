@@ -19,7 +19,8 @@ import (
 // maxLastKnownAddresses bounds the record of a node whose addresses keep changing.
 const maxLastKnownAddresses = 16
 
-// lastKnown is the value of LastKnownNodeAnnotation. It has its own copy of the identity, because a move drops the Machine's status.
+// lastKnown is the value of LastKnownNodeAnnotation. It has its own copy of the identity, because a move drops the
+// Machine's status.
 type lastKnown struct {
 	NodeName   string                     `json:"nodeName"`
 	SystemUUID string                     `json:"systemUUID,omitempty"`
@@ -50,12 +51,14 @@ func (m *Machine) fallback() lastKnown {
 	return known
 }
 
-// NextLastKnown returns the value for LastKnownNodeAnnotation, given the addresses of the Machine's Node. Only the provider's report
-// renews the identity, because a machine that takes over an address may also take over the Node's name.
+// NextLastKnown returns the value for LastKnownNodeAnnotation, given the addresses of the Machine's Node. Only the
+// provider's report renews the identity, because a machine that takes over an address may also take over the Node's
+// name.
 func (m *Machine) NextLastKnown(ofNode []corev1.NodeAddress) string {
 	known := m.fallback()
 	if known.NodeName == "" {
-		known.NodeName, known.SystemUUID = m.NodeName, m.SystemUUID
+		known.NodeName = m.NodeName
+		known.SystemUUID = m.SystemUUID
 	}
 
 	all := slices.Clone(m.Addresses)
@@ -63,7 +66,8 @@ func (m *Machine) NextLastKnown(ofNode []corev1.NodeAddress) string {
 		all = append(all, clusterv1.MachineAddress{Type: clusterv1.MachineAddressType(address.Type), Address: address.Address})
 	}
 
-	all, known.Addresses = append(all, known.Addresses...), nil
+	all = append(all, known.Addresses...)
+	known.Addresses = nil
 
 	for _, address := range all {
 		if isIP(address) && !slices.Contains(known.Addresses, address) && len(known.Addresses) < maxLastKnownAddresses {
@@ -86,7 +90,8 @@ func (k lastKnown) has(route candidate) bool {
 
 // verify requires that the name or the system UUID matches, and that neither differs. The address itself is no evidence.
 func (k lastKnown) verify(f facts) error {
-	sameName, sameSystem := strings.EqualFold(k.NodeName, f.nodeName), SameUUID(k.SystemUUID, f.uuid)
+	sameName := strings.EqualFold(k.NodeName, f.nodeName)
+	sameSystem := SameUUID(k.SystemUUID, f.uuid)
 	bothHaveUUID := SameUUID(k.SystemUUID, k.SystemUUID) && SameUUID(f.uuid, f.uuid)
 
 	switch {

@@ -54,7 +54,8 @@ func FuzzQuote(f *testing.F) {
 		`{"msg":"command failed","err":"hunter\u0032"}`, `exit code 1 (last log "Error: hunter2\n`+strings.Repeat("é", maxQuoted)+`")`)
 
 	f.Fuzz(func(t *testing.T, log string) {
-		g, quoted := NewWithT(t), quote(logOfEvent(log), strings.NewReplacer("hunter2", "********").Replace)
+		g := NewWithT(t)
+		quoted := quote(logOfEvent(log), strings.NewReplacer("hunter2", "********").Replace)
 
 		g.Expect(quoted).To(Equal(prose.InLine(quoted)))
 		g.Expect(len(quoted)).To(BeNumerically("<=", maxQuoted))

@@ -24,8 +24,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// maintenanceConnection is a connection without credentials. A node in maintenance mode serves any client with a self-signed
-// certificate, which it replaces at each boot.
+// maintenanceConnection is a connection without credentials. A node in maintenance mode serves any client with a
+// self-signed certificate, which it replaces at each boot.
 type maintenanceConnection struct {
 	*connection
 
@@ -33,7 +33,8 @@ type maintenanceConnection struct {
 	fingerprint string
 }
 
-// dialMaintenance accepts only the certificate with the fingerprint. If that is empty, it accepts only the first one that it sees.
+// dialMaintenance accepts only the certificate with the fingerprint. If that is empty, it accepts only the first one
+// that it sees.
 func dialMaintenance(address, fingerprint string, timeout time.Duration) (_ *maintenanceConnection, err error) {
 	c := &maintenanceConnection{fingerprint: fingerprint}
 
@@ -149,7 +150,8 @@ func (c *maintenanceConnection) describe(ctx context.Context) (hosts.Node, error
 func (c *maintenanceConnection) readVersion(ctx context.Context, into *hosts.Node) error {
 	response, err := c.machine.Version(ctx, &emptypb.Empty{})
 	for _, message := range response.GetMessages() {
-		into.Version, into.Platform = reportable(message.GetVersion().GetTag()), reportable(message.GetPlatform().GetName())
+		into.Version = reportable(message.GetVersion().GetTag())
+		into.Platform = reportable(message.GetPlatform().GetName())
 		into.Architecture = reportable(message.GetVersion().GetArch())
 	}
 
@@ -164,13 +166,14 @@ func (c *maintenanceConnection) readVersion(ctx context.Context, into *hosts.Nod
 		return err
 	}
 
-	into.Version, into.Platform = reportable(release.TypedSpec().Version), reportable(metadata.TypedSpec().Platform)
+	into.Version = reportable(release.TypedSpec().Version)
+	into.Platform = reportable(metadata.TypedSpec().Platform)
 
 	return nil
 }
 
-// ApplyInMaintenance sends a first config to the server that has the fingerprint, and to no other. The node then installs Talos if
-// necessary, and boots. Errors never quote Talos' response, which may contain parts of the config.
+// ApplyInMaintenance sends a first config to the server that has the fingerprint, and to no other. The node then
+// installs Talos if necessary, and boots. Errors never quote Talos' response, which may contain parts of the config.
 func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config []byte) error {
 	return callInMaintenance(ctx, address, fingerprint, func(ctx context.Context, conn *connection) error {
 		_, err := conn.machine.ApplyConfiguration(ctx, &machineapi.ApplyConfigurationRequest{Data: config, Mode: machineapi.ApplyConfigurationRequest_AUTO})
@@ -187,7 +190,8 @@ func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config
 	})
 }
 
-// callInMaintenance makes a call only to the server that has the fingerprint. rejection describes an error that the server has sent.
+// callInMaintenance makes a call only to the server that has the fingerprint. rejection describes an error that the
+// server has sent.
 func callInMaintenance(ctx context.Context, address, fingerprint string, call func(context.Context, *connection) error, rejection func(error) error) error {
 	route := candidate{dial: nodeaddress.WithPort(address)}
 

@@ -55,8 +55,8 @@ type Node struct {
 	StaticPods []StaticPod
 	PodsKnown  bool
 
-	// WantedPods are the control-plane components that Talos wants the kubelet to run, by name. APIServerPort is where the API
-	// server listens.
+	// WantedPods are the control-plane components that Talos wants the kubelet to run, by name. APIServerPort is where the
+	// API server listens.
 	WantedPods    map[string]health.StaticPod
 	APIServerPort int
 

@@ -76,8 +76,8 @@ type Nodes struct {
 	idle *idleSession
 }
 
-// Nodes returns a client for the given Machines and closes connections to addresses no longer in use. Pass all Machines of
-// the Cluster, including workers: an address shared by two Machines is ambiguous and must not be dialed.
+// Nodes returns a client for the given Machines and closes connections to addresses no longer in use. Pass all Machines
+// of the Cluster, including workers: an address shared by two Machines is ambiguous and must not be dialed.
 func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 	n := &Nodes{cluster: c, reach: reach, machines: make(map[string]*Machine, len(machines)), shared: sharedAddresses(machines)}
 
@@ -104,9 +104,9 @@ func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 // Machines returns the names of all Machines, in order.
 func (n *Nodes) Machines() []string { return slices.Sorted(maps.Keys(n.machines)) }
 
-// Observe concurrently queries the nodes of the named Machines, by default the whole control plane. Failures are reported in
-// Node.Err. It waits at most the pool's timeout, and gives up on a recently unreachable node shortly after the others
-// respond.
+// Observe concurrently queries the nodes of the named Machines, by default the whole control plane. Failures are
+// reported in Node.Err. It waits at most the pool's timeout, and gives up on a recently unreachable node shortly after
+// the others respond.
 func (n *Nodes) Observe(ctx context.Context, names ...string) map[string]Node {
 	if len(names) == 0 {
 		names = n.controlPlane()
@@ -148,8 +148,8 @@ func (n *Nodes) observe(ctx context.Context, name string) Node {
 	return s.observe(ctx)
 }
 
-// resolveSharedNodes handles one node responding for several Machines, as behind a floating address. The Machine with the strongest
-// evidence keeps the observation; in a tie, none does.
+// resolveSharedNodes handles one node responding for several Machines, as behind a floating address. The Machine with
+// the strongest evidence keeps the observation; in a tie, none does.
 func (n *Nodes) resolveSharedNodes(found map[string]Node) {
 	same := map[string][]string{}
 

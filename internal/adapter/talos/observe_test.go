@@ -96,8 +96,8 @@ func TestCallsUseTheLeastPrivilegedRole(t *testing.T) {
 	}
 }
 
-// Three of ten nodes accept connections but never respond, which must not delay probing the other seven. The test covers both new and
-// already open connections.
+// Three of ten nodes accept connections but never respond, which must not delay probing the other seven. The test
+// covers both new and already open connections.
 func TestUnresponsiveNodesDoNotDelayTheOthers(t *testing.T) {
 	t.Parallel()
 
@@ -175,8 +175,8 @@ func TestTalosAPIErrorsAreClassifiedAndExplained(t *testing.T) {
 				"from the management cluster",
 		},
 		"slow": {
-			// The pool allows a third of the timeout for connecting. Nine seconds lets the connection succeed, so that only the call times
-			// out.
+			// The pool allows a third of the timeout for connecting. Nine seconds lets the connection succeed, so that only the
+			// call times out.
 			faults: talossim.Faults{Delay: time.Hour}, timeout: 9 * time.Second, class: talos.ErrSlow,
 			words: "machine cp1: its node at ADDRESS:50000 did not respond in time: it may be overloaded, or the network may be dropping packets",
 		},
@@ -410,7 +410,8 @@ func TestNodeProbeReportsTheNodesEtcdState(t *testing.T) {
 	})
 }
 
-// The probe must not report that a node has no etcd data unless it could verify that. In each case the data directory cannot be checked.
+// The probe must not report that a node has no etcd data unless it could verify that. In each case the data directory
+// cannot be checked.
 func TestEtcdDataIsUnknownIfItsAbsenceCannotBeVerified(t *testing.T) {
 	t.Parallel()
 

@@ -48,8 +48,8 @@ func (n *Nodes) Bootstrap(ctx context.Context, machine string) error {
 	})
 }
 
-// ForwardLeadership makes member from give up etcd leadership and returns the new leader's hostname. If the member is not
-// the leader, it does nothing and returns "". ErrPrecondition means that the node runs a different member.
+// ForwardLeadership makes member from give up etcd leadership and returns the new leader's hostname. If the member is
+// not the leader, it does nothing and returns "". ErrPrecondition means that the node runs a different member.
 func (n *Nodes) ForwardLeadership(ctx context.Context, machine string, from etcd.MemberID) (leader string, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
@@ -120,8 +120,8 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 	})
 }
 
-// RemoveEtcdMember removes a member through another Machine's node and verifies the result. It succeeds if the member was
-// already removed. ErrPrecondition means that the member runs on that node.
+// RemoveEtcdMember removes a member through another Machine's node and verifies the result. It succeeds if the member
+// was already removed. ErrPrecondition means that the member runs on that node.
 func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etcd.MemberID, checked time.Time) error {
 	return n.operate(ctx, through, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
@@ -151,8 +151,8 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 	})
 }
 
-// ShutDown shuts down a node that has not joined etcd; a member must leave first. It verifies that there is no etcd data,
-// with the same errors as Bootstrap.
+// ShutDown shuts down a node that has not joined etcd; a member must leave first. It verifies that there is no etcd
+// data, with the same errors as Bootstrap.
 func (n *Nodes) ShutDown(ctx context.Context, machine string, checked time.Time) error {
 	return n.operate(ctx, machine, operator, func(ctx context.Context, s *session) error {
 		if err := s.verifyNoEtcdData(ctx); err != nil {

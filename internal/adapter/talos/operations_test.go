@@ -56,7 +56,8 @@ func TestBootstrapIsNotCalledOnTheWrongNode(t *testing.T) {
 	w.growBare(1)
 
 	gone := machineOf(w.nodes[0])
-	gone.Name, gone.NodeName = "gone", "gone"
+	gone.Name = "gone"
+	gone.NodeName = "gone"
 
 	w.Expect(w.open(gone).Bootstrap(w.ctx, "gone")).To(MatchError(talos.ErrAnotherNode))
 	w.Expect(w.nodes[0].CallCount("Bootstrap")).To(BeZero())

@@ -24,7 +24,9 @@ func TestCrashOfTheSchedulerIsCertainOnlyIfTheAPIServerHadBeenUp(t *testing.T) {
 		"it had just started": {StaticPod{Ready: true, readySince: exited.Add(-time.Second)}, health.Restarting},
 		"it had been up":      {StaticPod{Ready: true, readySince: exited.Add(-time.Minute)}, health.Crashing},
 	} {
-		test.server.Component = k8s.APIServerID
-		check.EqualIn(t, name, test.want, Node{StaticPods: []StaticPod{test.server, scheduler}}.podCheck(k8s.SchedulerID).Severity)
+		t.Run(name, func(t *testing.T) {
+			test.server.Component = k8s.APIServerID
+			check.EqualIn(t, name, test.want, Node{StaticPods: []StaticPod{test.server, scheduler}}.podCheck(k8s.SchedulerID).Severity)
+		})
 	}
 }

@@ -34,8 +34,8 @@ type Options struct {
 	Dial Dialer
 }
 
-// Pool holds the connections to the nodes of all clusters and is safe for concurrent use. Add it to the manager, so that
-// they are closed at shutdown.
+// Pool holds the connections to the nodes of all clusters and is safe for concurrent use. Add it to the manager, so
+// that they are closed at shutdown.
 type Pool struct {
 	dial    Dialer
 	clock   clock.PassiveClock
@@ -71,8 +71,8 @@ func NewPool(options Options) *Pool {
 	return p
 }
 
-// open returns a cluster's client, reusing it while the credentials are unchanged and otherwise closing the old connections.
-// Errors never quote the credentials.
+// open returns a cluster's client, reusing it while the credentials are unchanged and otherwise closing the old
+// connections. Errors never quote the credentials.
 func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster, error) {
 	fingerprint, err := credentials.fingerprint()
 	if err != nil {

@@ -41,8 +41,8 @@ func leftovers() []string {
 	return found
 }
 
-// The pool is closed with active connections, one to an unresponsive node and one to a deleted machine. The test is serial because it
-// inspects all goroutines.
+// The pool is closed with active connections, one to an unresponsive node and one to a deleted machine. The test is
+// serial because it inspects all goroutines.
 func TestCloseLeaksNoGoroutines(t *testing.T) {
 	w := newWorld(t, talos.Options{Timeout: 10 * time.Second})
 	w.grow(3)
@@ -133,8 +133,8 @@ func TestPermissionDeniedKeepsTheConnection(t *testing.T) {
 	w.Expect(w.client().ConnectionTo(address)).NotTo(BeIdenticalTo(one))
 }
 
-// When the cluster's Talos CA changes, the pool closes the connections that used the old one. Probing a node that still has the old CA
-// reports an error.
+// When the cluster's Talos CA changes, the pool closes the connections that used the old one. Probing a node that still
+// has the old CA reports an error.
 func TestCARotationClosesOldConnections(t *testing.T) {
 	t.Parallel()
 
@@ -172,8 +172,10 @@ func TestUnusableCredentialsAreRejected(t *testing.T) {
 	g.Expect(err).NotTo(HaveOccurred())
 
 	damaged := *cluster.Bundle()
-	certs, pair := *damaged.Certs, *damaged.Certs.OS
-	damaged.Certs, certs.OS = &certs, &pair
+	certs := *damaged.Certs
+	pair := *damaged.Certs.OS
+	damaged.Certs = &certs
+	certs.OS = &pair
 	pair.Key = []byte("SECRET")
 
 	pool := talos.NewPool(talos.Options{})
@@ -188,7 +190,11 @@ func TestUnusableCredentialsAreRejected(t *testing.T) {
 		"damaged key":         {talos.Credentials{Bundle: &damaged}, "cluster sim: client certificate for cluster sim: certs.os.key is not a PEM private key of a kind that Talos reads (RSA, ECDSA, Ed25519)"},
 		"invalid accepted CA": {talos.Credentials{Bundle: cluster.Bundle(), AcceptedCAs: []byte("x")}, "cluster sim: accepted CAs: no PEM certificate found"},
 	} {
-		_, err := pool.Open(key, test.credentials)
-		g.Expect(err).To(MatchError(test.want), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			_, err := pool.Open(key, test.credentials)
+			g.Expect(err).To(MatchError(test.want), name)
+		})
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// Probe reads what node operations need to know about a node. Unless it follows another call with Sharing, it uses a new
-// connection, and so also proves that the node accepts one.
+// Probe reads what node operations need to know about a node. Unless it follows another call with Sharing, it uses a
+// new connection, and so also proves that the node accepts one.
 func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error) {
 	var (
 		node  nodeops.Node
@@ -31,8 +31,12 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 	)
 
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		node.Version, node.Platform, node.GoingDown, node.NotReady = s.facts.version, s.facts.platform, s.facts.goingDown(), s.facts.notReady()
-		node.NodeName, node.Address = s.facts.nodeName, s.route.host()
+		node.Version = s.facts.version
+		node.Platform = s.facts.platform
+		node.GoingDown = s.facts.goingDown()
+		node.NotReady = s.facts.notReady()
+		node.NodeName = s.facts.nodeName
+		node.Address = s.route.host()
 
 		var reads errgroup.Group
 
@@ -48,8 +52,11 @@ func (n *Nodes) Probe(ctx context.Context, machine string) (nodeops.Node, error)
 		return nodeops.Node{}, err
 	}
 
-	node.Schematic, node.SchematicYAML, node.Extensions = image.schematic, image.schematicYAML, slices.Clone(image.extensions)
-	node.SecureBoot, node.UKI = image.secureBoot, image.uki
+	node.Schematic = image.schematic
+	node.SchematicYAML = image.schematicYAML
+	node.Extensions = slices.Clone(image.extensions)
+	node.SecureBoot = image.secureBoot
+	node.UKI = image.uki
 
 	return node, nil
 }

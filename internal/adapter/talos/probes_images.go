@@ -33,7 +33,8 @@ func (n *Nodes) SampleImages(ctx context.Context, machine string) (samples []str
 		for _, name := range pods {
 			registry, _, _ := strings.Cut(name, "/")
 			if !sampled[registry] && !slices.Contains(system, name) && len(samples) < maxSampleImages {
-				sampled[registry], samples = true, append(samples, name)
+				sampled[registry] = true
+				samples = append(samples, name)
 			}
 		}
 
@@ -105,10 +106,12 @@ func (n *Nodes) PullFailures(ctx context.Context, machine string, samples []stri
 	return failures, err
 }
 
-// startPull pulls a pod's image into Talos' own store, because Talos skips an image that the store has. It stops at the first layer,
-// when the registry has served the manifest. Source: Talos, internal/app/images and internal/pkg/containers/image.
+// startPull pulls a pod's image into Talos' own store, because Talos skips an image that the store has. It stops at the
+// first layer, when the registry has served the manifest. Source: Talos, internal/app/images and
+// internal/pkg/containers/image.
 func (s *session) startPull(ctx context.Context, image string) error {
-	service, store := machineapi.NewImageServiceClient(s.conn.grpc), imageStore(true)
+	service := machineapi.NewImageServiceClient(s.conn.grpc)
+	store := imageStore(true)
 
 	// A small image can arrive before its pull is canceled.
 	remove := func() error {

@@ -30,8 +30,9 @@ func (s *session) kubeletSpec(ctx context.Context) (spec *k8s.KubeletSpecSpec, e
 	return spec, err
 }
 
-// CheckKubeletSpec tests whether Talos can build the kubelet's spec from the active config. If it cannot, the previous kubelet keeps
-// running, and none starts after a reboot. Source: Talos, internal/app/machined/pkg/controllers/k8s, nodeip.go and kubelet_spec.go.
+// CheckKubeletSpec tests whether Talos can build the kubelet's spec from the active config. If it cannot, the previous
+// kubelet keeps running, and none starts after a reboot. Source: Talos, internal/app/machined/pkg/controllers/k8s,
+// nodeip.go and kubelet_spec.go.
 func (n *Nodes) CheckKubeletSpec(ctx context.Context, machine string, active []byte) (health.Check, error) {
 	config, err := configloader.NewFromBytes(active)
 	if err != nil || config.K8sKubeletConfig() == nil {

@@ -19,19 +19,20 @@ import (
 // noSuchHost is in the error of a query for which a DNS server responded that the name does not exist.
 const noSuchHost = "no such host"
 
-// queryTime makes the node resolve a server's name and query it. The error is not classified, because a timeout is a result.
-// Source: Talos, internal/app/machined/internal/server/v1alpha1/v1alpha1_time.go.
+// queryTime makes the node resolve a server's name and query it. The error is not classified, because a timeout is a
+// result. Source: Talos, internal/app/machined/internal/server/v1alpha1/v1alpha1_time.go.
 func (s *session) queryTime(ctx context.Context, server string) error {
 	_, err := timeapi.NewTimeServiceClient(s.conn.grpc).TimeCheck(s.outgoing(ctx), &timeapi.TimeRequest{Server: server})
 
 	return err
 }
 
-// CheckTimeServers tests whether one of a node's time servers responds to it before ctx expires. Talos' own status stays
-// synchronized until the next boot.
+// CheckTimeServers tests whether one of a node's time servers responds to it before ctx expires. Talos' own status
+// stays synchronized until the next boot.
 func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Check, error) {
 	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
-		disabled, servers := false, &network.TimeServerStatusSpec{}
+		disabled := false
+		servers := &network.TimeServerStatusSpec{}
 
 		if err := read(ctx, s, timeres.NewStatus(), func(r *timeres.Status) { disabled = r.TypedSpec().SyncDisabled }); err != nil || disabled {
 			return health.Skips("time synchronization is disabled"), err
@@ -66,7 +67,8 @@ func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Ch
 	})
 }
 
-// CheckResolver tests whether a DNS server responds to a node before ctx expires. The name does not exist, and is new to every cache.
+// CheckResolver tests whether a DNS server responds to a node before ctx expires. The name does not exist, and is new
+// to every cache.
 func (n *Nodes) CheckResolver(ctx context.Context, machine string) (health.Check, error) {
 	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		switch err := s.queryTime(ctx, "ichor-"+strings.ToLower(rand.Text())+".invalid."); {

@@ -97,26 +97,28 @@ func TestPullProbeContactsTheRegistryEveryTime(t *testing.T) {
 	t.Parallel()
 
 	for _, version := range []string{"v1.12", "v1.14"} {
-		w := newWorld(t, talos.Options{})
+		t.Run(version, func(t *testing.T) {
+			w := newWorld(t, talos.Options{})
 
-		w.use(version)
+			w.use(version)
 
-		config := w.config(machine.TypeControlPlane)
+			config := w.config(machine.TypeControlPlane)
 
-		node := w.boot(talossim.NodeOptions{Name: "cp1", Image: "ghcr.io/siderolabs/installer:" + version + ".1"}, config)
-		w.nodes = append(w.nodes, node)
-		node.SetFaults(talossim.Faults{DeadServer: "mirror.example.com"})
+			node := w.boot(talossim.NodeOptions{Name: "cp1", Image: "ghcr.io/siderolabs/installer:" + version + ".1"}, config)
+			w.nodes = append(w.nodes, node)
+			node.SetFaults(talossim.Faults{DeadServer: "mirror.example.com"})
 
-		images := []string{"a.example.com/one:v1", "b.example.com/one:v1"}
-		for _, image := range append(images, "b.example.com/two:v1") {
-			w.Expect(w.open().Pull(w.ctx, "cp1", image, false)).To(Succeed())
-		}
+			images := []string{"a.example.com/one:v1", "b.example.com/one:v1"}
+			for _, image := range append(images, "b.example.com/two:v1") {
+				w.Expect(w.open().Pull(w.ctx, "cp1", image, false)).To(Succeed())
+			}
 
-		w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
-		w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(BeEmpty(), version)
+			w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
+			w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(BeEmpty(), version)
 
-		w.reconfigure(document("RegistryMirrorConfig", "name: a.example.com, endpoints: [{url: 'https://mirror.example.com'}], skipFallback: true"))
-		w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(Equal(map[string]string{images[0]: "connection refused"}), version)
-		w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
+			w.reconfigure(document("RegistryMirrorConfig", "name: a.example.com, endpoints: [{url: 'https://mirror.example.com'}], skipFallback: true"))
+			w.Expect(w.open().PullFailures(w.ctx, "cp1", images)).To(Equal(map[string]string{images[0]: "connection refused"}), version)
+			w.Expect(w.open().SampleImages(w.ctx, "cp1")).To(Equal(images), version)
+		})
 	}
 }

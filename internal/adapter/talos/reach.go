@@ -62,7 +62,8 @@ func (r Reach) candidates(m *Machine, shared nodeaddress.Owners) (routes []candi
 	shift := 0
 
 	for k := range len(targets) * len(r.API.Endpoints) {
-		target, endpoint := k%len(targets), k%len(r.API.Endpoints)
+		target := k % len(targets)
+		endpoint := k % len(r.API.Endpoints)
 		if k > 0 && target == 0 && endpoint == 0 {
 			shift++
 		}

@@ -57,7 +57,8 @@ func TestLastKnownAddressLeadsOnlyToTheSameNode(t *testing.T) {
 
 	// Another machine has taken over the address and the Node.
 	replaced := moved("cp2", one.UUID(), two)
-	replaced.NodeName, replaced.SystemUUID = "cp2", two.UUID()
+	replaced.NodeName = "cp2"
+	replaced.SystemUUID = two.UUID()
 	w.Expect(replaced.NextLastKnown([]corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: two.Address()}})).To(Equal(replaced.LastKnown))
 	w.Expect(w.open(replaced).ShutDown(w.ctx, "m", time.Now())).To(MatchError(talos.ErrAnotherNode))
 

@@ -35,7 +35,8 @@ func (s *session) readFacts(ctx context.Context, withDetails bool) (facts, error
 	reads.Go(func() error {
 		response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.Version, &emptypb.Empty{})
 		if messages := response.GetMessages(); len(messages) > 0 {
-			f.version, f.platform = messages[0].GetVersion().GetTag(), messages[0].GetPlatform().GetName()
+			f.version = messages[0].GetVersion().GetTag()
+			f.platform = messages[0].GetPlatform().GetName()
 		}
 
 		return err
@@ -92,11 +93,14 @@ func (s *session) readDetails(ctx context.Context, into *details) error {
 }
 
 func (s *session) readStatus(ctx context.Context, into *facts) error {
-	into.stage, into.ready, into.unmet = "", false, nil
+	into.stage = ""
+	into.ready = false
+	into.unmet = nil
 
 	return read(ctx, s, runtimeres.NewMachineStatus(), func(r *runtimeres.MachineStatus) {
 		into.booted = r.Metadata().Created()
-		into.stage, into.ready = r.TypedSpec().Stage.String(), r.TypedSpec().Status.Ready
+		into.stage = r.TypedSpec().Stage.String()
+		into.ready = r.TypedSpec().Status.Ready
 		for _, unmet := range r.TypedSpec().Status.UnmetConditions {
 			into.unmet = append(into.unmet, Unmet{Name: unmet.Name, Reason: unmet.Reason})
 		}
@@ -142,8 +146,8 @@ func readAll[T meta.ResourceWithRD](ctx context.Context, s *session) (all []T, _
 	return all, err
 }
 
-// observe reads the rest of the node's state and records failed reads as gaps. If the deadline expires, it reports the node
-// as slow and discards the partial result.
+// observe reads the rest of the node's state and records failed reads as gaps. If the deadline expires, it reports the
+// node as slow and discards the partial result.
 func (s *session) observe(ctx context.Context) Node {
 	node := s.readNode(ctx)
 
@@ -154,7 +158,8 @@ func (s *session) observe(ctx context.Context) Node {
 	return node
 }
 
-// deadlineMargin is the margin by which a node may report an exceeded deadline too soon, because the propagated timeout is rounded.
+// deadlineMargin is the margin by which a node may report an exceeded deadline too soon, because the propagated timeout
+// is rounded.
 const deadlineMargin = 50 * time.Millisecond
 
 func (s *session) readNode(ctx context.Context) Node {

@@ -17,7 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// equalDisks are those of a second virtual machine. Its device names changed between boots, so the results name a disk by its bay.
+// equalDisks are those of a second virtual machine. Its device names changed between boots, so the results name a disk
+// by its bay.
 var equalDisks = []talossim.Disk{
 	{Name: "vda", Size: 13e9, Transport: "virtio", Serial: "system"},
 	{Name: "nvme0n1", Size: 1920383410176, Transport: "nvme", Serial: "first"},

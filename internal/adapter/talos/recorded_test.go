@@ -58,8 +58,8 @@ var (
 	hdd   = onDisk("longhorn-hdd", `disk.serial == "roomy"`)
 )
 
-// recordedSteps ran on Talos v1.14.0-rc.1 in QEMU. Each starts from the one before it. Sizes are rounded to 0.1 GB, because the simulator
-// does not align partitions.
+// recordedSteps ran on Talos v1.14.0-rc.1 in QEMU. Each starts from the one before it. Sizes are rounded to 0.1 GB,
+// because the simulator does not align partitions.
 var recordedSteps = []struct {
 	name      string
 	documents []string

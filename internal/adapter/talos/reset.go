@@ -35,7 +35,8 @@ func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
 			return err
 		}
 
-		node.Installed, node.Busy = node.InContainer(), s.facts.goingDown()
+		node.Installed = node.InContainer()
+		node.Busy = s.facts.goingDown()
 
 		if err := read(ctx, s, block.NewSystemDisk(block.NamespaceName, block.SystemDiskID), func(*block.SystemDisk) { node.Installed = true }); err != nil {
 			return err
@@ -56,8 +57,9 @@ func (n *Nodes) InspectHost(ctx context.Context, machine string) hosts.Node {
 	}
 }
 
-// readInstall adds the state of Talos 1.14's install, which runs beside an ordinary boot: the node has a system disk, and serves its API,
-// before it reboots into the installed image. The installer's own error is left out, because it may quote a registry's response.
+// readInstall adds the state of Talos 1.14's install, which runs beside an ordinary boot: the node has a system disk,
+// and serves its API, before it reboots into the installed image. The installer's own error is left out, because it may
+// quote a registry's response.
 func (s *session) readInstall(ctx context.Context, node *hosts.Node) {
 	// Earlier versions lack the resource, and reboot after a failure.
 	_ = read(ctx, s, runtimeres.NewUnattendedInstallStatus(), func(r *runtimeres.UnattendedInstallStatus) {
@@ -72,8 +74,9 @@ func (s *session) readInstall(ctx context.Context, node *hosts.Node) {
 	})
 }
 
-// Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos stays installed. The
-// node must already be drained and out of etcd. The call is made only during the given boot, and returns before the wipe.
+// Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos
+// stays installed. The node must already be drained and out of etcd. The call is made only during the given boot, and
+// returns before the wipe.
 func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []string, checked time.Time) error {
 	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.reset(ctx, disks, checked) })
 }
@@ -93,7 +96,8 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 	})
 }
 
-// StopFormerMember shuts down a node that has etcd data, without a drain. With erase, it resets the node instead, unless that is a container.
+// StopFormerMember shuts down a node that has etcd data, without a drain. With erase, it resets the node instead,
+// unless that is a container.
 func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool, disks []string, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		switch {
@@ -109,7 +113,8 @@ func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool
 	})
 }
 
-// StopContainer stops a node in container mode that is already drained and out of etcd. The call is made only during the given boot.
+// StopContainer stops a node in container mode that is already drained and out of etcd. The call is made only during
+// the given boot.
 func (n *Nodes) StopContainer(ctx context.Context, machine, bootID string) error {
 	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.stopContainer(ctx) })
 }
@@ -196,8 +201,8 @@ func (s *session) devicePaths(ctx context.Context, names []string) ([]string, er
 	return paths, nil
 }
 
-// erasePartitions reboots through a reset that is limited to some volumes. Talos accepts the ID of any volume as a system partition.
-// Without an ID, it would erase the system disk. Source: Talos, Server.Reset.
+// erasePartitions reboots through a reset that is limited to some volumes. Talos accepts the ID of any volume as a
+// system partition. Without an ID, it would erase the system disk. Source: Talos, Server.Reset.
 func (s *session) erasePartitions(ctx context.Context, ids []string) error {
 	request := &machineapi.ResetRequest{Reboot: true, Mode: machineapi.ResetRequest_SYSTEM_DISK}
 	for _, id := range ids {

@@ -52,8 +52,8 @@ const (
 // Running is true when the service runs, healthy or not.
 func (s Service) Running() bool { return s.State == serviceRunning }
 
-// Required reports whether a Kubernetes node needs the service. Others, especially extensions, may wait forever, for example
-// for a guest agent's device; Talos ignores them for readiness after boot. Source: Talos,
+// Required reports whether a Kubernetes node needs the service. Others, especially extensions, may wait forever, for
+// example for a guest agent's device; Talos ignores them for readiness after boot. Source: Talos,
 // internal/app/machined/pkg/controllers/runtime, MachineStatusController. This list adds containerd and cri, which
 // everything depends on.
 func (s Service) Required() bool { return slices.Contains(requiredServices, s.ID) }
@@ -101,8 +101,8 @@ func (s *session) readServices(ctx context.Context) ([]Service, error) {
 // internal/app/machined/pkg/system/runner/process.
 const awaitsSandbox = "sandbox namespace not available yet"
 
-// serviceOf reads a service's events, which are oldest first. Source: Talos, internal/app/machined/pkg/system, ServiceRunner and
-// runner/restart.
+// serviceOf reads a service's events, which are oldest first. Source: Talos, internal/app/machined/pkg/system,
+// ServiceRunner and runner/restart.
 func serviceOf(info *machineapi.ServiceInfo) Service {
 	s := Service{ID: info.GetId(), State: info.GetState()}
 	if health := info.GetHealth(); health != nil && !health.GetUnknown() {
@@ -116,7 +116,8 @@ func serviceOf(info *machineapi.ServiceInfo) Service {
 			s.exits++
 			s.lastFailure = message
 		case state == serviceStarting, state == serviceFinished, message == "Health check successful":
-			s.exits, s.lastFailure = 0, ""
+			s.exits = 0
+			s.lastFailure = ""
 		}
 
 		s.ran = s.ran || event.GetState() == serviceRunning

@@ -92,7 +92,8 @@ func (n *Nodes) race(ctx context.Context, m *Machine, routes []candidate, of rol
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	results, started := make(chan attempt, len(routes)), 0
+	results := make(chan attempt, len(routes))
+	started := 0
 	next := func() {
 		if started < len(routes) {
 			route := routes[started]
@@ -238,8 +239,8 @@ func (s *session) query(ctx context.Context, call func(context.Context) error) e
 	return s.call(ctx, s.readTimeout(), call)
 }
 
-// call makes one call with a timeout and classifies its error. It discards the connection after a transport failure, but not
-// after an error response such as PermissionDenied.
+// call makes one call with a timeout and classifies its error. It discards the connection after a transport failure,
+// but not after an error response such as PermissionDenied.
 func (s *session) call(ctx context.Context, bound time.Duration, call func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(s.outgoing(ctx), bound)
 	defer cancel()

@@ -7,8 +7,9 @@ import (
 	"sync"
 )
 
-// Sharing returns a client whose privileged calls to a node follow each other on one connection, and a function that closes it. Only
-// the first call then proves that the node accepts a new connection. Use it for the calls of one reconcile.
+// Sharing returns a client whose privileged calls to a node follow each other on one connection, and a function that
+// closes it. Only the first call then proves that the node accepts a new connection. Use it for the calls of one
+// reconcile.
 func (n *Nodes) Sharing() (_ *Nodes, stop func()) {
 	sharing := *n
 	sharing.idle = &idleSession{}
@@ -92,5 +93,6 @@ func (i *idleSession) stop() {
 		i.session.close()
 	}
 
-	i.session, i.stopped = nil, true
+	i.session = nil
+	i.stopped = true
 }

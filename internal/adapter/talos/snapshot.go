@@ -92,8 +92,9 @@ func receive(to io.Writer, stream chunks) (err error) {
 	return err
 }
 
-// Recover uploads a snapshot to a node without etcd data and bootstraps etcd from it. ErrAlreadyExists means that the node has data.
-// Talos responds before it has read the snapshot, and forgets the request if it reboots before etcd starts.
+// Recover uploads a snapshot to a node without etcd data and bootstraps etcd from it. ErrAlreadyExists means that the
+// node has data. Talos responds before it has read the snapshot, and forgets the request if it reboots before etcd
+// starts.
 func (n *Nodes) Recover(ctx context.Context, machine string, snapshot io.Reader) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := s.verifyNoEtcdData(ctx); err != nil {

@@ -54,8 +54,8 @@ type StaticPod struct {
 // components are the static pods that Talos manages.
 var components = []string{k8s.APIServerID, k8s.ControllerManagerID, k8s.SchedulerID}
 
-// normalRestarts is how often a component may restart as it starts. The API server can find its port still in use, and the others exit
-// until an API server responds.
+// normalRestarts is how often a component may restart as it starts. The API server can find its port still in use, and
+// the others exit until an API server responds.
 func normalRestarts(component string) int32 {
 	if component == k8s.APIServerID {
 		return 1
@@ -107,14 +107,16 @@ func staticPodOf(found *k8s.StaticPodStatus) (StaticPod, error) {
 
 	// A pod that the kubelet only replaces can fail too, but has no reason.
 	if reported.Phase == corev1.PodFailed && reported.Reason != "" {
-		pod.Ended, pod.Problem = true, prose.WithCause("its kubelet has ended it ("+reported.Reason+")", prose.Shorten(reported.Message))
+		pod.Ended = true
+		pod.Problem = prose.WithCause("its kubelet has ended it ("+reported.Reason+")", prose.Shorten(reported.Message))
 
 		return pod, nil
 	}
 
 	for _, condition := range reported.Conditions {
 		if condition.Type == corev1.PodReady && condition.Status == corev1.ConditionTrue {
-			pod.Ready, pod.readySince = true, condition.LastTransitionTime.Time
+			pod.Ready = true
+			pod.readySince = condition.LastTransitionTime.Time
 
 			return pod, nil
 		}
@@ -134,10 +136,11 @@ func (p *StaticPod) addContainer(container corev1.ContainerStatus) {
 	p.ImageMissing = p.ImageMissing || strings.Contains(waiting.Reason, "Image")
 
 	exited := cmp.Or(container.State.Terminated, container.LastTerminationState.Terminated)
-	failedAgain := waiting.Reason == "CrashLoopBackOff" || container.State.Terminated != nil && exited.ExitCode != 0
+	failedAgain := waiting.Reason == "CrashLoopBackOff" || (container.State.Terminated != nil && exited.ExitCode != 0)
 
 	if failedAgain && exited != nil && container.RestartCount > normalRestarts(p.Component) {
-		p.Crashing, p.lastStarted = true, exited.StartedAt.Time
+		p.Crashing = true
+		p.lastStarted = exited.StartedAt.Time
 		_, p.exited, _ = strings.Cut(exited.ContainerID, "://")
 	}
 }
@@ -172,7 +175,8 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	node.WantedPods = map[string]health.StaticPod{}
 
 	for _, wanted := range pods {
-		name, pod := wanted.Metadata().ID(), corev1.Pod{}
+		name := wanted.Metadata().ID()
+		pod := corev1.Pod{}
 		if !slices.Contains(components, name) {
 			continue
 		}
@@ -191,7 +195,8 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	return nil
 }
 
-// staticPodSpecs uses the admin role if the node denies the session's, as Talos does from 1.15 on. Its redacted form lacks the flags.
+// staticPodSpecs uses the admin role if the node denies the session's, as Talos does from 1.15 on. Its redacted form
+// lacks the flags.
 func (s *session) staticPodSpecs(ctx context.Context) ([]*k8s.StaticPod, error) {
 	pods, err := readAll[*k8s.StaticPod](ctx, s)
 	if s.role == admin || !errors.Is(err, ErrRefused) {

@@ -44,8 +44,8 @@ type Surveyed struct {
 // ErrNoNodes means that neither the caller nor the talosconfig lists any node.
 var ErrNoNodes = errors.New("the talosconfig lists no nodes")
 
-// Survey reads nodes as talosctl would, through the endpoints of a talosconfig, and changes nothing. An empty context or list of addresses
-// selects that of the talosconfig. The error names each node that cannot be read.
+// Survey reads nodes as talosctl would, through the endpoints of a talosconfig, and changes nothing. An empty context
+// or list of addresses selects that of the talosconfig. The error names each node that cannot be read.
 func Survey(ctx context.Context, talosconfig []byte, contextName string, addresses []string) ([]Surveyed, error) {
 	config, err := clientconfig.FromBytes(talosconfig)
 	if err != nil {
@@ -69,7 +69,8 @@ func Survey(ctx context.Context, talosconfig []byte, contextName string, address
 
 	queries.SetLimit(maxConcurrentQueries)
 
-	found, errs := make([]Surveyed, len(addresses)), make([]error, len(addresses))
+	found := make([]Surveyed, len(addresses))
+	errs := make([]error, len(addresses))
 
 	for i, address := range addresses {
 		queries.Go(func() error {
@@ -121,7 +122,8 @@ func (s *Surveyed) read(ctx context.Context, talosconfig *clientconfig.Context) 
 	}
 
 	for _, message := range version.GetMessages() {
-		s.Version, s.Platform = reportable(message.GetVersion().GetTag()), reportable(message.GetPlatform().GetName())
+		s.Version = reportable(message.GetVersion().GetTag())
+		s.Platform = reportable(message.GetPlatform().GetName())
 	}
 
 	controlPlane, err := s.readConfig(ctx, c.COSI)

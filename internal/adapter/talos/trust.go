@@ -59,8 +59,8 @@ func (n *Nodes) trustOf(ctx context.Context, machine string, ca secrets.CA) caro
 	return trust
 }
 
-// readTalosTrust may find other CAs than those in the node's config: a worker gets its certificate and its accepted CAs from trustd on a
-// control-plane node, and keeps the old ones until trustd responds.
+// readTalosTrust may find other CAs than those in the node's config: a worker gets its certificate and its accepted CAs
+// from trustd on a control-plane node, and keeps the old ones until trustd responds.
 // Source: Talos, internal/app/machined/pkg/controllers/secrets/api.go, which runs in every mode.
 func (s *session) readTalosTrust(ctx context.Context, trust *carotation.Trust) error {
 	return read(ctx, s, secretsres.NewAPI(), func(r *secretsres.API) {

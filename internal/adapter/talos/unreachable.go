@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// fullTimeoutInterval is how often an unreachable node gets the full timeout. In between, its query is canceled shortly after the
-// others respond, so that a powered-off machine does not delay every rollout step. The periodic full timeout lets a
-// high-latency node be detected when it returns.
+// fullTimeoutInterval is how often an unreachable node gets the full timeout. In between, its query is canceled shortly
+// after the others respond, so that a powered-off machine does not delay every rollout step. The periodic full timeout
+// lets a high-latency node be detected when it returns.
 const fullTimeoutInterval = 30 * time.Second
 
 // silence records a timed-out observation.
@@ -45,8 +45,8 @@ func (c *Cluster) recordDuration(machine string, node Node, took time.Duration) 
 	}
 }
 
-// queryAll queries the nodes concurrently. Recently unreachable nodes are canceled shortly after the others finish, or get the
-// full timeout if there are no others.
+// queryAll queries the nodes concurrently. Recently unreachable nodes are canceled shortly after the others finish, or
+// get the full timeout if there are no others.
 func (n *Nodes) queryAll(ctx context.Context, names []string, query func(context.Context, string) Node) map[string]Node {
 	var (
 		mu             sync.Mutex
@@ -57,14 +57,17 @@ func (n *Nodes) queryAll(ctx context.Context, names []string, query func(context
 	cancelable, cancelUnreachable := context.WithCancel(ctx)
 	defer cancelUnreachable()
 
-	found, free := make(map[string]Node, len(names)), make(chan struct{}, maxConcurrentQueries)
+	found := make(map[string]Node, len(names))
+	free := make(chan struct{}, maxConcurrentQueries)
 
 	for _, name := range names {
-		group, bound := &others, ctx
+		group := &others
+		bound := ctx
 
 		last, known := n.cluster.recentTimeout(name)
 		if known {
-			group, bound = &silent, cancelable
+			group = &silent
+			bound = cancelable
 		} else {
 			alone = false
 		}

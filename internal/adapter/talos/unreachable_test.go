@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Once a node has timed out, later probes stop waiting for it shortly after the other nodes have responded. After a while it gets the full
-// timeout again, because a recovered node may be slower than the others.
+// Once a node has timed out, later probes stop waiting for it shortly after the other nodes have responded. After a
+// while it gets the full timeout again, because a recovered node may be slower than the others.
 func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 	t.Parallel()
 
@@ -45,7 +45,8 @@ func TestUnreachableNodeDelaysObservationOnlyOnce(t *testing.T) {
 		w.Expect(hurried).To(BeNumerically("<", waited/2))
 	}
 
-	// The node responds again, but too slowly for the shortened timeout. A minute later it gets the full timeout, so the probe succeeds.
+	// The node responds again, but too slowly for the shortened timeout. A minute later it gets the full timeout, so the
+	// probe succeeds.
 	odd.SetFaults(talossim.Faults{Delay: 1500 * time.Millisecond})
 	clock.SetTime(clock.Now().Add(time.Minute))
 

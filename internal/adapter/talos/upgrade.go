@@ -31,8 +31,8 @@ type Once struct {
 	// Checked is the time of the oldest fact that permits the call. It is zero if the call disrupts nothing, and so needs none.
 	Checked time.Time
 
-	// Claim stores the write-ahead record. It runs when the connection is ready, immediately before the call, and its error prevents
-	// the call.
+	// Claim stores the write-ahead record. It runs when the connection is ready, immediately before the call, and its
+	// error prevents the call.
 	Claim func(context.Context) error
 }
 
@@ -46,7 +46,8 @@ func (s *session) requireBoot(ctx context.Context, bootID string) error {
 	return err
 }
 
-// requireCurrent fails once the facts that were read at some time have expired. It must directly precede the call that they permit.
+// requireCurrent fails once the facts that were read at some time have expired. It must directly precede the call that
+// they permit.
 func (s *session) requireCurrent(checked time.Time) error {
 	if err := expiry.Check(checked, s.nodes.cluster.clock.Now()); err != nil {
 		return &nodeError{ErrExpired, err.Error()}
@@ -155,8 +156,8 @@ func (s *session) pull(ctx context.Context, image string, store *common.Containe
 	return name, err
 }
 
-// InstallUpgrade is Install of the target version, unless the node shows that this would delete the running image. It then only records the
-// call, and returns ErrAlreadyExists if a reboot may start the target, or else ErrPrecondition.
+// InstallUpgrade is Install of the target version, unless the node shows that this would delete the running image. It
+// then only records the call, and returns ErrAlreadyExists if a reboot may start the target, or else ErrPrecondition.
 func (n *Nodes) InstallUpgrade(ctx context.Context, machine, image, target string, once Once) error {
 	err := n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		earlier, err := s.readEarlierInstall(ctx)
@@ -177,8 +178,9 @@ func (n *Nodes) InstallUpgrade(ctx context.Context, machine, image, target strin
 	return n.Install(ctx, machine, image, once)
 }
 
-// Install installs an image for the next boot, on Talos 1.13 or later. It pulls the image again, because Talos deletes unused images
-// after an hour. The installer's output may quote the config, so only its last error is kept, without secrets.
+// Install installs an image for the next boot, on Talos 1.13 or later. It pulls the image again, because Talos deletes
+// unused images after an hour. The installer's output may quote the config, so only its last error is kept, without
+// secrets.
 func (n *Nodes) Install(ctx context.Context, machine, image string, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		name, err := s.pull(ctx, image, imageStore(true))
@@ -314,8 +316,8 @@ func (s *session) legacyUpgrade(ctx context.Context, options RebootOptions) erro
 	return send(ctx, s, imageTimeout, s.conn.machine.Upgrade, request)
 }
 
-// Rollback reboots a node into its other image. Talos' call has no reboot mode, so for a power cycle, a Reboot call takes its sequence
-// over. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver and KexecPrepare.
+// Rollback reboots a node into its other image. Talos' call has no reboot mode, so for a power cycle, a Reboot call
+// takes its sequence over. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver and KexecPrepare.
 func (n *Nodes) Rollback(ctx context.Context, machine string, powerCycle bool, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := once.claim(ctx, s); err != nil {

@@ -38,11 +38,11 @@ func (c *Cluster) electionHasFormerMember() bool {
 	return c.clock.Since(c.lastLeave) < vipLease
 }
 
-// releaseVIP makes a node that holds a Talos virtual IP hand it to another one. The election runs in etcd, so a node that has left etcd
-// cannot resign, and the address stays down until its 60-second lease expires.
+// releaseVIP makes a node that holds a Talos virtual IP hand it to another one. The election runs in etcd, so a node
+// that has left etcd cannot resign, and the address stays down until its 60-second lease expires.
 //
-// Talos has no API for resigning, but resigns when the status of the API server pod disappears, and restarting the kubelet clears that
-// status without stopping any pod. The node then rejoins at the end of the election queue.
+// Talos has no API for resigning, but resigns when the status of the API server pod disappears, and restarting the
+// kubelet clears that status without stopping any pod. The node then rejoins at the end of the election queue.
 // Source: Talos, internal/app/machined/pkg/controllers, network/operator/vip.go and k8s/kubelet_static_pod.go.
 func (s *session) releaseVIP(ctx context.Context) error {
 	return s.call(ctx, vipTimeout, func(ctx context.Context) error {

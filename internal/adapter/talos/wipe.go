@@ -9,8 +9,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// WipeInMaintenance erases disks and drops partitions, named without /dev/, on the server that has the fingerprint. A reboot can rename
-// the devices, and changes the fingerprint.
+// WipeInMaintenance erases disks and drops partitions, named without /dev/, on the server that has the fingerprint. A
+// reboot can rename the devices, and changes the fingerprint.
 func WipeInMaintenance(ctx context.Context, address, fingerprint string, devices []string) error {
 	request := &storageapi.BlockDeviceWipeRequest{}
 	for _, device := range devices {

@@ -27,8 +27,8 @@ const (
 	testTimeout = 2 * waitTimeout
 )
 
-// frozenClock returns a fake clock with which the connection pool verifies node certificates. It is set into the future, because a node's
-// certificate is valid only from the moment that the test creates the node.
+// frozenClock returns a fake clock with which the connection pool verifies node certificates. It is set into the
+// future, because a node's certificate is valid only from the moment that the test creates the node.
 func frozenClock() *clocktesting.FakePassiveClock {
 	return clocktesting.NewFakePassiveClock(time.Now().Add(testTimeout))
 }

@@ -33,8 +33,8 @@ type APIServer struct {
 	name   string
 }
 
-// NewAPIServer returns a client for the API server at a node's own address, with a new connection for each request. Without an
-// address, it uses the control-plane endpoint.
+// NewAPIServer returns a client for the API server at a node's own address, with a new connection for each request.
+// Without an address, it uses the control-plane endpoint.
 func NewAPIServer(ctx context.Context, management client.Reader, cluster client.ObjectKey, hostPort string) (*APIServer, error) {
 	config, err := restConfig(ctx, management, cluster)
 	if err != nil {
@@ -49,7 +49,8 @@ func NewAPIServer(ctx context.Context, management client.Reader, cluster client.
 	}
 
 	if hostPort != "" {
-		server.name, config.Host = "the API server at "+hostPort, "https://"+hostPort
+		server.name = "the API server at " + hostPort
+		config.Host = "https://" + hostPort
 		config.ServerName = apiServerName
 	}
 
@@ -83,8 +84,8 @@ func (a *APIServer) failed(request string, err error) error {
 	}
 }
 
-// Certificate returns the certificate that an address presents for a host name. If it is not valid for that name or not from the
-// cluster's CA, valid is false.
+// Certificate returns the certificate that an address presents for a host name. If it is not valid for that name or not
+// from the cluster's CA, valid is false.
 func (a *APIServer) Certificate(ctx context.Context, hostPort, name string) (certificate *x509.Certificate, valid bool, err error) {
 	noResponse := fmt.Errorf("no response from %s", hostPort)
 
@@ -123,8 +124,8 @@ func (a *APIServer) AuthorizesKubelet(ctx context.Context, node string) (bool, e
 	return err == nil && review.Status.Allowed, a.failed("create a SubjectAccessReview", err)
 }
 
-// WriteStatus returns the HTTP status with which the API server rejects a write, or zero if it accepts one. The write is a dry run, which
-// passes authorization and admission like any other.
+// WriteStatus returns the HTTP status with which the API server rejects a write, or zero if it accepts one. The write
+// is a dry run, which passes authorization and admission like any other.
 func (a *APIServer) WriteStatus(ctx context.Context) (int, error) {
 	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "ichor-probe"}}
 

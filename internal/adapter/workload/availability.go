@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// Availability compares what should run on or through one Node with what does. The fate of a single pod decides nothing, because
-// controllers replace a failed one within seconds.
+// Availability compares what should run on or through one Node with what does. The fate of a single pod decides
+// nothing, because controllers replace a failed one within seconds.
 type Availability struct {
 	Client kubernetes.Interface
 	Node   string
@@ -56,7 +56,8 @@ func count(pods []*corev1.Pod, matches func(*corev1.Pod) bool) (n int32) {
 	return n
 }
 
-// restarted reports whether a Pod is ready only since a crash a moment ago. Without a readiness probe, it is between any two crashes.
+// restarted reports whether a Pod is ready only since a crash a moment ago. Without a readiness probe, it is between
+// any two crashes.
 func (a Availability) restarted(pod *corev1.Pod) bool {
 	return serving(pod) && restartedAfterCrash(pod, a.Now)
 }
@@ -95,16 +96,18 @@ func (a Availability) OnNode(ctx context.Context) ([]nodeops.Workload, error) {
 			return nil, err
 		}
 
-		w.Available, w.Generation = found.available, found.generation
-		w.Updating, w.Seen = found.updating(), a.Now.Unix()
+		w.Available = found.available
+		w.Generation = found.generation
+		w.Updating = found.updating()
+		w.Seen = a.Now.Unix()
 		workloads = append(workloads, w)
 	}
 
 	return workloads, nil
 }
 
-// Outages returns the workloads that are less available than they were, and should be. One that cannot be read hides no other, because
-// many outages need more requests than the caller may have time for.
+// Outages returns the workloads that are less available than they were, and should be. One that cannot be read hides no
+// other, because many outages need more requests than the caller may have time for.
 func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
 	pods, err := a.podsOnNode(ctx)
 	if err != nil {
@@ -167,7 +170,8 @@ func updated(w nodeops.Workload, found controller) bool {
 	return edited || w.Updating
 }
 
-// operatorOutage evaluates a Pod that has left the Node. The operation is not blamed, because the operator may want fewer pods now.
+// operatorOutage evaluates a Pod that has left the Node. The operation is not blamed, because the operator may want
+// fewer pods now.
 func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (nodeops.Outage, error) {
 	found, err := readController(ctx, a.Client, w)
 	if err != nil || found.available >= w.Available {
@@ -183,7 +187,8 @@ func (a Availability) outageOnNode(pods []*corev1.Pod) nodeops.Outage {
 
 	for _, pod := range pods {
 		if outage.Stalled && !a.available(pod) {
-			outage.Cause, outage.Stalled = describePod(pod), finished(pod) || unschedulable(pod)
+			outage.Cause = describePod(pod)
+			outage.Stalled = finished(pod) || unschedulable(pod)
 		}
 	}
 
@@ -204,7 +209,7 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	}
 
 	unplaced, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=", func(*corev1.Pod) bool { return true })
-	if err != nil || perNode && !mayRunOn(found.pod, node) {
+	if err != nil || (perNode && !mayRunOn(found.pod, node)) {
 		return nodeops.Outage{}, err
 	}
 
@@ -224,7 +229,8 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	}
 }
 
-// replicaOutage does not blame the operation for pods that wait for a Node, if all that it has displaced have available replacements.
+// replicaOutage does not blame the operation for pods that wait for a Node, if all that it has displaced have available
+// replacements.
 func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, found controller, missing []*corev1.Pod) (nodeops.Outage, error) {
 	outage := a.outageOnNode(missing)
 	if w.Seen == 0 || slices.ContainsFunc(missing, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == a.Node }) {
@@ -237,9 +243,10 @@ func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, fou
 	return outage, err
 }
 
-// missingPods returns the pods of a controller that wait on the Node, or for a Node. A ReplicaSet keeps its failed pods, however old they are.
+// missingPods returns the pods of a controller that wait on the Node, or for a Node. A ReplicaSet keeps its failed
+// pods, however old they are.
 func (a Availability) missingPods(node *corev1.Node, onNode []*corev1.Pod, unplaced []corev1.Pod, perNode bool) []*corev1.Pod {
-	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return a.available(pod) || finished(pod) && !perNode })
+	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return a.available(pod) || (finished(pod) && !perNode) })
 
 	for i := range unplaced {
 		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unplaced[i]).Match(node); forNode || !perNode {

@@ -42,7 +42,8 @@ func newWorkloads() *workloads {
 	}
 
 	w := &workloads{pods: map[string]*corev1.Pod{}, staticPods: []string{"kube-system/static"}, now: time.Now()}
-	w.node.Name, w.node.Labels = "w1", map[string]string{"proxy": "on"}
+	w.node.Name = "w1"
+	w.node.Labels = map[string]string{"proxy": "on"}
 
 	w.proxy.ObjectMeta, w.proxy.Spec.Selector, w.proxy.Spec.Template.Spec.NodeSelector = inSystem("proxy"), selects("proxy"), w.node.Labels
 	w.proxy.Status = appsv1.DaemonSetStatus{ObservedGeneration: 1, DesiredNumberScheduled: 9, UpdatedNumberScheduled: 9, NumberAvailable: 9}
@@ -188,7 +189,8 @@ var outageCases = map[string]outageCase{
 }
 
 func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 
 	before, err := newWorkloads().availability().OnNode(ctx)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -196,44 +198,58 @@ func TestWorkloadsAreJudgedByWhatShouldRun(t *testing.T) {
 		"StatefulSet kube-system/db static Pod kube-system/static]"))
 
 	for name, test := range outageCases {
-		w := newWorkloads()
-		test.change(w)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
 
-		g.Expect(w.availability().Outages(ctx, before)).To(WithTransform(describeOutages, Equal(test.want)), name)
+			w := newWorkloads()
+			test.change(w)
+
+			g.Expect(w.availability().Outages(ctx, before)).To(WithTransform(describeOutages, Equal(test.want)), name)
+		})
 	}
 }
 
 func TestRollingUpdateThatBeganEarlierIsNotBlamed(t *testing.T) {
 	for strategy, blamed := range map[appsv1.DaemonSetUpdateStrategyType]bool{"RollingUpdate": false, "OnDelete": true} {
-		g, w := NewWithT(t), newWorkloads()
-		w.proxy.Spec.UpdateStrategy.Type, w.proxy.Status.UpdatedNumberScheduled = strategy, 3
+		t.Run(fmt.Sprint(strategy), func(t *testing.T) {
+			g := NewWithT(t)
+			w := newWorkloads()
+			w.proxy.Spec.UpdateStrategy.Type = strategy
+			w.proxy.Status.UpdatedNumberScheduled = 3
 
-		before, err := w.availability().OnNode(t.Context())
-		g.Expect(err).NotTo(HaveOccurred())
+			before, err := w.availability().OnNode(t.Context())
+			g.Expect(err).NotTo(HaveOccurred())
 
-		w.pods["proxy"].DeletionTimestamp = &metav1.Time{Time: w.now}
-		g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+			w.pods["proxy"].DeletionTimestamp = &metav1.Time{Time: w.now}
+			g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+		})
 	}
 }
 
 func TestPendingPodOfAnotherNodeIsNotBlamed(t *testing.T) {
 	for created, blamed := range map[time.Duration]bool{time.Minute: false, -time.Minute: true} {
-		g, w := NewWithT(t), newWorkloads()
+		t.Run(fmt.Sprint(created), func(t *testing.T) {
+			g := NewWithT(t)
+			w := newWorkloads()
 
-		before, err := w.availability().OnNode(t.Context())
-		g.Expect(err).NotTo(HaveOccurred())
+			before, err := w.availability().OnNode(t.Context())
+			g.Expect(err).NotTo(HaveOccurred())
 
-		other := w.add("web-2", "ReplicaSet", "web-5d")
-		other.Labels, other.Spec.NodeName, other.CreationTimestamp.Time = w.pods["web"].Labels, "w2", w.now.Add(created)
-		w.unschedulable("web")
-		w.web.Status.AvailableReplicas--
+			other := w.add("web-2", "ReplicaSet", "web-5d")
+			other.Labels = w.pods["web"].Labels
+			other.Spec.NodeName = "w2"
+			other.CreationTimestamp.Time = w.now.Add(created)
+			w.unschedulable("web")
+			w.web.Status.AvailableReplicas--
 
-		g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+			g.Expect(w.availability().Outages(t.Context(), before)).To(ConsistOf(HaveField("Blamed", blamed)))
+		})
 	}
 }
 
 func TestWorkloadThatHasJustCrashedIsNotRequired(t *testing.T) {
-	g, w := NewWithT(t), newWorkloads()
+	g := NewWithT(t)
+	w := newWorkloads()
 
 	w.restart("db", "Error", time.Minute)
 	g.Expect(w.availability().OnNode(t.Context())).NotTo(ContainElement(HaveField("Name", "db")))
@@ -243,7 +259,8 @@ func TestWorkloadThatHasJustCrashedIsNotRequired(t *testing.T) {
 }
 
 func TestWorkloadThatCannotBeReadHidesNoOutage(t *testing.T) {
-	g, w := NewWithT(t), newWorkloads()
+	g := NewWithT(t)
+	w := newWorkloads()
 
 	before, err := w.availability().OnNode(t.Context())
 	g.Expect(err).NotTo(HaveOccurred())
@@ -280,15 +297,18 @@ func TestSystemPodsReportWhatTheyWaitFor(t *testing.T) {
 			"Deployment web: Pod web is unschedulable: 0/3 nodes are available: 1 Insufficient cpu",
 		},
 	} {
-		w := newWorkloads()
-		test.change(w)
+		t.Run(name, func(t *testing.T) {
+			w := newWorkloads()
+			test.change(w)
 
-		NewWithT(t).Expect(awaitedSystemPods(t.Context(), w.availability().Client)).To(Equal(test.want), name)
+			NewWithT(t).Expect(awaitedSystemPods(t.Context(), w.availability().Client)).To(Equal(test.want), name)
+		})
 	}
 }
 
 func TestPodOfAnOperatorIsAwaitedOnAnyNode(t *testing.T) {
-	g, w := NewWithT(t), newWorkloads()
+	g := NewWithT(t)
+	w := newWorkloads()
 	instance := func(name, node string) {
 		pod := w.add(name, "", "")
 		pod.Spec.NodeName = node

@@ -28,7 +28,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// CanaryRun is one run of the canary on a Node. It consists of up to three Jobs, which expire by themselves if nothing stops them.
+// CanaryRun is one run of the canary on a Node. It consists of up to three Jobs, which expire by themselves if nothing
+// stops them.
 type CanaryRun struct {
 	Client kubernetes.Interface
 
@@ -66,8 +67,8 @@ func CheckCanaryCanRun(ctx context.Context, c kubernetes.Interface, name string)
 	return err
 }
 
-// CanaryStorageClass returns the StorageClass for the canary's volume, or "" if the Node does not run its CSI driver. Unless one is
-// specified, it selects among Longhorn's.
+// CanaryStorageClass returns the StorageClass for the canary's volume, or "" if the Node does not run its CSI driver.
+// Unless one is specified, it selects among Longhorn's.
 func CanaryStorageClass(ctx context.Context, c kubernetes.Interface, node, specified string) (string, error) {
 	list, err := c.StorageV1().StorageClasses().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -75,7 +76,7 @@ func CanaryStorageClass(ctx context.Context, c kubernetes.Interface, node, speci
 	}
 
 	usable := slices.DeleteFunc(list.Items, func(class storagev1.StorageClass) bool {
-		selected := class.Name == specified || specified == "" && class.Provisioner == longhornapi.CSIDriver
+		selected := class.Name == specified || (specified == "" && class.Provisioner == longhornapi.CSIDriver)
 
 		return !selected || ptr.Deref(class.ReclaimPolicy, corev1.PersistentVolumeReclaimDelete) != corev1.PersistentVolumeReclaimDelete
 	})
@@ -113,8 +114,8 @@ func PeerNode(nodes []corev1.Node, own string) string {
 	return peer
 }
 
-// Start creates the Jobs that are missing. With a peer Node, it creates the main Job only once the peer is ready, so call it again until
-// the run is complete.
+// Start creates the Jobs that are missing. With a peer Node, it creates the main Job only once the peer is ready, so
+// call it again until the run is complete.
 func (r CanaryRun) Start(ctx context.Context, peerNode string) error {
 	if r.StorageClass != "" {
 		if err := r.create(ctx, roleVolume, r.volumePod()); err != nil {
@@ -242,7 +243,8 @@ func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 
 // mainChecks takes the results from the termination message, which arrives even if the log is unreadable.
 func (r CanaryRun) mainChecks(ctx context.Context, pod *corev1.Pod) []nodeops.CanaryCheck {
-	placement, start := nodeops.CanaryCheck{Name: nodeops.CanaryPlacement}, checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(ctx, pod))
+	placement := nodeops.CanaryCheck{Name: nodeops.CanaryPlacement}
+	start := checkOf(nodeops.CanaryStart, "a new pod does not run", r.failure(ctx, pod))
 	if !placed(pod) {
 		placement.Problem = start.Problem
 	}

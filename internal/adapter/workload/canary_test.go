@@ -45,12 +45,15 @@ func (r CanaryRun) addPod(t *testing.T, role, node string, status corev1.PodStat
 	g.Expect(err).NotTo(HaveOccurred())
 
 	pod := &corev1.Pod{ObjectMeta: job.Spec.Template.ObjectMeta, Spec: job.Spec.Template.Spec, Status: status}
-	pod.Name, pod.Spec.NodeName = job.Name+"-x", node
+	pod.Name = job.Name + "-x"
+	pod.Spec.NodeName = node
 	g.Expect(r.Client.CoreV1().Pods(r.Namespace).Create(t.Context(), pod, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
 }
 
 func TestCanaryJobsAreRestrictedAndExpire(t *testing.T) {
-	g, ctx, run := NewWithT(t), t.Context(), newCanaryRun()
+	g := NewWithT(t)
+	ctx := t.Context()
+	run := newCanaryRun()
 	run.StorageClass = "longhorn"
 
 	g.Expect(run.Start(ctx, "w2")).To(Succeed())
@@ -123,7 +126,8 @@ func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, run := NewWithT(t), newCanaryRun()
+			g := NewWithT(t)
+			run := newCanaryRun()
 
 			g.Expect(run.Start(t.Context(), "")).To(Succeed())
 			run.addPod(t, roleMain, test.node, test.status)
@@ -133,7 +137,8 @@ func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 }
 
 func TestCanaryVolumeNeedsADriverOnTheNodeAndAClassThatDeletesIt(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	class := func(name, driver string, reclaim corev1.PersistentVolumeReclaimPolicy) *storagev1.StorageClass {
 		return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: driver, ReclaimPolicy: &reclaim}
 	}
@@ -152,7 +157,8 @@ func TestCanaryVolumeNeedsADriverOnTheNodeAndAClassThatDeletesIt(t *testing.T) {
 
 func TestCanaryScriptNoticesThatOnlyClusterNamesResolve(t *testing.T) {
 	for response, want := range map[string]string{"NXDOMAIN": "ok", "SERVFAIL": "failed"} {
-		g, dir := NewWithT(t), t.TempDir()
+		g := NewWithT(t)
+		dir := t.TempDir()
 		results := filepath.Join(dir, "results")
 
 		for name, body := range map[string]string{
@@ -171,7 +177,8 @@ func TestCanaryScriptNoticesThatOnlyClusterNamesResolve(t *testing.T) {
 }
 
 func TestCanaryReportsWhyItsSandboxFails(t *testing.T) {
-	g, run := NewWithT(t), newCanaryRun()
+	g := NewWithT(t)
+	run := newCanaryRun()
 	g.Expect(run.Start(t.Context(), "")).To(Succeed())
 	run.addPod(t, roleMain, "w1", corev1.PodStatus{})
 

@@ -19,9 +19,10 @@ const (
 	peerPort = "8080"
 )
 
-// checkScript reports each of scriptChecks as NAME=ok or NAME=failed. The second search domain of a pod is svc.CLUSTER_DOMAIN. No cache
-// has the pod's own name under .invalid, so only an upstream server can report that it does not exist. The request to the peer and its
-// response are each larger than a jumbo frame, so both directions carry full-size packets.
+// checkScript reports each of scriptChecks as NAME=ok or NAME=failed. The second search domain of a pod is
+// svc.CLUSTER_DOMAIN. No cache has the pod's own name under .invalid, so only an upstream server can report that it
+// does not exist. The request to the peer and its response are each larger than a jumbo frame, so both directions carry
+// full-size packets.
 const checkScript = `check() {
   name=$1; shift
   if timeout 4 "$@" || timeout 4 "$@"; then result=ok; else result=failed; fi

@@ -14,8 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 )
 
-// Connect returns an uncached client for a workload cluster. If clients has no connection, it builds one from the kubeconfig Secret:
-// the ClusterCache excludes other providers' control planes, and waits 30 seconds between attempts to reconnect.
+// Connect returns an uncached client for a workload cluster. If clients has no connection, it builds one from the
+// kubeconfig Secret: the ClusterCache excludes other providers' control planes, and waits 30 seconds between attempts
+// to reconnect.
 func Connect(ctx context.Context, management client.Reader, clients Clients, cluster client.ObjectKey) (client.Client, error) {
 	if c, err := clients.GetUncachedClient(ctx, cluster); err == nil {
 		return c, nil
@@ -41,7 +42,8 @@ func ConnectToNode(ctx context.Context, management client.Reader, cluster client
 		return nil, err
 	}
 
-	config.Host, config.ServerName = "https://"+hostPort, apiServerName
+	config.Host = "https://" + hostPort
+	config.ServerName = apiServerName
 	config.Proxy = http.ProxyURL(nil)
 
 	return clientFor(config, cluster)

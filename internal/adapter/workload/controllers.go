@@ -125,7 +125,9 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 				generation: s.Generation, selector: s.Spec.Selector, desired: ptr.Deref(s.Spec.Replicas, 1), created: s.Status.Replicas, available: s.Status.AvailableReplicas,
 				updated: s.Status.UpdatedReplicas, rolls: s.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType,
 			}
-			found.object, found.observedGeneration, found.updated = s, s.Status.ObservedGeneration, s.Status.UpdatedReplicas
+			found.object = s
+			found.observedGeneration = s.Status.ObservedGeneration
+			found.updated = s.Status.UpdatedReplicas
 		}
 	case nodeops.KindReplicaSet:
 		var r *appsv1.ReplicaSet
@@ -133,7 +135,9 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 			found = controller{
 				generation: r.Generation, selector: r.Spec.Selector, desired: ptr.Deref(r.Spec.Replicas, 1), created: r.Status.Replicas, available: r.Status.AvailableReplicas,
 			}
-			found.object, found.observedGeneration, found.updated = r, r.Status.ObservedGeneration, r.Status.Replicas
+			found.object = r
+			found.observedGeneration = r.Status.ObservedGeneration
+			found.updated = r.Status.Replicas
 		}
 	}
 

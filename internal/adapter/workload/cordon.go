@@ -41,7 +41,8 @@ func Cordoned(node *corev1.Node) bool {
 func Cordon(ctx context.Context, c client.Client, name string) error {
 	return patchNode(ctx, c, "cordon", name, func(node *corev1.Node, changes []string) []string {
 		if !node.Spec.Unschedulable {
-			node.Spec.Unschedulable, changes = true, append(changes, changeCordon)
+			node.Spec.Unschedulable = true
+			changes = append(changes, changeCordon)
 		}
 
 		if !metav1.HasAnnotation(node.ObjectMeta, scaleDownDisabled) {

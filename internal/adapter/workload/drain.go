@@ -24,14 +24,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Drain empties a cordoned Node through the eviction API. It keeps no state and never waits: call Pending, and Evict until nothing
-// is pending. Like Cluster API's drain, it evicts pods without a controller and pods with emptyDir volumes.
+// Drain empties a cordoned Node through the eviction API. It keeps no state and never waits: call Pending, and Evict
+// until nothing is pending. Like Cluster API's drain, it evicts pods without a controller and pods with emptyDir
+// volumes.
 type Drain struct {
 	Client kubernetes.Interface
 	Node   *corev1.Node
 
-	// Since is when the Node was cordoned. Later pods tolerate the cordon or bypass the scheduler, so they would return after every
-	// eviction. They stay unless they have volumes.
+	// Since is when the Node was cordoned. Later pods tolerate the cordon or bypass the scheduler, so they would return
+	// after every eviction. They stay unless they have volumes.
 	Since time.Time
 
 	// Skip selects pods that stay, and Keep is the UID of one more.
@@ -44,8 +45,8 @@ type Drain struct {
 	// OnlyWithVolumes limits the evictions to pods with PersistentVolumeClaims, for a node whose pods have nowhere else to run.
 	OnlyWithVolumes bool
 
-	// StorageNamespace holds Longhorn's pods. Volumes need them to detach, so a second drain with Storage set evicts only those.
-	// Share managers count as workloads, because they keep a volume attached.
+	// StorageNamespace holds Longhorn's pods. Volumes need them to detach, so a second drain with Storage set evicts only
+	// those. Share managers count as workloads, because they keep a volume attached.
 	StorageNamespace string
 	Storage          bool
 

@@ -130,10 +130,13 @@ func testDrains(t *testing.T, cases map[string]drainCase) {
 
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
-			g, d := NewWithT(t), test.drain
+			g := NewWithT(t)
+			d := test.drain
 			namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: metav1.NamespaceDefault, Labels: labelsOf("team=db")}}
 
-			d.Client, d.Since, d.StorageNamespace = kubernetesfake.NewClientset(append(test.workload, namespace)...), cordonTime, longhornNamespace
+			d.Client = kubernetesfake.NewClientset(append(test.workload, namespace)...)
+			d.Since = cordonTime
+			d.StorageNamespace = longhornNamespace
 			d.Node = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node"}}
 			d.Node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 
@@ -180,7 +183,8 @@ func TestDrainLabelOnAPodSkipsItOrWaitsForItsCompletion(t *testing.T) {
 }
 
 func TestDrainRespectsMachineDrainRules(t *testing.T) {
-	a, ab := objects{newPod("a", "app=a")}, objects{newPod("a", "app=a"), newPod("b", "app=b")}
+	a := objects{newPod("a", "app=a")}
+	ab := objects{newPod("a", "app=a"), newPod("b", "app=b")}
 	elsewhere := func(rule *clusterv1.MachineDrainRule) { rule.Namespace = "other" }
 
 	testDrains(t, map[string]drainCase{
@@ -206,7 +210,8 @@ func TestDrainEvictsLonghornPodsLastUnlessSkippedPodsNeedThem(t *testing.T) {
 		evictsManager = "waiting for pods to terminate: longhorn-system/manager"
 	)
 
-	storage, manager := Drain{Storage: true}, newPod("manager", longhornapi.ComponentLabel+"=instance-manager", ofLonghorn)
+	storage := Drain{Storage: true}
+	manager := newPod("manager", longhornapi.ComponentLabel+"=instance-manager", ofLonghorn)
 
 	testDrains(t, map[string]drainCase{
 		"instance manager":        {drain: storage, workload: objects{manager, newPod("a", labelSkip)}, want: evictsManager},
@@ -231,13 +236,16 @@ func TestInvalidDrainRuleIsReported(t *testing.T) {
 		"spec.machines[0]":    func(rule *clusterv1.MachineDrainRule) { rule.Spec.Machines[0].Selector = invalid },
 		"spec.drain.behavior": func(rule *clusterv1.MachineDrainRule) { rule.Spec.Drain.Behavior = "Force" },
 	} {
-		_, err := readRules(t, newRule("broken", skip, "app=a", onMachines("", ""), change))
-		NewWithT(t).Expect(err).To(MatchError(ContainSubstring("MachineDrainRule broken: " + field)))
+		t.Run(field, func(t *testing.T) {
+			_, err := readRules(t, newRule("broken", skip, "app=a", onMachines("", ""), change))
+			NewWithT(t).Expect(err).To(MatchError(ContainSubstring("MachineDrainRule broken: " + field)))
+		})
 	}
 }
 
 func TestCephOutlivesThePodsThatMountIt(t *testing.T) {
-	osd, attacher := newPod("osd", "app=rook-ceph-osd"), newPod("csi", "app=csi-rbdplugin-provisioner")
+	osd := newPod("osd", "app=rook-ceph-osd")
+	attacher := newPod("csi", "app=csi-rbdplugin-provisioner")
 
 	testDrains(t, map[string]drainCase{
 		"workloads go first": {workload: attached(osd, attacher, newPod("a", "", withVolume)), want: evictsA},

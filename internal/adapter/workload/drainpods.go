@@ -46,7 +46,7 @@ func (d *Drain) podsToDrain(ctx context.Context) ([]drainedPod, error) {
 
 		switch {
 		case treatment.behavior == skip:
-			keepsShareManager = keepsShareManager || isShareManager(&pod) && !finished(&pod)
+			keepsShareManager = keepsShareManager || (isShareManager(&pod) && !finished(&pod))
 		case d.Storage == d.servesVolumes(&pod):
 			pods = append(pods, drainedPod{&pod, treatment})
 		}
@@ -92,7 +92,7 @@ func (d *Drain) treatmentOf(pod *corev1.Pod, namespace labels.Set) treatment {
 func (d *Drain) startedAfterCordon(pod *corev1.Pod) bool { return pod.CreationTimestamp.After(d.Since) }
 
 func (d *Drain) keeps(pod *corev1.Pod) bool {
-	if d.Keep != "" && pod.UID == d.Keep || d.SkipInstanceManagers && isInstanceManager(pod) {
+	if (d.Keep != "" && pod.UID == d.Keep) || (d.SkipInstanceManagers && isInstanceManager(pod)) {
 		return true
 	}
 
@@ -108,8 +108,8 @@ func (d *Drain) servesVolumes(pod *corev1.Pod) bool {
 	return pod.Namespace == d.StorageNamespace && !isShareManager(pod)
 }
 
-// withoutServingInstanceManagers leaves out the instance managers if a pod that stays uses or exports a Longhorn volume. They serve
-// that volume, and Longhorn keeps their PodDisruptionBudget for as long as it is attached.
+// withoutServingInstanceManagers leaves out the instance managers if a pod that stays uses or exports a Longhorn
+// volume. They serve that volume, and Longhorn keeps their PodDisruptionBudget for as long as it is attached.
 func (d *Drain) withoutServingInstanceManagers(ctx context.Context, pods []drainedPod, keepsShareManager bool) ([]drainedPod, error) {
 	instanceManager := func(pod drainedPod) bool { return isInstanceManager(pod.Pod) }
 	if !slices.ContainsFunc(pods, instanceManager) {
@@ -126,8 +126,8 @@ func (d *Drain) withoutServingInstanceManagers(ctx context.Context, pods []drain
 	return pods, err
 }
 
-// firstBatch returns the pods with the lowest order. Longhorn's instance managers and share managers, and then Ceph, go last whatever
-// their order, because the other pods need them to unmount.
+// firstBatch returns the pods with the lowest order. Longhorn's instance managers and share managers, and then Ceph, go
+// last whatever their order, because the other pods need them to unmount.
 func firstBatch(pods []drainedPod) []drainedPod {
 	rank := func(pod drainedPod) int {
 		switch {

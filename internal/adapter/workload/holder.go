@@ -54,7 +54,8 @@ func ReadHolding(ctx context.Context, c client.Reader) (*Holding, error) {
 		}
 	}
 
-	h.Name, h.State = holder.PlainName(h.Name), h.stored.Data[stateKey]
+	h.Name = holder.PlainName(h.Name)
+	h.State = h.stored.Data[stateKey]
 
 	return h, nil
 }
@@ -67,7 +68,9 @@ func (h *Holding) Write(ctx context.Context, c client.Writer) error {
 	}
 
 	secret := h.stored.DeepCopy()
-	secret.Namespace, secret.Name, secret.Data = metav1.NamespaceSystem, HolderSecret, nil
+	secret.Namespace = metav1.NamespaceSystem
+	secret.Name = HolderSecret
+	secret.Data = nil
 	metav1.SetMetaDataAnnotation(&secret.ObjectMeta, holderAnnotation, string(record))
 
 	if len(h.State) > 0 {

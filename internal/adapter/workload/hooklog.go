@@ -110,8 +110,8 @@ func (h HookJob) quoteLog(ctx context.Context, pod *corev1.Pod, container string
 	return `its log ends with "` + strings.ToValidUTF8(log, "") + `"`
 }
 
-// secretLines returns each line of the Secrets that a Pod uses, because the end of a log may hold only part of a value. The longest
-// come first, since one may contain another.
+// secretLines returns each line of the Secrets that a Pod uses, because the end of a log may hold only part of a value.
+// The longest come first, since one may contain another.
 func (h HookJob) secretLines(ctx context.Context, pod *corev1.Pod) ([]string, error) {
 	var lines []string
 

@@ -19,7 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// jobTTLSeconds is the least time for which a finished Job is kept. A Job that vanished before its result was read would run again.
+// jobTTLSeconds is the least time for which a finished Job is kept. A Job that vanished before its result was read
+// would run again.
 const jobTTLSeconds = 24 * 60 * 60
 
 // HookJob is the Job of one hook of one operation.

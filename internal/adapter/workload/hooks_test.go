@@ -4,6 +4,7 @@ package workload
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -33,7 +34,8 @@ func jobWithCondition(condition batchv1.JobConditionType) *batchv1.Job {
 }
 
 func TestHookJobIsCreatedOnceFromASuspendedCronJob(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	c := kubernetesfake.NewClientset()
 	start := func() error { return hookJobIn(c).Start(ctx, "w1", nodeops.KindUpgrade) }
 
@@ -60,7 +62,8 @@ func TestHookJobIsCreatedOnceFromASuspendedCronJob(t *testing.T) {
 	g.Expect(jobs.Items).To(HaveLen(1))
 
 	spec := jobs.Items[0].Spec
-	node, kind := corev1.EnvVar{Name: "ICHOR_NODE_NAME", Value: "w1"}, corev1.EnvVar{Name: "ICHOR_OPERATION", Value: "Upgrade"}
+	node := corev1.EnvVar{Name: "ICHOR_NODE_NAME", Value: "w1"}
+	kind := corev1.EnvVar{Name: "ICHOR_OPERATION", Value: "Upgrade"}
 
 	g.Expect(spec.TTLSecondsAfterFinished).To(HaveValue(BeEquivalentTo(86400)))
 	g.Expect(spec.Template.Spec.InitContainers[0].Env).To(Equal([]corev1.EnvVar{node, kind}))
@@ -68,16 +71,18 @@ func TestHookJobIsCreatedOnceFromASuspendedCronJob(t *testing.T) {
 }
 
 func TestJobThatIsBeingDeletedHasNoResult(t *testing.T) {
-	g := NewWithT(t)
-
 	for condition, phase := range map[batchv1.JobConditionType]nodeops.JobPhase{
 		batchv1.JobComplete: nodeops.JobSucceeded, batchv1.JobFailed: nodeops.JobFailed, batchv1.JobFailureTarget: nodeops.JobRunning,
 	} {
-		job := jobWithCondition(condition)
-		g.Expect(hookJobIn(kubernetesfake.NewClientset(job)).Observe(t.Context(), false).Phase).To(Equal(phase))
+		t.Run(fmt.Sprint(condition), func(t *testing.T) {
+			g := NewWithT(t)
 
-		job.DeletionTimestamp = new(metav1.Now())
-		g.Expect(hookJobIn(kubernetesfake.NewClientset(job)).Observe(t.Context(), false).Phase).To(Equal(nodeops.JobTerminating))
+			job := jobWithCondition(condition)
+			g.Expect(hookJobIn(kubernetesfake.NewClientset(job)).Observe(t.Context(), false).Phase).To(Equal(phase))
+
+			job.DeletionTimestamp = new(metav1.Now())
+			g.Expect(hookJobIn(kubernetesfake.NewClientset(job)).Observe(t.Context(), false).Phase).To(Equal(nodeops.JobTerminating))
+		})
 	}
 }
 

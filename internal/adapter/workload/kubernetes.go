@@ -73,7 +73,8 @@ func RemovedAPIsAt(ctx context.Context, config *rest.Config, removes func(minor 
 	return RemovedAPIs(ctx, clientset, removes)
 }
 
-// RemovedAPIs returns the APIs that clients have requested since the API server started, and that the selected minor versions remove.
+// RemovedAPIs returns the APIs that clients have requested since the API server started, and that the selected minor
+// versions remove.
 func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor uint64) bool) ([]string, error) {
 	const family = "apiserver_requested_deprecated_apis"
 
@@ -117,7 +118,8 @@ func readMetric(ctx context.Context, c kubernetes.Interface, family string) ([]b
 
 	var samples bounded.Buffer
 
-	lines, prefix := bufio.NewScanner(body), []byte(family+"{")
+	lines := bufio.NewScanner(body)
+	prefix := []byte(family + "{")
 
 	for err == nil && lines.Scan() {
 		if bytes.HasPrefix(lines.Bytes(), prefix) {

@@ -40,8 +40,8 @@ var firstKinds = []string{"Namespace", "CustomResourceDefinition", "ConfigMap", 
 // keptKinds are never pruned, because deleting them deletes data or objects that no manifest has.
 var keptKinds = []string{"Namespace", "CustomResourceDefinition", "PersistentVolume", "PersistentVolumeClaim"}
 
-// ApplyManifests applies objects of Talos' own manifests as Talos' field manager. It deletes nothing, and skips objects that another tool
-// has taken over.
+// ApplyManifests applies objects of Talos' own manifests as Talos' field manager. It deletes nothing, and skips objects
+// that another tool has taken over.
 func ApplyManifests(ctx context.Context, c client.Client, objects []map[string]any) error {
 	for _, fields := range objects {
 		object := &unstructured.Unstructured{Object: fields}
@@ -59,8 +59,9 @@ func ApplyManifests(ctx context.Context, c client.Client, objects []map[string]a
 	return nil
 }
 
-// ApplyExtraManifests is ApplyManifests for inline and extra manifests, and describes the objects that it has skipped. It continues after
-// an error, because an object may depend on a later one. The error has nothing of an object's content.
+// ApplyExtraManifests is ApplyManifests for inline and extra manifests, and describes the objects that it has skipped.
+// It continues after an error, because an object may depend on a later one. The error has nothing of an object's
+// content.
 func ApplyExtraManifests(ctx context.Context, c client.Client, objects []map[string]any) (skipped []string, err error) {
 	for _, object := range inApplyOrder(objects) {
 		tool, applyErr := applyExtra(ctx, c, object)
@@ -101,7 +102,8 @@ func applyExtra(ctx context.Context, c client.Client, object *unstructured.Unstr
 		return tool, err
 	}
 
-	// Talos 1.12 creates objects without server-side apply. A field that leaves the manifest is removed only once its manager has applied it.
+	// Talos 1.12 creates objects without server-side apply. A field that leaves the manifest is removed only once its
+	// manager has applied it.
 	upgrade, err := csaupgrade.UpgradeManagedFieldsPatch(existing, sets.New(talosManager), talosManager)
 	if err == nil && upgrade != nil {
 		err = c.Patch(ctx, existing, client.RawPatch(types.JSONPatchType, upgrade))
@@ -148,7 +150,8 @@ func applyAsTalos(ctx context.Context, c client.Client, object, existing *unstru
 
 // takenOverBy names the tool that manages an object in Talos' place, or returns "".
 func takenOverBy(object, inManifest *unstructured.Unstructured) string {
-	labels, annotations := object.GetLabels(), object.GetAnnotations()
+	labels := object.GetLabels()
+	annotations := object.GetAnnotations()
 
 	// The output of helm template has Helm's label too.
 	labeledByTalos := inManifest.GetLabels()[managedByLabel] != "" || hasManager(object, func(entry metav1.ManagedFieldsEntry) bool {
@@ -189,8 +192,8 @@ func SameObject(a, b nodeops.ObjectRef) bool {
 	return a.Name == b.Name && sameKind && cmp.Or(a.Namespace, metav1.NamespaceDefault) == cmp.Or(b.Namespace, metav1.NamespaceDefault)
 }
 
-// PruneManifests deletes the former objects of manifests that are not among the current ones, and names them. It deletes only what Talos'
-// field manager has written, and no other tool has taken over.
+// PruneManifests deletes the former objects of manifests that are not among the current ones, and names them. It
+// deletes only what Talos' field manager has written, and no other tool has taken over.
 func PruneManifests(ctx context.Context, c client.Client, former, current []nodeops.ObjectRef) (deleted []string, _ error) {
 	for _, ref := range slices.Backward(former) {
 		object, err := readOutside(ctx, c, ref, current)
@@ -225,7 +228,7 @@ func readOutside(ctx context.Context, c client.Client, ref nodeops.ObjectRef, ot
 
 		return SameObject(ref, other)
 	})
-	if meta.IsNoMatchError(err) || err == nil && listed {
+	if meta.IsNoMatchError(err) || (err == nil && listed) {
 		return nil, nil
 	}
 
@@ -269,7 +272,8 @@ func objectOf(ref nodeops.ObjectRef) *unstructured.Unstructured {
 	return object
 }
 
-// withoutContent keeps only the names of the rejected fields, because the API server quotes values, and a manifest may come from a Secret.
+// withoutContent keeps only the names of the rejected fields, because the API server quotes values, and a manifest may
+// come from a Secret.
 func withoutContent(err error) error {
 	if meta.IsNoMatchError(err) {
 		return errors.New("the cluster does not serve its kind and API version")

@@ -18,7 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// InManifests returns the workloads among some objects. began is when the change began, since Talos creates missing objects before Ichor applies them.
+// InManifests returns the workloads among some objects. began is when the change began, since Talos creates missing
+// objects before Ichor applies them.
 func (a Availability) InManifests(ctx context.Context, objects []map[string]any, began time.Time) ([]nodeops.Workload, error) {
 	var workloads []nodeops.Workload
 
@@ -33,10 +34,13 @@ func (a Availability) InManifests(ctx context.Context, objects []map[string]any,
 
 		switch {
 		case found.available > 0 && found.object.GetCreationTimestamp().Time.Before(began.Truncate(time.Second)):
-			w.Available, w.Unavailable, w.Generation = found.available, found.lacking(), found.generation
+			w.Available = found.available
+			w.Unavailable = found.lacking()
+			w.Generation = found.generation
 			workloads = append(workloads, w)
 		case slices.Contains([]string{nodeops.KindDeployment, nodeops.KindDaemonSet, nodeops.KindStatefulSet}, w.Kind):
-			w.New, w.Seen = true, a.Now.Unix()
+			w.New = true
+			w.Seen = a.Now.Unix()
 			workloads = append(workloads, w)
 		}
 	}

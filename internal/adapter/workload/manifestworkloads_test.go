@@ -70,7 +70,8 @@ func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 
 			for i := range 5000 {
 				pod := w.add(fmt.Sprint("proxy", i), "DaemonSet", "proxy")
-				pod.Labels, pod.Spec = w.pods["proxy"].Labels, corev1.PodSpec{NodeName: pod.Name, Containers: containers}
+				pod.Labels = w.pods["proxy"].Labels
+				pod.Spec = corev1.PodSpec{NodeName: pod.Name, Containers: containers}
 			}
 		}, "proxy: Pod proxy has a container in CrashLoopBackOff, blamed"},
 		"the first pod does not fit": {
@@ -80,7 +81,8 @@ func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 			func(w *workloads) { w.updateProxy(9, 9); w.restart("proxy", "Error", 0) }, "proxy: Pod proxy has just restarted after a crash, blamed",
 		},
 		"the pod of a surge is not ready": {func(w *workloads) {
-			w.web.Generation, w.web.Status = 2, appsv1.DeploymentStatus{ObservedGeneration: 2, Replicas: 3, UpdatedReplicas: 1, AvailableReplicas: 2}
+			w.web.Generation = 2
+			w.web.Status = appsv1.DeploymentStatus{ObservedGeneration: 2, Replicas: 3, UpdatedReplicas: 1, AvailableReplicas: 2}
 		}, "web: its update has not finished (Updated: 1/2), blamed"},
 	})
 }

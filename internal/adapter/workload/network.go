@@ -149,5 +149,5 @@ func (a *APIServer) Reaches(ctx context.Context, pod PodTarget) bool {
 	err := result.Error()
 	own, isStatus := errors.AsType[*apierrors.StatusError](err)
 
-	return err == nil || apierrors.IsUnexpectedServerError(err) || isStatus && strings.Contains(own.Error(), "connection refused")
+	return err == nil || apierrors.IsUnexpectedServerError(err) || (isStatus && strings.Contains(own.Error(), "connection refused"))
 }

@@ -30,7 +30,8 @@ import (
 
 // serveAPI returns a client whose control-plane endpoint is a handler, and the endpoint's address.
 func serveAPI(t *testing.T, handler http.HandlerFunc) (*workload.APIServer, string) {
-	g, server := NewWithT(t), httptest.NewTLSServer(handler)
+	g := NewWithT(t)
+	server := httptest.NewTLSServer(handler)
 	t.Cleanup(server.Close)
 
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
@@ -72,12 +73,14 @@ func TestPodCountsAsReachableIfItSendsAnyResponse(t *testing.T) {
 	onHost := *pod.DeepCopy()
 	onHost.Spec.HostNetwork = true
 
-	g, targets := NewWithT(t), workload.PodTargets([]corev1.Pod{onHost, pod})
+	g := NewWithT(t)
+	targets := workload.PodTargets([]corev1.Pod{onHost, pod})
 	g.Expect(targets).To(HaveLen(1))
 
 	failure := func(err *apierrors.StatusError) func(http.ResponseWriter, context.CancelFunc) {
 		status := err.Status()
-		status.APIVersion, status.Kind = "v1", "Status"
+		status.APIVersion = "v1"
+		status.Kind = "Status"
 
 		return func(w http.ResponseWriter, _ context.CancelFunc) { respond(w, int(status.Code), status) }
 	}
@@ -95,17 +98,21 @@ func TestPodCountsAsReachableIfItSendsAnyResponse(t *testing.T) {
 		"not sent": {failure(apierrors.NewBadRequest("address not allowed")), false},
 		"dropped":  {func(_ http.ResponseWriter, expire context.CancelFunc) { expire(); panic(http.ErrAbortHandler) }, false},
 	} {
-		ctx, expire := context.WithCancel(t.Context())
-		api, _ := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path != "/api/v1/namespaces/apps/pods/http:web:8181/proxy/ready" {
-				t.Errorf("requested %s", r.URL.Path)
-			}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
 
-			c.handle(w, expire)
+			ctx, expire := context.WithCancel(t.Context())
+			api, _ := serveAPI(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path != "/api/v1/namespaces/apps/pods/http:web:8181/proxy/ready" {
+					t.Errorf("requested %s", r.URL.Path)
+				}
+
+				c.handle(w, expire)
+			})
+
+			g.Expect(api.Reaches(ctx, targets[0])).To(Equal(c.reached), name)
+			expire()
 		})
-
-		g.Expect(api.Reaches(ctx, targets[0])).To(Equal(c.reached), name)
-		expire()
 	}
 }
 
@@ -113,7 +120,8 @@ func TestDaemonSetsUsingALocalhostAPIEndpointAreFoundByEnvVars(t *testing.T) {
 	t.Parallel()
 
 	daemonSet := func(name, host string) (set appsv1.DaemonSet) {
-		set.Namespace, set.Name = "cni", name
+		set.Namespace = "cni"
+		set.Name = name
 		set.Spec.Template.Spec.Containers = []corev1.Container{{Env: []corev1.EnvVar{
 			{Name: "KUBERNETES_SERVICE_HOST", Value: host}, {Name: "KUBERNETES_SERVICE_PORT", Value: "7445"},
 		}}}
@@ -139,14 +147,17 @@ func TestDaemonSetsUsingALocalhostAPIEndpointAreFoundByEnvVars(t *testing.T) {
 func TestCertificateIsVerifiedForTheEndpointName(t *testing.T) {
 	t.Parallel()
 
-	g := NewWithT(t)
 	api, address := serveAPI(t, http.NotFound)
 
 	for name, want := range map[string]bool{"example.com": true, "api.example.org": false} {
-		certificate, valid, err := api.Certificate(t.Context(), address, name)
-		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(certificate).NotTo(BeNil())
-		g.Expect(valid).To(Equal(want), name)
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+
+			certificate, valid, err := api.Certificate(t.Context(), address, name)
+			g.Expect(err).NotTo(HaveOccurred())
+			g.Expect(certificate).NotTo(BeNil())
+			g.Expect(valid).To(Equal(want), name)
+		})
 	}
 }
 
@@ -172,7 +183,8 @@ func TestSystemPodsOfALargeClusterAreRead(t *testing.T) {
 		page := corev1.PodList{Items: slices.Repeat([]corev1.Pod{pod}, count-from)}
 
 		if limit < len(page.Items) && r.FormValue("resourceVersion") != "0" {
-			page.Items, page.Continue = page.Items[:limit], strconv.Itoa(from+limit)
+			page.Items = page.Items[:limit]
+			page.Continue = strconv.Itoa(from + limit)
 		}
 
 		respond(w, http.StatusOK, page)

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// NodeCreated returns when a Node was created, according to whatever serves at the cluster's endpoint now. An established connection
-// would stay with one API server, so it opens its own.
+// NodeCreated returns when a Node was created, according to whatever serves at the cluster's endpoint now. An
+// established connection would stay with one API server, so it opens its own.
 func NodeCreated(ctx context.Context, reader client.Reader, cluster client.ObjectKey, name string) (time.Time, error) {
 	config, err := restConfig(ctx, reader, cluster)
 	if err != nil {

@@ -32,8 +32,8 @@ type Overwritten struct {
 	Time    time.Time `json:"time"`
 }
 
-// FindOverwritten returns what applying some objects would overwrite, without Rollout and Time. It leaves out the objects of the previous
-// manifests, which restore them, and those that Talos has created since the change began.
+// FindOverwritten returns what applying some objects would overwrite, without Rollout and Time. It leaves out the
+// objects of the previous manifests, which restore them, and those that Talos has created since the change began.
 func FindOverwritten(ctx context.Context, c client.Client, objects []map[string]any, previous []nodeops.ObjectRef, began time.Time) ([]Overwritten, error) {
 	var found []Overwritten
 
@@ -100,7 +100,8 @@ func contentOf(object *unstructured.Unstructured) map[string]any {
 	return content
 }
 
-// previousValues returns a merge patch for the fields that after sets. withOmitted adds the others, which an apply by their own manager removes.
+// previousValues returns a merge patch for the fields that after sets. withOmitted adds the others, which an apply by
+// their own manager removes.
 func previousValues(before, after map[string]any, withOmitted bool) map[string]any {
 	patch := map[string]any{}
 	if withOmitted {

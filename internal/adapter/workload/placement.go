@@ -20,7 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// mayRunOn reports whether a Node's labels and taints admit a pod. The taints of the Node's conditions pass, so they do not count.
+// mayRunOn reports whether a Node's labels and taints admit a pod. The taints of the Node's conditions pass, so they do
+// not count.
 func mayRunOn(pod *corev1.PodSpec, node *corev1.Node) bool {
 	keepsOff := func(taint *corev1.Taint) bool {
 		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(taint.Key, "node.kubernetes.io/")
@@ -39,8 +40,8 @@ func evicts(node corev1.Node, pod *corev1.PodSpec) bool {
 	return !mayRunOn(pod, &node)
 }
 
-// Stranded names the workloads on the Node that no Node admits once all have their pending labels and taints, and the storage
-// drivers that lose this Node, for which no other can stand in. own is the change of this
+// Stranded names the workloads on the Node that no Node admits once all have their pending labels and taints, and the
+// storage drivers that lose this Node, for which no other can stand in. own is the change of this
 // Node. all returns those of the cluster by Node, and is called only if a workload has to leave this one.
 func (a Availability) Stranded(
 	ctx context.Context, own configchange.PlacementChange, all func() (map[string]configchange.PlacementChange, error),

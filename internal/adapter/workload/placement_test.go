@@ -16,7 +16,8 @@ import (
 func TestWorkloadsThatLoseTheirLastNodeAreNamed(t *testing.T) {
 	type change = configchange.PlacementChange
 
-	on, off := map[string]string{"proxy": "on"}, map[string]string{"proxy": "off"}
+	on := map[string]string{"proxy": "on"}
+	off := map[string]string{"proxy": "off"}
 	relabel := func(from, to map[string]string) change {
 		return change{From: configchange.Placement{Labels: from}, To: configchange.Placement{Labels: to}}
 	}
@@ -39,25 +40,30 @@ func TestWorkloadsThatLoseTheirLastNodeAreNamed(t *testing.T) {
 		"all Nodes are tainted":        {taint("yes:NoExecute"), taint("NoSchedule"), on, "DaemonSet proxy, Deployment web"},
 		"a preference":                 {own: taint("PreferNoSchedule")},
 	} {
-		g, w := NewWithT(t), newWorkloads()
-		w.pods["db"].Spec.Tolerations = []corev1.Toleration{{Key: "gpu", Operator: corev1.TolerationOpExists}}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			w := newWorkloads()
+			w.pods["db"].Spec.Tolerations = []corev1.Toleration{{Key: "gpu", Operator: corev1.TolerationOpExists}}
 
-		for _, app := range []string{"proxy", "web", "db"} {
-			w.pods[app].OwnerReferences[0].UID = "uid"
-		}
+			for _, app := range []string{"proxy", "web", "db"} {
+				w.pods[app].OwnerReferences[0].UID = "uid"
+			}
 
-		a, other := w.availability(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w2", Labels: test.otherLabels}}
-		g.Expect(a.Client.CoreV1().Nodes().Create(t.Context(), other, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
+			a := w.availability()
+			other := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w2", Labels: test.otherLabels}}
+			g.Expect(a.Client.CoreV1().Nodes().Create(t.Context(), other, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
 
-		stranded, err := a.Stranded(t.Context(), test.own, func() (map[string]change, error) { return map[string]change{"w1": test.own, "w2": test.other}, nil })
-		g.Expect(strings.ReplaceAll(strings.Join(stranded, ", "), "kube-system/", ""), err).To(Equal(test.want), name)
+			stranded, err := a.Stranded(t.Context(), test.own, func() (map[string]change, error) { return map[string]change{"w1": test.own, "w2": test.other}, nil })
+			g.Expect(strings.ReplaceAll(strings.Join(stranded, ", "), "kube-system/", ""), err).To(Equal(test.want), name)
+		})
 	}
 }
 
 func TestStorageDriverMayNotBeEvictedAlthoughAnotherNodeKeepsIt(t *testing.T) {
 	type change = configchange.PlacementChange
 
-	label, named := map[string]string{"proxy": "on"}, []string{"DaemonSet kube-system/proxy (for the volumes of Node w1)"}
+	label := map[string]string{"proxy": "on"}
+	named := []string{"DaemonSet kube-system/proxy (for the volumes of Node w1)"}
 
 	for name, test := range map[string]struct {
 		change change
@@ -67,15 +73,19 @@ func TestStorageDriverMayNotBeEvictedAlthoughAnotherNodeKeepsIt(t *testing.T) {
 		"a NoExecute taint":  {change: change{To: configchange.Placement{Taints: map[string]string{"gpu": "NoExecute"}}}, want: named},
 		"a NoSchedule taint": {change: change{To: configchange.Placement{Taints: map[string]string{"gpu": "NoSchedule"}}}},
 	} {
-		g, w := NewWithT(t), newWorkloads()
-		registry := &corev1.HostPathVolumeSource{Path: "/var/lib/kubelet/plugins_registry"}
-		w.proxy.Spec.Template.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{HostPath: registry}}}
-		w.pods["proxy"].OwnerReferences[0].UID = "uid"
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			w := newWorkloads()
+			registry := &corev1.HostPathVolumeSource{Path: "/var/lib/kubelet/plugins_registry"}
+			w.proxy.Spec.Template.Spec.Volumes = []corev1.Volume{{VolumeSource: corev1.VolumeSource{HostPath: registry}}}
+			w.pods["proxy"].OwnerReferences[0].UID = "uid"
 
-		a, other := w.availability(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w2", Labels: label}}
-		g.Expect(a.Client.CoreV1().Nodes().Create(t.Context(), other, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
+			a := w.availability()
+			other := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w2", Labels: label}}
+			g.Expect(a.Client.CoreV1().Nodes().Create(t.Context(), other, metav1.CreateOptions{})).Error().NotTo(HaveOccurred())
 
-		all := func() (map[string]change, error) { return map[string]change{"w1": test.change}, nil }
-		g.Expect(a.Stranded(t.Context(), test.change, all)).To(Equal(test.want), name)
+			all := func() (map[string]change, error) { return map[string]change{"w1": test.change}, nil }
+			g.Expect(a.Stranded(t.Context(), test.change, all)).To(Equal(test.want), name)
+		})
 	}
 }

@@ -44,12 +44,13 @@ func serving(pod *corev1.Pod) bool {
 	return podCondition(pod, corev1.PodReady).Status == corev1.ConditionTrue && !finished(pod) && pod.DeletionTimestamp == nil
 }
 
-// shouldRun reports whether a Pod has neither been deleted nor may be ending by itself. Only the kubelet gives a failure another reason.
+// shouldRun reports whether a Pod has neither been deleted nor may be ending by itself. Only the kubelet gives a
+// failure another reason.
 func shouldRun(pod *corev1.Pod) bool {
 	runsToCompletion := pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
 	endedByKubelet := pod.Status.Reason != "" && pod.Status.Reason != "DeadlineExceeded"
 
-	return pod.DeletionTimestamp == nil && (endedByKubelet || !runsToCompletion && !finished(pod))
+	return pod.DeletionTimestamp == nil && (endedByKubelet || (!runsToCompletion && !finished(pod)))
 }
 
 func unschedulable(pod *corev1.Pod) bool {
@@ -68,7 +69,8 @@ func flapping(pod *corev1.Pod, now time.Time) bool {
 // restartedAfterCrash reports whether a container has run for less than the recoveryPeriod since it failed.
 func restartedAfterCrash(pod *corev1.Pod, now time.Time) bool {
 	return slices.ContainsFunc(pod.Status.ContainerStatuses, func(container corev1.ContainerStatus) bool {
-		last, running := container.LastTerminationState.Terminated, container.State.Running
+		last := container.LastTerminationState.Terminated
+		running := container.State.Running
 		crashed := last != nil && last.ExitCode != 0 && last.Reason != endedByReboot
 
 		return crashed && running != nil && now.Sub(running.StartedAt.Time) < recoveryPeriod

@@ -28,8 +28,8 @@ const readyzTimeout = 3 * time.Second
 // apiServerName is in every API server's certificate. A node's address behind NAT is not.
 const apiServerName = "kubernetes"
 
-// Readyz queries /readyz of one API server at its node's own address, with the credentials of the cluster's kubeconfig. The problem is
-// empty if the server is ready.
+// Readyz queries /readyz of one API server at its node's own address, with the credentials of the cluster's kubeconfig.
+// The problem is empty if the server is ready.
 func Readyz(ctx context.Context, management client.Reader, cluster client.ObjectKey, hostPort string) (responded bool, problem string) {
 	ctx, cancel := context.WithTimeout(ctx, readyzTimeout)
 	defer cancel()
@@ -49,8 +49,8 @@ func Readyz(ctx context.Context, management client.Reader, cluster client.Object
 	return readyz(ctx, transport, "https://"+hostPort)
 }
 
-// Endpoint queries /readyz at the server of the cluster's kubeconfig. It returns why that failed, or "". It leaves an unusable kubeconfig
-// to the CertificatesAvailable condition.
+// Endpoint queries /readyz at the server of the cluster's kubeconfig. It returns why that failed, or "". It leaves an
+// unusable kubeconfig to the CertificatesAvailable condition.
 func Endpoint(ctx context.Context, management client.Reader, cluster client.ObjectKey) string {
 	ctx, cancel := context.WithTimeout(ctx, readyzTimeout)
 	defer cancel()
@@ -122,8 +122,8 @@ func unpooledTransport(config *rest.Config, proxy func(*http.Request) (*url.URL,
 	return rest.HTTPWrappersForConfig(config, &http.Transport{TLSClientConfig: tlsConfig, DisableKeepAlives: true, Proxy: proxy, DialContext: config.Dial})
 }
 
-// CheckReady returns nil if the cluster's API server reports ready. It uses the kubeconfig directly, because the ClusterCache
-// may take another 30 seconds to connect.
+// CheckReady returns nil if the cluster's API server reports ready. It uses the kubeconfig directly, because the
+// ClusterCache may take another 30 seconds to connect.
 func CheckReady(ctx context.Context, reader client.Reader, cluster client.ObjectKey) error {
 	config, err := restConfig(ctx, reader, cluster)
 	if err != nil {
@@ -148,9 +148,9 @@ func CheckReady(ctx context.Context, reader client.Reader, cluster client.Object
 	return nil
 }
 
-// Serves returns nil if server, such as https://10.0.0.10:6443, presents a certificate signed by the given CA, regardless of
-// its health. A timeout, a refused connection or any other certificate is an error. It sends no credentials and takes at
-// most five seconds.
+// Serves returns nil if server, such as https://10.0.0.10:6443, presents a certificate signed by the given CA,
+// regardless of its health. A timeout, a refused connection or any other certificate is an error. It sends no
+// credentials and takes at most five seconds.
 func Serves(ctx context.Context, server string, caPEM []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -192,8 +192,8 @@ func Serves(ctx context.Context, server string, caPEM []byte) error {
 
 var errNoCertificate = errors.New("no certificate was presented")
 
-// verifyIssuer verifies that one of the CAs issued the server's certificate. It ignores the validity period: clocks may be
-// wrong, and a control plane with expired certificates still has etcd data.
+// verifyIssuer verifies that one of the CAs issued the server's certificate. It ignores the validity period: clocks may
+// be wrong, and a control plane with expired certificates still has etcd data.
 func verifyIssuer(chain []*x509.Certificate, cas []*x509.Certificate) error {
 	if len(chain) == 0 {
 		return errNoCertificate

@@ -31,7 +31,8 @@ func networkPolicy(metadata string) string {
 
 // addManifest applies the objects of a new manifest, as a sync does.
 func (m manifestCluster) addManifest(texts ...string) workload.UndoneChange {
-	objects, began := m.objects(texts...), time.Now()
+	objects := m.objects(texts...)
+	began := time.Now()
 
 	overwritten, err := workload.FindOverwritten(m.t.Context(), m.client, objects, nil, began)
 	m.Expect(err).NotTo(HaveOccurred())
@@ -88,8 +89,11 @@ func (m manifestCluster) sparesOlderObjects() {
 }
 
 func (m manifestCluster) restoresOverwritten() {
-	ctx, key := m.t.Context(), client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "cni"}
-	before, after, secret := &appsv1.DaemonSet{}, &appsv1.DaemonSet{}, &corev1.Secret{}
+	ctx := m.t.Context()
+	key := client.ObjectKey{Namespace: metav1.NamespaceDefault, Name: "cni"}
+	before := &appsv1.DaemonSet{}
+	after := &appsv1.DaemonSet{}
+	secret := &corev1.Secret{}
 
 	m.createAs("kubectl", controllerOf("DaemonSet", "default", "cni", "nodeSelector: {os: linux}"))
 	m.createAs("kubectl", "{apiVersion: v1, kind: Secret, metadata: {name: cni}, stringData: {key: old}}")

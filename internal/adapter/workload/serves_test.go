@@ -27,7 +27,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// A server counts as the cluster's API server only if it has a certificate from the CA and the matching key, whatever it responds.
+// A server counts as the cluster's API server only if it has a certificate from the CA and the matching key, whatever
+// it responds.
 func TestAPIServerIsRecognizedOnlyByACertificateFromTheClusterCA(t *testing.T) {
 	t.Parallel()
 

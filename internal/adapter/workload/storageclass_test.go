@@ -14,7 +14,8 @@ import (
 )
 
 func TestCanaryVolumePrefersLonghornsOwnClass(t *testing.T) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	class := func(name string, parameters map[string]string) *storagev1.StorageClass {
 		return &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: longhornapi.CSIDriver, Parameters: parameters}
 	}

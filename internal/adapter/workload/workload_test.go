@@ -142,7 +142,10 @@ func answers(t *testing.T, mc *harness.ManagementCluster) {
 	}
 	at := func(server string) []byte {
 		return edited(func(c *api.Cluster) {
-			c.Server, c.InsecureSkipTLSVerify, c.CertificateAuthorityData, c.CertificateAuthority = server, true, nil, ""
+			c.Server = server
+			c.InsecureSkipTLSVerify = true
+			c.CertificateAuthorityData = nil
+			c.CertificateAuthority = ""
 		})
 	}
 

@@ -28,8 +28,8 @@ func (k *Keeper) Find(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.
 	return k.find(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 }
 
-// Open decodes a Secret returned by Find or Create, ensures the derived Secrets, and makes the Cluster the owner of all of
-// them. config may be nil. A *FaultError requires user action.
+// Open decodes a Secret returned by Find or Create, ensures the derived Secrets, and makes the Cluster the owner of all
+// of them. config may be nil. A *FaultError requires user action.
 func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret, contract version.Contract,
 ) (*secrets.Bundle, error) {
@@ -45,9 +45,9 @@ func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *b
 	return bundle, k.ensure(ctx, cluster, secret, bundle, clusterPin(config).String())
 }
 
-// VerifyUnchanged returns an error if the Secret passed to Open no longer holds the cluster's bundle. Call it right before writing a
-// config, so that no machine boots with secrets deleted or replaced during the render. It reads live only if the caches
-// disagree.
+// VerifyUnchanged returns an error if the Secret passed to Open no longer holds the cluster's bundle. Call it right
+// before writing a config, so that no machine boots with secrets deleted or replaced during the render. It reads live
+// only if the caches disagree.
 func (k *Keeper) VerifyUnchanged(ctx context.Context, opened *corev1.Secret) error {
 	key := client.ObjectKeyFromObject(opened)
 
@@ -92,9 +92,9 @@ func (k *Keeper) decode(secret *corev1.Secret, contract version.Contract) (*secr
 	return found.bundle, nil
 }
 
-// Create creates the cluster's bundle Secret, or returns one that was created concurrently. Workers in this process share one
-// attempt; between processes, the first write wins. If machines already use secrets, Create only copies a user-provided bundle
-// and otherwise returns a *FaultError.
+// Create creates the cluster's bundle Secret, or returns one that was created concurrently. Workers in this process
+// share one attempt; between processes, the first write wins. If machines already use secrets, Create only copies a
+// user-provided bundle and otherwise returns a *FaultError.
 func (k *Keeper) Create(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (*corev1.Secret, error) {
 	made, err, _ := k.making.Do(string(cluster.UID), func() (any, error) { return k.createBundle(ctx, cluster, config, contract) })
@@ -155,8 +155,8 @@ func (k *Keeper) createBundle(ctx context.Context, cluster *clusterv1.Cluster, c
 	return secret, nil
 }
 
-// newBundle returns the user's bundle and its Secret's version, or generates a bundle that reuses any user-supplied CAs. The
-// result is complete and consistent with the existing Secrets.
+// newBundle returns the user's bundle and its Secret's version, or generates a bundle that reuses any user-supplied
+// CAs. The result is complete and consistent with the existing Secrets.
 func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, contract version.Contract,
 ) (bundle *secrets.Bundle, origin string, copied inputs.Version, err error) {
 	supplied, err := k.supplied(ctx, k.read, cluster)
@@ -186,8 +186,8 @@ func (k *Keeper) newBundle(ctx context.Context, cluster *clusterv1.Cluster, conf
 	return bundle, "generated, reusing the existing certificate authorities and keys", copied, nil
 }
 
-// copyUserBundle returns the bundle named by spec.secretsRef. It verifies that the bundle is complete, matches the supplied
-// Secrets and belongs to no other Cluster. others reads the other Clusters' bundles.
+// copyUserBundle returns the bundle named by spec.secretsRef. It verifies that the bundle is complete, matches the
+// supplied Secrets and belongs to no other Cluster. others reads the other Clusters' bundles.
 func (k *Keeper) copyUserBundle(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	contract version.Contract, supplied []*corev1.Secret,
 ) (*secrets.Bundle, inputs.Version, error) {
@@ -276,8 +276,8 @@ func (k *Keeper) readUserBundle(ctx context.Context, read reader, cluster *clust
 	return bundle, inputs.ContentVersion(secret), nil
 }
 
-// compareUserBundle returns an error if the user's bundle changed after it was copied. Deleting the source is allowed. A
-// matching version is read only once.
+// compareUserBundle returns an error if the user's bundle changed after it was copied. Deleting the source is allowed.
+// A matching version is read only once.
 func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	bundle *secrets.Bundle, made *corev1.Secret,
 ) error {
@@ -310,8 +310,8 @@ func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *cl
 	})
 }
 
-// clusterPin returns the contract to pin the cluster to: the explicit one, or the minor of the current Talos version. Later
-// upgrades do not change the pin. It is zero if each machine must specify its own.
+// clusterPin returns the contract to pin the cluster to: the explicit one, or the minor of the current Talos version.
+// Later upgrades do not change the pin. It is zero if each machine must specify its own.
 func clusterPin(config *bootstrapv1.TalosClusterConfig) version.Contract {
 	contract, err := machineconfig.SelectContract(&bootstrapv1.TalosConfig{}, config, machineconfig.Pins{})
 	if err != nil {

@@ -50,8 +50,9 @@ func (k *Keeper) TalosconfigIsDue(ctx context.Context, cluster *clusterv1.Cluste
 	return rotation.ReviewTalosconfig(secret, cluster.Name, bundle, k.clock.Now()).Renew, nil
 }
 
-// BundleObstacle returns why Ichor must not write a new CA into the bundle Secret, with the remedy, or "". A tool that puts the old
-// bundle back would destroy the only copy of the new CA's key outside the nodes. It reads live, because caches drop managed fields.
+// BundleObstacle returns why Ichor must not write a new CA into the bundle Secret, with the remedy, or "". A tool that
+// puts the old bundle back would destroy the only copy of the new CA's key outside the nodes. It reads live, because
+// caches drop managed fields.
 func (k *Keeper) BundleObstacle(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	secret, err := k.read(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 	if secret == nil || err != nil {

@@ -24,7 +24,8 @@ func (k *Keeper) followKubernetesCA(ctx context.Context, cluster *clusterv1.Clus
 	}
 
 	next := stored.DeepCopy()
-	next.Data[corev1.TLSCertKey], next.Data[corev1.TLSPrivateKeyKey] = bundle.Certs.K8s.Crt, bundle.Certs.K8s.Key
+	next.Data[corev1.TLSCertKey] = bundle.Certs.K8s.Crt
+	next.Data[corev1.TLSPrivateKeyKey] = bundle.Certs.K8s.Key
 
 	err = k.client.Patch(ctx, next, objects.IfUnchanged(stored))
 	if err == nil || apierrors.IsConflict(err) {

@@ -93,9 +93,11 @@ func TestCARotationRejectsABundleThatAnotherToolWouldRestore(t *testing.T) {
 			metav1.SetMetaDataAnnotation(&secret.ObjectMeta, corev1.LastAppliedConfigAnnotation, "{}")
 		},
 	} {
-		d := newKeeperFixture(t, nil)
-		d.bundle(change)
-		d.Expect(d.keeper.BundleObstacle(t.Context(), clusterC())).To(ContainSubstring(want))
+		t.Run(want, func(t *testing.T) {
+			d := newKeeperFixture(t, nil)
+			d.bundle(change)
+			d.Expect(d.keeper.BundleObstacle(t.Context(), clusterC())).To(ContainSubstring(want))
+		})
 	}
 }
 
@@ -152,7 +154,8 @@ func TestReleasedRotationRecordContinuesWithTheTalosCA(t *testing.T) {
 
 func TestNextKubernetesCAIsPredictableOnlyWithTheStateKey(t *testing.T) {
 	d := settled(t)
-	old, stateKey := d.secret("c-ca").Data[corev1.TLSCertKey], bytes.Repeat([]byte{1}, secrets.StateKeySize)
+	old := d.secret("c-ca").Data[corev1.TLSCertKey]
+	stateKey := bytes.Repeat([]byte{1}, secrets.StateKeySize)
 
 	next := func(current, stateKey []byte) *x509.CertificateAuthority {
 		ca, err := secrets.NextKubernetesCA(current, stateKey, time.Now())

@@ -24,8 +24,8 @@ func CheckedNames(cluster string) []string {
 }
 
 // Check is a read-only version of Create, Open and Keep: it returns the problems with a cluster's secrets that block
-// rendering. made reports whether the bundle exists; if it does not and there are no faults, the first machine creates it.
-// read returns a Secret in the cluster's namespace, or nil if it does not exist.
+// rendering. made reports whether the bundle exists; if it does not and there are no faults, the first machine creates
+// it. read returns a Secret in the cluster's namespace, or nil if it does not exist.
 func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	read func(ctx context.Context, name string) (*corev1.Secret, error),
 ) (made bool, faults []*FaultError, err error) {

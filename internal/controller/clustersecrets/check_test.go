@@ -87,8 +87,8 @@ func TestErrorsInExistingClusterSecretsAreFound(t *testing.T) {
 			_, faults = d.check(nil)
 			d.Expect(faults).To(BeEmpty())
 
-			// Make a deleted Cluster of the same name the Secret's owner. No machine of the current Cluster uses the Secret, so it is
-			// reported as a leftover.
+			// Make a deleted Cluster of the same name the Secret's owner. No machine of the current Cluster uses the Secret, so
+			// it is reported as a leftover.
 			d.change(name, earlier)
 			_, faults = d.check(nil)
 			d.Expect(faults).To(HaveLen(1))
@@ -165,8 +165,10 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 		},
 		"a bundle to copy with a missing part": {
 			prepare: func(d *keeperFixture) []client.Object {
-				part, mine := d.newBundle(), bundleOf(d, "mine")
-				part.Certs.OS, part.TrustdInfo.Token = nil, ""
+				part := d.newBundle()
+				mine := bundleOf(d, "mine")
+				part.Certs.OS = nil
+				part.TrustdInfo.Token = ""
 				mine.Data[secrets.BundleKey], _ = secrets.Encode(part)
 
 				return []client.Object{mine}
@@ -267,8 +269,8 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 			made, faults := d.check(test.config)
 			d.Expect(made).To(BeFalse())
 
-			// Actually creating the bundle, as for the first machine, must agree with the check above: it fails with the same error, or
-			// succeeds if there was none.
+			// Actually creating the bundle, as for the first machine, must agree with the check above: it fails with the same
+			// error, or succeeds if there was none.
 			d.writes = 0
 			_, err := d.keeper.Create(t.Context(), clusterC(), test.config, version.Newest())
 
@@ -288,7 +290,8 @@ func TestInvalidSuppliedSecretsAreReportedBeforeTheBundleIsCreated(t *testing.T)
 }
 
 func TestCopiedBundleIsComparedWithItsSourceWhileThatExists(t *testing.T) {
-	d, config := newKeeperFixture(t, nil), copying("mine")
+	d := newKeeperFixture(t, nil)
+	config := copying("mine")
 	source := bundleOf(d, "mine")
 	d.Expect(d.client.Create(t.Context(), source)).To(Succeed())
 	d.Expect(d.keeper.Create(t.Context(), clusterC(), config, version.Newest())).Error().NotTo(HaveOccurred())
@@ -395,7 +398,9 @@ func TestWatchFiresWhenAnObjectStartsOrStopsUsingTheBundle(t *testing.T) {
 		"data Secret deleted":            {changed.Delete(event.DeleteEvent{Object: data}), true},
 		"another cluster Secret deleted": {changed.Delete(event.DeleteEvent{Object: user}), false},
 	} {
-		NewWithT(t).Expect(test.got).To(Equal(test.want), name)
+		t.Run(name, func(t *testing.T) {
+			NewWithT(t).Expect(test.got).To(Equal(test.want), name)
+		})
 	}
 
 	for _, object := range []client.Object{fresh, carrying, config, data} {

@@ -26,8 +26,8 @@ const talosconfigLifetime = 365 * 24 * time.Hour
 // reader returns a Secret, or nil if it does not exist.
 type reader func(context.Context, client.ObjectKey) (*corev1.Secret, error)
 
-// ensure creates the derived Secrets and makes the Cluster own them and the bundle. A Secret that conflicts with the bundle
-// is an error, because nodes would not trust the certificates it signs.
+// ensure creates the derived Secrets and makes the Cluster own them and the bundle. A Secret that conflicts with the
+// bundle is an error, because nodes would not trust the certificates it signs.
 func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleSecret *corev1.Secret, bundle *secrets.Bundle, pin string) error {
 	found, err := k.derived(ctx, k.shared, cluster, bundle, bundleSecret)
 	if err != nil {
@@ -43,8 +43,8 @@ func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleS
 		return nil
 	}
 
-	// The workers rendering the first machines arrive here concurrently. The key includes the pin, so that an unpinned call
-	// cannot satisfy a pinned one.
+	// The workers rendering the first machines arrive here concurrently. The key includes the pin, so that an unpinned
+	// call cannot satisfy a pinned one.
 	_, err, _ = k.making.Do(string(cluster.UID)+"/derived/"+pin, func() (any, error) {
 		return nil, k.complete(ctx, cluster, bundleSecret, bundle, pin)
 	})

@@ -48,15 +48,15 @@ func (k *Keeper) CheckCached(ctx context.Context, cluster *clusterv1.Cluster, bu
 	return true, err
 }
 
-// Read decodes a Secret returned by Find. Unlike CheckCached, it does not verify the derived Secrets. A Talos client also needs
-// secrets.CARotationOf, whose error Read reports as a *FaultError.
+// Read decodes a Secret returned by Find. Unlike CheckCached, it does not verify the derived Secrets. A Talos client
+// also needs secrets.CARotationOf, whose error Read reports as a *FaultError.
 func (k *Keeper) Read(secret *corev1.Secret) (*secrets.Bundle, error) {
 	// Bundle requirements are the same for every contract.
 	return k.decode(secret, version.Newest())
 }
 
-// Notice returns a warning if the cached bundle has CAs that are not valid yet, which does not block rendering. It returns
-// "" otherwise, or if the bundle is missing or unreadable.
+// Notice returns a warning if the cached bundle has CAs that are not valid yet, which does not block rendering. It
+// returns "" otherwise, or if the bundle is missing or unreadable.
 func (k *Keeper) Notice(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	secret, err := k.shared(ctx, keyOf(cluster, secrets.BundleName(cluster.Name)))
 	if secret == nil || err != nil {

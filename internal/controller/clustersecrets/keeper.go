@@ -47,9 +47,9 @@ type Keeper struct {
 	copying sync.Mutex
 }
 
-// New returns a Keeper. cached holds the Secrets with the cluster-name label, including the values of cluster Secrets. live
-// reads uncached objects, and metadata caches the metadata of all Secrets. clock dates certificates, and options configure
-// bundle generation.
+// New returns a Keeper. cached holds the Secrets with the cluster-name label, including the values of cluster Secrets.
+// live reads uncached objects, and metadata caches the metadata of all Secrets. clock dates certificates, and options
+// configure bundle generation.
 func New(cached client.Client, live, metadata client.Reader, recorder events.EventRecorder, clock clock.PassiveClock, options ...secrets.Option,
 ) *Keeper {
 	return &Keeper{
@@ -85,8 +85,8 @@ func mismatch(err error) error {
 	return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Err: err}
 }
 
-// find returns a Secret, or nil if it does not exist. Unlabeled Secrets are read live. A Secret that is in no cache yet is
-// found when create fails with AlreadyExists.
+// find returns a Secret, or nil if it does not exist. Unlabeled Secrets are read live. A Secret that is in no cache yet
+// is found when create fails with AlreadyExists.
 func (k *Keeper) find(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
 	secret, err := k.cached(ctx, key)
 	if secret != nil || err != nil {
@@ -111,7 +111,8 @@ func (k *Keeper) cached(ctx context.Context, key client.ObjectKey) (*corev1.Secr
 	return objects.FindSecret(ctx, k.client, key)
 }
 
-// shared is like cached, but returns the cache's own maps, which must not be modified. Every machine reads the bundle several times.
+// shared is like cached, but returns the cache's own maps, which must not be modified. Every machine reads the bundle
+// several times.
 func (k *Keeper) shared(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
 	return objects.FindSecret(ctx, k.client, key, client.UnsafeDisableDeepCopy)
 }

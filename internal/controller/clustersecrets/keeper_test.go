@@ -32,7 +32,8 @@ import (
 
 var birth = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// keeperFixture is a Keeper on a fake client. These tests do not need a real API server, and one case cannot be reproduced on one.
+// keeperFixture is a Keeper on a fake client. These tests do not need a real API server, and one case cannot be
+// reproduced on one.
 type keeperFixture struct {
 	*WithT
 	t      *testing.T
@@ -144,13 +145,14 @@ func earlier(secret *corev1.Secret) {
 
 func machineWithData() client.Object {
 	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "w-1"}}
-	machine.Spec.ClusterName, machine.Spec.Bootstrap.DataSecretName = "c", new("w-1")
+	machine.Spec.ClusterName = "c"
+	machine.Spec.Bootstrap.DataSecretName = new("w-1")
 
 	return machine
 }
 
-// A new Cluster must not use Secrets left by a deleted Cluster of the same name that are still awaiting garbage collection. A Cluster
-// restored from a backup adopts them, because its machines already use them.
+// A new Cluster must not use Secrets left by a deleted Cluster of the same name that are still awaiting garbage
+// collection. A Cluster restored from a backup adopts them, because its machines already use them.
 func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
 	t.Run("leftover bundle", func(t *testing.T) {
 		d := newKeeperFixture(t, nil)
@@ -251,11 +253,15 @@ func TestConcurrentlyCreatedBundleIsUsed(t *testing.T) {
 	d.Expect(d.secret("c-ca").Data["tls.crt"]).To(Equal(bundle.Certs.K8s.Crt))
 }
 
-// Two workers that add missing metadata to an adopted bundle neither undo nor fail on each other's changes. The cluster's contract is
-// pinned once.
+// Two workers that add missing metadata to an adopted bundle neither undo nor fail on each other's changes. The
+// cluster's contract is pinned once.
 func TestConcurrentBundleAdoptionsPinTheConfigContractOnce(t *testing.T) {
 	d := newKeeperFixture(t, nil)
-	d.bundle(func(secret *corev1.Secret) { secret.OwnerReferences, secret.Labels, secret.Annotations = nil, nil, nil })
+	d.bundle(func(secret *corev1.Secret) {
+		secret.OwnerReferences = nil
+		secret.Labels = nil
+		secret.Annotations = nil
+	})
 
 	stale := d.secret("c-talos")
 	d.Expect(d.keeper.own(t.Context(), clusterC(), stale.DeepCopy(), "")).To(Succeed())
@@ -284,8 +290,8 @@ func TestConcurrentBundleAdoptionsPinTheConfigContractOnce(t *testing.T) {
 	d.Expect(client.IgnoreNotFound(errors.Unwrap(d.keeper.own(t.Context(), clusterC(), stale, "")))).To(Succeed())
 }
 
-// If the API server rejects the creation of a cluster Secret, the Keeper returns a retryable error that does not quote the Secret's
-// content.
+// If the API server rejects the creation of a cluster Secret, the Keeper returns a retryable error that does not quote
+// the Secret's content.
 func TestRejectedSecretIsReportedAndRetried(t *testing.T) {
 	resource := schema.GroupResource{Resource: "secrets"}
 
@@ -333,7 +339,10 @@ func TestNoSecretIsWrittenWhileACASecretConflictsWithTheBundle(t *testing.T) {
 	for _, name := range secrets.AuthorityNames("c") {
 		t.Run(name, func(t *testing.T) {
 			d := newKeeperFixture(t, nil)
-			d.bundle(func(secret *corev1.Secret) { secret.OwnerReferences, secret.Labels = nil, nil })
+			d.bundle(func(secret *corev1.Secret) {
+				secret.OwnerReferences = nil
+				secret.Labels = nil
+			})
 
 			d.Expect(d.client.Create(t.Context(), others(d)[name])).To(Succeed())
 

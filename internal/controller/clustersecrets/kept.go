@@ -43,9 +43,11 @@ func KeepAfterDeletion(ctx context.Context, c client.Client, cluster *clusterv1.
 
 // keptError gives the user of a new Cluster the choice between its predecessor and an empty cluster.
 func keptError(secret *corev1.Secret, cluster *clusterv1.Cluster) error {
-	purpose, remedy := "retained hosts", "adopt them, or restore a snapshot with "+prose.Command("etcd", "restore", "FILE", "--cluster", cluster.Name, "-n", cluster.Namespace)
+	purpose := "retained hosts"
+	remedy := "adopt them, or restore a snapshot with " + prose.Command("etcd", "restore", "FILE", "--cluster", cluster.Name, "-n", cluster.Namespace)
 	if secrets.IsKept(secret) {
-		purpose, remedy = "etcd snapshots", "choose one with "+prose.Command("etcd", "list", "--cluster", cluster.Name, "-n", cluster.Namespace)
+		purpose = "etcd snapshots"
+		remedy = "choose one with " + prose.Command("etcd", "list", "--cluster", cluster.Name, "-n", cluster.Namespace)
 	}
 
 	return fmt.Errorf("secret %s: was kept for the %s of an earlier Cluster %s, and is not reused unasked. To bring that cluster back, %s. "+

@@ -18,18 +18,18 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// RejectLost returns an error if machines use secrets whose bundle is missing. With a new bundle, later machines would form
-// a separate cluster. Cluster status alone is not enough: it is set only once the control plane responds, and a move drops
-// it.
+// RejectLost returns an error if machines use secrets whose bundle is missing. With a new bundle, later machines would
+// form a separate cluster. Cluster status alone is not enough: it is set only once the control plane responds, and a
+// move drops it.
 func (k *Keeper) RejectLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	_, err := k.confirmLost(ctx, cluster, k.checkNotLost(ctx, cluster))
 
 	return err
 }
 
-// confirmLost confirms a lost-bundle error with a live read. It returns the Secret if it exists, and otherwise fault, which
-// may be nil. A machine can appear before its bundle: their caches are independent, and another process may have created
-// both since the lookup.
+// confirmLost confirms a lost-bundle error with a live read. It returns the Secret if it exists, and otherwise fault,
+// which may be nil. A machine can appear before its bundle: their caches are independent, and another process may have
+// created both since the lookup.
 func (k *Keeper) confirmLost(ctx context.Context, cluster *clusterv1.Cluster, fault error) (*corev1.Secret, error) {
 	if ReasonOf(fault) == "" {
 		return nil, fault
@@ -52,8 +52,8 @@ func (k *Keeper) checkNotLost(ctx context.Context, cluster *clusterv1.Cluster) e
 	return lostIfUsed(ctx, cluster, k.bundleUser)
 }
 
-// checkNotLostLive adds a live check to checkNotLost, for use right before creating a bundle. The latest data Secret may not be
-// cached yet.
+// checkNotLostLive adds a live check to checkNotLost, for use right before creating a bundle. The latest data Secret
+// may not be cached yet.
 func (k *Keeper) checkNotLostLive(ctx context.Context, cluster *clusterv1.Cluster) error {
 	if err := k.checkNotLost(ctx, cluster); err != nil {
 		return err
@@ -77,8 +77,8 @@ func Initialized(cluster *clusterv1.Cluster) bool {
 	return ptr.Deref(cluster.Status.Initialization.ControlPlaneInitialized, false)
 }
 
-// unlessCopyable clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying regenerates
-// nothing. The source Secret is required only while the copy is missing.
+// unlessCopyable clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying
+// regenerates nothing. The source Secret is required only while the copy is missing.
 func (k *Keeper) unlessCopyable(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, fault error) error {
 	ref := userBundle(config)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason || ref == "" || ref == secrets.BundleName(cluster.Name) {
@@ -95,8 +95,8 @@ func (k *Keeper) unlessCopyable(ctx context.Context, read, others reader, cluste
 			"%w, or create the missing Secret %s named in spec.secretsRef of TalosClusterConfig %s", fault, ref, config.Name)}
 	}
 
-	// Only the talosconfig records the Talos API CA, which differs in a bundle built from the Kubernetes PKI alone. Check it
-	// now, before Keep overwrites it.
+	// Only the talosconfig records the Talos API CA, which differs in a bundle built from the Kubernetes PKI alone. Check
+	// it now, before Keep overwrites it.
 	talosconfig, err := others(ctx, keyOf(cluster, secrets.TalosconfigName(cluster.Name)))
 	if talosconfig == nil || err != nil {
 		return err
@@ -110,8 +110,8 @@ func (k *Keeper) unlessCopyable(ctx context.Context, read, others reader, cluste
 	return nil
 }
 
-// copyForRunning copies the user-provided bundle for a running cluster that lacks one, where no render may come to trigger
-// the copy. It returns nil for a new cluster, whose first machine creates the bundle.
+// copyForRunning copies the user-provided bundle for a running cluster that lacks one, where no render may come to
+// trigger the copy. It returns nil for a new cluster, whose first machine creates the bundle.
 func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.Secret, error) {
 	fault := k.RejectLost(ctx, cluster)
 	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason {
@@ -147,8 +147,8 @@ func (k *Keeper) ExplainLost(ctx context.Context, cluster *clusterv1.Cluster) er
 		"%w, or provide it in Secret %s, which TalosClusterConfig %s names in spec.secretsRef", fault, userBundle(config), config.Name)}
 }
 
-// clusterConfig returns the cluster's cached TalosClusterConfig, or nil unless there is exactly one. Conflicts are reported
-// elsewhere.
+// clusterConfig returns the cluster's cached TalosClusterConfig, or nil unless there is exactly one. Conflicts are
+// reported elsewhere.
 func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) (*bootstrapv1.TalosClusterConfig, error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := k.client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {

@@ -8,8 +8,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// A running cluster gets the user's secrets bundle and its derived Secrets even if all machines have bootstrap data. A new cluster gets
-// them with its first machine.
+// A running cluster gets the user's secrets bundle and its derived Secrets even if all machines have bootstrap data. A
+// new cluster gets them with its first machine.
 func TestUserBundleIsCopiedForARunningCluster(t *testing.T) {
 	config := copying("mine")
 	config.Spec.ClusterName = "c"

@@ -22,15 +22,15 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// belongs reports whether the Secret has the Cluster as owner, for moves and deletion, and the label that the cache selects
-// by.
+// belongs reports whether the Secret has the Cluster as owner, for moves and deletion, and the label that the cache
+// selects by.
 func belongs(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	return secret.Labels[clusterv1.ClusterNameLabel] == cluster.Name && secrets.OwnedBy(secret, cluster)
 }
 
-// own adds any missing label and owner to a Secret from another provider, a user or a backup. A non-empty pin becomes the
-// contract annotation unless one is set. If a different pin was set concurrently, own returns a conflict and the caller must
-// reselect the contract.
+// own adds any missing label and owner to a Secret from another provider, a user or a backup. A non-empty pin becomes
+// the contract annotation unless one is set. If a different pin was set concurrently, own returns a conflict and the
+// caller must reselect the contract.
 func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret, pin string) error {
 	chosen := pin != "" && secret.Annotations[secrets.ConfigContractAnnotation] == ""
 
@@ -119,8 +119,9 @@ func isLeftover(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	})
 }
 
-// rejectLeftovers rejects the Secrets of a deleted Cluster that were kept or await garbage collection, so that a new Cluster of the same
-// name does not inherit them. It accepts those of a restored Cluster, whose machines already use them.
+// rejectLeftovers rejects the Secrets of a deleted Cluster that were kept or await garbage collection, so that a new
+// Cluster of the same name does not inherit them. It accepts those of a restored Cluster, whose machines already use
+// them.
 func (k *Keeper) rejectLeftovers(ctx context.Context, cluster *clusterv1.Cluster, all []*corev1.Secret) error {
 	at := slices.IndexFunc(all, func(secret *corev1.Secret) bool { return isLeftover(secret, cluster) })
 	if at < 0 {
@@ -140,8 +141,8 @@ func (k *Keeper) RejectLeftover(ctx context.Context, cluster *clusterv1.Cluster,
 	return k.rejectLeftovers(ctx, cluster, []*corev1.Secret{secret})
 }
 
-// rejectBootstrapData rejects a bootstrap data Secret that occupies the name of a cluster Secret. This happens if a config of
-// that name predates the Cluster.
+// rejectBootstrapData rejects a bootstrap data Secret that occupies the name of a cluster Secret. This happens if a
+// config of that name predates the Cluster.
 func rejectBootstrapData(secret *corev1.Secret) error {
 	config := secrets.MachineOf(secret)
 	if config == "" {

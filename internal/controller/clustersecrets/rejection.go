@@ -18,9 +18,9 @@ import (
 // placeholder replaces Secret values in a request whose response may be shown to users.
 var placeholder = []byte("-")
 
-// RedactCreateError makes a Secret creation error safe to show and log. Quota and policy messages are useful but may quote the
-// Secret, so it repeats the request as a dry run with placeholder values and returns that error. If the dry run succeeds or
-// fails differently, it returns the original error without its message.
+// RedactCreateError makes a Secret creation error safe to show and log. Quota and policy messages are useful but may
+// quote the Secret, so it repeats the request as a dry run with placeholder values and returns that error. If the dry
+// run succeeds or fails differently, it returns the original error without its message.
 func RedactCreateError(ctx context.Context, writer client.Writer, secret *corev1.Secret, err error) error {
 	var answer apierrors.APIStatus
 	if !errors.As(err, &answer) {
@@ -28,7 +28,9 @@ func RedactCreateError(ctx context.Context, writer client.Writer, secret *corev1
 	}
 
 	empty := secret.DeepCopy()
-	empty.ResourceVersion, empty.UID, empty.StringData = "", "", nil
+	empty.ResourceVersion = ""
+	empty.UID = ""
+	empty.StringData = nil
 
 	for key := range empty.Data {
 		empty.Data[key] = placeholder

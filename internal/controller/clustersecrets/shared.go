@@ -16,11 +16,11 @@ import (
 )
 
 // rejectSharedBundle rejects a bundle that another Cluster in the namespace uses. Clusters with the same secrets share
-// administrators, and their nodes discover each other. It compares Talos cluster IDs, which are unique per generated bundle.
-// No watch reports the other Cluster's deletion.
+// administrators, and their nodes discover each other. It compares Talos cluster IDs, which are unique per generated
+// bundle. No watch reports the other Cluster's deletion.
 //
-// others reads only uncached bundles, which may be new. Cached ones can number hundreds, and their IDs never change. Two
-// processes copying the same bundle at once would miss each other; leader election prevents that.
+// others reads only uncached bundles, which may be new. Cached ones can number hundreds, and their IDs never change.
+// Two processes copying the same bundle at once would miss each other; leader election prevents that.
 func (k *Keeper) rejectSharedBundle(ctx context.Context, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	bundle *secrets.Bundle,
 ) error {
@@ -62,8 +62,8 @@ func (k *Keeper) rejectSharedBundle(ctx context.Context, others reader, cluster 
 			"Cluster: give each Cluster its own bundle", config.Name, userBundle(config), slices.Min(sharing))}
 }
 
-// holdsBundle reports whether the Secret holds the bundle. It bypasses the bundle cache to avoid evicting bundles in use. An
-// unreadable bundle is reported on its own Cluster.
+// holdsBundle reports whether the Secret holds the bundle. It bypasses the bundle cache to avoid evicting bundles in
+// use. An unreadable bundle is reported on its own Cluster.
 func holdsBundle(secret *corev1.Secret, bundle *secrets.Bundle, clock secrets.Clock) bool {
 	theirs, err := secrets.Decode(secret.Data[secrets.BundleKey], clock)
 

@@ -30,8 +30,8 @@ func (c counted) Get(ctx context.Context, key client.ObjectKey, object client.Ob
 	return c.Reader.Get(ctx, key, object, options...)
 }
 
-// With more Clusters than the decoded-bundle cache holds, the Cluster that already has the bundle is still found. The search neither
-// repeats live reads nor evicts bundles in use.
+// With more Clusters than the decoded-bundle cache holds, the Cluster that already has the bundle is still found. The
+// search neither repeats live reads nor evicts bundles in use.
 func TestSharedBundleIsDetectedAmongManyClusters(t *testing.T) {
 	const clusters = maxOpenBundles + 44
 

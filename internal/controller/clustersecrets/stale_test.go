@@ -47,7 +47,8 @@ func TestMachinesUsingALostBundleAreFoundWithLiveReads(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			d, behind := newKeeperFixture(t, nil, test.live...), newKeeperFixture(t, nil, config.DeepCopy())
+			d := newKeeperFixture(t, nil, test.live...)
+			behind := newKeeperFixture(t, nil, config.DeepCopy())
 			d.keeper.client = cachedClient{d.client, behind.client}
 
 			_, err := d.keeper.Create(t.Context(), clusterC(), nil, version.Newest())
@@ -109,8 +110,8 @@ func (c cachedClient) List(ctx context.Context, list client.ObjectList, options 
 	return c.cache.List(ctx, list, options...)
 }
 
-// A machine config is written only if the secrets bundle it was rendered from is still current, even if the cache is stale. The check reads
-// from the API server only if the metadata cache disagrees with the cached bundle.
+// A machine config is written only if the secrets bundle it was rendered from is still current, even if the cache is
+// stale. The check reads from the API server only if the metadata cache disagrees with the cached bundle.
 func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 	relabel := func(secret *corev1.Secret) { secret.Labels["other"] = "x" }
 	replace := func(secret *corev1.Secret) { secret.UID = "uid-of-another" }
@@ -119,8 +120,8 @@ func TestConfigIsWrittenOnlyWithTheCurrentBundle(t *testing.T) {
 	type changes []func(*corev1.Secret)
 
 	tests := map[string]struct {
-		// metadata and live are the changes made to the bundle's Secret in the metadata cache and on the API server. nil means that the
-		// Secret is deleted there.
+		// metadata and live are the changes made to the bundle's Secret in the metadata cache and on the API server. nil
+		// means that the Secret is deleted there.
 		metadata, live changes
 		want           string
 		reads          int

@@ -26,8 +26,8 @@ type State struct {
 	Fault *FaultError
 }
 
-// knownState is a cluster's result for some versions of its Secrets. Decoding hundreds of bundles a minute would be wasteful and evict the
-// bundles used for rendering.
+// knownState is a cluster's result for some versions of its Secrets. Decoding hundreds of bundles a minute would be
+// wasteful and evict the bundles used for rendering.
 type knownState struct {
 	versions []inputs.Version
 	err      error
@@ -49,7 +49,8 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 
 		var version inputs.Version
 		if secret != nil {
-			found, version = append(found, secret), inputs.ContentVersion(secret)
+			found = append(found, secret)
+			version = inputs.ContentVersion(secret)
 		}
 
 		versions = append(versions, version)

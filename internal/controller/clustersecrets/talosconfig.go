@@ -128,8 +128,8 @@ func (k *Keeper) reissue(cluster *clusterv1.Cluster, bundle *secrets.Bundle, rot
 	return nil
 }
 
-// setEndpoints sets the endpoints of a talosconfig Secret and reports whether they changed. They are those of the TalosClusterConfig, or else
-// the addresses of the control-plane Machines.
+// setEndpoints sets the endpoints of a talosconfig Secret and reports whether they changed. They are those of the
+// TalosClusterConfig, or else the addresses of the control-plane Machines.
 func (k *Keeper) setEndpoints(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret) (bool, error) {
 	if secret.Name != secrets.TalosconfigName(cluster.Name) || ptr.Deref(secret.Immutable, false) {
 		return false, nil

@@ -28,7 +28,8 @@ func (d *keeperFixture) talosconfig() *clientconfig.Config {
 	return config
 }
 
-// With one reconcile a day for just over a year, the client certificate is renewed twice, and the renewal time is known in advance.
+// With one reconcile a day for just over a year, the client certificate is renewed twice, and the renewal time is known
+// in advance.
 func TestTalosconfigIsRenewedTwiceAYear(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle()
@@ -118,8 +119,8 @@ func TestImmutableTalosconfigIsNotUpdated(t *testing.T) {
 	d.Expect(d.writes).To(BeZero())
 }
 
-// If the manager's clock is behind that of the bundle's creator, the talosconfig is issued once, valid from the CA's start, and the manager
-// reports why it is not accepted yet.
+// If the manager's clock is behind that of the bundle's creator, the talosconfig is issued once, valid from the CA's
+// start, and the manager reports why it is not accepted yet.
 func TestTalosconfigIsIssuedOnceIfTheClockIsBehindTheCA(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 	d.bundle()
@@ -138,11 +139,12 @@ func TestTalosconfigIsIssuedOnceIfTheClockIsBehindTheCA(t *testing.T) {
 	d.Expect(d.keeper.Notice(t.Context(), clusterC())).To(BeEmpty())
 }
 
-// The talosconfig has the TalosClusterConfig's endpoints from the start, and follows changes without a new key. Endpoints that the user
-// wrote are kept.
+// The talosconfig has the TalosClusterConfig's endpoints from the start, and follows changes without a new key.
+// Endpoints that the user wrote are kept.
 func TestTalosconfigFollowsTheConfiguredEndpoints(t *testing.T) {
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "config"}}
-	config.Spec.ClusterName, config.Spec.TalosAPI.Endpoints = "c", []string{"talos.example.com", "192.0.2.1:50001"}
+	config.Spec.ClusterName = "c"
+	config.Spec.TalosAPI.Endpoints = []string{"talos.example.com", "192.0.2.1:50001"}
 
 	d := newKeeperFixture(t, nil, config)
 	d.bundle()

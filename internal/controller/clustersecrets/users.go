@@ -27,11 +27,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// bundleUser deterministically names an object that uses the cluster's secrets, or returns "". That is a Machine or MachinePool
-// with bootstrap data or a Node, or a TalosConfig whose data Secret Cluster API has not picked up yet.
+// bundleUser deterministically names an object that uses the cluster's secrets, or returns "". That is a Machine or
+// MachinePool with bootstrap data or a Node, or a TalosConfig whose data Secret Cluster API has not picked up yet.
 func (k *Keeper) bundleUser(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	namespace := client.InNamespace(cluster.Namespace)
-	machines, pools := &clusterv1.MachineList{}, &clusterv1.MachinePoolList{}
+	machines := &clusterv1.MachineList{}
+	pools := &clusterv1.MachinePoolList{}
 
 	// The lists are read-only and may be large, so skip the deep copy.
 	if err := k.client.List(ctx, machines, namespace, client.UnsafeDisableDeepCopy); err != nil {
@@ -66,8 +67,8 @@ func (k *Keeper) dataSecretUser(ctx context.Context, cluster *clusterv1.Cluster)
 	})
 }
 
-// liveDataSecretUser is dataSecretUser without the caches, which may lack a Secret just rendered from a since-deleted bundle. It reads
-// only metadata.
+// liveDataSecretUser is dataSecretUser without the caches, which may lack a Secret just rendered from a since-deleted
+// bundle. It reads only metadata.
 func (k *Keeper) liveDataSecretUser(ctx context.Context, cluster *clusterv1.Cluster) (string, error) {
 	list := metadataList(corev1.SchemeGroupVersion.WithKind(machineconfig.KindSecret))
 	if err := k.live.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}); err != nil {
@@ -103,8 +104,8 @@ func metadataList(kind schema.GroupVersionKind) *metav1.PartialObjectMetadataLis
 	return list
 }
 
-// firstExistingOwner names the alphabetically first existing TalosConfig that controls a Secret in list. Secrets of deleted
-// TalosConfigs await garbage collection and belong to no machine.
+// firstExistingOwner names the alphabetically first existing TalosConfig that controls a Secret in list. Secrets of
+// deleted TalosConfigs await garbage collection and belong to no machine.
 func firstExistingOwner(list client.ObjectList, exists func(metav1.OwnerReference) (bool, error)) (string, error) {
 	first := ""
 
@@ -115,7 +116,7 @@ func firstExistingOwner(list client.ObjectList, exists func(metav1.OwnerReferenc
 		}
 
 		controller := metav1.GetControllerOf(secret)
-		if controller == nil || !IsTalosConfig(*controller) || first != "" && controller.Name >= first {
+		if controller == nil || !IsTalosConfig(*controller) || (first != "" && controller.Name >= first) {
 			return nil
 		}
 
@@ -174,7 +175,8 @@ func poolUsesSecrets(pool *clusterv1.MachinePool) bool {
 	return pool.Spec.Template.Spec.Bootstrap.DataSecretName != nil || len(pool.Status.NodeRefs) > 0
 }
 
-// ClusterOfBundleUser returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, and "" for any other object.
+// ClusterOfBundleUser returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, and "" for any
+// other object.
 func ClusterOfBundleUser(object client.Object) string {
 	switch object := object.(type) {
 	case *clusterv1.Machine:
@@ -192,9 +194,9 @@ func ClusterOfBundleUser(object client.Object) string {
 	return ""
 }
 
-// BundleUserChanged accepts events in which an object starts or stops using its cluster's secrets. That decides whether a lost
-// bundle may be regenerated and an earlier Cluster's Secrets adopted. For TalosConfigs and data Secrets, these are creation
-// and deletion.
+// BundleUserChanged accepts events in which an object starts or stops using its cluster's secrets. That decides whether
+// a lost bundle may be regenerated and an earlier Cluster's Secrets adopted. For TalosConfigs and data Secrets, these
+// are creation and deletion.
 func BundleUserChanged() predicate.Predicate {
 	return predicate.Funcs{
 		CreateFunc: func(e event.CreateEvent) bool { return usesSecrets(e.Object) },

@@ -50,6 +50,8 @@ func TestObjectsThatUseTheSecretsBundleAreIdentified(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		check.EqualIn(t, name, test.want, firstUser("c", test.machines, test.pools))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, test.want, firstUser("c", test.machines, test.pools))
+		})
 	}
 }

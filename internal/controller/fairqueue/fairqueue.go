@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package fairqueue keeps the reconciles of one namespace from taking all workers of a controller, as they would while they wait for a
-// server that does not respond.
+// Package fairqueue keeps the reconciles of one namespace from taking all workers of a controller, as they would while
+// they wait for a server that does not respond.
 package fairqueue
 
 import (
@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// Options returns the options of a controller in which one namespace can reconcile that many objects at once. As many workers again are
-// left for the others.
+// Options returns the options of a controller in which one namespace can reconcile that many objects at once. As many
+// workers again are left for the others.
 func Options(concurrency int) controller.Options {
 	workers := 2 * concurrency
 
@@ -25,7 +25,8 @@ func Options(concurrency int) controller.Options {
 		MaxConcurrentReconciles: workers,
 		NewQueue: func(name string, limiter workqueue.TypedRateLimiter[reconcile.Request]) workqueue.TypedRateLimitingInterface[reconcile.Request] {
 			all := priorityqueue.New(name, func(o *priorityqueue.Opts[reconcile.Request]) {
-				o.Log, o.RateLimiter = ctrl.Log.WithValues("controller", name), limiter
+				o.Log = ctrl.Log.WithValues("controller", name)
+				o.RateLimiter = limiter
 			})
 
 			return &queue{
@@ -35,7 +36,8 @@ func Options(concurrency int) controller.Options {
 	}
 }
 
-// queue gives a namespace another worker only while it has fewer than are free. So several slow namespaces together leave some too.
+// queue gives a namespace another worker only while it has fewer than are free. So several slow namespaces together
+// leave some too.
 type queue struct {
 	priorityqueue.PriorityQueue[reconcile.Request]
 

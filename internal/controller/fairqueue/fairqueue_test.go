@@ -75,7 +75,8 @@ func (w *workers) counts() map[string]int {
 
 func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, w := NewWithT(t), start(t, 10)
+		g := NewWithT(t)
+		w := start(t, 10)
 
 		w.add("first", "", 50, 0)
 		w.add("second", "", 50, 0)
@@ -89,7 +90,8 @@ func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
 
 func TestWaitingRequestsKeepTheirPriorityAndRunOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, w := NewWithT(t), start(t, 1)
+		g := NewWithT(t)
+		w := start(t, 1)
 
 		w.add("slow", "running", 1, 0)
 		w.add("slow", "resync", 5, -100)
@@ -110,7 +112,8 @@ func TestWaitingRequestsKeepTheirPriorityAndRunOnce(t *testing.T) {
 // An event during a reconcile queues its object again, which must then wait for its turn.
 func TestBusyObjectDoesNotStarveTheOthersOfItsNamespace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, w := NewWithT(t), start(t, 1)
+		g := NewWithT(t)
+		w := start(t, 1)
 		defer close(w.release)
 
 		w.add("slow", "busy", 1, 0)
@@ -132,7 +135,8 @@ func TestBusyObjectDoesNotStarveTheOthersOfItsNamespace(t *testing.T) {
 // More slow namespaces than workers must not lose a request.
 func TestEveryRequestOfManyNamespacesRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, want := start(t, 2), map[string]int{}
+		w := start(t, 2)
+		want := map[string]int{}
 
 		for i := range 20 {
 			w.add(fmt.Sprint(i), "", 30, -(i % 2))

@@ -112,7 +112,8 @@ func groupKey(subject Subject, named bool) (string, error) {
 		hostname = "label"
 	}
 
-	machine.Name, machine.InfrastructureName = "", ""
+	machine.Name = ""
+	machine.InfrastructureName = ""
 
 	encoded, err := json.Marshal([]any{
 		subject.Cluster.UID, hostname, machine, subject.TalosConfig.Spec, subject.TalosConfig.Status.ConfigContract, values.OfConfig(subject.TalosConfig),
@@ -131,7 +132,8 @@ func (r *Reader) GroupFingerprint(ctx context.Context, group Group, pin string) 
 		return Fingerprint{}, err
 	}
 
-	known.Machine, known.TalosConfig = machineconfig.Machine{}, group.key
+	known.Machine = machineconfig.Machine{}
+	known.TalosConfig = group.key
 	known.Secrets = map[string]any{"pin": pin}
 
 	return known.sum()
@@ -195,7 +197,8 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 	return subjects, nil
 }
 
-// newestControlPlaneVersions returns a version for each Cluster, by name. It skips an invalid one, which its Machine's render reports.
+// newestControlPlaneVersions returns a version for each Cluster, by name. It skips an invalid one, which its Machine's
+// render reports.
 func newestControlPlaneVersions(machines []clusterv1.Machine) map[string]version.Kubernetes {
 	newest := map[string]version.Kubernetes{}
 

@@ -29,8 +29,8 @@ func (r *Reader) RenderNew(ctx context.Context, seen Observed, in machineconfig.
 	return seen.RenderNew(in, members)
 }
 
-// RenderNew renders the config that a new machine boots from. Settings that other nodes already run must keep working. Finding them
-// reads every Machine of the cluster, so members is called only after a validation error.
+// RenderNew renders the config that a new machine boots from. Settings that other nodes already run must keep working.
+// Finding them reads every Machine of the cluster, so members is called only after a validation error.
 func (o Observed) RenderNew(in machineconfig.Input, members func() ([]Member, error)) (machineconfig.Config, error) {
 	in.FirstInstall = true
 
@@ -45,7 +45,8 @@ func (o Observed) RenderNew(in machineconfig.Input, members func() ([]Member, er
 	}
 
 	joined := slices.DeleteFunc(slices.Clone(all), func(member Member) bool { return !member.Machine.Status.NodeRef.IsDefined() })
-	in.Joined, in.InUse = peersOf(joined), o.inUse(joined)
+	in.Joined = peersOf(joined)
+	in.InUse = o.inUse(joined)
 
 	return machineconfig.Render(in)
 }

@@ -29,8 +29,8 @@ type Reader struct {
 	controlPlanes client.ListOption
 }
 
-// NewReader returns a Reader. cache holds everything except user-provided Secrets and ConfigMaps. For those, metadata tracks
-// existence and versions, and live reads the values.
+// NewReader returns a Reader. cache holds everything except user-provided Secrets and ConfigMaps. For those, metadata
+// tracks existence and versions, and live reads the values.
 func NewReader(cache, live, metadata client.Reader) *Reader {
 	return &Reader{
 		cache: cache, live: live, metadata: metadata, patches: newPatchCache(), stalenessChecks: newStalenessChecks(),

@@ -11,8 +11,8 @@ import (
 // maxPatchNamespaces bounds the namespaces whose parsed patches are kept.
 const maxPatchNamespaces = 4096
 
-// patchCache parses each TalosConfigPatch once per version, whatever the number of machines. It keeps only the last list of a
-// namespace, because a deleted or edited patch can take megabytes.
+// patchCache parses each TalosConfigPatch once per version, whatever the number of machines. It keeps only the last
+// list of a namespace, because a deleted or edited patch can take megabytes.
 type patchCache struct {
 	byNamespace *lru.Cache[string, parsedPatches]
 }
@@ -20,7 +20,8 @@ type patchCache struct {
 // parsedPatches holds the patches of one list by name. It is not modified once it is cached.
 type parsedPatches map[string]*machineconfig.Patch
 
-// PatchVersion identifies one state of a patch: its spec and its allow and accept annotations. Other metadata does not affect rendering.
+// PatchVersion identifies one state of a patch: its spec and its allow and accept annotations. Other metadata does not
+// affect rendering.
 func PatchVersion(patch *bootstrapv1.TalosConfigPatch) Version {
 	return Version{
 		UID: patch.UID, Generation: patch.Generation,

@@ -23,8 +23,8 @@ type Member struct {
 	TalosConfig *bootstrapv1.TalosConfig
 }
 
-// IndexControlPlanes adds an index to the Reader's cache, without which Observe visits every Machine of the namespace. Call it before
-// the Reader is used.
+// IndexControlPlanes adds an index to the Reader's cache, without which Observe visits every Machine of the namespace.
+// Call it before the Reader is used.
 func (r *Reader) IndexControlPlanes(ctx context.Context, indexer client.FieldIndexer) error {
 	const index, indexed = "ichor.controlPlane", "true"
 

@@ -13,13 +13,16 @@ import (
 )
 
 func TestAJoinedMachineWithoutAVersionHasThatOfItsKubelet(t *testing.T) {
-	g, scheme := NewWithT(t), runtime.NewScheme()
+	g := NewWithT(t)
+	scheme := runtime.NewScheme()
 	g.Expect(clusterv1.AddToScheme(scheme)).To(Succeed())
 
 	machine := func(name, version string) *clusterv1.Machine {
 		m := &clusterv1.Machine{ObjectMeta: metaOf(name, "", 1)}
-		m.Labels, m.Spec.Version = map[string]string{clusterv1.ClusterNameLabel: "c"}, version
-		m.Status.NodeRef.Name, m.Status.NodeInfo = name, &corev1.NodeSystemInfo{KubeletVersion: "v1.34.3"}
+		m.Labels = map[string]string{clusterv1.ClusterNameLabel: "c"}
+		m.Spec.Version = version
+		m.Status.NodeRef.Name = name
+		m.Status.NodeInfo = &corev1.NodeSystemInfo{KubeletVersion: "v1.34.3"}
 
 		return m
 	}
@@ -41,7 +44,8 @@ func TestControlPlaneVersionsAreComparedAsNumbers(t *testing.T) {
 
 	machines[0].Labels = nil
 
-	g, newest := NewWithT(t), newestControlPlaneVersions(machines)
+	g := NewWithT(t)
+	newest := newestControlPlaneVersions(machines)
 	g.Expect(newest["c"].String()).To(Equal("v1.35.10"))
 	g.Expect(newest["other"].String()).To(BeEmpty())
 }

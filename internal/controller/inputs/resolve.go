@@ -17,8 +17,8 @@ import (
 type Lookup func(machineconfig.ObjectKey) (machineconfig.Object, bool, error)
 
 // Resolve looks up the referenced objects and returns the render input, to which the caller adds the secrets bundle and
-// contract. A missing Secret or key is a machineconfig.Error if the TalosClusterConfig references it. The render reports
-// those that patches reference.
+// contract. A missing Secret or key is a machineconfig.Error if the TalosClusterConfig references it. The render
+// reports those that patches reference.
 func (o Observed) Resolve(lookup Lookup) (machineconfig.Input, error) {
 	in := o.input()
 
@@ -63,11 +63,12 @@ func (lookup Lookup) Credentials(config *bootstrapv1.TalosClusterConfig) (machin
 	return machineconfig.ResolveCredentials(config, values)
 }
 
-// Live returns a Lookup that reads each Secret and ConfigMap of a namespace at most once, so all renders that share it see the same
-// values. Discard it after the reconcile: the values of user Secrets must not be cached.
+// Live returns a Lookup that reads each Secret and ConfigMap of a namespace at most once, so all renders that share it
+// see the same values. Discard it after the reconcile: the values of user Secrets must not be cached.
 func (r *Reader) Live(ctx context.Context, namespace string) Lookup {
 	// Errors are kept too, so that a failed read is not retried for each machine.
-	objects, errs := map[machineconfig.ObjectKey]machineconfig.Object{}, map[machineconfig.ObjectKey]error{}
+	objects := map[machineconfig.ObjectKey]machineconfig.Object{}
+	errs := map[machineconfig.ObjectKey]error{}
 
 	return func(key machineconfig.ObjectKey) (machineconfig.Object, bool, error) {
 		if _, read := objects[key]; !read {
@@ -121,8 +122,8 @@ func (r *Reader) get(ctx context.Context, namespace string, object machineconfig
 	return machineconfig.ConfigMapObject(configMap), err
 }
 
-// ReferencedSecrets are the names of all Secrets that a TalosClusterConfig refers to: those that a config is rendered with, and
-// the one that the cluster's bundle is copied from.
+// ReferencedSecrets are the names of all Secrets that a TalosClusterConfig refers to: those that a config is rendered
+// with, and the one that the cluster's bundle is copied from.
 func ReferencedSecrets(config *bootstrapv1.TalosClusterConfig) []string {
 	names := machineconfig.SecretNames(config)
 

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// Revision identifies the cached state of all TalosClusterConfigs, TalosStorages and TalosConfigPatches of a namespace, and of the
-// Secrets and ConfigMaps that they refer to. It also returns the keys of those Secrets and ConfigMaps.
+// Revision identifies the cached state of all TalosClusterConfigs, TalosStorages and TalosConfigPatches of a namespace,
+// and of the Secrets and ConfigMaps that they refer to. It also returns the keys of those Secrets and ConfigMaps.
 func (r *Reader) Revision(ctx context.Context, namespace string) (string, []machineconfig.ObjectKey, error) {
 	all, err := r.settings(ctx, namespace)
 	if err != nil {

@@ -131,7 +131,8 @@ func newStalenessChecks() *stalenessChecks {
 
 // after returns the result of a check that started after this call, reusing another caller's if possible.
 func (l *stalenessChecks) after(namespace string, find func() (string, error)) (string, error) {
-	called, last := l.begun.Load(), l.byNamespace.GetOrAdd(namespace, &stalenessCheck{})
+	called := l.begun.Load()
+	last := l.byNamespace.GetOrAdd(namespace, &stalenessCheck{})
 
 	last.mu.Lock()
 	defer last.mu.Unlock()

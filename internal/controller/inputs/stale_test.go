@@ -39,7 +39,8 @@ func readerOf(t *testing.T, funcs interceptor.Funcs, objects ...client.Object) c
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).WithInterceptorFuncs(funcs).Build()
 }
 
-// at returns fake client interceptors that set the given resource version on every list result, because the fake client sets none.
+// at returns fake client interceptors that set the given resource version on every list result, because the fake client
+// sets none.
 func at(version string) interceptor.Funcs {
 	return interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
 		err := c.List(ctx, list, options...)
@@ -90,8 +91,8 @@ func TestErrorForAForbiddenListCallNamesTheKind(t *testing.T) {
 	NewWithT(t).Expect(err).To(MatchError(ContainSubstring("TalosClusterConfigs: read")))
 }
 
-// Concurrent callers share reads from the API server, but never one that started before they called, because its result may be outdated.
-// They all wait for the next read.
+// Concurrent callers share reads from the API server, but never one that started before they called, because its result
+// may be outdated. They all wait for the next read.
 func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 	const many = 50
 
@@ -161,13 +162,18 @@ func TestCallerRepeatsASharedReadThatTimedOutOrWasCanceled(t *testing.T) {
 		"other callers timed out":     {fmt.Errorf("list: %w", context.DeadlineExceeded), "ours"},
 		"other callers were canceled": {context.Canceled, "ours"},
 	} {
-		stalenessChecks := newStalenessChecks()
+		t.Run(name, func(t *testing.T) {
+			stalenessChecks := newStalenessChecks()
 
-		// Preset the result of another caller's read, as if that read had started and finished while this caller was waiting for its turn.
-		last := stalenessChecks.byNamespace.GetOrAdd("ns", &stalenessCheck{})
-		last.number, last.found, last.err = 7, "theirs", test.err
+			// Preset the result of another caller's read, as if that read had started and finished while this caller was waiting
+			// for its turn.
+			last := stalenessChecks.byNamespace.GetOrAdd("ns", &stalenessCheck{})
+			last.number = 7
+			last.found = "theirs"
+			last.err = test.err
 
-		got, _ := stalenessChecks.after("ns", func() (string, error) { return "ours", nil })
-		NewWithT(t).Expect(got).To(Equal(test.want), name)
+			got, _ := stalenessChecks.after("ns", func() (string, error) { return "ours", nil })
+			NewWithT(t).Expect(got).To(Equal(test.want), name)
+		})
 	}
 }

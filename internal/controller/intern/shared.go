@@ -18,8 +18,8 @@ const (
 	maxTextLength = 4096
 )
 
-// Shared interns strings and maps that decoding would duplicate in many cached objects, such as label keys, kinds, cluster
-// names and MachineSet labels. It is safe for concurrent use.
+// Shared interns strings and maps that decoding would duplicate in many cached objects, such as label keys, kinds,
+// cluster names and MachineSet labels. It is safe for concurrent use.
 type Shared struct {
 	seed maphash.Seed
 

@@ -52,7 +52,9 @@ func TestEqualMapsAreShared(t *testing.T) {
 		"fewer":         {"cluster": "c"},
 		"empty":         {},
 	} {
-		check.EqualIn(t, name, other, shared.Map(maps.Clone(other)))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, other, shared.Map(maps.Clone(other)))
+		})
 	}
 
 	check.Equal(t, nil, shared.Map(nil))

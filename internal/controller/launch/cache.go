@@ -26,8 +26,8 @@ func Secrets(keep func(name string) bool, common ...string) cache.ByObject {
 	return cache.ByObject{Label: labels.NewSelector().Add(*labelled), Transform: NewSlimmer().secret(keep, common)}
 }
 
-// NewMetadata returns a metadata-only cache of all Secrets and ConfigMaps that keeps the given annotations. It is separate
-// from the manager's cache, which selects by a label that user Secrets lack.
+// NewMetadata returns a metadata-only cache of all Secrets and ConfigMaps that keeps the given annotations. It is
+// separate from the manager's cache, which selects by a label that user Secrets lack.
 func NewMetadata(mgr ctrl.Manager, namespace string, annotations ...string) (cache.Cache, error) {
 	metadata, err := cache.New(mgr.GetConfig(), cache.Options{
 		HTTPClient:        mgr.GetHTTPClient(),
@@ -53,9 +53,9 @@ type standbyCache struct{ cache.Cache }
 // NeedLeaderElection is false.
 func (standbyCache) NeedLeaderElection() bool { return false }
 
-// within restricts a cache to namespace, unless it is empty. The cache then makes namespaced requests, so namespaced RBAC
-// permissions suffice. DefaultNamespaces would too, but Cluster API's controller cannot read the resource version of its
-// informers, which would fail every reconcile after a write.
+// within restricts a cache to namespace, unless it is empty. The cache then makes namespaced requests, so namespaced
+// RBAC permissions suffice. DefaultNamespaces would too, but Cluster API's controller cannot read the resource version
+// of its informers, which would fail every reconcile after a write.
 func within(namespace string) fields.Selector {
 	if namespace == "" {
 		return nil

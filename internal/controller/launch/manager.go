@@ -46,8 +46,8 @@ type Manager struct {
 	// Kind is the primary reconciled kind. Its CRD is required.
 	Kind client.Object
 
-	// Objects holds per-kind cache options. These kinds must be served when the cache is created. All other kinds are cached
-	// in full, except for managed fields.
+	// Objects holds per-kind cache options. These kinds must be served when the cache is created. All other kinds are
+	// cached in full, except for managed fields.
 	Objects map[client.Object]cache.ByObject
 }
 
@@ -94,7 +94,8 @@ func (m Manager) New(ctx context.Context, restConfig *rest.Config, options *Opti
 
 // NewScheme returns a scheme with the kinds of Kubernetes and Cluster API, and those that the functions add.
 func NewScheme(add ...func(*runtime.Scheme) error) *runtime.Scheme {
-	scheme, builder := runtime.NewScheme(), runtime.NewSchemeBuilder(clientgoscheme.AddToScheme, clusterv1.AddToScheme)
+	scheme := runtime.NewScheme()
+	builder := runtime.NewSchemeBuilder(clientgoscheme.AddToScheme, clusterv1.AddToScheme)
 	builder.Register(add...)
 	utilruntime.Must(builder.AddToScheme(scheme))
 

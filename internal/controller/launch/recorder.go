@@ -12,7 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Recorder returns the manager's event recorder. It escapes and shortens each note, because the API server rejects one above 1 KiB.
+// Recorder returns the manager's event recorder. It escapes and shortens each note, because the API server rejects one
+// above 1 KiB.
 func Recorder(mgr ctrl.Manager, name string) events.EventRecorder {
 	return recorder{mgr.GetEventRecorder(name)}
 }

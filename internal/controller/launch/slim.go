@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/intern"
 )
 
-// Slimmer provides cache transforms that shrink per-machine objects: they drop unused fields, trim slice capacity and intern
-// common values. A transform owns its input but may see it twice, so it never modifies an interned value.
+// Slimmer provides cache transforms that shrink per-machine objects: they drop unused fields, trim slice capacity and
+// intern common values. A transform owns its input but may see it twice, so it never modifies an interned value.
 type Slimmer struct{ *intern.Shared }
 
 // NewSlimmer returns an empty Slimmer.
@@ -28,8 +28,8 @@ var strippedValue = []byte{'-'}
 // strippedData are the values of most data Secrets.
 var strippedData = map[string][]byte{"value": strippedValue}
 
-// secret strips a Secret's values unless keep accepts its name, preserving the keys and which values are empty. It interns
-// the values of the common annotations.
+// secret strips a Secret's values unless keep accepts its name, preserving the keys and which values are empty. It
+// interns the values of the common annotations.
 func (s Slimmer) secret(keep func(name string) bool, common []string) toolscache.TransformFunc {
 	return func(in any) (any, error) {
 		secret, ok := in.(*corev1.Secret)
@@ -64,8 +64,8 @@ func strip(data map[string][]byte) map[string][]byte {
 	return data
 }
 
-// Metadata returns a transform that keeps only an object's identity and version, the cluster-name and move labels, and the
-// given annotations.
+// Metadata returns a transform that keeps only an object's identity and version, the cluster-name and move labels, and
+// the given annotations.
 func (s Slimmer) Metadata(annotations ...string) toolscache.TransformFunc {
 	return func(in any) (any, error) {
 		object, ok := in.(*metav1.PartialObjectMetadata)

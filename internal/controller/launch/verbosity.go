@@ -11,8 +11,8 @@ import (
 	"k8s.io/component-base/logs"
 )
 
-// maxVerbosity is the highest log level: from the next one on, the Kubernetes client logs the bodies of its requests and
-// responses, and with them the values of Secrets.
+// maxVerbosity is the highest log level: from the next one on, the Kubernetes client logs the bodies of its requests
+// and responses, and with them the values of Secrets.
 const maxVerbosity = 7
 
 // verbosityPath is where the diagnostics endpoint takes a new log level.

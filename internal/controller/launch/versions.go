@@ -25,8 +25,8 @@ const (
 
 const versionsTimeout = 10 * time.Second
 
-// logUnsupportedVersions reports a management cluster that is too old. The manager starts anyway, because its webhooks and deletion
-// hooks would otherwise block the clusters that it already manages.
+// logUnsupportedVersions reports a management cluster that is too old. The manager starts anyway, because its webhooks
+// and deletion hooks would otherwise block the clusters that it already manages.
 func logUnsupportedVersions(ctx context.Context, config *rest.Config, log logr.Logger) {
 	var (
 		server  version.Info

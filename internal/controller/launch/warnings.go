@@ -10,8 +10,8 @@ import (
 	utilnet "k8s.io/apimachinery/pkg/util/net"
 )
 
-// withoutSecretWarnings strips warnings from the responses to Secret requests. The manager logs warnings, and an admission
-// policy's warning may quote the Secret.
+// withoutSecretWarnings strips warnings from the responses to Secret requests. The manager logs warnings, and an
+// admission policy's warning may quote the Secret.
 func withoutSecretWarnings(next http.RoundTripper) http.RoundTripper {
 	return secretWarnings{next}
 }
@@ -44,5 +44,5 @@ func isForSecrets(path string) bool {
 
 	parts = parts[core+2:]
 
-	return parts[0] == "secrets" || len(parts) > 2 && parts[0] == "namespaces" && parts[2] == "secrets"
+	return parts[0] == "secrets" || (len(parts) > 2 && parts[0] == "namespaces" && parts[2] == "secrets")
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// The manager does not log API server warnings for requests about Secrets, because they may quote a Secret's content. It logs all other
-// warnings.
+// The manager does not log API server warnings for requests about Secrets, because they may quote a Secret's content.
+// It logs all other warnings.
 func TestWarningsAboutSecretsAreNotLogged(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Warning", `299 - "said"`)

@@ -17,7 +17,8 @@ func TestGetOrAddKeepsTheFirstValue(t *testing.T) {
 }
 
 func TestGetOrComputeCachesValuesButNotErrors(t *testing.T) {
-	cache, failure := New[string, int](1), errors.New("failed")
+	cache := New[string, int](1)
+	failure := errors.New("failed")
 	fail := func() (int, error) { return 0, failure }
 
 	if _, err := cache.GetOrCompute("key", fail); !errors.Is(err, failure) {

@@ -90,9 +90,12 @@ func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), collectTimeout)
 	defer cancel()
 
-	tally, clusters := tally{}, map[client.ObjectKey]bool{}
+	tally := tally{}
+	clusters := map[client.ObjectKey]bool{}
 
-	configs, clusterConfigs, patches := &bootstrapv1.TalosConfigList{}, &bootstrapv1.TalosClusterConfigList{}, &bootstrapv1.TalosConfigPatchList{}
+	configs := &bootstrapv1.TalosConfigList{}
+	clusterConfigs := &bootstrapv1.TalosClusterConfigList{}
+	patches := &bootstrapv1.TalosConfigPatchList{}
 
 	var errs []error
 

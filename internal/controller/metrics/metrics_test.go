@@ -166,7 +166,8 @@ func TestInventoryMetricsCountCachedObjects(t *testing.T) {
 	}
 }
 
-// The inventory metrics are registered only while a manager runs, so that a second manager in the same process can register them again.
+// The inventory metrics are registered only while a manager runs, so that a second manager in the same process can
+// register them again.
 func TestInventoryMetricsAreRegisteredWhileTheManagerRuns(t *testing.T) {
 	g := NewWithT(t)
 
@@ -203,12 +204,14 @@ func inventoryOf(objects ...client.Object) *metrics.Inventory {
 
 func machineWithData() *clusterv1.Machine {
 	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "w-1"}}
-	machine.Spec.ClusterName, machine.Spec.Bootstrap.DataSecretName = "c", new("w-1")
+	machine.Spec.ClusterName = "c"
+	machine.Spec.Bootstrap.DataSecretName = new("w-1")
 
 	return machine
 }
 
-// collected returns the collector's samples, sorted, each as "NAME{LABEL VALUES} VALUE". The label values are ordered by label name.
+// collected returns the collector's samples, sorted, each as "NAME{LABEL VALUES} VALUE". The label values are ordered
+// by label name.
 func collected(t *testing.T, collector prometheus.Collector) []string {
 	t.Helper()
 

@@ -63,8 +63,8 @@ func Rendered() {
 	rendersCounter.WithLabelValues(resultSuccess, bootstrapv1.TalosConfigConfigRenderedReason).Inc()
 }
 
-// RenderFailed counts a failure to render or write a machine config. reason is the condition reason, or empty for a retried
-// failure that changes no condition.
+// RenderFailed counts a failure to render or write a machine config. reason is the condition reason, or empty for a
+// retried failure that changes no condition.
 func RenderFailed(reason string) {
 	rendersCounter.WithLabelValues(resultFailure, cmp.Or(reason, reasonError)).Inc()
 }

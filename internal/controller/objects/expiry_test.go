@@ -17,7 +17,9 @@ import (
 
 func TestWriteIsCanceledWhenItsVerdictExpiresAndNotSentAfterwards(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, checked, sent := NewWithT(t), time.Now().Add(-time.Second), 0
+		g := NewWithT(t)
+		checked := time.Now().Add(-time.Second)
+		sent := 0
 
 		hangs := func(ctx context.Context) error {
 			sent++

@@ -2,8 +2,9 @@
 
 // Package pause reports the Paused condition of all kinds, as the Cluster API contract requires.
 //
-// It writes the same condition as Cluster API's paused package. That package costs every new object an extra write, and cannot report that
-// a TalosHost is paused by its holder or by a move. It also links go-cmp, with which the linker keeps every exported method.
+// It writes the same condition as Cluster API's paused package. That package costs every new object an extra write, and
+// cannot report that a TalosHost is paused by its holder or by a move. It also links go-cmp, with which the linker
+// keeps every exported method.
 package pause
 
 import (
@@ -30,7 +31,8 @@ type Object interface {
 	conditions.Setter
 }
 
-// Set sets the Paused condition from the object's annotation and its Cluster, which may be nil. It reports whether the object is paused.
+// Set sets the Paused condition from the object's annotation and its Cluster, which may be nil. It reports whether the
+// object is paused.
 func Set(object Object, cluster *clusterv1.Cluster) bool {
 	var causes []string
 
@@ -51,16 +53,19 @@ func Set(object Object, cluster *clusterv1.Cluster) bool {
 func SetCondition(object conditions.Setter, paused bool, message string) {
 	condition := metav1.Condition{Type: clusterv1.PausedCondition, Status: metav1.ConditionFalse, Reason: clusterv1.NotPausedReason}
 	if paused {
-		condition.Status, condition.Reason, condition.Message = metav1.ConditionTrue, clusterv1.PausedReason, message
+		condition.Status = metav1.ConditionTrue
+		condition.Reason = clusterv1.PausedReason
+		condition.Message = message
 	}
 
 	conditions.Set(object, condition)
 }
 
-// Ensure calls Set, and writes a change at once. It reports whether to stop, because of a pause or to wait for the cache. version is the
-// resource version after the write, if any.
+// Ensure calls Set, and writes a change at once. It reports whether to stop, because of a pause or to wait for the
+// cache. version is the resource version after the write, if any.
 //
-// whilePaused updates the rest of the status, such as observedGeneration, so that tools such as kstatus do not wait for the pause to end.
+// whilePaused updates the rest of the status, such as observedGeneration, so that tools such as kstatus do not wait for
+// the pause to end.
 func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object Object, whilePaused func()) (stop bool, version string, err error) {
 	before, ok := object.DeepCopyObject().(Object)
 	if !ok {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package resetguard applies the storage guard right before the reset of a host. A Machine's deletion hooks do not suffice: it may have
-// none, and its node may have joined or received replicas since they were removed. Every reconciler that resets a host imports it.
+// Package resetguard applies the storage guard right before the reset of a host. A Machine's deletion hooks do not
+// suffice: it may have none, and its node may have joined or received replicas since they were removed. Every
+// reconciler that resets a host imports it.
 package resetguard
 
 import (
@@ -30,8 +31,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host reports for its
-// Node, if that is known. The storage is read live, and age is that of the oldest fact on return.
+// Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host
+// reports for its Node, if that is known. The storage is read live, and age is that of the oldest fact on return.
 func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string,
 ) (obstacle string, age time.Duration) {
 	if cluster == nil || cluster.Name == "" || !cluster.DeletionTimestamp.IsZero() {
@@ -64,10 +65,13 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 	return obstacle, expiry.Age(read, time.Now())
 }
 
-// ObstacleOfNode is Obstacle for a node whose Machine is gone. Nothing shows that it had no data, so volumes that cannot be read hold it.
+// ObstacleOfNode is Obstacle for a node whose Machine is gone. Nothing shows that it had no data, so volumes that
+// cannot be read hold it.
 func ObstacleOfNode(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, nodeName string) (obstacle string, age time.Duration) {
 	machine := &clusterv1.Machine{}
-	machine.Namespace, machine.Spec.ClusterName, machine.Status.NodeRef.Name = cluster.Namespace, cluster.Name, nodeName
+	machine.Namespace = cluster.Namespace
+	machine.Spec.ClusterName = cluster.Name
+	machine.Status.NodeRef.Name = nodeName
 	machine.Status.Conditions = []metav1.Condition{{Type: controlplanev1.MachineStorageEvacuatedCondition}}
 
 	return Obstacle(ctx, cached, live, cluster, machine, nodeName)
@@ -79,7 +83,8 @@ type reset struct {
 	machine  *clusterv1.Machine
 	identity nodelookup.Identity
 
-	// controlPlane is empty unless the Cluster has a TalosControlPlane, and governing is nil unless a TalosStorage governs the Machine.
+	// controlPlane is empty unless the Cluster has a TalosControlPlane, and governing is nil unless a TalosStorage governs
+	// the Machine.
 	controlPlane *controlplanev1.TalosControlPlane
 	governing    *bootstrapv1.TalosStorage
 
@@ -132,7 +137,7 @@ func (r *reset) waived() bool {
 	unprotected := r.governing == nil && r.controlPlane.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff
 	skipsLonghorn := storage.PolicyOf(r.governing).Delete.Strategy == bootstrapv1.StorageStrategyNone
 
-	return discarded || unprotected || skipsLonghorn && len(checks.Enforced(r.controlPlane).OfDeletions()) == 0
+	return discarded || unprotected || (skipsLonghorn && len(checks.Enforced(r.controlPlane).OfDeletions()) == 0)
 }
 
 func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
@@ -164,7 +169,8 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 	return ""
 }
 
-// unreadable holds a reset only after a sign of data, because a broken node of a cluster that does not respond must stay replaceable.
+// unreadable holds a reset only after a sign of data, because a broken node of a cluster that does not respond must
+// stay replaceable.
 func (r *reset) unreadable(state *longhorn.State) string {
 	reason, _ := state.Unavailable()
 	hadHooks := conditions.Has(r.machine, controlplanev1.MachineStorageEvacuatedCondition)

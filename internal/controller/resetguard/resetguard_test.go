@@ -51,16 +51,19 @@ func TestStorageCheckBeforeAResetIsWaivedByPolicyOrForADiscardedControlPlaneMach
 		"a worker during a restore":    {controlPlane: restoring},
 		"the control plane is deleted": {machine: member, controlPlane: `metadata: {deletionTimestamp: "2026-01-01T00:00:00Z"}`, waived: true},
 	} {
-		r := reset{machine: parse[clusterv1.Machine](t, test.machine), controlPlane: parse[controlplanev1.TalosControlPlane](t, test.controlPlane)}
-		if test.storage != "" {
-			r.governing = parse[bootstrapv1.TalosStorage](t, test.storage)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := reset{machine: parse[clusterv1.Machine](t, test.machine), controlPlane: parse[controlplanev1.TalosControlPlane](t, test.controlPlane)}
+			if test.storage != "" {
+				r.governing = parse[bootstrapv1.TalosStorage](t, test.storage)
+			}
 
-		NewWithT(t).Expect(r.waived()).To(Equal(test.waived), name)
+			NewWithT(t).Expect(r.waived()).To(Equal(test.waived), name)
+		})
 	}
 }
 
-// A Machine is protected if it has had storage hooks, which leave the condition StorageEvacuated, or if a TalosStorage governs it.
+// A Machine is protected if it has had storage hooks, which leave the condition StorageEvacuated, or if a TalosStorage
+// governs it.
 func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 	const (
 		protected   = "status: {conditions: [{type: " + controlplanev1.MachineStorageEvacuatedCondition + `, status: "True"}]}`
@@ -80,8 +83,10 @@ func TestUnreadableStorageHoldsOnlyTheResetOfAProtectedMachine(t *testing.T) {
 		"never initialized":              {state: unreadable, machine: protected, holds: false},
 		"without Longhorn":               {state: longhorn.NotInstalled(), machine: protected, cluster: initialized, holds: false},
 	} {
-		r := reset{controlPlane: &controlplanev1.TalosControlPlane{}, machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
-		NewWithT(t).Expect(r.obstacle(test.state, &storagetest.Source{}) != "").To(Equal(test.holds), name)
+		t.Run(name, func(t *testing.T) {
+			r := reset{controlPlane: &controlplanev1.TalosControlPlane{}, machine: parse[clusterv1.Machine](t, test.machine), cluster: parse[clusterv1.Cluster](t, test.cluster)}
+			NewWithT(t).Expect(r.obstacle(test.state, &storagetest.Source{}) != "").To(Equal(test.holds), name)
+		})
 	}
 
 	governed := reset{controlPlane: &controlplanev1.TalosControlPlane{}, machine: &clusterv1.Machine{}, cluster: parse[clusterv1.Cluster](t, initialized), governing: &bootstrapv1.TalosStorage{}}
@@ -101,15 +106,17 @@ func TestLocalVolumeHoldsTheResetOfAMachineWithoutHooks(t *testing.T) {
 		"the loss is accepted":  {accepted: "pv-db"},
 		"storage safety is off": {settings: `storageSafety: "Off"`},
 	} {
-		machine := parse[clusterv1.Machine](t, "metadata: {name: w1}")
-		machine.Annotations = map[string]string{bootstrapv1.AcceptDataLossAnnotation: test.accepted}
+		t.Run(name, func(t *testing.T) {
+			machine := parse[clusterv1.Machine](t, "metadata: {name: w1}")
+			machine.Annotations = map[string]string{bootstrapv1.AcceptDataLossAnnotation: test.accepted}
 
-		r := reset{
-			machine: machine, identity: nodelookup.Of(machine, nil, nil), governing: parse[bootstrapv1.TalosStorage](t, "spec: {delete: {strategy: None}}"), // waives only Longhorn
-			controlPlane: parse[controlplanev1.TalosControlPlane](t, "spec: {nodeOperations: {"+test.settings+"}}"),
-		}
+			r := reset{
+				machine: machine, identity: nodelookup.Of(machine, nil, nil), governing: parse[bootstrapv1.TalosStorage](t, "spec: {delete: {strategy: None}}"), // waives only Longhorn
+				controlPlane: parse[controlplanev1.TalosControlPlane](t, "spec: {nodeOperations: {"+test.settings+"}}"),
+			}
 
-		holds := !r.waived() && strings.Contains(r.obstacle(longhorn.NotInstalled(), source), "claim default/db")
-		NewWithT(t).Expect(holds).To(Equal(test.holds), name)
+			holds := !r.waived() && strings.Contains(r.obstacle(longhorn.NotInstalled(), source), "claim default/db")
+			NewWithT(t).Expect(holds).To(Equal(test.holds), name)
+		})
 	}
 }

@@ -20,8 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/checks"
 )
 
-// Obstacle explains why the deletion of a protected Machine could not complete, or returns "". It also reports whether only the user can
-// remove the cause. It changes nothing.
+// Obstacle explains why the deletion of a protected Machine could not complete, or returns "". It also reports whether
+// only the user can remove the cause. It changes nothing.
 func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cluster *clusterv1.Cluster, machine *clusterv1.Machine) (message string, needsUser bool) {
 	storages, err := Storages(ctx, c, cluster)
 	if err != nil {
@@ -88,8 +88,9 @@ func RequestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage,
 	return storage.Request{Node: machine.Status.NodeRef.Name, Policy: storage.PolicyOf(governing), Gone: isGone(machine)}.WithAnnotations(machine.Annotations), err
 }
 
-// isGone reports whether the machine no longer exists. A cloud controller manager shows that by deleting the Node. A user can do that too,
-// so the infrastructure must not be ready either. A Node that is merely unreachable may still have its disks.
+// isGone reports whether the machine no longer exists. A cloud controller manager shows that by deleting the Node. A
+// user can do that too, so the infrastructure must not be ready either. A Node that is merely unreachable may still
+// have its disks.
 func isGone(machine *clusterv1.Machine) bool {
 	infrastructureDeleted := conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition) == clusterv1.MachineInfrastructureDeletedReason
 	nodeDeleted := conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) == clusterv1.MachineNodeDeletedReason

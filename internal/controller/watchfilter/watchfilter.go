@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package watchfilter applies the --watch-filter flag inside reconcilers. Cluster API's ResourceHasFilterLabel predicate is not enough,
-// because requeues and requests mapped from other watches bypass it.
+// Package watchfilter applies the --watch-filter flag inside reconcilers. Cluster API's ResourceHasFilterLabel
+// predicate is not enough, because requeues and requests mapped from other watches bypass it.
 package watchfilter
 
 import (

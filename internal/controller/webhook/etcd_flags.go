@@ -22,8 +22,8 @@ const etcd37 = 14
 // listTimeout is the timeout for best-effort reads of other objects.
 const listTimeout = 2 * time.Second
 
-// NeedsLaterEtcd reports whether a Talos version or config contract implies etcd 3.7. It is false for an empty or invalid
-// value.
+// NeedsLaterEtcd reports whether a Talos version or config contract implies etcd 3.7. It is false for an empty or
+// invalid value.
 func NeedsLaterEtcd(talosOrContract string) bool {
 	if talos, err := version.ParseTalos(talosOrContract); err == nil {
 		return talos.Contract().AtLeast(etcd37)
@@ -35,8 +35,8 @@ func NeedsLaterEtcd(talosOrContract string) bool {
 }
 
 // GoneEtcdFlags warns that field selects a Talos version with etcd 3.7 while patches set flags that prevent it from
-// starting. It only warns, because the patches can be fixed later and affected machines get no config until then. Errors
-// listing the patches are ignored.
+// starting. It only warns, because the patches can be fixed later and affected machines get no config until then.
+// Errors listing the patches are ignored.
 func GoneEtcdFlags(ctx context.Context, reader client.Reader, namespace, field string, applies func(*bootstrapv1.TalosConfigPatch) bool) []string {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// introducedBy returns the errors that an update introduces: new ones and those in changed fields. An error in a document or
-// list entry belongs to the whole entry, even if the entry moved.
+// introducedBy returns the errors that an update introduces: new ones and those in changed fields. An error in a
+// document or list entry belongs to the whole entry, even if the entry moved.
 func introducedBy(before, after client.Object, old, found []validation.Fault) ([]validation.Fault, error) {
 	if len(old) == 0 {
 		return found, nil

@@ -35,7 +35,9 @@ spec:
 	}
 
 	for name, test := range tests {
-		NewWithT(t).Expect(at(object, test.path)).To(Equal(test.want), name)
+		t.Run(name, func(t *testing.T) {
+			NewWithT(t).Expect(at(object, test.path)).To(Equal(test.want), name)
+		})
 	}
 }
 
@@ -56,6 +58,8 @@ func TestCountOfJSONValuesIgnoresCommasInsideStrings(t *testing.T) {
 		`{"a":"1,2,3","b":"\",,"}`:      2,
 		`{"a":"\\","b":2,"c":"\\\",,"}`: 3,
 	} {
-		NewWithT(t).Expect(countValues([]byte(text))).To(Equal(want), text)
+		t.Run(text, func(t *testing.T) {
+			NewWithT(t).Expect(countValues([]byte(text))).To(Equal(want), text)
+		})
 	}
 }

@@ -23,8 +23,8 @@ const (
 	maxLargeAtOnce    = 4 << 20
 )
 
-// readTimeout limits reading the body of an admitted request. The API server sends it immediately and by default waits ten
-// seconds for the response; a stalled client must not hold the budget that long.
+// readTimeout limits reading the body of an admitted request. The API server sends it immediately and by default waits
+// ten seconds for the response; a stalled client must not hold the budget that long.
 const readTimeout = 2 * time.Second
 
 // RequestLimiter caps the total size of the admission requests that a manager processes concurrently.
@@ -73,8 +73,8 @@ func (r *RequestLimiter) of(request *http.Request) (*semaphore.Weighted, int64) 
 	}
 }
 
-// setBodyDeadline sets a deadline for reading the body only. The server clears it at the end of the body, when it starts watching for
-// a disconnect, and at the end of the request.
+// setBodyDeadline sets a deadline for reading the body only. The server clears it at the end of the body, when it
+// starts watching for a disconnect, and at the end of the request.
 func (r *RequestLimiter) setBodyDeadline(out http.ResponseWriter, request *http.Request) error {
 	if request.Body == nil || request.Body == http.NoBody {
 		return nil
@@ -88,15 +88,15 @@ func (r *RequestLimiter) setBodyDeadline(out http.ResponseWriter, request *http.
 	return err
 }
 
-// Spec size limits. A larger spec is not worth validating: a machine config must fit in a 1 MiB Secret, etcd accepts little
-// more, and no machine has that many settings.
+// Spec size limits. A larger spec is not worth validating: a machine config must fit in a 1 MiB Secret, etcd accepts
+// little more, and no machine has that many settings.
 const (
 	maxSpec   = 1 << 20
 	maxValues = 20_000
 )
 
-// checkSize rejects an oversized spec before validation. An update may stay oversized if it does not grow, so that objects
-// that predate the limit can be shrunk gradually.
+// checkSize rejects an oversized spec before validation. An update may stay oversized if it does not grow, so that
+// objects that predate the limit can be shrunk gradually.
 func checkSize(request admission.Request) *field.Error {
 	now, fault := sizeOf(request.Object.Raw)
 	if fault != nil {
@@ -145,7 +145,8 @@ func sizeOf(raw []byte) (size, *field.Error) {
 
 // countValues counts the values of a JSON text by the commas between them.
 func countValues(text []byte) int {
-	values, inString := 1, false
+	values := 1
+	inString := false
 
 	for i := 0; i < len(text); i++ {
 		switch {

@@ -23,7 +23,8 @@ func TestLargeRequestsWaitForTheRequestBudget(t *testing.T) {
 	g := NewWithT(t)
 	g.SetDefaultEventuallyTimeout(time.Minute)
 
-	entered, leave := make(chan int64, 4), make(chan struct{})
+	entered := make(chan int64, 4)
+	leave := make(chan struct{})
 	limiter := NewRequestLimiter()
 	handler := limiter.limit(http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
 		entered <- request.ContentLength
@@ -110,7 +111,8 @@ func TestStalledClientDoesNotHoldTheRequestBudget(t *testing.T) {
 			g.Expect(limiter.readTimeout).To(And(Equal(readTimeout), BeNumerically("<=", 2*time.Second)), "a fraction of what the API server waits")
 			limiter.readTimeout = time.Second // enough for a mebibyte, even on a busy host
 
-			failed, entered := make(chan error, 1), make(chan struct{}, 1)
+			failed := make(chan error, 1)
+			entered := make(chan struct{}, 1)
 			server := httptest.NewUnstartedServer(limiter.limit(http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
 				if request.Header.Get("Silent") != "" {
 					entered <- struct{}{}

@@ -208,8 +208,8 @@ func capWarnings(warnings []string) admission.Warnings {
 	return all
 }
 
-// ChangeOfTemplate is a Validator.Change that makes templates immutable. It allows the topology controller's dry runs, which
-// decide whether to create a new template.
+// ChangeOfTemplate is a Validator.Change that makes templates immutable. It allows the topology controller's dry runs,
+// which decide whether to create a new template.
 func ChangeOfTemplate[T client.Object](request admission.Request, _, after T) (field.ErrorList, []string) {
 	if topology.IsDryRunRequest(request, after) {
 		return nil, nil

@@ -32,12 +32,14 @@ func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
 			s.Machines[cp02].Differences = []controlplane.Difference{{Field: "talosConfigSpec.install.disk", Message: "another disk"}}
 		},
 	} {
-		s := edited(healthyReplicas(3), originAdopted, change)
+		t.Run(wantInMessage, func(t *testing.T) {
+			s := edited(healthyReplicas(3), originAdopted, change)
 
-		d := controlplane.Plan(s)
-		if d.Action != (controlplane.Wait{}) || d.Reason != controlplanev1.PlanAdoptionIncompleteReason || !strings.Contains(d.Message, wantInMessage) || needsAPIServerProbe(s) {
-			t.Errorf("want a wait because %q, got %+v", wantInMessage, d)
-		}
+			d := controlplane.Plan(s)
+			if d.Action != (controlplane.Wait{}) || d.Reason != controlplanev1.PlanAdoptionIncompleteReason || !strings.Contains(d.Message, wantInMessage) || needsAPIServerProbe(s) {
+				t.Errorf("want a wait because %q, got %+v", wantInMessage, d)
+			}
+		})
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// apply performs a planned action on the model and records any invariant that it violates. If interrupted is true, the controller is killed
-// between the action's two writes.
+// apply performs a planned action on the model and records any invariant that it violates. If interrupted is true, the
+// controller is killed between the action's two writes.
 func (w *world) apply(action controlplane.Action, interrupted bool) {
 	hadQuorum := w.quorum(0)
 
@@ -19,7 +19,8 @@ func (w *world) apply(action controlplane.Action, interrupted bool) {
 		return
 	case controlplane.AdoptMachine:
 		n := w.node(a.Machine)
-		n.Ours, n.Orphan = true, false
+		n.Ours = true
+		n.Orphan = false
 	case controlplane.AddHook:
 		if n := w.node(a.Machine); n.released {
 			w.violation("%s has its hook restored right after its release", a.Machine)
@@ -105,8 +106,8 @@ func (w *world) checkControlPlaneDeletion() {
 	}
 }
 
-// bootstrap makes a node start a single-member cluster some ticks later, or never if the call is lost. interrupted kills the controller
-// before the call.
+// bootstrap makes a node start a single-member cluster some ticks later, or never if the call is lost. interrupted
+// kills the controller before the call.
 func (w *world) bootstrap(machine string, interrupted bool) {
 	if w.controlPlaneRecord.Record.Machine != machine || w.secretRecord.Record.Machine != machine {
 		w.violation("etcd is bootstrapped on %s without a record in both places", machine)
@@ -128,7 +129,8 @@ func (w *world) bootstrap(machine string, interrupted bool) {
 		w.violation("Bootstrap is called on %s at %s, and again at %s", machine, called, w.now)
 	}
 
-	n.BootstrapCalled, n.etcdStartTicks = w.now, 2
+	n.BootstrapCalled = w.now
+	n.etcdStartTicks = 2
 
 	switch {
 	case w.rng != nil && w.rng.IntN(8) == 0, n.startFails:
@@ -148,10 +150,13 @@ func (w *world) start(n *node) {
 		w.violation("etcd is bootstrapped a second time")
 	}
 
-	n.member, n.data, n.staleView = w.add(n), true, nil // the controller observes before it bootstraps
+	n.member = w.add(n)
+	n.data = true
+	n.staleView = nil // the controller observes before it bootstraps
 
 	m := w.memberBy(n.member)
-	m.learner, m.started = false, true
+	m.learner = false
+	m.started = true
 }
 
 func (w *world) create(a controlplane.CreateMachine) {
@@ -173,8 +178,8 @@ func (w *world) create(a controlplane.CreateMachine) {
 		w.violation("a machine is created while another is being deleted")
 	}
 
-	// Creating a machine is a violation while an etcd voter is down, because the voter may stay down. A learner soon finishes joining, so
-	// it is not counted.
+	// Creating a machine is a violation while an etcd voter is down, because the voter may stay down. A learner soon
+	// finishes joining, so it is not counted.
 	if up, all := w.voters(0); up < all && len(w.nodes) > 0 {
 		w.violation("a machine is created while %d of %d voters are down: etcd may reject it", all-up, all)
 	}
@@ -184,7 +189,8 @@ func (w *world) create(a controlplane.CreateMachine) {
 	}
 
 	n := w.machine()
-	n.FailureDomain, n.RemediationFor = a.FailureDomain, a.Remediation
+	n.FailureDomain = a.FailureDomain
+	n.RemediationFor = a.Remediation
 
 	if w.rng != nil && w.rng.IntN(3) == 0 {
 		n.pullTicks = w.rng.IntN(8)
@@ -232,8 +238,8 @@ func (w *world) delete(machine string) {
 	w.userDeletes(n)
 }
 
-// remediate records which machine is being replaced. It reports a violation if a remediation starts before the previous one has its
-// replacement, unless this machine blocks that replacement from joining.
+// remediate records which machine is being replaced. It reports a violation if a remediation starts before the previous
+// one has its replacement, unless this machine blocks that replacement from joining.
 func (w *world) remediate(record controlplane.RemediationRecord) {
 	if last := w.remediation; last != nil && last.Machine != record.Machine && w.node(last.Machine) == nil {
 		replaced := false
@@ -340,8 +346,8 @@ func (w *world) remove(a controlplane.RemoveEtcdMember) {
 		w.violation("the member of %s is removed although its Machine has not been restored yet", m.host)
 	}
 
-	// Removing a live member during an in-place operation on another machine is a violation. It is allowed if the member looks dead to the
-	// controller, even if only because a probe result is stale.
+	// Removing a live member during an in-place operation on another machine is a violation. It is allowed if the member
+	// looks dead to the controller, even if only because a probe result is stale.
 	if w.busy(n) && n != nil && n.up && n.reachable && n.staleView == nil && n.member == a.Member && !n.foreign && m.started {
 		w.violation("live member %s is removed during an in-place operation on another machine", a.Member)
 	}
@@ -355,8 +361,8 @@ func (w *world) release(machine string) {
 		w.violation("the hook of %s is removed before the deletion reaches it", machine)
 	}
 
-	// Releasing the hook is a violation only if the machine is a voting member. A learner has no vote, and the controller cannot tell
-	// whether it will ever finish joining.
+	// Releasing the hook is a violation only if the machine is a voting member. A learner has no vote, and the controller
+	// cannot tell whether it will ever finish joining.
 	m := w.memberBy(n.member)
 	if m != nil && !m.learner && w.initialized {
 		w.violation("the hook of %s is removed while it is a voting member of etcd", machine)
@@ -372,7 +378,8 @@ func (w *world) release(machine string) {
 		}
 	}
 
-	n.Hook, n.released = false, m == nil
+	n.Hook = false
+	n.released = m == nil
 
 	if w.rng != nil {
 		n.deletionTicks = w.rng.IntN(4)

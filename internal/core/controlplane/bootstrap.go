@@ -23,8 +23,8 @@ import (
 // repeating it would interrupt that.
 const BootstrapWait = 5 * time.Minute
 
-// planBootstrap bootstraps etcd exactly once, across restarts and lost status. It writes the record first, calls only the
-// recorded Machine, and only while every Machine that ever had an address reports no etcd data.
+// planBootstrap bootstraps etcd exactly once, across restarts and lost status. It writes the record first, calls only
+// the recorded Machine, and only while every Machine that ever had an address reports no etcd data.
 //
 // Its waits do not block later steps, so a Machine that never starts can be deleted or remediated.
 func planBootstrap(p *planner) *Decision {
@@ -170,7 +170,8 @@ func etcdLostAdvice(p *planner) string {
 
 // invalidRecord stops everything when the records cannot be trusted.
 func invalidRecord(p *planner) *Decision {
-	own, bundle := p.ControlPlane.Bootstrap, p.ControlPlane.BundleBootstrap
+	own := p.ControlPlane.Bootstrap
+	bundle := p.ControlPlane.BundleBootstrap
 
 	switch {
 	case own.Problem != "":
@@ -189,7 +190,8 @@ func invalidRecord(p *planner) *Decision {
 
 // record returns the bootstrap record and whether both copies exist and match.
 func (p *planner) record() (*BootstrapRecord, bool) {
-	own, bundle := p.ControlPlane.Bootstrap, p.ControlPlane.BundleBootstrap
+	own := p.ControlPlane.Bootstrap
+	bundle := p.ControlPlane.BundleBootstrap
 
 	switch {
 	case own.Set && bundle.Set:
@@ -278,8 +280,8 @@ func awaitEtcdDataReports(p *planner) *Decision {
 		prose.Named(uncertain))
 }
 
-// releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and then break
-// its quorum.
+// releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and
+// then break its quorum.
 func releasedMachines(p *planner) *Decision {
 	var going []string
 
@@ -297,8 +299,8 @@ func releasedMachines(p *planner) *Decision {
 		"Cannot bootstrap etcd while a Machine is being deleted, because its node could join and then break quorum. See its Deleting condition: %s", prose.Names(going))
 }
 
-// servedElsewhere blocks bootstrap and the first Machine while another control plane serves this cluster. One response is recorded,
-// because a later failed probe may be transient.
+// servedElsewhere blocks bootstrap and the first Machine while another control plane serves this cluster. One response
+// is recorded, because a later failed probe may be transient.
 func servedElsewhere(p *planner) *Decision {
 	switch {
 	case p.ControlPlane.ServedElsewhere:
@@ -314,8 +316,9 @@ func servedElsewhere(p *planner) *Decision {
 	}
 }
 
-// NeedsEndpointProbe reports whether the decision creates the first Machine, bootstraps etcd, or releases a Machine that may run a
-// preexisting etcd. The observer must then probe the endpoint for an API server. No response proves nothing.
+// NeedsEndpointProbe reports whether the decision creates the first Machine, bootstraps etcd, or releases a Machine
+// that may run a preexisting etcd. The observer must then probe the endpoint for an API server. No response proves
+// nothing.
 func NeedsEndpointProbe(s Snapshot) bool {
 	p := newPlanner(&s)
 	if p.initialized {
@@ -347,8 +350,8 @@ func (m *Machine) hasEtcdData() bool {
 	return m.Etcd.Answered && (m.Etcd.Data == etcd.DataPresent || m.Etcd.Self != 0)
 }
 
-// notStartedReason explains why a Machine cannot be bootstrapped yet. Config and infrastructure problems come first, because they
-// cause a missing address.
+// notStartedReason explains why a Machine cannot be bootstrapped yet. Config and infrastructure problems come first,
+// because they cause a missing address.
 func (m *Machine) notStartedReason() string {
 	notProvisioned := m.notProvisioned()
 

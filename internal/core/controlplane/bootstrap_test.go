@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// While etcd is still to be bootstrapped on cp01, the deleting Machine cp02 keeps its pre-terminate hook. The hook is removed only if the
-// bootstrap would otherwise wait for cp02.
+// While etcd is still to be bootstrapped on cp01, the deleting Machine cp02 keeps its pre-terminate hook. The hook is
+// removed only if the bootstrap would otherwise wait for cp02.
 func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T) {
 	t.Parallel()
 
@@ -33,14 +33,16 @@ func TestDeletingMachineKeepsItsHookUnlessItBlocksTheEtcdBootstrap(t *testing.T)
 	}
 
 	for name, tc := range cases {
-		d := controlplane.Plan(edited(healthyReplicas(2), withoutEtcdDataOrRecord, deletingAtEtcdHook(cp02), tc.change))
-		hook, _ := d.Action.(controlplane.ReleaseHook)
-		check.EqualIn(t, name+": "+d.Message, tc.releasesHookOf, hook.Machine)
+		t.Run(name, func(t *testing.T) {
+			d := controlplane.Plan(edited(healthyReplicas(2), withoutEtcdDataOrRecord, deletingAtEtcdHook(cp02), tc.change))
+			hook, _ := d.Action.(controlplane.ReleaseHook)
+			check.EqualIn(t, name+": "+d.Message, tc.releasesHookOf, hook.Machine)
+		})
 	}
 }
 
-// If the only Machine's pre-terminate hook was removed before any API server responded, the etcd bootstrap is not recorded as done, even if
-// etcd and the API server come up on that Machine afterwards.
+// If the only Machine's pre-terminate hook was removed before any API server responded, the etcd bootstrap is not
+// recorded as done, even if etcd and the API server come up on that Machine afterwards.
 func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 	t.Parallel()
 
@@ -54,13 +56,14 @@ func TestBootstrapIsNotRecordedOnceTheSoleMachinesHookIsRemoved(t *testing.T) {
 		"hook removed, and its etcd has another member": {healthyReplicas(1), with(hookRemoved, secondMember), restoresHook},
 		"hook kept, so its etcd will last":              {healthyReplicas(1), with(hookRemoved, func(s *controlplane.Snapshot) { s.Machines[cp01].Hook = true }), recordsBootstrapDone("cp01")},
 		"initialized earlier, and its hook was removed": {healthyReplicas(1), with(hookRemoved, func(s *controlplane.Snapshot) {
-			s.ControlPlane.Bootstrap.Record.Done, s.ControlPlane.BundleBootstrap.Record.Done = true, true
+			s.ControlPlane.Bootstrap.Record.Done = true
+			s.ControlPlane.BundleBootstrap.Record.Done = true
 		}), restoresHook},
 	})
 }
 
-// The etcd bootstrap is recorded on the control plane and on the secrets bundle. If either record names cp01, etcd is not bootstrapped on
-// another machine, even though no machine has etcd data.
+// The etcd bootstrap is recorded on the control plane and on the secrets bundle. If either record names cp01, etcd is
+// not bootstrapped on another machine, even though no machine has etcd data.
 //
 // contract: etcd is bootstrapped once, whichever part of the status is lost.
 func TestBootstrapRecordPreventsASecondBootstrap(t *testing.T) {

@@ -16,7 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// healthyReplicas returns a control plane in steady state: Machines cp01, cp02 and so on, with etcd members 1, 2 and so on. cp01 is the oldest, and leads.
+// healthyReplicas returns a control plane in steady state: Machines cp01, cp02 and so on, with etcd members 1, 2 and so
+// on. cp01 is the oldest, and leads.
 func healthyReplicas(n int32) controlplane.Snapshot {
 	record := bootstrapDoneOn("cp1")
 	s := controlplane.Snapshot{
@@ -37,10 +38,17 @@ func healthyReplicas(n int32) controlplane.Snapshot {
 	for i := range int(n) {
 		w.create(controlplane.CreateMachine{})
 		m := w.nodes[i]
-		m.up, m.provisioned, m.joined, m.Addresses, m.NodeName, m.bootTicks = true, true, true, []string{m.address}, m.Name, 0
-		m.member, m.data = w.add(m), true
+		m.up = true
+		m.provisioned = true
+		m.joined = true
+		m.Addresses = []string{m.address}
+		m.NodeName = m.Name
+		m.bootTicks = 0
+		m.member = w.add(m)
+		m.data = true
 		m.RecordedMembers = []etcd.MemberID{m.member}
-		w.members[i].learner, w.members[i].started = false, true
+		w.members[i].learner = false
+		w.members[i].started = true
 	}
 
 	w.leader = 1
@@ -69,7 +77,9 @@ func killAndMarkForRemediation(m *controlplane.Machine) {
 // clearEtcdState makes a Machine's node report no etcd data, and removes the Machine's recorded member and address.
 func clearEtcdState(s *controlplane.Snapshot, i int) {
 	m := &s.Machines[i]
-	m.Etcd, m.RecordedMembers, m.HadAddress = etcd.View{Answered: true, Data: etcd.DataAbsent}, nil, true
+	m.Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent}
+	m.RecordedMembers = nil
+	m.HadAddress = true
 }
 
 var noRecord controlplane.BootstrapMark
@@ -153,7 +163,10 @@ func TestNothingIsDoneWhileUpToDatePausedOrWithoutACluster(t *testing.T) {
 		"steady state":          {healthyReplicas(3), unchanged, decision{controlplane.Rest{}, controlplanev1.PlanUpToDateReason}},
 		"no Cluster":            {healthyReplicas(3), func(s *controlplane.Snapshot) { s.Cluster = nil }, wait(controlplanev1.PlanClusterMissingReason)},
 		"the Cluster is paused": {healthyReplicas(3), func(s *controlplane.Snapshot) { s.Cluster.Paused = true }, wait(controlplanev1.PlanPausedReason)},
-		"the control plane is paused, even though it is deleted": {healthyReplicas(3), func(s *controlplane.Snapshot) { s.ControlPlane.Paused, s.ControlPlane.Deleting = true, true }, wait(controlplanev1.PlanPausedReason)},
+		"the control plane is paused, even though it is deleted": {healthyReplicas(3), func(s *controlplane.Snapshot) {
+			s.ControlPlane.Paused = true
+			s.ControlPlane.Deleting = true
+		}, wait(controlplanev1.PlanPausedReason)},
 	})
 }
 
@@ -218,7 +231,8 @@ func TestDeletedControlPlaneReleasesMachinesThatItNoLongerOwns(t *testing.T) {
 func TestMissingBootstrapRecordIsCopiedAndAnInvalidOneIsReported(t *testing.T) {
 	records := func(onControlPlane, onSecret controlplane.BootstrapMark) edit {
 		return func(s *controlplane.Snapshot) {
-			s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = onControlPlane, onSecret
+			s.ControlPlane.Bootstrap = onControlPlane
+			s.ControlPlane.BundleBootstrap = onSecret
 		}
 	}
 	recordsDiffer := records(bootstrapDoneOn("cp01"), bootstrapDoneOn("cp02"))
@@ -250,13 +264,17 @@ func TestEtcdBootstrapWaitsForSecretsAndForEveryMachineThatMayHaveData(t *testin
 	checkDecisions(t, map[string]planCase{
 		"cp01 had an address before a move, so it may have data": {
 			edited(healthyReplicas(2), withoutEtcdDataOrRecord), func(s *controlplane.Snapshot) {
-				s.Machines[cp01].Addresses, s.Machines[cp01].Etcd = nil, etcd.View{}
+				s.Machines[cp01].Addresses = nil
+				s.Machines[cp01].Etcd = etcd.View{}
 			},
 			wait(controlplanev1.PlanBootstrapUnprovenReason),
 		},
 		"cp01 never had an address, so it has no data": {
 			edited(healthyReplicas(2), withoutEtcdDataOrRecord), func(s *controlplane.Snapshot) {
-				s.Machines[cp01].Addresses, s.Machines[cp01].Etcd, s.Machines[cp01].HadAddress, s.Machines[cp01].AddressRecorded = nil, etcd.View{}, false, false
+				s.Machines[cp01].Addresses = nil
+				s.Machines[cp01].Etcd = etcd.View{}
+				s.Machines[cp01].HadAddress = false
+				s.Machines[cp01].AddressRecorded = false
 			},
 			recordsBootstrapOn("cp02"),
 		},
@@ -286,7 +304,10 @@ func TestMemberThatJoinedDuringADeletionIsRemovedUnlessItMayBelongToAnotherMachi
 		},
 		"hook removed without a member, and its unreachable node has joined under another name": {
 			healthyReplicas(3), with(deletedUpTo(cp03, pastHook), withoutEtcdHook(cp03), noMemberOrAddressRecorded(cp03), unreachable(cp03),
-				withMember(cp03Member, func(m *etcd.Member) { m.Name, m.PeerURLs = "unknown-hostname", []string{"https://172.16.0.9:2380"} })),
+				withMember(cp03Member, func(m *etcd.Member) {
+					m.Name = "unknown-hostname"
+					m.PeerURLs = []string{"https://172.16.0.9:2380"}
+				})),
 			decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 		"hook removed without a member, and one is being added for a starting machine": {
@@ -312,7 +333,10 @@ func TestMemberThatJoinedDuringADeletionIsRemovedUnlessItMayBelongToAnotherMachi
 		},
 		"a deleted machine was reset, rejoined with another address, and is unreachable": {
 			healthyReplicas(3), with(unreachable(cp03), healthUnknown(cp03), deletingAtEtcdHook(cp03),
-				withMember(cp03Member, func(m *etcd.Member) { m.ID, m.PeerURLs = rejoinedMember, []string{"https://10.0.0.44:2380"} })),
+				withMember(cp03Member, func(m *etcd.Member) {
+					m.ID = rejoinedMember
+					m.PeerURLs = []string{"https://10.0.0.44:2380"}
+				})),
 			decision{controlplane.RemoveEtcdMember{Machine: "cp03", Member: rejoinedMember, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason},
 		},
 	})

@@ -14,7 +14,8 @@ import (
 
 // Percentages of the quota.
 const (
-	// A database from nearlyFull on is defragmented if that frees worthFreeing. From almostFull on, that waits for no maintenance window.
+	// A database from nearlyFull on is defragmented if that frees worthFreeing. From almostFull on, that waits for no
+	// maintenance window.
 	nearlyFull, almostFull, worthFreeing = 70, 85, 10
 
 	// During the alarm, a database is defragmented if that frees anything. The alarm is ended once all are below stillFull.
@@ -38,7 +39,7 @@ func planDefragmentation(p *planner) *Decision {
 	needsEveryMember := p.etcd.Voters()-1 < etcd.Quorum(p.etcd.Voters())
 	busy := len(p.leaving) > 0 || otherOperation(p, nil) != nil
 
-	if busy || !p.etcd.MayAdd().OK || needsEveryMember && !ptr.Deref(settings.AllowDowntime, false) {
+	if busy || !p.etcd.MayAdd().OK || (needsEveryMember && !ptr.Deref(settings.AllowDowntime, false)) {
 		return nil
 	}
 

@@ -47,11 +47,11 @@ type Stored struct {
 	Contract string
 }
 
-// Differences compares a Machine with the spec semantically: empty lists, explicit defaults and the pinned contract equal
-// their unset forms, so upgrading Ichor causes no rollout.
+// Differences compares a Machine with the spec semantically: empty lists, explicit defaults and the pinned contract
+// equal their unset forms, so upgrading Ichor causes no rollout.
 //
-// It ignores fields that propagate without a rollout (metadata, timeouts, taints, readiness gates), the failure domain and
-// the provider ID.
+// It ignores fields that propagate without a rollout (metadata, timeouts, taints, readiness gates), the failure domain
+// and the provider ID.
 func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now time.Time) []Difference {
 	var out []Difference
 

@@ -51,8 +51,8 @@ func loadStoredMachine(t *testing.T, name string) *storedObjects {
 	return out
 }
 
-// Objects stored by earlier versions must not differ from the spec that they were created from. Never edit a fixture; add a file for each
-// new stored format.
+// Objects stored by earlier versions must not differ from the spec that they were created from. Never edit a fixture;
+// add a file for each new stored format.
 func TestMachinesStoredByEarlierIchorReleasesNeedNoReplacement(t *testing.T) {
 	t.Parallel()
 
@@ -72,8 +72,9 @@ func TestMachinesStoredByEarlierIchorReleasesNeedNoReplacement(t *testing.T) {
 func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) {
 	t.Parallel()
 
-	// Each case starts from a Machine that matches its spec: Kubernetes v1.36.1, template cp-1, config contract v1.14, disk /dev/sda, a
-	// hostname source and two patchRefs. It was created nine months ago. A case without want expects no difference.
+	// Each case starts from a Machine that matches its spec: Kubernetes v1.36.1, template cp-1, config contract v1.14,
+	// disk /dev/sda, a hostname source and two patchRefs. It was created nine months ago. A case without want expects no
+	// difference.
 	rolloutAfter := func(at time.Time) func(*storedObjects) {
 		return func(s *storedObjects) { s.Spec.Rollout.After = metav1.NewTime(at) }
 	}
@@ -130,7 +131,8 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 		"a contract, and the machine's is unknown": {
 			change: func(s *storedObjects) {
 				s.Spec.TalosConfigSpec.ConfigContract = "v1.13"
-				s.Config.Status.ConfigContract, s.Contract = "", ""
+				s.Config.Status.ConfigContract = ""
+				s.Contract = ""
 			},
 		},
 		"metadata, timeouts, taints and gates": {
@@ -150,9 +152,11 @@ func TestOnlySpecChangesThatRequireARolloutAreListedAsDifferences(t *testing.T) 
 	}
 
 	for name, tc := range cases {
-		s := loadStoredMachine(t, "0001-full.yaml")
-		tc.change(s)
-		check.EqualIn(t, name, tc.want, s.differences())
+		t.Run(name, func(t *testing.T) {
+			s := loadStoredMachine(t, "0001-full.yaml")
+			tc.change(s)
+			check.EqualIn(t, name, tc.want, s.differences())
+		})
 	}
 }
 
@@ -186,7 +190,9 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 
 	const ourUID, backupHook = "our-control-plane", clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/backup"
 
-	created, deleted, remediated := now.Add(-time.Hour), now.Add(-time.Minute), time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC)
+	created := now.Add(-time.Hour)
+	deleted := now.Add(-time.Minute)
+	remediated := time.Date(2026, 3, 1, 9, 0, 0, 0, time.UTC)
 	machine := &clusterv1.Machine{
 		ObjectMeta: metav1.ObjectMeta{
 			Name: "cp01", CreationTimestamp: metav1.NewTime(created), DeletionTimestamp: new(metav1.NewTime(deleted)),
@@ -209,7 +215,8 @@ func TestRolloutReadsMachineStateFromOwnersAnnotationsAndStatus(t *testing.T) {
 			},
 		},
 	}
-	spec, stored := &controlplanev1.TalosControlPlaneSpec{Version: "v1.36.1"}, controlplane.Stored{Machine: machine}
+	spec := &controlplanev1.TalosControlPlaneSpec{Version: "v1.36.1"}
+	stored := controlplane.Stored{Machine: machine}
 
 	got, err := controlplane.MachineOf(spec, ourUID, stored, now)
 	check.NoError(t, err)
@@ -253,9 +260,11 @@ func TestAnyTraceOfProvisioningShowsThatAMachineHadAnAddress(t *testing.T) {
 		"a Node":              {machine: &clusterv1.Machine{Status: clusterv1.MachineStatus{NodeRef: clusterv1.MachineNodeReference{Name: "a"}}}, hadAddress: true},
 		"an address":          {machine: &clusterv1.Machine{Status: clusterv1.MachineStatus{Addresses: []clusterv1.MachineAddress{{Type: "InternalIP", Address: "10.0.0.1"}}}}, hadAddress: true},
 	} {
-		got, err := readMachine(tc.machine)
-		check.NoError(t, err, name)
-		check.EqualIn(t, name, tc.hadAddress, got.HadAddress)
+		t.Run(name, func(t *testing.T) {
+			got, err := readMachine(tc.machine)
+			check.NoError(t, err, name)
+			check.EqualIn(t, name, tc.hadAddress, got.HadAddress)
+		})
 	}
 }
 
@@ -264,8 +273,10 @@ func TestInvalidMachineAnnotationIsNamedInTheError(t *testing.T) {
 		controlplanev1.EtcdMembersAnnotation:    "8e9e,not-hexadecimal",
 		controlplanev1.RemediationForAnnotation: "{}", // names no Machine
 	} {
-		_, err := readMachine(annotatedMachine(annotation, invalid))
-		check.ErrorContains(t, err, annotation)
+		t.Run(annotation, func(t *testing.T) {
+			_, err := readMachine(annotatedMachine(annotation, invalid))
+			check.ErrorContains(t, err, annotation)
+		})
 	}
 }
 

@@ -26,8 +26,8 @@ func Disrupts(s Snapshot, action Action) string {
 	return ""
 }
 
-// removesDeadMember reports whether the action removes an unhealthy etcd member. That never waits for a node operation, which may
-// itself be waiting for etcd to become healthy.
+// removesDeadMember reports whether the action removes an unhealthy etcd member. That never waits for a node operation,
+// which may itself be waiting for etcd to become healthy.
 func (p *planner) removesDeadMember(action Action) bool {
 	remove, ok := action.(RemoveEtcdMember)
 	if !ok {
@@ -61,8 +61,8 @@ func storageAllows(_ *planner, m *Machine) *Decision {
 	return wait(reason, "Waiting to delete Machine %s: %s", m.Name, m.StorageBlocker)
 }
 
-// needsSurge reports whether the replacement of a deleted Machine must be created first, to receive its volume replicas or to take its
-// place in etcd. It allows one Machine above spec.replicas, and only while storage holds every deletion.
+// needsSurge reports whether the replacement of a deleted Machine must be created first, to receive its volume replicas
+// or to take its place in etcd. It allows one Machine above spec.replicas, and only while storage holds every deletion.
 func (p *planner) needsSurge() bool {
 	return len(p.ours) < p.replicas()+p.surge() &&
 		slices.ContainsFunc(p.leaving, func(m *Machine) bool { return m.NeedsStorageNode || p.heldOutsideEtcd(m) }) &&
@@ -72,8 +72,8 @@ func (p *planner) needsSurge() bool {
 // heldByStorage reports whether a deleted Machine waits for storage, and keeps a working etcd member meanwhile.
 func (m *Machine) heldByStorage() bool { return m.Hook && m.StorageBlocker != "" }
 
-// removeHeldMember removes the dead member of a Machine that storage holds, because no other can join until then. The condition stays
-// true during a short outage.
+// removeHeldMember removes the dead member of a Machine that storage holds, because no other can join until then. The
+// condition stays true during a short outage.
 func removeHeldMember(p *planner, m *Machine) *Decision {
 	members := p.etcd.MembersOf(m.Name)
 	dead := len(members) > 0 && p.obstructs(m) && !m.isConditionTrue(controlplanev1.MachineEtcdMemberHealthyCondition)
@@ -90,8 +90,8 @@ func (p *planner) heldOutsideEtcd(m *Machine) bool {
 	return m.Deletion != nil && m.heldByStorage() && len(p.possibleMembers(m)) == 0 && p.etcd.HasQuorum().OK
 }
 
-// remediatesDuringStorageWait reports whether a Machine can be remediated while storage holds a deletion. That deletion may be waiting
-// for a surge Machine that never joins.
+// remediatesDuringStorageWait reports whether a Machine can be remediated while storage holds a deletion. That deletion
+// may be waiting for a surge Machine that never joins.
 func (p *planner) remediatesDuringStorageWait() bool {
 	return slices.ContainsFunc(p.leaving, (*Machine).heldByStorage) &&
 		slices.ContainsFunc(p.unhealthy(), func(m *Machine) bool { return mayReplace(p, m) == nil })

@@ -14,7 +14,8 @@ import (
 func TestDeletionHeldByStorageStillAllowsOneSurgeMachineAndTheRemovalOfDeadMembers(t *testing.T) {
 	cp02DeletionNeedsStorageNode := func(s *controlplane.Snapshot) {
 		markDeleting(s, cp02, deletionStarted)
-		s.Machines[cp02].StorageBlocker, s.Machines[cp02].NeedsStorageNode = "1 volume blocks node cp02", true
+		s.Machines[cp02].StorageBlocker = "1 volume blocks node cp02"
+		s.Machines[cp02].NeedsStorageNode = true
 	}
 
 	surgeMachineNeverJoined := func(s *controlplane.Snapshot) {
@@ -22,7 +23,10 @@ func TestDeletionHeldByStorageStillAllowsOneSurgeMachineAndTheRemovalOfDeadMembe
 
 		surge := healthyReplicas(4).Machines[cp04]
 		killAndMarkForRemediation(&surge)
-		surge.NodeName, surge.RecordedMembers, surge.AddressRecorded, surge.Etcd = "", nil, true, etcd.View{}
+		surge.NodeName = ""
+		surge.RecordedMembers = nil
+		surge.AddressRecorded = true
+		surge.Etcd = etcd.View{}
 		s.Machines = append(s.Machines, surge)
 		s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: surge.Name}
 	}

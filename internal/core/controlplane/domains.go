@@ -7,14 +7,16 @@ import (
 	"slices"
 )
 
-// emptiestFailureDomain is the failure domain for a new machine: the one with the fewest machines that are up to date, so that a rollout ends in
-// balance, then the one with the fewest machines, then by name. Empty when the Cluster has none for control planes.
+// emptiestFailureDomain is the failure domain for a new machine: the one with the fewest machines that are up to date,
+// so that a rollout ends in balance, then the one with the fewest machines, then by name. Empty when the Cluster has
+// none for control planes.
 func (p *planner) emptiestFailureDomain() string {
 	if len(p.Cluster.FailureDomains) == 0 {
 		return ""
 	}
 
-	all, current := map[string]int{}, map[string]int{}
+	all := map[string]int{}
+	current := map[string]int{}
 
 	for _, m := range p.live {
 		all[m.FailureDomain]++
@@ -31,8 +33,8 @@ func (p *planner) emptiestFailureDomain() string {
 	})
 }
 
-// oldestInFullestDomain picks the oldest candidate in the most populated failure domain. Machines outside the control-plane domains come
-// first.
+// oldestInFullestDomain picks the oldest candidate in the most populated failure domain. Machines outside the
+// control-plane domains come first.
 func (p *planner) oldestInFullestDomain(among []*Machine) *Machine {
 	all := map[string]int{}
 	for _, m := range p.live {

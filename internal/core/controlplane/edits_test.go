@@ -82,11 +82,20 @@ var (
 	etcdLeaveFailed             = onMachines(func(m *controlplane.Machine) { m.LeaveFailed = true })
 	healthUnknown               = onMachines(func(m *controlplane.Machine) { m.Conditions = allUnknown })
 	withoutNode                 = onMachines(func(m *controlplane.Machine) { m.NodeName = "" })
-	noMemberOrAddressRecorded   = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, false })
-	onlyAddressRecorded         = onMachines(func(m *controlplane.Machine) { m.RecordedMembers, m.AddressRecorded = nil, true })
-	reportsNoEtcdData           = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent} })
-	withoutEtcdHook             = onMachines(func(m *controlplane.Machine) { m.Hook = false })
-	withoutOwner                = onMachines(func(m *controlplane.Machine) { m.Ours, m.Orphan = false, true })
+	noMemberOrAddressRecorded   = onMachines(func(m *controlplane.Machine) {
+		m.RecordedMembers = nil
+		m.AddressRecorded = false
+	})
+	onlyAddressRecorded = onMachines(func(m *controlplane.Machine) {
+		m.RecordedMembers = nil
+		m.AddressRecorded = true
+	})
+	reportsNoEtcdData = onMachines(func(m *controlplane.Machine) { m.Etcd = etcd.View{Answered: true, Data: etcd.DataAbsent} })
+	withoutEtcdHook   = onMachines(func(m *controlplane.Machine) { m.Hook = false })
+	withoutOwner      = onMachines(func(m *controlplane.Machine) {
+		m.Ours = false
+		m.Orphan = true
+	})
 
 	outdated = onMachines(func(m *controlplane.Machine) {
 		m.Differences = []controlplane.Difference{{Field: "version", Message: "Version v1.35.4, v1.36.1 required", InPlace: true}}
@@ -135,7 +144,9 @@ func noEtcdDataOrRecordedMember(i int) edit {
 }
 
 func uninitializedWithoutRecord(s *controlplane.Snapshot) {
-	s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = false, controlplane.BootstrapMark{}, controlplane.BootstrapMark{}
+	s.ControlPlane.Initialized = false
+	s.ControlPlane.Bootstrap = controlplane.BootstrapMark{}
+	s.ControlPlane.BundleBootstrap = controlplane.BootstrapMark{}
 	for i := range s.Machines {
 		s.Machines[i].NodeName = ""
 	}
@@ -143,7 +154,8 @@ func uninitializedWithoutRecord(s *controlplane.Snapshot) {
 
 // bootstrapPendingOnCP01 records in both places that etcd is to be bootstrapped on cp01.
 func bootstrapPendingOnCP01(s *controlplane.Snapshot) {
-	s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = bootstrapPendingOn("cp01"), bootstrapPendingOn("cp01")
+	s.ControlPlane.Bootstrap = bootstrapPendingOn("cp01")
+	s.ControlPlane.BundleBootstrap = bootstrapPendingOn("cp01")
 }
 
 func bootstrapCalledOnCP01(ago time.Duration) edit {
@@ -177,8 +189,8 @@ func etcdListsOnly(ids ...etcd.MemberID) edit {
 	}
 }
 
-// cp02PredatesRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created before
-// spec.rollout.after.
+// cp02PredatesRolloutAfter sets the rollout strategy, and marks the second Machine as outdated because it was created
+// before spec.rollout.after.
 func cp02PredatesRolloutAfter(strategy controlplanev1.RolloutStrategyType) edit {
 	return func(s *controlplane.Snapshot) {
 		s.ControlPlane.Spec.Rollout.Strategy.Type = strategy
@@ -190,7 +202,8 @@ func cp02PredatesRolloutAfter(strategy controlplanev1.RolloutStrategyType) edit 
 func unhealthyAtAge(i int, age time.Duration, reason string) edit {
 	return func(s *controlplane.Snapshot) {
 		m := &s.Machines[i]
-		m.Created, m.Conditions = s.Now.Add(-age), conditionsOf(metav1.ConditionFalse, "It is not")
+		m.Created = s.Now.Add(-age)
+		m.Conditions = conditionsOf(metav1.ConditionFalse, "It is not")
 
 		for j := range m.Conditions {
 			m.Conditions[j].Reason = reason

@@ -7,8 +7,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// PlanRecordingOrphans passes the etcd members that match no Machine to record, which may store them in s.Orphans, and then returns the
-// plan. Unlike calling Orphans and Plan, it evaluates etcd only once.
+// PlanRecordingOrphans passes the etcd members that match no Machine to record, which may store them in s.Orphans, and
+// then returns the plan. Unlike calling Orphans and Plan, it evaluates etcd only once.
 func PlanRecordingOrphans(s Snapshot, record func([]etcd.MemberID)) Decision {
 	p := newPlanner(&s)
 	record(orphansOf(p.etcd))
@@ -26,8 +26,8 @@ func ConfigFields() []string {
 	return out
 }
 
-// PreconditionOf evaluates one precondition in Preconditions for a machine, or for a creation if machine is empty. It returns the blocking reason, or an empty
-// string.
+// PreconditionOf evaluates one precondition in Preconditions for a machine, or for a creation if machine is empty. It
+// returns the blocking reason, or an empty string.
 func PreconditionOf(list string, i int, s Snapshot, machine string) string {
 	p := newPlanner(&s)
 	m := p.machine(machine)
@@ -59,7 +59,8 @@ func PreconditionOf(list string, i int, s Snapshot, machine string) string {
 	return d.Reason
 }
 
-// Preconditions returns the rationale of each phase and precondition, grouped by purpose and in evaluation order, for documentation.
+// Preconditions returns the rationale of each phase and precondition, grouped by purpose and in evaluation order, for
+// documentation.
 func Preconditions() map[string][]string {
 	reasons := func(preconditions []precondition) []string {
 		out := make([]string, 0, len(preconditions))

@@ -10,25 +10,32 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// A foreign control plane belongs to this cluster, but its Machines are in another management cluster or in none. Its nodes are modeled
-// like all others, but their Machines are invisible until they are restored here.
+// A foreign control plane belongs to this cluster, but its Machines are in another management cluster or in none. Its
+// nodes are modeled like all others, but their Machines are invisible until they are restored here.
 
-// foreignControlPlane starts the model with a foreign control plane. Sometimes it adds a local machine that was created before the secrets
-// needed to probe the cluster existed.
+// foreignControlPlane starts the model with a foreign control plane. Sometimes it adds a local machine that was created
+// before the secrets needed to probe the cluster existed.
 func (w *world) foreignControlPlane() {
 	members := []int{1, 3, 3}[w.rng.IntN(3)]
 
-	// Let local nodes join only a foreign etcd with several members. A single-member etcd would lose quorum if a local node joined and was
-	// deleted before the controller saw the join.
-	w.discovers, w.bootstraps = members > 1 && w.rng.IntN(2) == 0, 1
+	// Let local nodes join only a foreign etcd with several members. A single-member etcd would lose quorum if a local
+	// node joined and was deleted before the controller saw the join.
+	w.discovers = members > 1 && w.rng.IntN(2) == 0
+	w.bootstraps = 1
 
 	for range members {
 		n := w.machine()
-		n.foreign, n.up, n.provisioned, n.joined, n.data, n.bootTicks = true, true, true, true, true, 0
+		n.foreign = true
+		n.up = true
+		n.provisioned = true
+		n.joined = true
+		n.data = true
+		n.bootTicks = 0
 		n.member = w.add(n)
 
 		m := w.memberBy(n.member)
-		m.learner, m.started = false, true
+		m.learner = false
+		m.started = true
 	}
 
 	if w.rng.IntN(3) == 0 {
@@ -61,8 +68,8 @@ func (w *world) hasForeignNodes() bool {
 	return slices.ContainsFunc(w.nodes, func(n *node) bool { return n.foreign })
 }
 
-// serves reports whether the foreign control plane's API server responds at the cluster's endpoint. This does not depend on whether its
-// Machines have been restored here.
+// serves reports whether the foreign control plane's API server responds at the cluster's endpoint. This does not
+// depend on whether its Machines have been restored here.
 func (w *world) serves() bool {
 	return !w.foreignUnreachable && w.quorum(0) && slices.ContainsFunc(w.nodes, func(n *node) bool { return n.joined && n.up })
 }
@@ -76,30 +83,37 @@ func (w *world) recordServing() {
 	w.servingRecorded = true
 }
 
-// restoreForeignMachines restores the foreign control plane's Machines as from a backup, without status or owner. It may leave some for
-// later.
+// restoreForeignMachines restores the foreign control plane's Machines as from a backup, without status or owner. It
+// may leave some for later.
 func (w *world) restoreForeignMachines(partial bool) {
 	for _, n := range w.nodes {
 		if n.foreign && (!partial || w.rng.IntN(2) == 0) {
-			n.foreign, n.Ours, n.Orphan, n.noStatusTicks = false, false, true, w.rng.IntN(5)
+			n.foreign = false
+			n.Ours = false
+			n.Orphan = true
+			n.noStatusTicks = w.rng.IntN(5)
 		}
 	}
 }
 
-// loseForeignControlPlane destroys the foreign control plane, unless a local machine has joined its etcd. That etcd then belongs to this
-// control plane, and only a backup could recover it.
+// loseForeignControlPlane destroys the foreign control plane, unless a local machine has joined its etcd. That etcd
+// then belongs to this control plane, and only a backup could recover it.
 func (w *world) loseForeignControlPlane() bool {
 	if w.initialized || w.controlPlaneRecord.Record.Done || w.secretRecord.Record.Done || slices.ContainsFunc(w.localNodes(), func(n *node) bool { return n.data }) {
 		return false
 	}
 
-	w.nodes, w.members, w.list, w.leader, w.bootstraps = w.localNodes(), nil, nil, 0, 0
+	w.nodes = w.localNodes()
+	w.members = nil
+	w.list = nil
+	w.leader = 0
+	w.bootstraps = 0
 
 	return true
 }
 
-// foreignEvent injects an event on the foreign control plane. It becomes unreachable only after it has been seen, because otherwise no
-// controller could know of it.
+// foreignEvent injects an event on the foreign control plane. It becomes unreachable only after it has been seen,
+// because otherwise no controller could know of it.
 func (w *world) foreignEvent(h *history) {
 	switch w.rng.IntN(5) {
 	case 0, 1:
@@ -123,7 +137,8 @@ func (w *world) foreignEvent(h *history) {
 	}
 }
 
-// resolveForeignControlPlane restores or destroys the foreign control plane, and the user confirms that no part of it runs elsewhere.
+// resolveForeignControlPlane restores or destroys the foreign control plane, and the user confirms that no part of it
+// runs elsewhere.
 func (w *world) resolveForeignControlPlane(h *history) {
 	if w.hasForeignNodes() && (w.rng.IntN(2) == 0 || !w.loseForeignControlPlane()) {
 		w.restoreForeignMachines(false)
@@ -131,13 +146,15 @@ func (w *world) resolveForeignControlPlane(h *history) {
 
 	h.add("no foreign control plane remains")
 
-	w.foreignUnreachable, w.servingRecorded = false, false
+	w.foreignUnreachable = false
+	w.servingRecorded = false
 }
 
-// checkOrphanRemoval checks that it was safe to remove the etcd member orphan, which matches no Machine. The orphan's health is unknown, so
-// the other responding voters must form a quorum of the full membership.
+// checkOrphanRemoval checks that it was safe to remove the etcd member orphan, which matches no Machine. The orphan's
+// health is unknown, so the other responding voters must form a quorum of the full membership.
 func (w *world) checkOrphanRemoval(orphan etcd.MemberID) {
-	voters, responding := map[etcd.MemberID]bool{}, 0
+	voters := map[etcd.MemberID]bool{}
+	responding := 0
 
 	for i := range w.observed {
 		for _, m := range w.observed[i].Etcd.Members {

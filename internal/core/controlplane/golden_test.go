@@ -96,11 +96,12 @@ const (
 	upToDate = controlplanev1.PlanUpToDateReason
 )
 
-// Each scenario runs the planner against a model that starts without Machines, at Kubernetes v1.35.4 and template t1. A step is one decision
-// and 30 seconds. It fails if the action breaks quorum or bootstraps etcd twice. The decisions must match testdata/<scenario>.golden.
+// Each scenario runs the planner against a model that starts without Machines, at Kubernetes v1.35.4 and template t1. A
+// step is one decision and 30 seconds. It fails if the action breaks quorum or bootstraps etcd twice. The decisions
+// must match testdata/<scenario>.golden.
 //
-// contract: a member leaves at the hook, and machines are deleted one at a time; a deleted control plane waits for its workers, then
-// deletes all machines at once; nothing is done while paused.
+// contract: a member leaves at the hook, and machines are deleted one at a time; a deleted control plane waits for its
+// workers, then deletes all machines at once; nothing is done while paused.
 func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.T) {
 	t.Parallel()
 
@@ -213,7 +214,8 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 
 			s.steps(2)
 			s.note("the records are lost too")
-			s.controlPlaneRecord, s.secretRecord = noRecord, noRecord
+			s.controlPlaneRecord = noRecord
+			s.secretRecord = noRecord
 			s.steps(3)
 			s.note("one node responds: it has data")
 			s.node("cp02").reachable = true
@@ -290,7 +292,8 @@ func TestLifecycleScenariosKeepQuorumAndFollowTheirGoldenTranscripts(t *testing.
 		"deleted before anything came up": {replicas: 1, strategy: rolling, play: func(s *transcript) {
 			s.steps(2)
 			s.note("the control plane is deleted, and its Cluster does not exist any more")
-			s.deleting, s.clusterGone = true, true
+			s.deleting = true
+			s.clusterGone = true
 
 			for !s.gone {
 				s.step()

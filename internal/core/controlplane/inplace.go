@@ -71,9 +71,10 @@ func UpdatesInPlace(spec *controlplanev1.TalosControlPlaneSpec, machine *cluster
 	return StrategyOf(spec) == controlplanev1.InPlaceRollout && len(differences) > 0 && allInPlace(differences)
 }
 
-// ConfigChangesInPlace reports whether a running node is certain to get from one TalosConfig spec to another. Cluster API has no
-// fallback once it has started an update, so only the installer image may differ. Other patches may hold an impossible change, the
-// platform decides whether there is an install section, and a node that boots a UKI cannot get new kernel arguments.
+// ConfigChangesInPlace reports whether a running node is certain to get from one TalosConfig spec to another. Cluster
+// API has no fallback once it has started an update, so only the installer image may differ. Other patches may hold an
+// impossible change, the platform decides whether there is an install section, and a node that boots a UKI cannot get
+// new kernel arguments.
 func ConfigChangesInPlace(current, desired *bootstrapv1.TalosConfigSpec) bool {
 	differences := configDifferences(desired, Stored{Config: &bootstrapv1.TalosConfig{Spec: *current}})
 

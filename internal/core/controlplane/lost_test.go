@@ -3,6 +3,7 @@
 package controlplane_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
-// After all Machines are gone, the plan waits until an annotation from the user declares etcd lost by naming cp01, the Machine on which it
-// was bootstrapped.
+// After all Machines are gone, the plan waits until an annotation from the user declares etcd lost by naming cp01, the
+// Machine on which it was bootstrapped.
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
 func TestUserCanDeclareEtcdLost(t *testing.T) {
@@ -41,7 +42,9 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			s := healthyReplicas(tc.machines)
-			s.ControlPlane.Initialized, s.ControlPlane.Bootstrap, s.ControlPlane.BundleBootstrap = true, tc.onControlPlane, tc.onSecret
+			s.ControlPlane.Initialized = true
+			s.ControlPlane.Bootstrap = tc.onControlPlane
+			s.ControlPlane.BundleBootstrap = tc.onSecret
 
 			if tc.machines == 0 {
 				s.ControlPlane.Spec.Replicas = new(int32(1))
@@ -66,21 +69,24 @@ func TestUserCanDeclareEtcdLost(t *testing.T) {
 	}
 }
 
-// The API server is overdue when its Machine is 15 minutes old. Only then does the message give the advice and the condition's cause.
+// The API server is overdue when its Machine is 15 minutes old. Only then does the message give the advice and the
+// condition's cause.
 func TestPlanSuggestsDeletingTheMachineIfTheFirstAPIServerIsOverdue(t *testing.T) {
 	t.Parallel()
 
 	const advice, cause = "delete Machine cp01", "kube-apiserver exited"
 
 	for age, overdue := range map[time.Duration]bool{5 * time.Minute: false, 20 * time.Minute: true} {
-		s := edited(healthyReplicas(1), uninitializedWithoutRecord, bootstrapPendingOnCP01)
-		s.Machines[cp01].Created = s.Now.Add(-age)
-		s.Machines[cp01].Conditions = conditionsOf("False", cause)
+		t.Run(fmt.Sprint(age), func(t *testing.T) {
+			s := edited(healthyReplicas(1), uninitializedWithoutRecord, bootstrapPendingOnCP01)
+			s.Machines[cp01].Created = s.Now.Add(-age)
+			s.Machines[cp01].Conditions = conditionsOf("False", cause)
 
-		d := controlplane.Plan(s)
-		if d.Reason != controlplanev1.PlanWaitingForAPIServerReason || strings.Contains(d.Message, advice) != overdue || strings.Contains(d.Message, cause) != overdue {
-			t.Errorf("after %s: %s: %s", age, d.Reason, d.Message)
-		}
+			d := controlplane.Plan(s)
+			if d.Reason != controlplanev1.PlanWaitingForAPIServerReason || strings.Contains(d.Message, advice) != overdue || strings.Contains(d.Message, cause) != overdue {
+				t.Errorf("after %s: %s: %s", age, d.Reason, d.Message)
+			}
+		})
 	}
 }
 

@@ -34,10 +34,12 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 		Differences: Differences(spec, stored, now),
 	}
 
-	out.DeleteRequested, out.RemediateRequested = has(machine, clusterv1.DeleteMachineAnnotation), has(machine, clusterv1.RemediateMachineAnnotation)
+	out.DeleteRequested = has(machine, clusterv1.DeleteMachineAnnotation)
+	out.RemediateRequested = has(machine, clusterv1.RemediateMachineAnnotation)
 
 	owner := metav1.GetControllerOf(machine)
-	out.Ours, out.Orphan = owner != nil && owner.UID == controlPlane, owner == nil
+	out.Ours = owner != nil && owner.UID == controlPlane
+	out.Orphan = owner == nil
 
 	for _, name := range slices.Sorted(maps.Keys(machine.Annotations)) {
 		switch {
@@ -52,7 +54,8 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 		out.Deletion = deletionOf(machine)
 
 		if c := storage.Hold(machine); c != nil {
-			out.StorageBlocker, out.NeedsStorageNode = c.Message, c.Reason == controlplanev1.StorageWaitingForCapacityReason
+			out.StorageBlocker = c.Message
+			out.NeedsStorageNode = c.Reason == controlplanev1.StorageWaitingForCapacityReason
 		}
 	}
 
@@ -119,7 +122,8 @@ func deletionOf(machine *clusterv1.Machine) *Deletion {
 	d := &Deletion{Since: machine.DeletionTimestamp.Time}
 
 	if c := meta.FindStatusCondition(machine.Status.Conditions, clusterv1.MachineDeletingCondition); c != nil && c.Status == metav1.ConditionTrue {
-		d.Stage, d.AtHook = c.Reason, c.Reason == clusterv1.MachineDeletingWaitingForPreTerminateHookReason
+		d.Stage = c.Reason
+		d.AtHook = c.Reason == clusterv1.MachineDeletingWaitingForPreTerminateHookReason
 	}
 
 	return d

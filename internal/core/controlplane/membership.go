@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// planLeave removes the etcd members of deleted Machines and releases their hooks. No other step removes a Machine's member.
-// Progress is derived from the member list, so a failed or interrupted leave is retried.
+// planLeave removes the etcd members of deleted Machines and releases their hooks. No other step removes a Machine's
+// member. Progress is derived from the member list, so a failed or interrupted leave is retried.
 func planLeave(p *planner) *Decision {
 	if len(p.leaving) == 0 {
 		return nil
@@ -58,8 +58,8 @@ func planLeave(p *planner) *Decision {
 	return nil
 }
 
-// awaitUnhookedDeletions waits for deleted Machines without the hook. If one joined etcd after its release, the member must be removed
-// while the node runs: a two-member cluster cannot remove a dead member.
+// awaitUnhookedDeletions waits for deleted Machines without the hook. If one joined etcd after its release, the member
+// must be removed while the node runs: a two-member cluster cannot remove a dead member.
 func awaitUnhookedDeletions(p *planner) *Decision {
 	var waits *Decision
 
@@ -154,8 +154,8 @@ func (p *planner) mayServe(m *Machine) bool {
 	return record == nil && m.HadAddress && !m.hasNoEtcdData()
 }
 
-// holdPossibleAPIServer blocks deleting such a Machine once an API server has responded. The override is the Machine's hook, because the
-// next probe would restore the control plane's annotation.
+// holdPossibleAPIServer blocks deleting such a Machine once an API server has responded. The override is the Machine's
+// hook, because the next probe would restore the control plane's annotation.
 func holdPossibleAPIServer(m *Machine, served *Decision) *Decision {
 	if Acts(served.Action) {
 		return served
@@ -167,8 +167,8 @@ func holdPossibleAPIServer(m *Machine, served *Decision) *Decision {
 		m.Name, controlplanev1.PreTerminateHookAnnotation, m.Name)
 }
 
-// anotherBootstraps reports whether a Machine other than m is bootstrapping etcd or about to. If m's deletion went ahead then, its node
-// could still join the new etcd cluster, and break quorum when it is switched off.
+// anotherBootstraps reports whether a Machine other than m is bootstrapping etcd or about to. If m's deletion went
+// ahead then, its node could still join the new etcd cluster, and break quorum when it is switched off.
 func (p *planner) anotherBootstraps(m *Machine) bool {
 	record, _ := p.record()
 	if record == nil || record.Machine == m.Name {
@@ -255,8 +255,8 @@ func (p *planner) accounted(m *Machine) bool {
 	return p.etcd.Accounted(m.Name) || len(p.etcd.Unowned()) == 0
 }
 
-// removeUnmatchedMember removes an unmatched member when the deleted Machine never reported its ID. If all remaining Machines
-// know their members, it belongs to this Machine or to one that is gone.
+// removeUnmatchedMember removes an unmatched member when the deleted Machine never reported its ID. If all remaining
+// Machines know their members, it belongs to this Machine or to one that is gone.
 func removeUnmatchedMember(p *planner, m *Machine) *Decision {
 	unmatchedMember, uncertainty := p.unmatchedMember(func(name string) bool {
 		going := p.machine(name).Deletion
@@ -309,8 +309,8 @@ func (p *planner) justAdded(member etcd.MemberState) bool {
 const ShutdownWait = time.Minute
 
 // shutDown stops a starting node from joining etcd after its release, which could break a two-member quorum. Former
-// members do not rejoin. While a member is unmatched the node stays up, so that it can report that the member is not its
-// own.
+// members do not rejoin. While a member is unmatched the node stays up, so that it can report that the member is not
+// its own.
 func shutDown(p *planner, m *Machine) *Decision {
 	if !p.initialized || !m.hasNoEtcdData() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
 		return nil

@@ -17,19 +17,19 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// world is a small model of a Cluster. Its Machines have nodes that boot, join etcd as learners, and pass through Cluster API's deletion
-// stages. It holds the true state; snapshot returns what a controller would see.
+// world is a small model of a Cluster. Its Machines have nodes that boot, join etcd as learners, and pass through
+// Cluster API's deletion stages. It holds the true state; snapshot returns what a controller would see.
 type world struct {
 	now      time.Time
 	spec     controlplanev1.TalosControlPlaneSpec
 	template string // the name in infrastructureRef
 
-	// rng decides which probe results are stale and which addresses are reused. If it is nil, all results are fresh and no address is
-	// reused.
+	// rng decides which probe results are stale and which addresses are reused. If it is nil, all results are fresh and no
+	// address is reused.
 	rng *rand.Rand
 
-	// strict makes the model behave like etcd 3.6.9 and earlier, which adds a member only while connected to every voter. Otherwise it
-	// behaves like later versions, which need only a quorum of the resulting membership.
+	// strict makes the model behave like etcd 3.6.9 and earlier, which adds a member only while connected to every voter.
+	// Otherwise it behaves like later versions, which need only a quorum of the resulting membership.
 	strict bool
 
 	cluster        controlplane.Cluster
@@ -50,14 +50,14 @@ type world struct {
 	orphans                          map[etcd.MemberID]time.Time
 	freed                            []string // addresses
 
-	// hostnames is true if node hostnames differ from Machine names. separatePeerNetwork is true if etcd members use peer addresses that
-	// the Machines do not list.
+	// hostnames is true if node hostnames differ from Machine names. separatePeerNetwork is true if etcd members use peer
+	// addresses that the Machines do not list.
 	hostnames, separatePeerNetwork bool
 
 	etcdLostOn string // the machine whose etcd the user declared lost
 
-	// State of the foreign control plane: whether it is unreachable, whether its response is recorded, and whether local nodes discover and
-	// join its etcd.
+	// State of the foreign control plane: whether it is unreachable, whether its response is recorded, and whether local
+	// nodes discover and join its etcd.
 	foreignUnreachable, servingRecorded, discovers bool
 
 	observed      []controlplane.Machine
@@ -254,7 +254,8 @@ func (w *world) tickNode(n *node) {
 	if n.bootTicks > 0 {
 		n.bootTicks--
 		if n.bootTicks == 0 && !n.dead {
-			n.up, n.provisioned = true, true
+			n.up = true
+			n.provisioned = true
 		}
 	}
 
@@ -283,8 +284,8 @@ func (w *world) tickNode(n *node) {
 	}
 }
 
-// tickDeletion advances a Machine's deletion and returns true when it is complete. The node keeps running after the last hook is removed,
-// and Cluster API is sometimes slow to notice the removal.
+// tickDeletion advances a Machine's deletion and returns true when it is complete. The node keeps running after the
+// last hook is removed, and Cluster API is sometimes slow to notice the removal.
 func (w *world) tickDeletion(n *node) bool {
 	switch {
 	case n.stage == 0:
@@ -311,25 +312,30 @@ func (w *world) tickOperation(n *node) {
 	switch {
 	case n.Operation == "":
 	case n.dead:
-		n.Operation, n.operationTicks = "", 0
+		n.Operation = ""
+		n.operationTicks = 0
 	case n.operationTicks > 0:
 		if n.operationTicks--; n.operationTicks == 0 {
-			n.Operation, n.up = "", true
+			n.Operation = ""
+			n.up = true
 		}
 	case n.up && w.canLose(n):
-		n.up, n.operationTicks, n.staleView = false, 2, nil
+		n.up = false
+		n.operationTicks = 2
+		n.staleView = nil
 	}
 }
 
-// join simulates Talos: control-plane nodes join as learners, one at a time, and become voters. Etcd rejects a member with a duplicate peer
-// URL.
+// join simulates Talos: control-plane nodes join as learners, one at a time, and become voters. Etcd rejects a member
+// with a duplicate peer URL.
 func (w *world) join(n *node) {
 	m := w.memberBy(n.member)
 
 	switch {
 	case n.member == 0 && !n.foreign && w.hasForeignNodes() && !w.discovers:
 	case n.member == 0 && !n.data && w.acceptsMember() && !w.addressTaken(n.address):
-		n.member, n.data = w.add(n), true
+		n.member = w.add(n)
+		n.data = true
 	case m == nil:
 	case m.learner && !m.started:
 		m.started = true
@@ -359,7 +365,8 @@ func peer(address string) string { return "https://" + address + ":2380" }
 func (w *world) add(n *node) etcd.MemberID {
 	w.lastID++
 	w.members = append(w.members, &member{id: w.lastID, host: n.Name, peers: []string{w.peer(n.address)}, learner: true})
-	w.list, n.released = nil, false
+	w.list = nil
+	n.released = false
 
 	return w.lastID
 }
@@ -371,7 +378,8 @@ func (w *world) drop(id etcd.MemberID) {
 
 // deleteInfrastructureAndMachine deletes the infrastructure and then the Machine, as Cluster API does after the last hook.
 func (w *world) deleteInfrastructureAndMachine(n *node) {
-	done, hadQuorum := w.initialized || w.controlPlaneRecord.Record.Done || w.secretRecord.Record.Done, w.quorum(0)
+	done := w.initialized || w.controlPlaneRecord.Record.Done || w.secretRecord.Record.Done
+	hadQuorum := w.quorum(0)
 
 	w.nodes = slices.DeleteFunc(w.nodes, func(other *node) bool { return other == n })
 	if done && hadQuorum && !w.deleting && !w.quorum(0) {
@@ -384,7 +392,10 @@ func (w *world) deleteInfrastructureAndMachine(n *node) {
 
 // kill destroys a node permanently. Its Machine remains.
 func (w *world) kill(n *node) {
-	n.up, n.dead, n.bootTicks, n.staleView = false, true, 0, nil
+	n.up = false
+	n.dead = true
+	n.bootTicks = 0
+	n.staleView = nil
 	w.elect()
 }
 
@@ -394,8 +405,13 @@ func (w *world) loseStatusFor(ticks func() int) {
 	clear(w.orphans)
 
 	for _, n := range w.nodes {
-		n.NodeName, n.Addresses, n.staleView = "", nil, nil
-		n.LeaveFailed, n.ForwardFailed, n.BootstrapCalled, n.ShutdownCalled = false, false, time.Time{}, time.Time{}
+		n.NodeName = ""
+		n.Addresses = nil
+		n.staleView = nil
+		n.LeaveFailed = false
+		n.ForwardFailed = false
+		n.BootstrapCalled = time.Time{}
+		n.ShutdownCalled = time.Time{}
 		n.noStatusTicks = ticks()
 	}
 }
@@ -403,13 +419,17 @@ func (w *world) loseStatusFor(ticks func() int) {
 // declareEtcdLost simulates a user who declares the etcd bootstrapped on a machine lost.
 func (w *world) declareEtcdLost(machine string) {
 	w.etcdLostOn = machine
-	w.members, w.list, w.leader, w.bootstraps = nil, nil, 0, 0
+	w.members = nil
+	w.list = nil
+	w.leader = 0
+	w.bootstraps = 0
 }
 
 // userDeletes simulates kubectl delete machine.
 func (w *world) userDeletes(n *node) {
 	if n.stage == 0 {
-		n.stage, n.Deletion = 1, &controlplane.Deletion{Since: w.now}
+		n.stage = 1
+		n.Deletion = &controlplane.Deletion{Since: w.now}
 	}
 }
 

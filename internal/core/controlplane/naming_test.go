@@ -29,10 +29,12 @@ func TestMachineNameFollowsTheTemplate(t *testing.T) {
 	}
 
 	for name, tc := range cases {
-		got, err := controlplane.MachineName(tc.template, controlplane.Naming{Cluster: tc.cluster, ControlPlane: tc.controlPlane, Random: "x7k2p"})
-		check.NoError(t, err, name)
-		check.EqualIn(t, name, tc.want, got)
-		check.NoError(t, controlplane.CheckNaming(tc.template), name)
+		t.Run(name, func(t *testing.T) {
+			got, err := controlplane.MachineName(tc.template, controlplane.Naming{Cluster: tc.cluster, ControlPlane: tc.controlPlane, Random: "x7k2p"})
+			check.NoError(t, err, name)
+			check.EqualIn(t, name, tc.want, got)
+			check.NoError(t, controlplane.CheckNaming(tc.template), name)
+		})
 	}
 }
 

@@ -25,7 +25,8 @@ func planOrphanRemoval(p *planner) *Decision {
 
 	switch {
 	case orphan == nil:
-		orphan, what = p.neverStarted(), "has never started"
+		orphan = p.neverStarted()
+		what = "has never started"
 	case orphan.Left:
 		what = orphan.Problem
 	}

@@ -36,9 +36,9 @@ func orphansSeenFor(since time.Duration, members ...etcd.MemberID) edit {
 	}
 }
 
-// An etcd member that matches no Machine is removed only if the timeout has passed and no better information can arrive. The other members
-// must also be a quorum of the current membership, not just of the membership after the removal. The removal is requested through the
-// newest healthy Machine.
+// An etcd member that matches no Machine is removed only if the timeout has passed and no better information can
+// arrive. The other members must also be a quorum of the current membership, not just of the membership after the
+// removal. The removal is requested through the newest healthy Machine.
 func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 	t.Parallel()
 
@@ -82,14 +82,17 @@ func TestUnmatchedMemberIsRemovedOnlyWhenSafe(t *testing.T) {
 		"during an operation on the Machine that removes it": {healthyReplicas(3), with(orphansSeenFor(graceOver, orphan), rebooting(cp03)), removesThrough("cp03", orphan)},
 		"a machine's etcd membership is unknown": {healthyReplicas(3), with(wantReplicas(4), orphansSeenFor(graceOver, orphan), unreachable(cp03), func(s *controlplane.Snapshot) {
 			s.Machines = append(s.Machines, s.Machines[cp03])
-			s.Machines[cp04].Name, s.Machines[cp04].RecordedMembers, s.Machines[cp04].Addresses, s.Machines[cp04].AddressRecorded = "cp04", nil, []string{"10.0.0.44"}, true
+			s.Machines[cp04].Name = "cp04"
+			s.Machines[cp04].RecordedMembers = nil
+			s.Machines[cp04].Addresses = []string{"10.0.0.44"}
+			s.Machines[cp04].AddressRecorded = true
 		}), wait(controlplanev1.PlanEtcdUnaccountedReason)},
 	})
 }
 
-// A Machine that never had an address is deleted while an etcd member matches no Machine. That member's node may only be rebooting, so the
-// member is removed only after the usual timeout. A member that has the Machine's name needs no timeout. A member that is still joining is
-// removed while it has no vote.
+// A Machine that never had an address is deleted while an etcd member matches no Machine. That member's node may only
+// be rebooting, so the member is removed only after the usual timeout. A member that has the Machine's name needs no
+// timeout. A member that is still joining is removed while it has no vote.
 func TestDeletingUnprovisionedMachineWaitsBeforeRemovingUnmatchedMembers(t *testing.T) {
 	t.Parallel()
 
@@ -108,13 +111,15 @@ func TestDeletingUnprovisionedMachineWaitsBeforeRemovingUnmatchedMembers(t *test
 	}
 
 	for name, tc := range cases {
-		s := edited(healthyReplicas(3), tc.change)
-		s.Machines = append(s.Machines, controlplane.Machine{
-			Name: "cp04", Created: s.Now, Ours: true, Hook: true, Deletion: &controlplane.Deletion{Since: s.Now, AtHook: true},
-			Etcd: etcd.View{Problem: "the Machine has no address"},
-		})
+		t.Run(name, func(t *testing.T) {
+			s := edited(healthyReplicas(3), tc.change)
+			s.Machines = append(s.Machines, controlplane.Machine{
+				Name: "cp04", Created: s.Now, Ours: true, Hook: true, Deletion: &controlplane.Deletion{Since: s.Now, AtHook: true},
+				Etcd: etcd.View{Problem: "the Machine has no address"},
+			})
 
-		got := controlplane.Plan(s)
-		check.EqualIn(t, name+": "+describe(got), tc.want, got.Action)
+			got := controlplane.Plan(s)
+			check.EqualIn(t, name+": "+describe(got), tc.want, got.Action)
+		})
 	}
 }

@@ -24,8 +24,8 @@ const (
 	// restInterval is the requeue delay of a settled control plane.
 	restInterval = 5 * time.Minute
 
-	// OrphanGrace is how long an etcd member must stay unmatched before its removal. It exceeds the time needed to observe a
-	// Machine and its node, even after a restart or move.
+	// OrphanGrace is how long an etcd member must stay unmatched before its removal. It exceeds the time needed to observe
+	// a Machine and its node, even after a restart or move.
 	OrphanGrace = 5 * time.Minute
 )
 
@@ -35,8 +35,8 @@ type planner struct {
 
 	etcd etcd.Cluster
 
-	// ours are the control plane's Machines, oldest first; live those that are not being deleted, leaving the others, by the time of
-	// their deletion.
+	// ours are the control plane's Machines, oldest first; live those that are not being deleted, leaving the others, by
+	// the time of their deletion.
 	ours, live, leaving []*Machine
 	byName              map[string]*Machine // nil for small clusters; see many
 
@@ -192,7 +192,8 @@ func heldWaits(p *planner, last Decision) Decision {
 		all = append(slices.Clip(all), last)
 	}
 
-	d, parts := all[0], []string{all[0].Message}
+	d := all[0]
+	parts := []string{all[0].Message}
 
 	for _, other := range all[1:] {
 		if !slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(part, other.Message) }) {

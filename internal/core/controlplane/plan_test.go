@@ -42,11 +42,14 @@ func TestRequeueIsSoonestAfterAnActionAndLatestInSteadyState(t *testing.T) {
 	}
 
 	for name, tc := range cases {
-		check.EqualIn(t, name, tc.want, controlplane.Plan(edited(healthyReplicas(3), tc.change)).RetryAfter)
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, tc.want, controlplane.Plan(edited(healthyReplicas(3), tc.change)).RetryAfter)
+		})
 	}
 }
 
-// A decision's message stays within the size limit of status.plan, however long the Machine conditions and errors that it quotes are.
+// A decision's message stays within the size limit of status.plan, however long the Machine conditions and errors that
+// it quotes are.
 func TestMessageFitsIntoThePlanStatus(t *testing.T) {
 	t.Parallel()
 
@@ -114,9 +117,11 @@ func TestPlanSaysThatQuorumIsLostOnlyIfASurvivorShowsIt(t *testing.T) {
 		"the manager reaches one":  {unreachable(cp02, cp03), false},
 		"the manager reaches none": {unreachable(cp01, cp02, cp03), false},
 	} {
-		d := controlplane.Plan(edited(healthyReplicas(3), tc.change))
-		check.EqualIn(t, name, tc.lost, d.Reason == controlplanev1.PlanEtcdQuorumLostReason)
-		check.EqualIn(t, name, tc.lost, strings.Contains(d.Message, "'clusterctl ichor etcd snapshot "))
+		t.Run(name, func(t *testing.T) {
+			d := controlplane.Plan(edited(healthyReplicas(3), tc.change))
+			check.EqualIn(t, name, tc.lost, d.Reason == controlplanev1.PlanEtcdQuorumLostReason)
+			check.EqualIn(t, name, tc.lost, strings.Contains(d.Message, "'clusterctl ichor etcd snapshot "))
+		})
 	}
 }
 

@@ -122,7 +122,9 @@ func replaceable(p *planner, _ *Machine) *Decision {
 }
 
 func topologySettled(p *planner, _ *Machine) *Decision {
-	topology, step, own := p.Cluster.TopologyVersion, p.Cluster.UpgradeStep, p.ControlPlane.Spec.Version
+	topology := p.Cluster.TopologyVersion
+	step := p.Cluster.UpgradeStep
+	own := p.ControlPlane.Spec.Version
 	if topology == "" || topology == own || step == own {
 		return nil
 	}
@@ -164,8 +166,8 @@ func otherOperation(p *planner, beside *Machine) *Decision {
 	return nil
 }
 
-// othersHealthy requires all remaining Machines to be healthy. During remediation one complete Kubernetes control plane is
-// enough, or two simultaneous failures could never be repaired. A separate precondition checks etcd.
+// othersHealthy requires all remaining Machines to be healthy. During remediation one complete Kubernetes control plane
+// is enough, or two simultaneous failures could never be repaired. A separate precondition checks etcd.
 func othersHealthy(p *planner, m *Machine) *Decision {
 	// The message names one cause. An unhealthy Machine takes precedence over one that is starting.
 	var unhealthy, starting string
@@ -259,9 +261,9 @@ func (m *Machine) isHealthy() bool {
 	return m.NodeName != "" && !slices.ContainsFunc(required, func(name string) bool { return !m.isConditionTrue(name) })
 }
 
-// requiredConditions returns the conditions that a Machine must meet while another is created or deleted. Deleted and outdated Machines
-// need only those that let others join; otherwise a fix to a broken spec could never roll out. A node that is shutting
-// down gets no exception, because its etcd member is about to stop.
+// requiredConditions returns the conditions that a Machine must meet while another is created or deleted. Deleted and
+// outdated Machines need only those that let others join; otherwise a fix to a broken spec could never roll out. A node
+// that is shutting down gets no exception, because its etcd member is about to stop.
 func (m *Machine) requiredConditions() []string {
 	if m.Steady && (m.Deletion != nil || len(m.Differences) > 0) {
 		return joinConditions
@@ -270,8 +272,8 @@ func (m *Machine) requiredConditions() []string {
 	return required
 }
 
-// healthProblem describes a missing Node, or the condition that is most likely to be the cause of the others. It is empty for a
-// healthy Machine.
+// healthProblem describes a missing Node, or the condition that is most likely to be the cause of the others. It is
+// empty for a healthy Machine.
 func (p *planner) healthProblem(m *Machine, needs []string) string {
 	if m.NodeName == "" {
 		return prose.WithCause(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
@@ -298,8 +300,8 @@ func (p *planner) healthProblem(m *Machine, needs []string) string {
 	return prose.WithCause(fmt.Sprintf("Machine %s reports %s %s", m.Name, name, c.Status), c.Message)
 }
 
-// causeRank orders conditions that are not true, causes before symptoms. Pods are missing if a service is down, and Talos is not ready
-// if a pod is not.
+// causeRank orders conditions that are not true, causes before symptoms. Pods are missing if a service is down, and
+// Talos is not ready if a pod is not.
 func (m *Machine) causeRank(condition string) int {
 	c := meta.FindStatusCondition(m.Conditions, condition)
 
@@ -330,8 +332,8 @@ func (p *planner) isNew(m *Machine) bool {
 	return p.Now.Before(made.Add(StartWait))
 }
 
-// isStarting is true for a young Machine that responds, and whose control-plane components are starting or do not run yet. That is
-// not a failure.
+// isStarting is true for a young Machine that responds, and whose control-plane components are starting or do not run
+// yet. That is not a failure.
 func (p *planner) isStarting(m *Machine) bool {
 	anyComponent := slices.ContainsFunc(componentConditions, func(name string) bool {
 		c := meta.FindStatusCondition(m.Conditions, name)

@@ -26,8 +26,8 @@ type preconditionCase struct {
 
 const deferred, cannotBeRemediated = controlplanev1.MachineRemediationDeferredReason, controlplanev1.MachineCannotBeRemediatedReason
 
-// passingSnapshot returns a snapshot that passes every precondition in the named list of controlplane.Preconditions, and the Machine to evaluate the
-// preconditions for, if any.
+// passingSnapshot returns a snapshot that passes every precondition in the named list of controlplane.Preconditions,
+// and the Machine to evaluate the preconditions for, if any.
 func passingSnapshot(list string) (controlplane.Snapshot, string) {
 	s := healthyReplicas(5)
 
@@ -48,7 +48,8 @@ func passingSnapshot(list string) (controlplane.Snapshot, string) {
 
 // Each check of controlplane.Preconditions blocks with its own reason when its precondition is broken, and passes otherwise.
 //
-// contract: one operation runs at a time, and none starts until every machine has a Node and is healthy and the topology has settled.
+// contract: one operation runs at a time, and none starts until every machine has a Node and is healthy and the
+// topology has settled.
 func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 	t.Parallel()
 
@@ -64,9 +65,10 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 		}},
 	}
 
-	// preconditionCases holds the cases of each precondition, keyed by the precondition's list in controlplane.Preconditions and then by its description.
-	// Cases start from five healthy Machines, or none for "first machine". The removal and remediation preconditions evaluate cp05, which for
-	// remediation is unreachable and marked. A case without blocksWith passes the precondition.
+	// preconditionCases holds the cases of each precondition, keyed by the precondition's list in
+	// controlplane.Preconditions and then by its description. Cases start from five healthy Machines, or none for "first
+	// machine". The removal and remediation preconditions evaluate cp05, which for remediation is unreachable and marked.
+	// A case without blocksWith passes the precondition.
 	preconditionCases := map[string]map[string][]preconditionCase{
 		"first machine": firstMachineCases,
 		"creation": {
@@ -94,7 +96,8 @@ func TestEachPreconditionBlocksWithItsOwnReason(t *testing.T) {
 			"A deletion cannot be undone, so it starts only if the node's volumes can be evacuated.": {{change: func(s *controlplane.Snapshot) {
 				s.Machines[cp05].StorageBlocker = "1 volume blocks node cp05"
 			}, blocksWith: controlplanev1.StorageUnsafeReason}, {when: "only the user can help", change: func(s *controlplane.Snapshot) {
-				s.Machines[cp05].StorageBlocker, s.Machines[cp05].StorageNeedsUser = "1 volume blocks node cp05", true
+				s.Machines[cp05].StorageBlocker = "1 volume blocks node cp05"
+				s.Machines[cp05].StorageNeedsUser = true
 			}, blocksWith: controlplanev1.StorageBlockedReason}},
 			"Cluster deletion takes precedence.":                                    {{change: clusterDeleting, blocksWith: controlplanev1.PlanClusterDeletingReason}},
 			"A pending topology version change would cause a needless replacement.": {{change: topologyWantsNewerVersion, blocksWith: controlplanev1.PlanWaitingForTopologyReason}},

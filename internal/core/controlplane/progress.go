@@ -16,7 +16,9 @@ func RolledOut(reason, message string) metav1.Condition {
 
 	switch {
 	case reason == controlplanev1.PlanUpToDateReason:
-		condition.Status, condition.Reason, condition.Message = metav1.ConditionTrue, controlplanev1.RolledOutReason, ""
+		condition.Status = metav1.ConditionTrue
+		condition.Reason = controlplanev1.RolledOutReason
+		condition.Message = ""
 	case reasons.Of(reason).Class == reasons.NeedsUser:
 		condition.Reason = controlplanev1.RolloutStoppedReason
 	}
@@ -24,8 +26,8 @@ func RolledOut(reason, message string) metav1.Condition {
 	return condition
 }
 
-// Headline returns what the Cluster shows of a plan. It has the plan's message only for a lasting state, because the message of a running
-// rollout changes with each step, and every write to a Cluster wakes many controllers.
+// Headline returns what the Cluster shows of a plan. It has the plan's message only for a lasting state, because the
+// message of a running rollout changes with each step, and every write to a Cluster wakes many controllers.
 func Headline(reason, message string) string {
 	if row := reasons.Of(reason); row.Class == reasons.NeedsUser || row.Scheduled {
 		return message

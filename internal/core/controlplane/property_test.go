@@ -70,8 +70,9 @@ func describe(d controlplane.Decision) string {
 	return fmt.Sprintf("%-18s %s: %s", controlplane.Name(d.Action), d.Reason, d.Message)
 }
 
-// Random event sequences include: users scaling, editing and deleting; dead and unreachable nodes; in-place operations; reused addresses;
-// controllers killed between two writes; lost status; and nodes that outlive their Machine's hook. The model reports a violation if:
+// Random event sequences include: users scaling, editing and deleting; dead and unreachable nodes; in-place operations;
+// reused addresses; controllers killed between two writes; lost status; and nodes that outlive their Machine's hook.
+// The model reports a violation if:
 //   - an action breaks quorum, or etcd is bootstrapped twice;
 //   - a Machine is deleted during another deletion or an in-place operation;
 //   - a hook is removed from a voting member's Machine, or is restored right after its removal;
@@ -129,7 +130,9 @@ func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {
 func runRandomSequence(seed uint64, h *history) (ending, violation string) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	w := newWorld([]int32{1, 3, 3, 3, 5, 5}[rng.IntN(6)], controlplanev1.RollingUpdateRollout)
-	w.rng, w.strict, w.hostnames = rng, rng.IntN(2) == 0, seed%2 == 1
+	w.rng = rng
+	w.strict = rng.IntN(2) == 0
+	w.hostnames = seed%2 == 1
 
 	if none := int32(0); *w.spec.Replicas >= 3 && rng.IntN(3) == 0 {
 		w.spec.Rollout.Strategy.RollingUpdate.MaxSurge = &none
@@ -194,14 +197,17 @@ func runRandomSequence(seed uint64, h *history) (ending, violation string) {
 			}
 
 			if !w.controlPlaneRecord.Set && !w.secretRecord.Set { // deleting the only machine while its etcd starts begins a new bootstrap
-				w.members, w.list, w.leader, w.bootstraps = nil, nil, 0, 0
+				w.members = nil
+				w.list = nil
+				w.leader = 0
+				w.bootstraps = 0
 			}
 		case !needsUser(d):
 			waits = 0
 		default:
 			if waits++; waits == 30 { // after 30 minutes, nothing will change
-				// Skip the final invariant checks if the bootstrap Machine is gone. A user deleted it before the controller saw etcd start,
-				// so losing etcd was unavoidable.
+				// Skip the final invariant checks if the bootstrap Machine is gone. A user deleted it before the controller saw
+				// etcd start, so losing etcd was unavoidable.
 				if d.Reason != controlplanev1.PlanBootstrapMachineGoneReason {
 					w.checkInvariants()
 				}
@@ -235,7 +241,8 @@ func needsUser(d controlplane.Decision) bool {
 
 // event injects an external event. It never breaks quorum, so any loss of quorum is caused by a decision.
 func (w *world) event(h *history) {
-	rng, local := w.rng, w.localNodes()
+	rng := w.rng
+	local := w.localNodes()
 
 	if w.hasForeignNodes() && rng.IntN(4) == 0 {
 		w.foreignEvent(h)
@@ -256,7 +263,8 @@ func (w *world) event(h *history) {
 			w.kill(n)
 		}
 	case 2, 3:
-		n.reachable, n.staleView = !n.reachable, nil
+		n.reachable = !n.reachable
+		n.staleView = nil
 		h.add("%s reachable: %t", n.Name, n.reachable)
 	case 4:
 		h.add("a user deletes %s", n.Name)
@@ -329,7 +337,8 @@ func (w *world) heal(h *history) {
 	w.resolveForeignControlPlane(h)
 
 	for _, n := range w.nodes {
-		n.reachable, n.staleView = true, nil
+		n.reachable = true
+		n.staleView = nil
 
 		if n.talosUnhealthy {
 			w.template = "fixed"
@@ -337,8 +346,8 @@ func (w *world) heal(h *history) {
 	}
 }
 
-// checkInvariants checks the invariants at the end of a run: etcd was bootstrapped at most once and has quorum, and every Machine that is
-// not being deleted has its pre-terminate hook.
+// checkInvariants checks the invariants at the end of a run: etcd was bootstrapped at most once and has quorum, and
+// every Machine that is not being deleted has its pre-terminate hook.
 func (w *world) checkInvariants() {
 	if w.bootstraps > 1 || (w.bootstraps == 1 && !w.quorum(0)) {
 		w.violation("%d bootstraps, quorum: %t", w.bootstraps, w.quorum(0))

@@ -56,8 +56,8 @@ var remediation = []struct {
 	{"The remaining members must form a quorum.", quorumIsKept},
 }
 
-// planRemediation replaces the first unhealthy Machine that passes the preconditions, since a blocked one may be waiting for it. It
-// writes the record before deleting, so the replacement is recognized after a restart.
+// planRemediation replaces the first unhealthy Machine that passes the preconditions, since a blocked one may be
+// waiting for it. It writes the record before deleting, so the replacement is recognized after a restart.
 func planRemediation(p *planner) *Decision {
 	all := p.unhealthy()
 	if len(all) == 0 {
@@ -203,7 +203,8 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	spec := p.ControlPlane.Spec.Remediation
 	next := RemediationRecord{Machine: m.Name, Timestamp: p.Now.UTC().Truncate(time.Second)}
 
-	healthy, retry := minHealthyPeriod, time.Duration(0)
+	healthy := minHealthyPeriod
+	retry := time.Duration(0)
 	if spec.MinHealthyPeriodSeconds != nil {
 		healthy = time.Duration(*spec.MinHealthyPeriodSeconds) * time.Second
 	}
@@ -294,8 +295,8 @@ func replacementFirst(p *planner, m *Machine) *rejection {
 	return deferRemediation("the replacement for %s has not been created yet", record.Machine)
 }
 
-// obstructs reports whether all of a Machine's etcd members are unhealthy. Until they are removed, no member can be added
-// (etcd.Cluster.MayAdd).
+// obstructs reports whether all of a Machine's etcd members are unhealthy. Until they are removed, no member can be
+// added (etcd.Cluster.MayAdd).
 func (p *planner) obstructs(m *Machine) bool {
 	members := p.possibleMembers(m)
 

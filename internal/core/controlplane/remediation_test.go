@@ -27,7 +27,8 @@ func maxRetry(n int32) edit {
 	return func(s *controlplane.Snapshot) { s.ControlPlane.Spec.Remediation.MaxRetry = &n }
 }
 
-// cp01 is unreachable and marked for remediation. Unless the case has heldAs, the plan records the remediation and then deletes cp01.
+// cp01 is unreachable and marked for remediation. Unless the case has heldAs, the plan records the remediation and then
+// deletes cp01.
 //
 // contract: remediation is forecast, limited, and deferred while it is unsafe.
 func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
@@ -44,22 +45,30 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 		"cp02 does not respond either, so etcd has no quorum": {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Etcd = etcd.View{} }, heldAs: deferred},
 		"one of two, so etcd has no quorum":                   {replicas: 2, change: unchanged, heldAs: deferred},
 		"the others would not form a quorum": {replicas: 5, change: func(s *controlplane.Snapshot) {
-			s.Machines[cp04].Etcd.Applied, s.Machines[cp05].Etcd.Applied = farAheadIndex, farAheadIndex // cp02 and cp03 lag
+			s.Machines[cp04].Etcd.Applied = farAheadIndex
+			s.Machines[cp05].Etcd.Applied = farAheadIndex // cp02 and cp03 lag
 		}, heldAs: cannotBeRemediated},
-		"no other machine has a healthy API server":                   {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Conditions, s.Machines[cp03].Conditions = nil, nil }, heldAs: cannotBeRemediated},
-		"another is being deleted":                                    {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Deletion = &controlplane.Deletion{Since: s.Now} }, heldAs: deferred},
-		"another is starting":                                         {replicas: 3, change: withoutNode(cp02), heldAs: deferred},
-		"during a node operation":                                     {replicas: 3, change: rebooting(cp01), heldAs: deferred},
+		"no other machine has a healthy API server": {replicas: 3, change: func(s *controlplane.Snapshot) {
+			s.Machines[cp02].Conditions = nil
+			s.Machines[cp03].Conditions = nil
+		}, heldAs: cannotBeRemediated},
+		"another is being deleted": {replicas: 3, change: func(s *controlplane.Snapshot) { s.Machines[cp02].Deletion = &controlplane.Deletion{Since: s.Now} }, heldAs: deferred},
+		"another is starting":      {replicas: 3, change: withoutNode(cp02), heldAs: deferred},
+		"during a node operation":  {replicas: 3, change: rebooting(cp01), heldAs: deferred},
 		"an earlier replacement is due, and cp01's member is healthy": {replicas: 5, change: with(remediationStartedFor(alreadyDeleted), wantReplicas(7), etcdMemberHealthy(cp01)), heldAs: deferred},
 		"cp01's dead member blocks an earlier replacement, whose count is kept": {replicas: 5, change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: alreadyDeleted, RetryCount: secondRetry}, ptr.To[int32](7)
+			s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: alreadyDeleted, RetryCount: secondRetry}
+			s.ControlPlane.Spec.Replicas = ptr.To[int32](7)
 		}, retryCount: secondRetry},
 		"cp01 never joined, and the only member is deleted and needs a successor": {replicas: 2, change: with(
 			remediationStartedFor(alreadyDeleted), wantReplicas(3), onlyAddressRecorded(cp01), withoutNode(cp01), etcdListsOnly(cp02Member), deletingAtEtcdHook(cp02),
 		)},
 		"a learner that may be cp01's blocks an earlier replacement": {replicas: 3, change: func(s *controlplane.Snapshot) {
-			s.ControlPlane.Remediation, s.ControlPlane.Spec.Replicas = &controlplane.RemediationRecord{Machine: alreadyDeleted, RetryCount: secondRetry}, ptr.To[int32](4)
-			s.Machines[cp01].RecordedMembers, s.Machines[cp01].AddressRecorded, s.Machines[cp01].NodeName = nil, true, ""
+			s.ControlPlane.Remediation = &controlplane.RemediationRecord{Machine: alreadyDeleted, RetryCount: secondRetry}
+			s.ControlPlane.Spec.Replicas = ptr.To[int32](4)
+			s.Machines[cp01].RecordedMembers = nil
+			s.Machines[cp01].AddressRecorded = true
+			s.Machines[cp01].NodeName = ""
 
 			for _, i := range []int{cp02, cp03} {
 				s.Machines[i].Etcd.Members = slices.Clone(s.Machines[i].Etcd.Members)
@@ -74,7 +83,10 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 		"a replacement fails after maxRetry": {replicas: 3, change: with(maxRetry(2), createdByRemediation(cp01, secondRetry, time.Minute)), heldAs: cannotBeRemediated},
 		"the only Machine never had an address, so it has no data": {replicas: 1, change: func(s *controlplane.Snapshot) {
 			uninitializedWithoutRecord(s)
-			s.Machines[cp01].NodeName, s.Machines[cp01].RecordedMembers, s.Machines[cp01].Addresses, s.Machines[cp01].HadAddress = "", nil, nil, false
+			s.Machines[cp01].NodeName = ""
+			s.Machines[cp01].RecordedMembers = nil
+			s.Machines[cp01].Addresses = nil
+			s.Machines[cp01].HadAddress = false
 		}},
 		"it may run the API server that responded":         {replicas: 1, change: with(uninitializedWithoutRecord, onlyAddressRecorded(cp01), servedElsewhere), heldAs: cannotBeRemediated},
 		"it is the bootstrap Machine, so it may have data": {replicas: 1, change: with(uninitializedWithoutRecord, bootstrapPendingOnCP01), heldAs: cannotBeRemediated},
@@ -114,8 +126,8 @@ func TestRemediationRespectsRetryLimitsAndWaitsWhileUnsafe(t *testing.T) {
 	}
 }
 
-// The user has requested remediation of cp01, which must wait until an earlier remediation has its replacement. That replacement cannot
-// join while cp02's etcd member is dead, so cp02 is remediated first.
+// The user has requested remediation of cp01, which must wait until an earlier remediation has its replacement. That
+// replacement cannot join while cp02's etcd member is dead, so cp02 is remediated first.
 //
 // contract: one machine at a time is remediated.
 func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testing.T) {
@@ -129,6 +141,7 @@ func TestMachineWhoseDeadEtcdMemberBlocksAReplacementIsRemediatedFirst(t *testin
 		t.Fatal(describe(d))
 	}
 
-	// Once a remediation is recorded for cp02, the plan continues by deleting cp02, even if it would otherwise pick another Machine first.
+	// Once a remediation is recorded for cp02, the plan continues by deleting cp02, even if it would otherwise pick
+	// another Machine first.
 	plansAction(t, edited(s, remediationStartedFor("cp02")), controlplane.DeleteMachine{Machine: "cp02"})
 }

@@ -31,12 +31,14 @@ func (r APIRemoval) NeedsCheck() bool {
 	return r.Removes(r.to.Minor())
 }
 
-// Removes reports whether the change removes an API that is served up to the release before a minor version, without the user's consent.
+// Removes reports whether the change removes an API that is served up to the release before a minor version, without
+// the user's consent.
 func (r APIRemoval) Removes(minor uint64) bool {
 	return !r.from.IsZero() && max(r.from.Minor(), r.accepted.Minor()) < minor && minor <= r.to.Minor()
 }
 
-// Requested returns why the upgrade must wait, given the removed APIs that clients have requested or the failure to read them, or "".
+// Requested returns why the upgrade must wait, given the removed APIs that clients have requested or the failure to
+// read them, or "".
 func (r APIRemoval) Requested(apis []string, err error) string {
 	switch {
 	case err != nil:

@@ -15,7 +15,8 @@ import (
 func TestAcceptedMinorCoversTheRemovalsUpToIt(t *testing.T) {
 	for accepted, want := range map[string][]uint64{"": {32, 33}, "v1.30": {32, 33}, "v1.32": {33}, "v1.33": nil, "v1.34": nil} {
 		t.Run(accepted, func(t *testing.T) {
-			g, spec := NewWithT(t), &controlplanev1.TalosControlPlaneSpec{}
+			g := NewWithT(t)
+			spec := &controlplanev1.TalosControlPlaneSpec{}
 			spec.NodeOperations.AcceptRemovedAPIsOf = accepted
 			removal := controlplane.APIRemovalOf(spec, "v1.31.4", "v1.33.1")
 

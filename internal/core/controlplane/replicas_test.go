@@ -40,7 +40,8 @@ func TestScalingUpWaitsForItsPreconditionsAndForHealthyMachines(t *testing.T) {
 		},
 		"too few, and a new Machine's scheduler is still starting": {
 			healthyReplicas(3), with(wantReplicas(5), schedulerUnhealthy(cp03), func(s *controlplane.Snapshot) {
-				s.Machines[cp03].Created, s.Machines[cp03].ComponentsStarting = s.Now, true
+				s.Machines[cp03].Created = s.Now
+				s.Machines[cp03].ComponentsStarting = true
 			}),
 			wait(controlplanev1.PlanWaitingForMachineReason),
 		},
@@ -80,7 +81,9 @@ func TestScalingBalancesFailureDomainsAndDeletesMarkedOrUnhealthyMachinesFirst(t
 		"the failure domain with the fewest Machines": {
 			edited(healthyReplicas(3), wantReplicas(5)), func(s *controlplane.Snapshot) {
 				s.Cluster.FailureDomains = []string{"c", "b", "a"}
-				s.Machines[cp01].FailureDomain, s.Machines[cp02].FailureDomain, s.Machines[cp03].FailureDomain = "a", "b", "a"
+				s.Machines[cp01].FailureDomain = "a"
+				s.Machines[cp02].FailureDomain = "b"
+				s.Machines[cp03].FailureDomain = "a"
 			},
 			decision{controlplane.CreateMachine{FailureDomain: "c"}, controlplanev1.PlanScalingUpReason},
 		},
@@ -111,8 +114,8 @@ func TestScalingBalancesFailureDomainsAndDeletesMarkedOrUnhealthyMachinesFirst(t
 	})
 }
 
-// The strategy is RollingUpdate, and maxSurge defaults to 1. Unhealthy Talos or a missing scheduler does not block a rollout if all
-// Machines are outdated and share that failure, because the new spec may fix it.
+// The strategy is RollingUpdate, and maxSurge defaults to 1. Unhealthy Talos or a missing scheduler does not block a
+// rollout if all Machines are outdated and share that failure, because the new spec may fix it.
 func TestOutdatedMachinesAreReplacedWhenOthersAreHealthy(t *testing.T) {
 	t.Parallel()
 	checkDecisions(t, map[string]planCase{

@@ -14,15 +14,15 @@ import (
 // holdPrefix marks a value of EtcdRestoreAnnotation that holds the control plane.
 const holdPrefix = "hold:"
 
-// RestoreHold returns the value of EtcdRestoreAnnotation while the etcd restore command deletes the Machines. Once they are gone, the
-// value is the checksum alone.
+// RestoreHold returns the value of EtcdRestoreAnnotation while the etcd restore command deletes the Machines. Once they
+// are gone, the value is the checksum alone.
 func RestoreHold(checksum string) string { return holdPrefix + checksum }
 
 // IsRestoreHold reports whether a value of EtcdRestoreAnnotation holds the control plane.
 func IsRestoreHold(value string) bool { return strings.HasPrefix(value, holdPrefix) }
 
-// restoreHold takes no action, so the annotation alone never destroys anything. The command deletes Machines only while the reason is
-// WaitingForRestore, which shows that their replacement can be created.
+// restoreHold takes no action, so the annotation alone never destroys anything. The command deletes Machines only while
+// the reason is WaitingForRestore, which shows that their replacement can be created.
 func restoreHold(p *planner) *Decision {
 	if !p.ControlPlane.HeldForRestore {
 		return nil
@@ -65,7 +65,8 @@ func explainLostQuorum(p *planner, d Decision) Decision {
 		prose.Names(lost), prose.Command("etcd", "snapshot", "--cluster", p.Cluster.Name))
 }
 
-// membersThatCostQuorum needs a survivor without a leader. The manager's own network could explain any number of unreachable nodes.
+// membersThatCostQuorum needs a survivor without a leader. The manager's own network could explain any number of
+// unreachable nodes.
 func membersThatCostQuorum(p *planner) (lost []string) {
 	var members, survivors int
 

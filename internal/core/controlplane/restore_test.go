@@ -14,7 +14,10 @@ func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 	t.Parallel()
 
 	waitsForRestore := wait(controlplanev1.PlanWaitingForRestoreReason)
-	restoring := func(s *controlplane.Snapshot) { s.ControlPlane.Restoring, s.ControlPlane.HeldForRestore = true, true }
+	restoring := func(s *controlplane.Snapshot) {
+		s.ControlPlane.Restoring = true
+		s.ControlPlane.HeldForRestore = true
+	}
 
 	checkDecisions(t, map[string]planCase{
 		"a healthy control plane": {healthyReplicas(3), restoring, waitsForRestore},

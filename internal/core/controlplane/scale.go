@@ -98,7 +98,8 @@ func (p *planner) surge() int {
 
 // planScaling creates or deletes a Machine to match spec.replicas.
 func planScaling(p *planner) *Decision {
-	have, want := len(p.live), p.replicas()
+	have := len(p.live)
+	want := p.replicas()
 
 	switch foreign := foreignMachines(p); {
 	case have < want && len(foreign) > 0:
@@ -138,8 +139,8 @@ func (p *planner) create() CreateMachine {
 	return CreateMachine{FailureDomain: p.emptiestFailureDomain(), Remediation: p.replaces(), Version: p.versionUntilWindow()}
 }
 
-// nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in the
-// fullest failure domain, oldest. An unhealthy Machine would block any other choice.
+// nextToDelete picks by priority: requested by a user, marked for remediation, failing health conditions, outdated, in
+// the fullest failure domain, oldest. An unhealthy Machine would block any other choice.
 func (p *planner) nextToDelete(among []*Machine) *Machine {
 	outdated := func(m *Machine) bool { return len(m.Differences) > 0 }
 

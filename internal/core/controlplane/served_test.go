@@ -14,8 +14,9 @@ import (
 
 var needsAPIServerProbe = controlplane.NeedsEndpointProbe
 
-// If the cluster's API server responds, or once did, before this management cluster has started anything, no first machine is created and
-// etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and that it therefore requests a probe of the API server.
+// If the cluster's API server responds, or once did, before this management cluster has started anything, no first
+// machine is created and etcd is not bootstrapped. Each case first checks that the planner would otherwise act, and
+// that it therefore requests a probe of the API server.
 //
 // contract: etcd is never bootstrapped while another control plane of the cluster is running.
 func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
@@ -50,7 +51,8 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 				t.Errorf("the API server responds: %s %s: %s", controlplane.Name(d.Action), d.Reason, d.Message)
 			}
 
-			s.ControlPlane.Serving, s.ControlPlane.ServedElsewhere = false, true
+			s.ControlPlane.Serving = false
+			s.ControlPlane.ServedElsewhere = true
 
 			d := controlplane.Plan(s)
 			if d.Action != (controlplane.Wait{}) || d.Reason != controlplanev1.PlanServedElsewhereReason || !strings.Contains(d.Message, tc.annotation) {
@@ -64,8 +66,9 @@ func TestControlPlaneRunningElsewhereBlocksBootstrap(t *testing.T) {
 	}
 }
 
-// An API server of the cluster responded that this management cluster did not start. The plan still accepts Machines with etcd data as
-// restored, and still deletes a Machine without etcd data. It keeps etcd members that match no Machine.
+// An API server of the cluster responded that this management cluster did not start. The plan still accepts Machines
+// with etcd data as restored, and still deletes a Machine without etcd data. It keeps etcd members that match no
+// Machine.
 func TestBootstrapRecordOfAnotherControlPlaneAllowsRestoreAndDeletion(t *testing.T) {
 	t.Parallel()
 

@@ -38,7 +38,8 @@ func (w *world) snapshot() controlplane.Snapshot {
 		s.Cluster = &w.cluster
 	}
 
-	w.observed, w.observedNodes = w.observed[:0], w.observedNodes[:0]
+	w.observed = w.observed[:0]
+	w.observedNodes = w.observedNodes[:0]
 
 	for _, n := range w.nodes {
 		if !n.foreign {
@@ -50,7 +51,8 @@ func (w *world) snapshot() controlplane.Snapshot {
 		}
 	}
 
-	s.Machines, s.Nodes = w.observed, controlplane.Nodes{Known: w.quorum(0), Items: w.observedNodes}
+	s.Machines = w.observed
+	s.Nodes = controlplane.Nodes{Known: w.quorum(0), Items: w.observedNodes}
 	s.LoseEtcd(w.etcdLostOn)
 
 	return s
@@ -58,7 +60,8 @@ func (w *world) snapshot() controlplane.Snapshot {
 
 func (w *world) observe(n *node) controlplane.Machine {
 	if inputs := [4]string{n.version, w.spec.Version, n.template, w.template}; n.differenceInputs != inputs {
-		n.differenceInputs, n.Differences = inputs, differences(inputs)
+		n.differenceInputs = inputs
+		n.Differences = differences(inputs)
 	}
 
 	m := n.Machine
@@ -70,7 +73,8 @@ func (w *world) observe(n *node) controlplane.Machine {
 		m.Deletion = &controlplane.Deletion{Since: n.Deletion.Since, Stage: stages[n.stage], AtHook: n.stage == atHook}
 	}
 
-	m.Conditions, m.Steady = w.conditions(n), n.up && n.reachable && n.shutdownTicks == 0
+	m.Conditions = w.conditions(n)
+	m.Steady = n.up && n.reachable && n.shutdownTicks == 0
 
 	switch {
 	case len(n.Addresses) == 0:
@@ -98,7 +102,8 @@ func differences(inputs [4]string) []controlplane.Difference {
 	return out
 }
 
-// view returns what probing a node reveals about etcd. The result includes the member list only if the node is a voter and etcd has quorum.
+// view returns what probing a node reveals about etcd. The result includes the member list only if the node is a voter
+// and etcd has quorum.
 func (w *world) view(n *node) etcd.View {
 	switch {
 	case !n.provisioned:
@@ -109,7 +114,8 @@ func (w *world) view(n *node) etcd.View {
 		return etcd.View{Answered: true, Problem: "its disk is not there yet"}
 	}
 
-	v, m := etcd.View{Answered: true, Data: etcd.DataAbsent}, w.memberBy(n.member)
+	v := etcd.View{Answered: true, Data: etcd.DataAbsent}
+	m := w.memberBy(n.member)
 	if n.data && (m == nil || m.started) {
 		v.Data = etcd.DataPresent
 	}
@@ -118,7 +124,8 @@ func (w *world) view(n *node) etcd.View {
 		return v // etcd lists the member before the node has data
 	}
 
-	v.Self, v.Applied = n.member, 100
+	v.Self = n.member
+	v.Applied = 100
 
 	if !w.quorum(0) {
 		v.Errors = []string{"etcdserver: no leader"}
@@ -171,8 +178,8 @@ var (
 	allHealthy = conditionsOf(metav1.ConditionTrue, "")
 	allUnknown = conditionsOf(metav1.ConditionUnknown, "Node is unreachable")
 
-	// onlyTalosUnhealthy are the conditions of a machine whose etcd and Kubernetes control plane are healthy, but another part of Talos is
-	// not.
+	// onlyTalosUnhealthy are the conditions of a machine whose etcd and Kubernetes control plane are healthy, but another
+	// part of Talos is not.
 	onlyTalosUnhealthy = append(conditionsOf(metav1.ConditionTrue, "")[:4:4], metav1.Condition{
 		Type: controlplanev1.MachineTalosHealthyCondition, Status: metav1.ConditionFalse, Reason: "Model", Message: "It waits for what it does not have",
 	})

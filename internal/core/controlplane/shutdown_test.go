@@ -42,7 +42,9 @@ func (w *world) shutDown(n *node) {
 	}
 
 	if w.view(n).Data == etcd.DataAbsent {
-		n.shutdownTicks, n.Operation, n.operationTicks = 1, "", 0
+		n.shutdownTicks = 1
+		n.Operation = ""
+		n.operationTicks = 0
 	}
 }
 
@@ -63,9 +65,9 @@ func lastMachineDeletedBeforeJoining(change func(s *controlplane.Snapshot, last 
 	}
 }
 
-// The node of a deleting Machine that has not joined etcd yet is shut down, so that it cannot join later. This delays removing the
-// Machine's pre-terminate hook by at most a minute (ShutdownWait). An unreachable node may still be starting until StartWait has passed.
-// Steady is false for a node that is shutting down or down.
+// The node of a deleting Machine that has not joined etcd yet is shut down, so that it cannot join later. This delays
+// removing the Machine's pre-terminate hook by at most a minute (ShutdownWait). An unreachable node may still be
+// starting until StartWait has passed. Steady is false for a node that is shutting down or down.
 func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 	t.Parallel()
 
@@ -76,7 +78,9 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 
 	unreachableAtAge := func(age time.Duration) func(*controlplane.Snapshot, *controlplane.Machine) {
 		return func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			last.Etcd, last.Steady, last.Created = etcd.View{Problem: "no answer"}, false, s.Now.Add(-age)
+			last.Etcd = etcd.View{Problem: "no answer"}
+			last.Steady = false
+			last.Created = s.Now.Add(-age)
 		}
 	}
 
@@ -86,13 +90,15 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait / 2)
 		}), shutDown},
 		"shutdown was requested, and it is shutting down": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			last.ShutdownCalled, last.Steady = s.Now.Add(-time.Second), false
+			last.ShutdownCalled = s.Now.Add(-time.Second)
+			last.Steady = false
 		}), wait(controlplanev1.PlanReleasingReason)},
 		"shutdown was requested a minute ago, and it keeps running": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait)
 		}), releaseHook},
 		"shutdown was requested a minute ago, and it is still shutting down": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			last.ShutdownCalled, last.Steady = s.Now.Add(-controlplane.ShutdownWait), false
+			last.ShutdownCalled = s.Now.Add(-controlplane.ShutdownWait)
+			last.Steady = false
 		}), releaseHook},
 		"it is shutting down without a recorded request": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) { last.Steady = false }), releaseHook},
 		"it is down":                             {healthyReplicas(2), lastMachineDeletedBeforeJoining(unreachableAtAge(controlplane.StartWait)), releaseHook},
@@ -110,10 +116,12 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 			s.Orphans = map[etcd.MemberID]time.Time{cp02Member: s.Now.Add(-controlplane.OrphanGrace)}
 		}), decision{controlplane.RemoveEtcdMember{Member: cp02Member, Through: "cp01"}, controlplanev1.PlanRemovingOrphanReason}},
 		"it responds, but cannot report yet whether it has data": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			last.Etcd, last.Created = etcd.View{Answered: true, Problem: "service etcd is Waiting"}, s.Now
+			last.Etcd = etcd.View{Answered: true, Problem: "service etcd is Waiting"}
+			last.Created = s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
 		"it responds, and runs a member that the other did not list yet": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			last.Etcd, last.Created = etcd.View{Answered: true, Data: etcd.DataPresent, Self: cp02Member}, s.Now
+			last.Etcd = etcd.View{Answered: true, Data: etcd.DataPresent, Self: cp02Member}
+			last.Created = s.Now
 		}), wait(controlplanev1.PlanReleasingReason)},
 		"it is unreachable after a shutdown request": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			unreachableAtAge(justNow)(s, last)
@@ -121,7 +129,10 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 		}), releaseHook},
 		"it is unreachable, and was never provisioned": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
 			unreachableAtAge(justNow)(s, last)
-			last.Addresses, last.NodeName, last.HadAddress, last.AddressRecorded = nil, "", false, false
+			last.Addresses = nil
+			last.NodeName = ""
+			last.HadAddress = false
+			last.AddressRecorded = false
 		}), releaseHook},
 		"it is unreachable, and two other members keep quorum even if it joins": {healthyReplicas(3), lastMachineDeletedBeforeJoining(unreachableAtAge(justNow)), decision{controlplane.ReleaseHook{Machine: "cp03"}, controlplanev1.PlanReleasingReason}},
 		"it was a member, and has left": {healthyReplicas(2), lastMachineDeletedBeforeJoining(func(_ *controlplane.Snapshot, last *controlplane.Machine) {
@@ -134,7 +145,8 @@ func TestStartingNodeIsShutDownBeforeDeletion(t *testing.T) {
 			s.Machines = append(s.Machines[:cp03], *last) // cp03 is gone, and its member stays
 		}), decision{controlplane.ReleaseHook{Machine: "cp04"}, controlplanev1.PlanReleasingReason}},
 		"it is down, and a member matches no Machine": {healthyReplicas(4), lastMachineDeletedBeforeJoining(func(s *controlplane.Snapshot, last *controlplane.Machine) {
-			last.Etcd, last.Steady = etcd.View{Problem: "no answer"}, false
+			last.Etcd = etcd.View{Problem: "no answer"}
+			last.Steady = false
 			s.Machines = append(s.Machines[:cp03], *last) // cp03 is gone, and its member stays
 		}), decision{controlplane.RemoveEtcdMember{Machine: "cp04", Member: cp03Member, Through: "cp02"}, controlplanev1.PlanLeavingEtcdReason}},
 	})

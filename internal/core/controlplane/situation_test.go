@@ -21,7 +21,8 @@ import (
 
 func cp03UnreachableWith(problem string) edit {
 	return func(s *controlplane.Snapshot) {
-		s.Machines[cp03].Etcd, s.Machines[cp03].Conditions = etcd.View{Problem: problem}, allUnknown
+		s.Machines[cp03].Etcd = etcd.View{Problem: problem}
+		s.Machines[cp03].Conditions = allUnknown
 	}
 }
 
@@ -48,9 +49,9 @@ func everyNodeReportsAlarmOfCP03(s *controlplane.Snapshot) {
 	}
 }
 
-// For each situation, the test checks the assessment of cp03's etcd member, and the decision in three cases: no change, scaling up by two,
-// and deleting cp03. Every decision must requeue. It must not depend on the order of the machines, nor on the workload cluster's Nodes
-// unless NeedsNodes asks for them.
+// For each situation, the test checks the assessment of cp03's etcd member, and the decision in three cases: no change,
+// scaling up by two, and deleting cp03. Every decision must requeue. It must not depend on the order of the machines,
+// nor on the workload cluster's Nodes unless NeedsNodes asks for them.
 func TestDecisionsAboutAFailingMachineMatchTheGoldenFileInAnyMachineOrder(t *testing.T) {
 	t.Parallel()
 
@@ -72,7 +73,9 @@ func TestDecisionsAboutAFailingMachineMatchTheGoldenFileInAnyMachineOrder(t *tes
 			"the node that answers has a certificate of another authority: it is not a node of this cluster"),
 		"it is unreachable, and its member matches only by address": cp03UnreachableAndMatchedOnlyByAddress,
 		"it has no address any more": func(s *controlplane.Snapshot) {
-			s.Machines[cp03].Etcd, s.Machines[cp03].Conditions, s.Machines[cp03].Addresses = etcd.View{Problem: "the Machine has no address"}, allUnknown, nil
+			s.Machines[cp03].Etcd = etcd.View{Problem: "the Machine has no address"}
+			s.Machines[cp03].Conditions = allUnknown
+			s.Machines[cp03].Addresses = nil
 		},
 		"it never had an address": func(s *controlplane.Snapshot) {
 			s.Machines[cp03] = controlplane.Machine{Name: "cp03", Ours: true, Hook: true, Created: s.Now}
@@ -84,7 +87,10 @@ func TestDecisionsAboutAFailingMachineMatchTheGoldenFileInAnyMachineOrder(t *tes
 		"its member is a learner": with(withMember(cp03Member, asLearner), healthUnknown(cp03), withoutNode(cp03), func(s *controlplane.Snapshot) {
 			s.Machines[cp03].Etcd.Members = nil // a learner cannot list members
 		}),
-		"its member has not started":                        with(withMember(cp03Member, func(m *etcd.Member) { m.Learner, m.Name = true, "" }), cp03NotJoined),
+		"its member has not started": with(withMember(cp03Member, func(m *etcd.Member) {
+			m.Learner = true
+			m.Name = ""
+		}), cp03NotJoined),
 		"its member has an alarm, which every node repeats": everyNodeReportsAlarmOfCP03,
 		"its etcd reports an error that is no alarm": func(s *controlplane.Snapshot) {
 			s.Machines[cp03].Etcd.Errors = []string{"etcdserver: some day's new error"}
@@ -94,7 +100,8 @@ func TestDecisionsAboutAFailingMachineMatchTheGoldenFileInAnyMachineOrder(t *tes
 		"its clock is wrong": cp03UnreachableWith("the node takes our certificate for not valid yet or expired: its clock and ours differ"),
 		"its node is slow":   cp03UnreachableWith("connected, and no answer within 10s"),
 		"its member is far behind": func(s *controlplane.Snapshot) {
-			s.Machines[cp01].Etcd.Applied, s.Machines[cp02].Etcd.Applied = farAheadIndex, farAheadIndex
+			s.Machines[cp01].Etcd.Applied = farAheadIndex
+			s.Machines[cp02].Etcd.Applied = farAheadIndex
 		},
 		"its member is cut off from the others": func(s *controlplane.Snapshot) {
 			s.Machines[cp03].Etcd = etcd.View{Answered: true, Data: etcd.DataPresent, Self: cp03Member, Applied: 100, Errors: []string{"etcdserver: no leader"}}
@@ -109,7 +116,9 @@ func TestDecisionsAboutAFailingMachineMatchTheGoldenFileInAnyMachineOrder(t *tes
 				s.Machines[i].Etcd.Members = append(slices.Clone(s.Machines[i].Etcd.Members), etcd.Member{ID: 4, Name: "cp03", PeerURLs: []string{"https://10.0.1.3:2380"}})
 			}
 
-			s.Machines[cp03].Etcd.Self, s.Machines[cp03].Addresses, s.Machines[cp03].RecordedMembers = 4, []string{"10.0.1.3"}, []etcd.MemberID{3, 4}
+			s.Machines[cp03].Etcd.Self = 4
+			s.Machines[cp03].Addresses = []string{"10.0.1.3"}
+			s.Machines[cp03].RecordedMembers = []etcd.MemberID{3, 4}
 		},
 		"it is new and has the address of a member that no machine has": with(withMember(cp03Member, named("gone")), cp03NotJoined),
 	}
@@ -170,8 +179,8 @@ func describeHealth(m etcd.MemberState) string {
 	return m.Problem
 }
 
-// An etcd member that matches the deleting Machine only by address is removed. Only the workload cluster's Nodes can show which Machine it
-// belongs to.
+// An etcd member that matches the deleting Machine only by address is removed. Only the workload cluster's Nodes can
+// show which Machine it belongs to.
 func TestRemovingAnEtcdMemberMatchedOnlyByAddressRequiresReadingNodes(t *testing.T) {
 	t.Parallel()
 

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// Snapshot holds all inputs of a decision, read once. Unreadable state, such as an unreachable node, is recorded as unknown
-// and does not affect the rest.
+// Snapshot holds all inputs of a decision, read once. Unreadable state, such as an unreachable node, is recorded as
+// unknown and does not affect the rest.
 type Snapshot struct {
 	Now time.Time
 
@@ -129,8 +129,8 @@ type Machine struct {
 	FailureDomain string
 	Version       string
 
-	// Addresses are its IP addresses; HadAddress is true if it ever had one, as far as that can be known. AddressRecorded is
-	// true when that is recorded on the Machine and outlasts its status.
+	// Addresses are its IP addresses; HadAddress is true if it ever had one, as far as that can be known. AddressRecorded
+	// is true when that is recorded on the Machine and outlasts its status.
 	Addresses                   []string
 	HadAddress, AddressRecorded bool
 
@@ -155,8 +155,8 @@ type Machine struct {
 	// Operation is the name of the in-place operation that is running on it, or empty.
 	Operation string
 
-	// StorageBlocker explains why its volumes prevent or delay its deletion, or is empty. For a Machine that is not deleted yet, the
-	// observer sets it only when a plan would delete the Machine.
+	// StorageBlocker explains why its volumes prevent or delay its deletion, or is empty. For a Machine that is not
+	// deleted yet, the observer sets it only when a plan would delete the Machine.
 	StorageBlocker string
 
 	// StorageNeedsUser is true if only the user can remove the StorageBlocker of a Machine that is not deleted yet.
@@ -184,8 +184,8 @@ type Machine struct {
 	// Steady is true if the node is booting or running rather than shutting down.
 	Steady bool
 
-	// ComponentsStarting is true if the node's services are healthy and only its control-plane components are not ready yet, in a way
-	// that a normal start explains.
+	// ComponentsStarting is true if the node's services are healthy and only its control-plane components are not ready
+	// yet, in a way that a normal start explains.
 	ComponentsStarting bool
 
 	// ServiceError describes a Talos service that is failing, with its last error, or is empty.

@@ -12,8 +12,9 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// TemplateRecord is the value of InfrastructureTemplateAnnotation. The digest is recorded because a topology deletes the template that
-// it has replaced. The name keeps a Machine up to date if the digest changes by itself, as with a provider's new API version.
+// TemplateRecord is the value of InfrastructureTemplateAnnotation. The digest is recorded because a topology deletes
+// the template that it has replaced. The name keeps a Machine up to date if the digest changes by itself, as with a
+// provider's new API version.
 type TemplateRecord struct{ Name, Digest string }
 
 // String returns the value of the annotation.
@@ -25,8 +26,8 @@ func templateRecordOf(machine *clusterv1.Machine) TemplateRecord {
 	return TemplateRecord{name, digest}
 }
 
-// MatchedTemplate returns the record for a Machine that is known to match the wanted template. A digest never changes once it is
-// recorded, because an edit of a template reaches no existing Machine.
+// MatchedTemplate returns the record for a Machine that is known to match the wanted template. A digest never changes
+// once it is recorded, because an edit of a template reaches no existing Machine.
 func MatchedTemplate(want clusterv1.ContractVersionedObjectReference, stored Stored) (TemplateRecord, bool) {
 	_, _, known := clonedFrom(stored)
 	if !known || stored.TemplateDigest == "" || infrastructureDifference(want, stored) != nil {
@@ -50,7 +51,7 @@ func infrastructureDifference(want clusterv1.ContractVersionedObjectReference, s
 	sameName := name == want.Name || record.Name == want.Name
 	sameContent := record.Digest != "" && record.Digest == stored.TemplateDigest
 
-	if !known || groupKind == want.GroupKind().String() && (sameName || sameContent) {
+	if !known || (groupKind == want.GroupKind().String() && (sameName || sameContent)) {
 		return nil
 	}
 

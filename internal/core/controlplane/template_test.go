@@ -33,23 +33,26 @@ func TestInfrastructureTemplatesAreComparedByContent(t *testing.T) {
 		"no record, and another name":          {template: "b", digest: "1", outdated: true},
 		"nothing is known of the content":      {template: "b", outdated: true},
 	} {
-		g, spec := NewWithT(t), &controlplanev1.TalosControlPlaneSpec{}
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			spec := &controlplanev1.TalosControlPlaneSpec{}
 
-		want := &spec.MachineTemplate.Spec.InfrastructureRef
-		*want = clusterv1.ContractVersionedObjectReference{APIGroup: "example.com", Kind: cmp.Or(test.kind, "SimMachineTemplate"), Name: test.template}
+			want := &spec.MachineTemplate.Spec.InfrastructureRef
+			*want = clusterv1.ContractVersionedObjectReference{APIGroup: "example.com", Kind: cmp.Or(test.kind, "SimMachineTemplate"), Name: test.template}
 
-		stored := controlplane.Stored{Machine: &clusterv1.Machine{}, TemplateDigest: test.digest, InfrastructureAnnotations: map[string]string{
-			clusterv1.TemplateClonedFromNameAnnotation: "a", clusterv1.TemplateClonedFromGroupKindAnnotation: "SimMachineTemplate.example.com",
-		}}
-		stored.Machine.Annotations = map[string]string{controlplanev1.InfrastructureTemplateAnnotation: test.record}
+			stored := controlplane.Stored{Machine: &clusterv1.Machine{}, TemplateDigest: test.digest, InfrastructureAnnotations: map[string]string{
+				clusterv1.TemplateClonedFromNameAnnotation: "a", clusterv1.TemplateClonedFromGroupKindAnnotation: "SimMachineTemplate.example.com",
+			}}
+			stored.Machine.Annotations = map[string]string{controlplanev1.InfrastructureTemplateAnnotation: test.record}
 
-		g.Expect(len(controlplane.Differences(spec, stored, now)) > 0).To(Equal(test.outdated), name)
+			g.Expect(len(controlplane.Differences(spec, stored, now)) > 0).To(Equal(test.outdated), name)
 
-		recorded := ""
-		if record, ok := controlplane.MatchedTemplate(*want, stored); ok {
-			recorded = record.String()
-		}
+			recorded := ""
+			if record, ok := controlplane.MatchedTemplate(*want, stored); ok {
+				recorded = record.String()
+			}
 
-		g.Expect(recorded).To(Equal(test.recorded), name)
+			g.Expect(recorded).To(Equal(test.recorded), name)
+		})
 	}
 }

@@ -101,8 +101,8 @@ func (s storedControlPlane) snapshot(t *testing.T, now time.Time) controlplane.S
 	return out
 }
 
-// A control plane stored by an earlier build causes no action under any strategy. Never edit files in testdata/upgrade; add one for each
-// new stored format.
+// A control plane stored by an earlier build causes no action under any strategy. Never edit files in testdata/upgrade;
+// add one for each new stored format.
 func TestUpgradingIchorCausesNoRollout(t *testing.T) {
 	t.Parallel()
 

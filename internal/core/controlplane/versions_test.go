@@ -27,18 +27,20 @@ func TestKubernetesMinorSkipsAndDowngradesAreRejectedOrCauseWarnings(t *testing.
 		"rollback of an unfinished upgrade": {oldest: "v1.34.2", newest: "v1.35.0", wanted: "v1.34.2", warning: "downgrade to v1.34.2"},
 		"minor downgrade with no data yet":  {oldest: "v1.35.0", newest: "v1.35.0", wanted: "v1.34.2", noAPIServerYet: true, warning: "downgrade to v1.34.2"},
 	} {
-		g := NewWithT(t)
-		parse := func(text string) version.Kubernetes {
-			parsed, err := version.ParseKubernetes(text)
-			g.Expect(err).NotTo(HaveOccurred())
+		t.Run(name, func(t *testing.T) {
+			g := NewWithT(t)
+			parse := func(text string) version.Kubernetes {
+				parsed, err := version.ParseKubernetes(text)
+				g.Expect(err).NotTo(HaveOccurred())
 
-			return parsed
-		}
+				return parsed
+			}
 
-		running := controlplane.RunningVersions{Oldest: parse(test.oldest), Newest: parse(test.newest), Served: !test.noAPIServerYet, Stepwise: test.upgradePath}
-		warning, err := running.CheckChange(parse(test.wanted))
-		check.ErrorContains(t, err, test.err)
-		g.Expect(warning).To(HaveSuffix(test.warning), name)
-		g.Expect(warning == "").To(Equal(test.warning == ""), name)
+			running := controlplane.RunningVersions{Oldest: parse(test.oldest), Newest: parse(test.newest), Served: !test.noAPIServerYet, Stepwise: test.upgradePath}
+			warning, err := running.CheckChange(parse(test.wanted))
+			check.ErrorContains(t, err, test.err)
+			g.Expect(warning).To(HaveSuffix(test.warning), name)
+			g.Expect(warning == "").To(Equal(test.warning == ""), name)
+		})
 	}
 }

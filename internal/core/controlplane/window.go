@@ -7,7 +7,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// awaitsWindow reports whether no replacement of an outdated Machine may start. One that has already created its Machine finishes.
+// awaitsWindow reports whether no replacement of an outdated Machine may start. One that has already created its
+// Machine finishes.
 func (p *planner) awaitsWindow() bool {
 	return p.ControlPlane.ClosedWindow != "" && len(p.live) <= p.replicas()
 }
@@ -21,8 +22,9 @@ func reportClosedWindow(p *planner) *Decision {
 	return wait(controlplanev1.OutsideWindowReason, "Waiting to replace %s: %s", described(outdated), p.ControlPlane.ClosedWindow)
 }
 
-// versionUntilWindow returns the newest Kubernetes version of the Machines while an upgrade waits for its window, and otherwise "".
-// A Machine that scaling or remediation creates must not begin that upgrade. With OnDelete, the user's deletion is what begins it.
+// versionUntilWindow returns the newest Kubernetes version of the Machines while an upgrade waits for its window, and
+// otherwise "". A Machine that scaling or remediation creates must not begin that upgrade. With OnDelete, the user's
+// deletion is what begins it.
 func (p *planner) versionUntilWindow() string {
 	wanted, err := version.ParseKubernetes(p.ControlPlane.Spec.Version)
 	if err != nil || !p.initialized || p.ControlPlane.ClosedWindow == "" || p.strategy().Type == controlplanev1.OnDeleteRollout {
@@ -36,7 +38,8 @@ func (p *planner) versionUntilWindow() string {
 
 	for _, m := range p.ours {
 		if has, err := version.ParseKubernetes(m.Version); err == nil && (spelled == "" || has.Compare(newest) > 0) {
-			newest, spelled = has, m.Version
+			newest = has
+			spelled = m.Version
 		}
 	}
 

@@ -134,8 +134,8 @@ func (l *claim) quorum() (MemberID, bool) {
 	return 0, false
 }
 
-// followed is the leader that most of the list's voters follow, and how many. Voters are counted by member, since two machines may show the
-// same node for a while.
+// followed is the leader that most of the list's voters follow, and how many. Voters are counted by member, since two
+// machines may show the same node for a while.
 func (l *claim) followed() (leader MemberID, most int) {
 	for i, host := range l.hosts {
 		if !voter(l.members, host.View.Leader) {
@@ -152,7 +152,8 @@ func (l *claim) followed() (leader MemberID, most int) {
 		}
 
 		if followers > most {
-			leader, most = l.hosts[i].View.Leader, followers
+			leader = l.hosts[i].View.Leader
+			most = followers
 		}
 	}
 

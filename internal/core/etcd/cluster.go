@@ -49,9 +49,9 @@ const (
 	BySelf
 )
 
-// maxLag is how many raft entries a healthy voter may trail the most advanced member. Nodes respond at different times, so a
-// busy cluster always shows some lag. A member catching up from a snapshot, which etcd takes every 10,000 entries, shows
-// more.
+// maxLag is how many raft entries a healthy voter may trail the most advanced member. Nodes respond at different times,
+// so a busy cluster always shows some lag. A member catching up from a snapshot, which etcd takes every 10,000 entries,
+// shows more.
 const maxLag = 10_000
 
 // MemberState is a member with its machine and health.
@@ -68,8 +68,8 @@ type MemberState struct {
 	// Left is set for a recorded member whose data is lost: its node now reports a different member or no etcd data.
 	Left bool
 
-	// Pending is set for an unstarted member whose address matches a node without etcd data. Either it is about to start, or
-	// the address was reused and it never will.
+	// Pending is set for an unstarted member whose address matches a node without etcd data. Either it is about to start,
+	// or the address was reused and it never will.
 	Pending bool
 
 	// Problem explains why the member does not count as healthy; empty when it does.
@@ -114,8 +114,8 @@ type Cluster struct {
 // many is the number of hosts from which lookups use a map.
 const many = 16
 
-// Assess evaluates the nodes' reports. hosts must include every control-plane machine of the cluster, regardless of owner,
-// including those being deleted.
+// Assess evaluates the nodes' reports. hosts must include every control-plane machine of the cluster, regardless of
+// owner, including those being deleted.
 func Assess(hosts []Host) Cluster {
 	c := Cluster{hosts: hosts}
 
@@ -185,8 +185,8 @@ func (c Cluster) Member(id MemberID) (MemberState, bool) {
 	return MemberState{}, false
 }
 
-// MembersOf returns the members that certainly belong to a machine, with evidence of at least ByNameAndAddress. There are
-// several if its node lost its data and rejoined.
+// MembersOf returns the members that certainly belong to a machine, with evidence of at least ByNameAndAddress. There
+// are several if its node lost its data and rejoined.
 func (c Cluster) MembersOf(host string) []MemberState {
 	var out []MemberState
 
@@ -199,8 +199,8 @@ func (c Cluster) MembersOf(host string) []MemberState {
 	return out
 }
 
-// Unowned returns the members that have no certain machine or have lost their data. Those matched ByNameOrAddress may still
-// belong to a machine.
+// Unowned returns the members that have no certain machine or have lost their data. Those matched ByNameOrAddress may
+// still belong to a machine.
 func (c Cluster) Unowned() []MemberState {
 	var out []MemberState
 
@@ -216,9 +216,9 @@ func (c Cluster) Unowned() []MemberState {
 // Orphan reports whether the member matches no machine or has lost its data.
 func (m MemberState) Orphan() bool { return m.Evidence == NoEvidence || m.Left }
 
-// Accounted reports whether a machine's etcd membership is known. Either it certainly has a member, or it reports no etcd
-// data or its recorded member was removed. In the latter cases it must not be a candidate for any member, because it may
-// have joined or rejoined since its last report.
+// Accounted reports whether a machine's etcd membership is known. Either it certainly has a member, or it reports no
+// etcd data or its recorded member was removed. In the latter cases it must not be a candidate for any member, because
+// it may have joined or rejoined since its last report.
 func (c Cluster) Accounted(host string) bool {
 	h := c.host(host)
 

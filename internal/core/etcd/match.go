@@ -106,9 +106,9 @@ func (h *Host) named(m Member) bool {
 	return m.Name != "" && (strings.EqualFold(h.Name, m.Name) || strings.EqualFold(h.NodeName, m.Name))
 }
 
-// denies reports whether the node's own report rules out the member, regardless of name and address: it runs a different
-// member, or has no data although the member has started. An unstarted member is not ruled out, because etcd adds a member
-// before it has data. Neither is a learner with the node's name, which may have started after the query.
+// denies reports whether the node's own report rules out the member, regardless of name and address: it runs a
+// different member, or has no data although the member has started. An unstarted member is not ruled out, because etcd
+// adds a member before it has data. Neither is a learner with the node's name, which may have started after the query.
 func (h *Host) denies(m Member) bool {
 	switch {
 	case !h.View.Answered:

@@ -18,7 +18,8 @@ func unreachableAndUnrecorded(hosts []etcd.Host, name string) []etcd.Host {
 	return edited(unreachable(hosts, name), name, func(h *etcd.Host) { h.Recorded = nil })
 }
 
-// Member n is named cpn, and has the address 10.0.0.n. Its node's own report outranks the record, which outranks name and address.
+// Member n is named cpn, and has the address 10.0.0.n. Its node's own report outranks the record, which outranks name
+// and address.
 func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 	t.Parallel()
 
@@ -50,7 +51,11 @@ func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 			want: match{"other", etcd.ByNameOrAddress},
 		},
 		"names that differ after the first dot do not match": {
-			hosts: edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) { h.Name, h.NodeName, h.Addresses = "m", "cp3.example.com", nil }), member: 3,
+			hosts: edited(unreachableAndUnrecorded(healthyNodes(3), "cp3"), "cp3", func(h *etcd.Host) {
+				h.Name = "m"
+				h.NodeName = "cp3.example.com"
+				h.Addresses = nil
+			}), member: 3,
 			want: match{Evidence: etcd.NoEvidence},
 		},
 		"an address and a name of two machines are weak evidence": {
@@ -81,7 +86,12 @@ func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 			hosts: cp3ReplacedAtItsAddress(withMember(healthyNodes(2), unstarted(3)), noData), member: 3, want: match{"new", etcd.ByNameAndAddress},
 		},
 		"a node without data may own a learner of its name": {
-			hosts: edited(withMember(healthyNodes(2), learner(3)), "cp2", func(h *etcd.Host) { h.Name, h.NodeName, h.Recorded, h.View = "cp3", "cp3", nil, noData }), member: 3,
+			hosts: edited(withMember(healthyNodes(2), learner(3)), "cp2", func(h *etcd.Host) {
+				h.Name = "cp3"
+				h.NodeName = "cp3"
+				h.Recorded = nil
+				h.View = noData
+			}), member: 3,
 			want: match{"cp3", etcd.ByNameOrAddress},
 		},
 		"a node that has lost its data matches its record": {
@@ -91,9 +101,11 @@ func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 	}
 
 	for name, tc := range cases {
-		m, found := etcd.Assess(tc.hosts).Member(tc.member)
-		check.EqualIn(t, name, true, found)
-		check.EqualIn(t, name, tc.want, match{m.Host, m.Evidence})
+		t.Run(name, func(t *testing.T) {
+			m, found := etcd.Assess(tc.hosts).Member(tc.member)
+			check.EqualIn(t, name, true, found)
+			check.EqualIn(t, name, tc.want, match{m.Host, m.Evidence})
+		})
 	}
 }
 
@@ -112,10 +124,12 @@ func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 	}
 
 	for name, tc := range cases {
-		m, found := etcd.Assess(tc.hosts).Member(memberOfCP3)
-		check.EqualIn(t, name, true, found)
-		check.EqualIn(t, name, tc.orphan, m.Orphan())
-		check.EqualIn(t, name, tc.pending, m.Pending)
+		t.Run(name, func(t *testing.T) {
+			m, found := etcd.Assess(tc.hosts).Member(memberOfCP3)
+			check.EqualIn(t, name, true, found)
+			check.EqualIn(t, name, tc.orphan, m.Orphan())
+			check.EqualIn(t, name, tc.pending, m.Pending)
+		})
 	}
 }
 
@@ -152,7 +166,9 @@ func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 	}
 
 	for name, tc := range cases {
-		check.EqualIn(t, name, tc.known, etcd.Assess(append(tc.others, tc.host)).Accounted(tc.host.Name))
+		t.Run(name, func(t *testing.T) {
+			check.EqualIn(t, name, tc.known, etcd.Assess(append(tc.others, tc.host)).Accounted(tc.host.Name))
+		})
 	}
 
 	if etcd.Assess(healthyNodes(3)).Accounted("unknown") {
@@ -168,9 +184,11 @@ func TestParseMemberIDAcceptsOnlyHexIDs(t *testing.T) {
 	}
 
 	for _, bad := range []string{"", "0", "x", "-1", "18e9e05c52164694d"} {
-		if id, err := etcd.ParseMemberID(bad); err == nil {
-			t.Errorf("%q was parsed as %s", bad, id)
-		}
+		t.Run(bad, func(t *testing.T) {
+			if id, err := etcd.ParseMemberID(bad); err == nil {
+				t.Errorf("%q was parsed as %s", bad, id)
+			}
+		})
 	}
 }
 
@@ -180,8 +198,10 @@ func TestUnhealthyMemberReportsTheCause(t *testing.T) {
 		"is not running: crashed":                    {Answered: true, Data: etcd.DataPresent, Problem: "crashed"},
 		"follows a different leader than the quorum": {Answered: true, Data: etcd.DataPresent, Self: memberOfCP3, Members: healthyNodes(3)[0].View.Members, Leader: 2},
 	} {
-		m, _ := etcd.Assess(edited(healthyNodes(3), "cp3", func(h *etcd.Host) { h.View = view })).Member(memberOfCP3)
-		check.Equal(t, want, m.Problem)
+		t.Run(want, func(t *testing.T) {
+			m, _ := etcd.Assess(edited(healthyNodes(3), "cp3", func(h *etcd.Host) { h.View = view })).Member(memberOfCP3)
+			check.Equal(t, want, m.Problem)
+		})
 	}
 }
 

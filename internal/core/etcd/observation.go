@@ -62,7 +62,8 @@ func (a Alarm) Of() string {
 	return "etcd member " + a.Member.String()
 }
 
-// Explain returns the alarm's type and how to clear it through a node, which etcd never does itself. Source: etcd, maintenance guide.
+// Explain returns the alarm's type and how to clear it through a node, which etcd never does itself. Source: etcd,
+// maintenance guide.
 func (a Alarm) Explain(address string) string {
 	disarm := "run " + prose.Talosctl(address, "etcd", "alarm", "disarm")
 
@@ -116,8 +117,8 @@ type View struct {
 	// Applied is the raft index up to which the node has applied the log.
 	Applied uint64
 
-	// Errors comes from etcd's Status call. It repeats all members' alarms and a missing leader, so it counts only while no
-	// alarm is reported.
+	// Errors comes from etcd's Status call. It repeats all members' alarms and a missing leader, so it counts only while
+	// no alarm is reported.
 	Errors []string
 
 	// Alarms of the whole cluster, as the node has them.

@@ -10,8 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// Random etcd clusters have unreachable, lagging or unhealthy nodes. Each decision to add or remove a member is checked against the true
-// state.
+// Random etcd clusters have unreachable, lagging or unhealthy nodes. Each decision to add or remove a member is checked
+// against the true state.
 func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 	t.Parallel()
 
@@ -73,9 +73,10 @@ func TestAllowedMembershipChangesKeepQuorum(t *testing.T) {
 	}
 }
 
-// An older and a newer etcd member list differ by one member. Each node randomly reports one of the lists or is unreachable. etcd.Assess
-// must never report a split cluster, nor agreement while nodes report both lists. Once a quorum of the newer list's voters reports that
-// list, Assess must not agree on the older one, and must agree on the newer one if no node reports the older one.
+// An older and a newer etcd member list differ by one member. Each node randomly reports one of the lists or is
+// unreachable. etcd.Assess must never report a split cluster, nor agreement while nodes report both lists. Once a
+// quorum of the newer list's voters reports that list, Assess must not agree on the older one, and must agree on the
+// newer one if no node reports the older one.
 func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 	t.Parallel()
 
@@ -92,13 +93,16 @@ func TestMemberListAgreementFollowsRaftQuorum(t *testing.T) {
 
 		larger := append(slices.Clone(smaller), member(n))
 
-		older, newer := larger, smaller
+		older := larger
+		newer := smaller
 		if rng.IntN(2) == 0 {
-			older, newer = smaller, larger
+			older = smaller
+			newer = larger
 		}
 
 		hosts := healthyNodes(n)
-		votersReporting, nodesReporting := map[int]int{}, map[int]int{} // by list length: reporting voters of the newer list, and all reporting nodes
+		votersReporting := map[int]int{}
+		nodesReporting := map[int]int{} // by list length: reporting voters of the newer list, and all reporting nodes
 
 		for i := range hosts {
 			hosts[i].View.Members = older

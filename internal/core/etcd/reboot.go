@@ -2,9 +2,9 @@
 
 package etcd
 
-// MayReboot reports whether a machine may be rebooted. Every other member must be a healthy voter, even where quorum would tolerate
-// a second failure. The health of the machine's own member does not matter. The only member gives the reason LastMember, also when
-// it is down.
+// MayReboot reports whether a machine may be rebooted. Every other member must be a healthy voter, even where quorum
+// would tolerate a second failure. The health of the machine's own member does not matter. The only member gives the
+// reason LastMember, also when it is down.
 func (c Cluster) MayReboot(host string) Verdict {
 	if len(c.hosts) == 1 && len(c.Members) <= 1 {
 		return no(LastMember, "Machine %s runs the only etcd member", host)

@@ -10,8 +10,8 @@ import (
 // DefaultQuota is the limit of a database without the flag quota-backend-bytes.
 const DefaultQuota = 2 << 30
 
-// Database has the sizes of a member's database in bytes. etcd compares Size with Quota, and only defragmenting shrinks it to InUse.
-// Quota is zero while it is unknown.
+// Database has the sizes of a member's database in bytes. etcd compares Size with Quota, and only defragmenting shrinks
+// it to InUse. Quota is zero while it is unknown.
 type Database struct{ Size, InUse, Quota int64 }
 
 // Fills reports whether the database has at least a percentage of its quota.

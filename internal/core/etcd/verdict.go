@@ -97,9 +97,9 @@ func (c Cluster) MaySpare(id MemberID) Verdict {
 	return verdict
 }
 
-// MayAdd reports whether a member may be added now. All voters must be healthy, so that quorum survives a new member that
-// never starts; no such guarantee exists for the second member. Newer etcd needs only a quorum of the resulting membership,
-// but 3.6.7 and 3.6.9 (Talos 1.12 and 1.13) reject additions unless connected to every voter.
+// MayAdd reports whether a member may be added now. All voters must be healthy, so that quorum survives a new member
+// that never starts; no such guarantee exists for the second member. Newer etcd needs only a quorum of the resulting
+// membership, but 3.6.7 and 3.6.9 (Talos 1.12 and 1.13) reject additions unless connected to every voter.
 func (c Cluster) MayAdd() Verdict {
 	if verdict := c.trusted(); !verdict.OK {
 		return verdict
@@ -133,8 +133,8 @@ func (c Cluster) HasQuorum() Verdict {
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("%d of %d voting etcd members are healthy", c.Healthy(), c.Voters())}
 }
 
-// LeaderCandidates returns the healthy voters that can take over leadership from a member. Those on preferred machines come first, in
-// that order, then the rest by highest applied index.
+// LeaderCandidates returns the healthy voters that can take over leadership from a member. Those on preferred machines
+// come first, in that order, then the rest by highest applied index.
 func (c Cluster) LeaderCandidates(of MemberID, preferred []string) []MemberState {
 	rank := func(m MemberState) int {
 		if at := slices.Index(preferred, m.Host); at >= 0 {
@@ -195,7 +195,8 @@ func (c Cluster) alarms() string {
 	return prose.InOrder(out)
 }
 
-// Explain returns an alarm with its remedy. A full database is defragmented on its own node, and a corrupt member's node goes away.
+// Explain returns an alarm with its remedy. A full database is defragmented on its own node, and a corrupt member's
+// node goes away.
 func (c Cluster) Explain(alarm Alarm) string {
 	var address string
 

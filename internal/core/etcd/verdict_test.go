@@ -134,7 +134,9 @@ func TestMemberRemovalIsAllowedOnlyIfQuorumRemains(t *testing.T) {
 	}
 
 	for name, tc := range cases {
-		checkVerdict(t, name, tc.want, etcd.Assess(tc.hosts).MayRemove(tc.remove))
+		t.Run(name, func(t *testing.T) {
+			checkVerdict(t, name, tc.want, etcd.Assess(tc.hosts).MayRemove(tc.remove))
+		})
 	}
 }
 
@@ -200,7 +202,9 @@ func TestAddingAMemberRequiresAHealthyCluster(t *testing.T) {
 	}
 
 	for name, tc := range cases {
-		checkVerdict(t, name, tc.want, etcd.Assess(tc.hosts).MayAdd())
+		t.Run(name, func(t *testing.T) {
+			checkVerdict(t, name, tc.want, etcd.Assess(tc.hosts).MayAdd())
+		})
 	}
 }
 
@@ -223,7 +227,9 @@ func TestUnmatchedMemberIsRemovableOnlyIfTheOthersAreAQuorumOfAllMembers(t *test
 	}
 
 	for name, tc := range cases {
-		checkVerdict(t, name, tc.want, etcd.Assess(tc.hosts).MaySpare(unmatched))
+		t.Run(name, func(t *testing.T) {
+			checkVerdict(t, name, tc.want, etcd.Assess(tc.hosts).MaySpare(unmatched))
+		})
 	}
 }
 
@@ -249,12 +255,14 @@ func TestLeaderCandidatesAreHealthyVotersByPreferenceThenAppliedIndex(t *testing
 	}
 
 	for name, tc := range cases {
-		var candidates []string
-		for _, m := range etcd.Assess(tc.hosts).LeaderCandidates(leaderOnCP1, tc.preferred) {
-			candidates = append(candidates, m.Host)
-		}
+		t.Run(name, func(t *testing.T) {
+			var candidates []string
+			for _, m := range etcd.Assess(tc.hosts).LeaderCandidates(leaderOnCP1, tc.preferred) {
+				candidates = append(candidates, m.Host)
+			}
 
-		check.EqualIn(t, name, tc.want, candidates)
+			check.EqualIn(t, name, tc.want, candidates)
+		})
 	}
 }
 
@@ -265,7 +273,9 @@ func TestRebootNeedsAQuorumOfOtherMembersThatAreAllHealthy(t *testing.T) {
 		etcd.QuorumAtRisk:   unreachable(healthyNodes(5), "cp5"),
 		etcd.MembersUnknown: unreachable(healthyNodes(3), "cp1", "cp2", "cp3"),
 	} {
-		check.Equal(t, want, etcd.Assess(hosts).MayReboot("cp1").Reason)
+		t.Run(fmt.Sprint(want), func(t *testing.T) {
+			check.Equal(t, want, etcd.Assess(hosts).MayReboot("cp1").Reason)
+		})
 	}
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package former decides about the nodes that may have etcd data although their Machine is gone. Those from before a restore form the old
-// cluster again as soon as they have a quorum, and take its virtual IP.
+// Package former decides about the nodes that may have etcd data although their Machine is gone. Those from before a
+// restore form the old cluster again as soon as they have a quorum, and take its virtual IP.
 //
 // It is pure. The controllers and the CLI may import it.
 package former
@@ -132,7 +132,8 @@ func (all Members) Named(name string) (Member, bool) {
 	return all[i], true
 }
 
-// MayErase reports whether the annotations have the user's consent for this member. That names its Machine, and so covers no later use of the host.
+// MayErase reports whether the annotations have the user's consent for this member. That names its Machine, and so
+// covers no later use of the host.
 func (m Member) MayErase(annotations map[string]string) bool {
 	names := strings.Split(annotations[controlplanev1.EraseFormerMembersAnnotation], ",")
 

@@ -18,13 +18,15 @@ import (
 
 func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 	member := former.Member{Machine: "old", Host: "h", NodeName: "node", IDs: []string{"a"}, Restore: true}
-	running, booting := etcd.View{Answered: true, Self: 0xa, Data: etcd.DataPresent}, etcd.View{Answered: true, Data: etcd.DataPresent}
+	running := etcd.View{Answered: true, Self: 0xa, Data: etcd.DataPresent}
+	booting := etcd.View{Answered: true, Data: etcd.DataPresent}
 	late := member.Since.Add(former.Lifetime + time.Hour)
 
 	machine := func(name, label, value string) []clusterv1.Machine {
 		return []clusterv1.Machine{{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{label: value}}}}
 	}
-	own, unplaced := machine("old", infrastructurev1.HostLabel, "h"), machine("new", clusterv1.MachineControlPlaneLabel, "")
+	own := machine("old", infrastructurev1.HostLabel, "h")
+	unplaced := machine("new", clusterv1.MachineControlPlaneLabel, "")
 
 	for name, test := range map[string]struct {
 		seen former.Sighting
@@ -53,7 +55,8 @@ func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 
 func TestConsentEndsWithItsMember(t *testing.T) {
 	g := NewWithT(t)
-	first, second := former.Member{Machine: "a", Host: "h"}, former.Member{Machine: "b"}
+	first := former.Member{Machine: "a", Host: "h"}
+	second := former.Member{Machine: "b"}
 	object := &metav1.ObjectMeta{Annotations: map[string]string{controlplanev1.EraseFormerMembersAnnotation: "a, b"}}
 
 	former.Members{}.With(second).With(second).Store(object)

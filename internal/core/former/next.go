@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// Lifetime is how long a silent node is watched, unless a TalosHost retains it. Other providers have deleted or deprovisioned the machine.
+// Lifetime is how long a silent node is watched, unless a TalosHost retains it. Other providers have deleted or
+// deprovisioned the machine.
 const Lifetime = 30 * 24 * time.Hour
 
 // Sighting is what is known about the node of a former member now.

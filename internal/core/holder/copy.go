@@ -31,7 +31,8 @@ func (r Record) Yields(m Manager) bool { return r.Paused && r.MaySucceed(m) }
 // Objecting returns the Record after the holder has refused all claimants.
 func (r Record) Objecting() Record {
 	refused := slices.Concat(r.Refused, r.Claimants)
-	r.Claimants, r.Refused = nil, refused[max(len(refused)-maxRefused, 0):]
+	r.Claimants = nil
+	r.Refused = refused[max(len(refused)-maxRefused, 0):]
 
 	return r
 }

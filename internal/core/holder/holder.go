@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package holder decides which manager may change a cluster. The workload cluster stores one Record, and each write of it is a
-// compare-and-swap. The package is pure.
+// Package holder decides which manager may change a cluster. The workload cluster stores one Record, and each write of
+// it is a compare-and-swap. The package is pure.
 package holder
 
 import (
@@ -29,10 +29,12 @@ type Record struct {
 	// Released is true once the holder has begun to delete its Cluster. The nodes may keep running.
 	Released bool `json:"released,omitempty"`
 
-	// Paused is true while the holder's Cluster is paused, as at the source of a move. The target then need not wait for an objection.
+	// Paused is true while the holder's Cluster is paused, as at the source of a move. The target then need not wait for
+	// an objection.
 	Paused bool `json:"paused,omitempty"`
 
-	// Claimants has the IDs of the copies that wait to succeed the holder, and Refused those of the last ones that it has objected to.
+	// Claimants has the IDs of the copies that wait to succeed the holder, and Refused those of the last ones that it has
+	// objected to.
 	Claimants []string `json:"claimants,omitempty"`
 	Refused   []string `json:"refused,omitempty"`
 
@@ -100,15 +102,17 @@ func (r Record) HeldBy(m Manager) Record {
 	}
 }
 
-// Overrules reports whether a Cluster manages its cluster whatever the record is. The cluster's administrator can write any record, and
-// a snapshot brings back an old one, so this is decided in the management cluster alone. A copy has another UID, and does not inherit it.
+// Overrules reports whether a Cluster manages its cluster whatever the record is. The cluster's administrator can write
+// any record, and a snapshot brings back an old one, so this is decided in the management cluster alone. A copy has
+// another UID, and does not inherit it.
 func Overrules(cluster *clusterv1.Cluster) bool {
 	uid := string(cluster.UID)
 
 	return uid != "" && (cluster.Annotations[controlplanev1.TakeOverAnnotation] == uid || cluster.Annotations[controlplanev1.RestoredAnnotation] == uid)
 }
 
-// Refusal tells the user of a management cluster how to take over. The holder's name is untrusted, so it is quoted and comes last.
+// Refusal tells the user of a management cluster how to take over. The holder's name is untrusted, so it is quoted and
+// comes last.
 func (r Record) Refusal(cluster *clusterv1.Cluster) string {
 	return fmt.Sprintf("Another manager holds the cluster, so this Cluster is paused. %s. Unverified name of the holder, as stored in the workload cluster: %q",
 		howToTakeOver(cluster, r.Term()), r.Name)

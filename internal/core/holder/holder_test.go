@@ -51,9 +51,11 @@ func TestAdmits(t *testing.T) {
 		"a restore after a take-over":            {paused(heldInTurn(first, adopter)), restored, "", false},
 		"an earlier holder that takes it back":   {heldInTurn(first, adopter), first, "term-2", true},
 	} {
-		if got := test.record.Admits(test.manager, test.takeOver) || test.record.Yields(test.manager); got != test.want {
-			t.Errorf("%s: admitted is %t, want %t", name, got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := test.record.Admits(test.manager, test.takeOver) || test.record.Yields(test.manager); got != test.want {
+				t.Errorf("%s: admitted is %t, want %t", name, got, test.want)
+			}
+		})
 	}
 }
 

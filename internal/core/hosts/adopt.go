@@ -42,12 +42,15 @@ func (s Snapshot) adopting() Decision {
 		return s.stay(problem)
 	}
 
-	// The node never reads the data, but rendering it pins the Machine's config contract. Nothing is rendered for a Machine that has a Node.
+	// The node never reads the data, but rendering it pins the Machine's config contract. Nothing is rendered for a
+	// Machine that has a Node.
 	if !s.Claimant.HasBootstrapData {
 		return s.stay(s.waitingForData())
 	}
 
-	s.Record.Phase, s.Record.SystemUUID, s.Record.Container = infrastructurev1.HostProvisioned, s.Node.SystemUUID, s.Node.InContainer()
+	s.Record.Phase = infrastructurev1.HostProvisioned
+	s.Record.SystemUUID = s.Node.SystemUUID
+	s.Record.Container = s.Node.InContainer()
 
 	return s.provisioned()
 }

@@ -27,8 +27,8 @@ type Binding struct {
 	Free []*infrastructurev1.TalosHost
 }
 
-// BindingDecision lists the writes for a TalosHostMachine in the order in which they are made. Each is made only if those before it
-// succeed. The zero value does nothing.
+// BindingDecision lists the writes for a TalosHostMachine in the order in which they are made. Each is made only if
+// those before it succeed. The zero value does nothing.
 type BindingDecision struct {
 	// DeleteNode is true if the released host may have registered a Node that Cluster API has not found, and so would never delete.
 	DeleteNode bool
@@ -40,8 +40,8 @@ type BindingDecision struct {
 	ClaimPhase infrastructurev1.HostPhase
 	Adopt      bool
 
-	// HostLabel is the value of the host label to add to the Machine, or empty. The label never changes, because the config is rendered
-	// for it.
+	// HostLabel is the value of the host label to add to the Machine, or empty. The label never changes, because the
+	// config is rendered for it.
 	HostLabel string
 
 	// HostValues is the annotation with the host's values to set on the Machine, or empty. It is written together with the label.

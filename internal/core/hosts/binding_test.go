@@ -49,7 +49,10 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 		b.Host.Spec.Values = map[string]string{"disk": "/dev/sdb"}
 	}
 	holdsHostIn := func(phase infrastructurev1.HostPhase) edit {
-		return func(b *hosts.Binding) { b.Host, b.Phase = h, phase }
+		return func(b *hosts.Binding) {
+			b.Host = h
+			b.Phase = phase
+		}
 	}
 	annotateHost := func(key, value string) edit {
 		return func(b *hosts.Binding) { b.Free[0].Annotations = map[string]string{key: value} }
@@ -120,7 +123,8 @@ func TestHostMachineClaimsAndReleasesItsHost(t *testing.T) {
 				Machine:     &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: "m"}},
 				Free:        []*infrastructurev1.TalosHost{readyHost("h"), readyHost("spare")},
 			}
-			b.HostMachine.Spec.HostName, b.Machine.Spec.ClusterName = "h", "c"
+			b.HostMachine.Spec.HostName = "h"
+			b.Machine.Spec.ClusterName = "c"
 
 			for _, apply := range test.given {
 				apply(&b)

@@ -44,8 +44,8 @@ func (r Request) Matching(hosts []*infrastructurev1.TalosHost) ([]*infrastructur
 	return matching, nil
 }
 
-// Choose returns the host that a Machine should claim, or why there is none. Each Machine ranks the hosts differently, so that many
-// Machines rarely compete for one host, while two managers agree on the host of one Machine.
+// Choose returns the host that a Machine should claim, or why there is none. Each Machine ranks the hosts differently,
+// so that many Machines rarely compete for one host, while two managers agree on the host of one Machine.
 func (r Request) Choose(machine string, hosts []*infrastructurev1.TalosHost) (*infrastructurev1.TalosHost, Status) {
 	matching, err := r.Matching(hosts)
 	if err != nil {
@@ -61,7 +61,8 @@ func (r Request) Choose(machine string, hosts []*infrastructurev1.TalosHost) (*i
 
 	for _, host := range matching {
 		if rank := mix(seed, hash(host.Name)); claimable(host) && (chosen == nil || rank > best) {
-			chosen, best = host, rank
+			chosen = host
+			best = rank
 		}
 	}
 
@@ -94,7 +95,8 @@ func claimable(host *infrastructurev1.TalosHost) bool {
 	return ready != nil && ready.Reason == infrastructurev1.AvailableReason && current && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
-// explain names the hosts that would be free without a problem, and gives the remedy for one. It counts nothing, so that it rarely changes.
+// explain names the hosts that would be free without a problem, and gives the remedy for one. It counts nothing, so
+// that it rarely changes.
 func (r Request) explain(matching []*infrastructurev1.TalosHost) string {
 	var problems, remedies []string
 
@@ -140,7 +142,8 @@ func Claim(host *infrastructurev1.TalosHost, claim infrastructurev1.HostClaim, p
 		return fmt.Errorf("TalosHost %s is %s, not Available", host.Name, record.Phase)
 	}
 
-	record.Phase, record.Claim = phase, claim
+	record.Phase = phase
+	record.Claim = claim
 
 	return record.Store(host)
 }

@@ -58,15 +58,17 @@ func TestOnlyAnAvailableMatchingHostIsChosen(t *testing.T) {
 			problem: "see the Ready condition of h (Retained). Reset it",
 		},
 	} {
-		candidate := readyHost("h") // It has the label role=worker, and is in the failure domain rack1.
-		if test.change != nil {
-			test.change(candidate)
-		}
+		t.Run(name, func(t *testing.T) {
+			candidate := readyHost("h") // It has the label role=worker, and is in the failure domain rack1.
+			if test.change != nil {
+				test.change(candidate)
+			}
 
-		chosen, status := test.request.Choose("m", []host{candidate})
-		if (chosen != nil) != (test.problem == "") || !strings.Contains(status.Message, test.problem) {
-			t.Errorf("%s: chosen: %t, message %q", name, chosen != nil, status.Message)
-		}
+			chosen, status := test.request.Choose("m", []host{candidate})
+			if (chosen != nil) != (test.problem == "") || !strings.Contains(status.Message, test.problem) {
+				t.Errorf("%s: chosen: %t, message %q", name, chosen != nil, status.Message)
+			}
+		})
 	}
 }
 

@@ -8,13 +8,13 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
-// ClusterInfrastructure returns the reference to the TalosHostCluster that a Cluster must have, and false if the provider must leave the
-// Cluster alone. onHosts is true if the Cluster has a TalosHostMachine.
+// ClusterInfrastructure returns the reference to the TalosHostCluster that a Cluster must have, and false if the
+// provider must leave the Cluster alone. onHosts is true if the Cluster has a TalosHostMachine.
 func ClusterInfrastructure(cluster *clusterv1.Cluster, onHosts bool) (clusterv1.ContractVersionedObjectReference, bool) {
 	ref := clusterv1.ContractVersionedObjectReference{
 		APIGroup: infrastructurev1.GroupVersion.Group, Kind: infrastructurev1.TalosHostClusterKind, Name: cluster.Name,
 	}
-	paused := Paused(cluster) || cluster.Spec.Paused != nil && *cluster.Spec.Paused
+	paused := Paused(cluster) || (cluster.Spec.Paused != nil && *cluster.Spec.Paused)
 
 	switch current := cluster.Spec.InfrastructureRef; {
 	case paused || !cluster.DeletionTimestamp.IsZero():

@@ -13,7 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Talos wipes STATE first, and boots into maintenance mode even if it then fails. So that mode proves nothing about the other disks.
+// Talos wipes STATE first, and boots into maintenance mode even if it then fails. So that mode proves nothing about the
+// other disks.
 
 // SeparateVolumes are directories of EPHEMERAL, unless Talos 1.14 gives them a partition. A reset wipes them too.
 var SeparateVolumes = []string{"ETCD", "CRI", "KUBELET", "LOG"}
@@ -23,8 +24,8 @@ type Erasure struct {
 	// Sent is true once Ichor has sent one.
 	Sent bool `json:"sent,omitempty"`
 
-	// Disks has a line for each entry of spec.release.wipeDisks, followed by a space and the disk's HardwareID, or else the link of its
-	// port. Device paths can change at the boot after the reset.
+	// Disks has a line for each entry of spec.release.wipeDisks, followed by a space and the disk's HardwareID, or else
+	// the link of its port. Device paths can change at the boot after the reset.
 	Disks string `json:"disks,omitempty"`
 
 	// Separate lists the SeparateVolumes that have a partition, each after a comma. Talos rejects a reset that names any other.
@@ -92,8 +93,9 @@ func (s Snapshot) erasure() Erasure {
 	return erasure
 }
 
-// resetAdvice returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and without the
-// address, the default nodes of the user's talosconfig. It names no other disk, because their paths may have swapped since the release.
+// resetAdvice returns a host to maintenance mode. Without the labels, talosctl would wipe the whole system disk, and
+// without the address, the default nodes of the user's talosconfig. It names no other disk, because their paths may
+// have swapped since the release.
 func (s Snapshot) resetAdvice() string {
 	command := prose.ShellWords("talosctl", "reset", "--nodes", s.Spec.Address, "--endpoints", s.Spec.Address, "--graceful=false", "--reboot",
 		"--system-labels-to-wipe", "STATE,EPHEMERAL"+s.Record.Erasure.Separate)
@@ -107,7 +109,8 @@ func (s Snapshot) resetAdvice() string {
 
 // leftovers are what a reset should have erased, and has not.
 type leftovers struct {
-	// findings describe all of them. devices are those that Ichor can tell from other disks, and so may erase. The user decides on the suspects.
+	// findings describe all of them. devices are those that Ichor can tell from other disks, and so may erase. The user
+	// decides on the suspects.
 	findings, devices, suspects []string
 }
 

@@ -40,7 +40,8 @@ func showDisks(s *hosts.Snapshot, ephemeral bool, drives ...drive) {
 		}
 
 		if strings.HasPrefix(d.serial, atPort) {
-			disk.Serial, s.Node.DiskDetails[disk.Path] = "", hosts.DiskDetails{Links: []string{"/dev/disk/by-diskseq/" + disk.Path, d.serial}}
+			disk.Serial = ""
+			s.Node.DiskDetails[disk.Path] = hosts.DiskDetails{Links: []string{"/dev/disk/by-diskseq/" + disk.Path, d.serial}}
 		}
 
 		s.Node.Disks = append(s.Node.Disks, disk)
@@ -54,14 +55,21 @@ func afterReset(drives ...drive) hosts.Snapshot {
 	showDisks(&s, true, drives...)
 
 	s.Record = hosts.Next(s).Record
-	s.Now, s.Node.Mode = s.Now.Add(time.Minute), hosts.Maintenance
+	s.Now = s.Now.Add(time.Minute)
+	s.Node.Mode = hosts.Maintenance
 
 	return s
 }
 
 func TestResetEndsOnlyWhenItsDisksAreBlank(t *testing.T) {
-	used, blank, other, nameless := drive{"d", true}, drive{"d", false}, drive{"other", true}, drive{"", true}
-	usedAt1, blankAt1, usedAt2, blankAt2 := drive{atPort + "1", true}, drive{atPort + "1", false}, drive{atPort + "2", true}, drive{atPort + "2", false}
+	used := drive{"d", true}
+	blank := drive{"d", false}
+	other := drive{"other", true}
+	nameless := drive{"", true}
+	usedAt1 := drive{atPort + "1", true}
+	blankAt1 := drive{atPort + "1", false}
+	usedAt2 := drive{atPort + "2", true}
+	blankAt2 := drive{atPort + "2", false}
 	unprobed := func(s *hosts.Snapshot) { s.Node.DiskDetails["/dev/sdb"] = hosts.DiskDetails{Unprobed: true} }
 
 	for name, test := range map[string]struct {
@@ -88,21 +96,23 @@ func TestResetEndsOnlyWhenItsDisksAreBlank(t *testing.T) {
 		"no longer listed":            {before: []drive{used}, after: []drive{used}, change: func(s *hosts.Snapshot) { s.Spec.Release.WipeDisks = nil }, message: "has been reset"},
 		"reset by someone else":       {before: []drive{used}, after: []drive{used}, change: func(s *hosts.Snapshot) { s.Record.Erasure = hosts.Erasure{} }, message: "has been reset"},
 	} {
-		s := afterReset(test.before...)
-		showDisks(&s, test.ephemeral, test.after...)
+		t.Run(name, func(t *testing.T) {
+			s := afterReset(test.before...)
+			showDisks(&s, test.ephemeral, test.after...)
 
-		if test.change != nil {
-			test.change(&s)
-		}
+			if test.change != nil {
+				test.change(&s)
+			}
 
-		got := hosts.Next(s)
-		check.EqualIn(t, name, test.wipes, got.Devices)
-		check.EqualIn(t, name, test.wipes != nil, got.Call == hosts.Wipe)
-		check.EqualIn(t, name, test.message == "has been reset", got.Record.Wiped)
+			got := hosts.Next(s)
+			check.EqualIn(t, name, test.wipes, got.Devices)
+			check.EqualIn(t, name, test.wipes != nil, got.Call == hosts.Wipe)
+			check.EqualIn(t, name, test.message == "has been reset", got.Record.Wiped)
 
-		if !strings.Contains(got.Message, test.message) {
-			t.Errorf("%s: got %q, want %q", name, got.Message, test.message)
-		}
+			if !strings.Contains(got.Message, test.message) {
+				t.Errorf("%s: got %q, want %q", name, got.Message, test.message)
+			}
+		})
 	}
 }
 
@@ -112,7 +122,8 @@ func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 
 	for seed := range uint64(200) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		drives, ephemeral := []drive{{"listed", true}, {"kept", true}}, true
+		drives := []drive{{"listed", true}, {"kept", true}}
+		ephemeral := true
 		s := afterReset(drives...)
 
 		for range 40 {
@@ -120,7 +131,8 @@ func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 			showDisks(&s, ephemeral, drives...)
 
 			decision := hosts.Next(s)
-			s.Record, s.Now = decision.Record, s.Now.Add(time.Duration(random.IntN(40))*time.Second)
+			s.Record = decision.Record
+			s.Now = s.Now.Add(time.Duration(random.IntN(40)) * time.Second)
 
 			for _, device := range decision.Devices {
 				switch {
@@ -137,7 +149,7 @@ func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 			}
 
 			hasData := ephemeral || slices.Contains(drives, drive{"listed", true})
-			if freed := s.Record.Phase == infrastructurev1.HostAvailable; freed && hasData || !slices.Contains(drives, drive{"kept", true}) {
+			if freed := s.Record.Phase == infrastructurev1.HostAvailable; (freed && hasData) || !slices.Contains(drives, drive{"kept", true}) {
 				t.Fatalf("seed %d: %+v with %+v", seed, s.Record, drives)
 			}
 		}

@@ -38,7 +38,8 @@ type Install struct {
 	// Schematics are the IDs of all that the Cluster specifies, and ToRegister of those that Ichor registers.
 	Schematics, ToRegister []string
 
-	// SchematicID is the one that spec.talos specifies for the Machine, or empty. Schematic is its content, if that is specified too.
+	// SchematicID is the one that spec.talos specifies for the Machine, or empty. Schematic is its content, if that is
+	// specified too.
 	SchematicID string
 	Schematic   *bootstrapv1.Schematic
 
@@ -134,7 +135,8 @@ func (s Snapshot) unconfirmed() Status {
 	return s.status(s.Install.Unconfirmed.Reason, "gets no config for Machine %s, because %s", s.Record.Claim.MachineName, s.Install.Unconfirmed.Message)
 }
 
-// awaitedSchematic returns the ID of the config's schematic while that may be unregistered. Correcting it does not change the config.
+// awaitedSchematic returns the ID of the config's schematic while that may be unregistered. Correcting it does not
+// change the config.
 func (i Install) awaitedSchematic() string {
 	for _, id := range i.ToRegister {
 		if i.SchematicProblem != "" && strings.Contains(i.Config.Installer, id) {

@@ -13,9 +13,10 @@ func TestBootstrapDataThatMayPredateAnEditIsNeverSent(t *testing.T) {
 	for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
 		for data, want := range map[hosts.Data]hosts.Call{hosts.DataOld: hosts.DiscardData, hosts.DataMissing: "", hosts.DataCurrent: hosts.ApplyConfig} {
 			s := hostIn(phase)
-			s.Node.Mode, s.Install.Data = hosts.Maintenance, data
+			s.Node.Mode = hosts.Maintenance
+			s.Install.Data = data
 
-			if got := hosts.Next(s); got.Call != want || want != hosts.ApplyConfig && got.Record != s.Record {
+			if got := hosts.Next(s); got.Call != want || (want != hosts.ApplyConfig && got.Record != s.Record) {
 				t.Errorf("phase %s with data %d: got call %q and record %+v, want call %q", phase, data, got.Call, got.Record, want)
 			}
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// unsuitableImage compares the installer with the image that the host booted, which is known to work on it. Of a custom installer, only
-// the version is known.
+// unsuitableImage compares the installer with the image that the host booted, which is known to work on it. Of a custom
+// installer, only the version is known.
 func (s Snapshot) unsuitableImage() Status {
 	if version.TooNew(s.Node.Version, s.Install.AllowUnknownMinor) {
 		return s.status(infrastructurev1.TalosTooNewReason, "runs Talos %s, but this release of Ichor knows only versions up to %s; "+
@@ -39,7 +39,8 @@ func (s Snapshot) unsuitableImage() Status {
 	}
 }
 
-// installerImage returns Talos' default if the config has no image. From 1.14 on, Talos may derive that from its boot entry instead.
+// installerImage returns Talos' default if the config has no image. From 1.14 on, Talos may derive that from its boot
+// entry instead.
 func (s Snapshot) installerImage() string {
 	booted, err := version.ParseTalos(s.Node.Version)
 	if s.Install.Config.Installer == "" && err == nil && !booted.Contract().AtLeast(14) {
@@ -72,8 +73,8 @@ func (s Snapshot) wrongPlatform(image bootstrapv1.InstallerSpec) Status {
 		s.Node.Platform, image.Platform)
 }
 
-// wrongSchematic lets a schematic that the user has specified drop extensions, as an upgrade does. An installer serves every
-// architecture, unless it has the overlay of an arm64 board.
+// wrongSchematic lets a schematic that the user has specified drop extensions, as an upgrade does. An installer serves
+// every architecture, unless it has the overlay of an arm64 board.
 func (s Snapshot) wrongSchematic(id string) Status {
 	vanilla := schematic.ID(&bootstrapv1.Schematic{})
 	id = cmp.Or(id, vanilla)
@@ -82,7 +83,8 @@ func (s Snapshot) wrongSchematic(id string) Status {
 
 	contentKnown := id == vanilla
 	if id == s.Install.SchematicID && s.Install.Schematic != nil {
-		overlay, contentKnown = s.Install.Schematic.Overlay.Name, true
+		overlay = s.Install.Schematic.Overlay.Name
+		contentKnown = true
 	}
 
 	booted, _ := schematic.Parse(s.Node.SchematicID, s.Node.SchematicYAML)

@@ -29,12 +29,15 @@ func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) 
 	specified := func(content *bootstrapv1.Schematic) change {
 		return func(s *hosts.Snapshot) {
 			factory("metal-installer", content)(s)
-			s.Install.SchematicID, s.Install.Schematic = schematic.ID(content), content
+			s.Install.SchematicID = schematic.ID(content)
+			s.Install.Schematic = content
 		}
 	}
 	booted := func(content *bootstrapv1.Schematic) change {
 		return func(s *hosts.Snapshot) {
-			s.Node.SchematicID, s.Node.SchematicYAML, s.Node.Extensions = schematic.ID(content), string(schematic.Canonical(content)), content.Extensions
+			s.Node.SchematicID = schematic.ID(content)
+			s.Node.SchematicYAML = string(schematic.Canonical(content))
+			s.Node.Extensions = content.Extensions
 		}
 	}
 	runs := func(talos string) change { return func(s *hosts.Snapshot) { s.Node.Version = talos } }
@@ -46,7 +49,8 @@ func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) 
 	installed := func(s *hosts.Snapshot) {
 		s.Node.Disks = []infrastructurev1.HostDisk{{Use: infrastructurev1.DiskSystem}}
 	}
-	plain, signed := factory("metal-installer", vanilla), factory("metal-installer-secureboot", vanilla)
+	plain := factory("metal-installer", vanilla)
+	signed := factory("metal-installer-secureboot", vanilla)
 
 	for name, test := range map[string]struct {
 		given   given
@@ -71,21 +75,26 @@ func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) 
 		"extensions lost":         {given{booted(drivers), plain}, "siderolabs/i915, and would lose them"},
 		"newer installer":         {given{image("r.example/own:v1.99.0")}, "would install Talos v1.99.0"},
 	} {
-		for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
-			want := step{enters: infrastructurev1.HostProvisioning, call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}
-			if test.problem != "" {
-				want = step{reason: infrastructurev1.ConfigUnsuitableReason, message: test.problem}
-			}
+		t.Run(name, func(t *testing.T) {
+			for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
+				want := step{enters: infrastructurev1.HostProvisioning, call: hosts.ApplyConfig, reason: infrastructurev1.ProvisioningReason}
+				if test.problem != "" {
+					want = step{reason: infrastructurev1.ConfigUnsuitableReason, message: test.problem}
+				}
 
-			checkNextStep(t, phase, stepCases{name + " when " + string(phase): {append(given{inMaintenanceMode}, test.given...), want}})
-		}
+				checkNextStep(t, phase, stepCases{name + " when " + string(phase): {append(given{inMaintenanceMode}, test.given...), want}})
+			}
+		})
 	}
 }
 
 // up adds the command that replaces the Machine to every reason that advises a deletion.
 func TestHostWithANewerTalosKeepsItsMachine(t *testing.T) {
 	for talos, disks := range map[string][]infrastructurev1.HostDisk{"v1.99.0": nil, "v2.0.0-alpha.1": {{Use: infrastructurev1.DiskSystem}}} {
-		boots := func(s *hosts.Snapshot) { s.Node.Version, s.Node.Disks = talos, disks }
+		boots := func(s *hosts.Snapshot) {
+			s.Node.Version = talos
+			s.Node.Disks = disks
+		}
 		want := step{reason: infrastructurev1.TalosTooNewReason, message: "or older, or upgrade Ichor"}
 
 		for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
@@ -121,7 +130,8 @@ func TestFailingInstallIsReportedAndRetriedWithAGrowingDelay(t *testing.T) {
 			delays = append(delays, s.Now.Sub(reported)/time.Minute)
 		}
 
-		s.Node.Boot, reported = s.Now.String(), time.Time{}
+		s.Node.Boot = s.Now.String()
+		reported = time.Time{}
 	}
 
 	check.Equal(t, []time.Duration{1, 2, 4, 8, 16, 32, 32, 32}, delays)

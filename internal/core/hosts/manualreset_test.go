@@ -14,7 +14,8 @@ import (
 )
 
 func TestRetainedHostIsAvailableOnlyOnceAllThatAResetErasesIsBlank(t *testing.T) {
-	g, s := NewWithT(t), hostIn(infrastructurev1.HostReleasing)
+	g := NewWithT(t)
+	s := hostIn(infrastructurev1.HostReleasing)
 	s.Spec.Release = infrastructurev1.ReleaseSpec{Policy: infrastructurev1.ReleaseRetain, WipeDisks: []string{"/dev/sdb", "/dev/sdc"}}
 	etcd := hosts.DiskDetails{Table: []volumes.Partition{{Device: "sda5", Label: "ETCD", Format: "xfs"}}}
 
@@ -25,8 +26,10 @@ func TestRetainedHostIsAvailableOnlyOnceAllThatAResetErasesIsBlank(t *testing.T)
 	g.Expect(retained.Message).To(And(HaveSuffix("STATE,EPHEMERAL,ETCD"), ContainSubstring("gives the second, for /dev/sdb")))
 
 	// The user resets only STATE and EPHEMERAL, and /dev/sdc, which was absent at the release, is back.
-	s.Record, s.Claimant = retained.Record, hosts.Claimant{}
-	s.Now, s.Node.Mode = s.Now.Add(time.Hour), hosts.Maintenance
+	s.Record = retained.Record
+	s.Claimant = hosts.Claimant{}
+	s.Now = s.Now.Add(time.Hour)
+	s.Node.Mode = hosts.Maintenance
 	showDisks(&s, false, drive{serial: "data", hasData: true}, drive{serial: "late", hasData: true})
 	s.Node.DiskDetails["/dev/sda"] = etcd
 

@@ -40,8 +40,8 @@ type Decision struct {
 	Status
 }
 
-// After returns the record that follows the call. rejection is empty unless the host rejected it. The next probe shows the effect of
-// any other outcome.
+// After returns the record that follows the call. rejection is empty unless the host rejected it. The next probe shows
+// the effect of any other outcome.
 func (d Decision) After(rejection string) Record {
 	if d.Call != ShutDown {
 		d.Record.Problem = rejection
@@ -125,8 +125,10 @@ func (s Snapshot) install() Decision {
 		return s.stay(problem)
 	}
 
-	s.Record.Phase, s.Record.SystemUUID = infrastructurev1.HostProvisioning, s.Node.SystemUUID
-	s.Record.Container, s.Record.Disks = s.Node.InContainer(), s.Install.Disks
+	s.Record.Phase = infrastructurev1.HostProvisioning
+	s.Record.SystemUUID = s.Node.SystemUUID
+	s.Record.Container = s.Node.InContainer()
+	s.Record.Disks = s.Install.Disks
 	s.Record.Attempts.Boot = s.Node.Boot
 
 	return s.call(ApplyConfig, s.starting())
@@ -143,7 +145,8 @@ func (s Snapshot) provisioning() Decision {
 	}
 
 	if s.Node.Mode == Member && s.Node.Installed && !s.Node.Busy && !s.wrongUUID().isSet() {
-		s.Record.Phase, s.Record.Problem = infrastructurev1.HostProvisioned, ""
+		s.Record.Phase = infrastructurev1.HostProvisioned
+		s.Record.Problem = ""
 		s.Record.Attempts = Attempts{}
 
 		return s.provisioned()

@@ -40,7 +40,8 @@ func hostIn(phase infrastructurev1.HostPhase) hosts.Snapshot {
 	case infrastructurev1.HostReleasing:
 		deletedAndDrained(&s)
 	case infrastructurev1.HostRetained:
-		s.Claimant, s.Node.Mode = hosts.Claimant{}, hosts.Foreign
+		s.Claimant = hosts.Claimant{}
+		s.Node.Mode = hosts.Foreign
 	case infrastructurev1.HostProvisioning, infrastructurev1.HostProvisioned:
 	}
 
@@ -50,7 +51,9 @@ func hostIn(phase infrastructurev1.HostPhase) hosts.Snapshot {
 type change = func(*hosts.Snapshot)
 
 func deletedAndDrained(s *hosts.Snapshot) {
-	s.Claimant.HostMachine, s.Claimant.Machine, s.Claimant.Drained = hosts.Deleting, hosts.Deleting, true
+	s.Claimant.HostMachine = hosts.Deleting
+	s.Claimant.Machine = hosts.Deleting
+	s.Claimant.Drained = true
 }
 
 func inMaintenanceMode(s *hosts.Snapshot) { s.Node.Mode = hosts.Maintenance }
@@ -62,13 +65,19 @@ func otherHardware(s *hosts.Snapshot)     { s.Node.SystemUUID = otherUUID }
 func addressUsedByTwin(s *hosts.Snapshot) { s.Duplicate = "TalosHost ns/twin" }
 func calledASecondAgo(s *hosts.Snapshot)  { s.Record.LastCall = s.Now.Add(-time.Second) }
 func nodeBusy(s *hosts.Snapshot)          { s.Node.Busy = true }
-func notInstalled(s *hosts.Snapshot)      { s.Node.Installed, s.Node.Problem = false, "no disk" }
-func clusterDeleted(s *hosts.Snapshot)    { s.Claimant.Teardown = true }
-func machineGone(s *hosts.Snapshot)       { s.Claimant = hosts.Claimant{} }
-func releaseTimedOut(s *hosts.Snapshot)   { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
-func lastCallRejected(s *hosts.Snapshot)  { s.Record.Problem = "it said no" }
+func notInstalled(s *hosts.Snapshot) {
+	s.Node.Installed = false
+	s.Node.Problem = "no disk"
+}
+func clusterDeleted(s *hosts.Snapshot)   { s.Claimant.Teardown = true }
+func machineGone(s *hosts.Snapshot)      { s.Claimant = hosts.Claimant{} }
+func releaseTimedOut(s *hosts.Snapshot)  { s.Now = s.Now.Add(s.Timing.ReleaseTimeout) }
+func lastCallRejected(s *hosts.Snapshot) { s.Record.Problem = "it said no" }
 
-func withSpareAMinuteLater(s *hosts.Snapshot) { s.HasSpare, s.Now = true, s.Now.Add(time.Minute) }
+func withSpareAMinuteLater(s *hosts.Snapshot) {
+	s.HasSpare = true
+	s.Now = s.Now.Add(time.Minute)
+}
 
 func dataAtRisk(s *hosts.Snapshot) { s.DataAtRisk = "last replica" }
 
@@ -90,7 +99,10 @@ func withIPv4Link(s *hosts.Snapshot) {
 func atAddress(address string) change { return func(s *hosts.Snapshot) { s.Spec.Address = address } }
 
 func withUUID(value string) change {
-	return func(s *hosts.Snapshot) { s.Node.SystemUUID, s.Record.SystemUUID = value, value }
+	return func(s *hosts.Snapshot) {
+		s.Node.SystemUUID = value
+		s.Record.SystemUUID = value
+	}
 }
 
 // install returns a change that sets the config for the host's first installation, in a Cluster that uses Talos' default subnets.
@@ -232,7 +244,10 @@ func TestProvisionedHostIsResetOnlyAfterItsDrainAndIfItsPolicyAllows(t *testing.
 
 // Unless a case says otherwise, the Machine is deleted and drained, and its node still runs because no reset has reached it.
 func TestReleaseRetriesASafeResetUntilTheHostIsWipedOrTimesOut(t *testing.T) {
-	containerWasShutDown := func(s *hosts.Snapshot) { s.Record.Container, s.Record.LastCall = true, s.Record.Released }
+	containerWasShutDown := func(s *hosts.Snapshot) {
+		s.Record.Container = true
+		s.Record.LastCall = s.Record.Released
+	}
 	aMinuteLater := func(s *hosts.Snapshot) { s.Now = s.Now.Add(time.Minute) }
 
 	checkNextStep(t, infrastructurev1.HostReleasing, stepCases{

@@ -51,8 +51,8 @@ func ClusterSubnets(cluster *clusterv1.Cluster) []ClusterSubnet {
 	return subnets
 }
 
-// SubnetContaining returns the pod or service subnet that contains the address. Talos gives such an address neither to etcd nor to the
-// kubelet, and leaves it out of the node's certificates.
+// SubnetContaining returns the pod or service subnet that contains the address. Talos gives such an address neither to
+// etcd nor to the kubelet, and leaves it out of the node's certificates.
 func SubnetContaining(cluster *clusterv1.Cluster, address string) (ClusterSubnet, bool) {
 	ip, err := netip.ParseAddr(address)
 
@@ -65,12 +65,13 @@ func SubnetContaining(cluster *clusterv1.Cluster, address string) (ClusterSubnet
 	return ClusterSubnet{}, false
 }
 
-// HasServiceFamily reports whether a service subnet has the address' IP family. The kubelet picks its node IP from those families.
+// HasServiceFamily reports whether a service subnet has the address' IP family. The kubelet picks its node IP from
+// those families.
 func HasServiceFamily(cluster *clusterv1.Cluster, address string) bool {
 	ip, err := netip.ParseAddr(address)
 
 	for _, subnet := range ClusterSubnets(cluster) {
-		if err != nil || subnet.Kind == "service" && subnet.Addr().Is4() == ip.Is4() {
+		if err != nil || (subnet.Kind == "service" && subnet.Addr().Is4() == ip.Is4()) {
 			return true
 		}
 	}
@@ -78,8 +79,8 @@ func HasServiceFamily(cluster *clusterv1.Cluster, address string) bool {
 	return false
 }
 
-// IsPlaceholderUUID reports whether Talos refuses to derive a nodeID encryption key from a system UUID: it is empty, or one character
-// fills more than half of it.
+// IsPlaceholderUUID reports whether Talos refuses to derive a nodeID encryption key from a system UUID: it is empty, or
+// one character fills more than half of it.
 func IsPlaceholderUUID(uuid string) bool {
 	uuid = strings.ToLower(uuid)
 
@@ -96,8 +97,8 @@ type Duplicate struct {
 	Other string
 }
 
-// Duplicates returns the addresses and the system UUID that a host shares with others, in any namespace. Hosts may share a placeholder
-// UUID, which their firmware dictates.
+// Duplicates returns the addresses and the system UUID that a host shares with others, in any namespace. Hosts may
+// share a placeholder UUID, which their firmware dictates.
 func Duplicates(host *infrastructurev1.TalosHost, all []*infrastructurev1.TalosHost) []Duplicate {
 	var duplicates []Duplicate
 

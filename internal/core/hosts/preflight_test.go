@@ -15,19 +15,25 @@ import (
 
 func TestSubnetLookupFallsBackToTalosDefaults(t *testing.T) {
 	t.Parallel()
-	g, cluster := NewWithT(t), &clusterv1.Cluster{}
+	cluster := &clusterv1.Cluster{}
 	cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = []string{"172.20.0.0/16", "malformed"}
 
-	// Talos' default service subnet is 10.96.0.0/12. Its default pod subnet, 10.244.0.0/16, is overridden. An empty kind means no subnet.
+	// Talos' default service subnet is 10.96.0.0/12. Its default pod subnet, 10.244.0.0/16, is overridden. An empty kind
+	// means no subnet.
 	for address, want := range map[string]string{"10.100.0.11": "service", "172.20.3.4": "pod", "10.244.0.1": "", "2001:db8::1": "", "": ""} {
-		subnet, inside := hosts.SubnetContaining(cluster, address)
-		g.Expect(subnet.Kind).To(Equal(want), address)
-		g.Expect(inside).To(Equal(want != ""), address)
+		t.Run(address, func(t *testing.T) {
+			g := NewWithT(t)
+
+			subnet, inside := hosts.SubnetContaining(cluster, address)
+			g.Expect(subnet.Kind).To(Equal(want), address)
+			g.Expect(inside).To(Equal(want != ""), address)
+		})
 	}
 }
 
 func TestDefaultServiceSubnetIsIPv4Only(t *testing.T) {
-	g, cluster := NewWithT(t), &clusterv1.Cluster{}
+	g := NewWithT(t)
+	cluster := &clusterv1.Cluster{}
 	g.Expect(hosts.HasServiceFamily(cluster, "192.0.2.1")).To(BeTrue())
 	g.Expect(hosts.HasServiceFamily(cluster, "2001:db8::1")).To(BeFalse())
 }
@@ -42,7 +48,9 @@ func TestEmptyOrLowEntropyUUIDsAreDetectedAsPlaceholders(t *testing.T) {
 		"00000000-0000-0000-0001-123456789abc": true,
 		"00000000-0000-0000-0011-123456789abc": false,
 	} {
-		NewWithT(t).Expect(hosts.IsPlaceholderUUID(uuid)).To(Equal(want), uuid)
+		t.Run(uuid, func(t *testing.T) {
+			NewWithT(t).Expect(hosts.IsPlaceholderUUID(uuid)).To(Equal(want), uuid)
+		})
 	}
 }
 

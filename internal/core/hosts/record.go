@@ -12,8 +12,8 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
-// Record is a host's claim and progress. It is stored in an annotation before each call that changes the host, so its JSON names are a
-// stored format.
+// Record is a host's claim and progress. It is stored in an annotation before each call that changes the host, so its
+// JSON names are a stored format.
 type Record struct {
 	Phase infrastructurev1.HostPhase `json:"phase"`
 	Claim infrastructurev1.HostClaim `json:"claim,omitzero"`
@@ -92,7 +92,8 @@ func (r Record) ClaimedBy() string {
 	return r.Claim.HostMachineName
 }
 
-// MayBeNode reports whether the host may run with the config of its claim, and is therefore queried with its cluster's credentials.
+// MayBeNode reports whether the host may run with the config of its claim, and is therefore queried with its cluster's
+// credentials.
 func (r Record) MayBeNode() bool {
 	return r.ClaimedBy() != "" && (r.Adopted || r.Phase != infrastructurev1.HostClaimed)
 }

@@ -26,7 +26,9 @@ func (s Snapshot) release() Decision {
 			"is released only at the end of the deletion of Machine %s; drain its Node and delete it, or see its Deleting condition", claim.MachineName))
 	}
 
-	s.Record.Phase, s.Record.Released, s.Record.Problem = infrastructurev1.HostReleasing, s.Now, ""
+	s.Record.Phase = infrastructurev1.HostReleasing
+	s.Record.Released = s.Now
+	s.Record.Problem = ""
 
 	return s.releasing()
 }
@@ -79,7 +81,8 @@ func (s Snapshot) releasing() Decision {
 	return s.reset(status)
 }
 
-// UnreachableSinceRelease reports whether a releasing host has been unreachable for the time of a call, without a reset that would explain it.
+// UnreachableSinceRelease reports whether a releasing host has been unreachable for the time of a call, without a reset
+// that would explain it.
 func (s Snapshot) UnreachableSinceRelease() bool {
 	waited := s.Now.Sub(s.Record.Released) >= s.Timing.Retry
 
@@ -92,8 +95,8 @@ func (s Snapshot) releaseTimedOut() bool {
 	return s.Now.Sub(s.Record.Released) >= s.Timing.ReleaseTimeout
 }
 
-// retainOnceStopped holds the Machine while its container stops. The API server outlives the Talos API, and without a Machine it would
-// look like that of another control plane.
+// retainOnceStopped holds the Machine while its container stops. The API server outlives the Talos API, and without a
+// Machine it would look like that of another control plane.
 func (s Snapshot) retainOnceStopped() Decision {
 	if !s.settled() {
 		return s.stay(s.stopping())
@@ -162,7 +165,8 @@ func (s Snapshot) whyRetain() string {
 }
 
 func (s Snapshot) retain(why string) Decision {
-	s.Record.Phase, s.Record.Problem = infrastructurev1.HostRetained, why
+	s.Record.Phase = infrastructurev1.HostRetained
+	s.Record.Problem = why
 	s.Record.Container = s.Record.Container || s.Node.InContainer()
 
 	if s.Node.Mode == Member && !s.Record.Erasure.Sent {

@@ -23,8 +23,8 @@ type Attempts struct {
 	LastFailure time.Time `json:"lastFailure,omitzero"`
 }
 
-// retryInstall handles a host that has been sent its config and is in maintenance mode. In the same boot, the call was lost or rejected.
-// In another, the install failed and the host booted its medium again.
+// retryInstall handles a host that has been sent its config and is in maintenance mode. In the same boot, the call was
+// lost or rejected. In another, the install failed and the host booted its medium again.
 func (s Snapshot) retryInstall() Decision {
 	attempts := &s.Record.Attempts
 

@@ -51,7 +51,9 @@ func (m *model) observe() hosts.Node {
 	case m.off:
 		return hosts.Node{}
 	case m.swapped:
-		node.SystemUUID, node.Installed, node.Busy = otherUUID, true, false
+		node.SystemUUID = otherUUID
+		node.Installed = true
+		node.Busy = false
 		node.Mode = []hosts.Mode{hosts.Maintenance, hosts.Member}[m.random.IntN(2)]
 	case m.hardware == unconfigured || m.hardware == accepting:
 		node.Mode = hosts.Maintenance
@@ -78,14 +80,16 @@ func (m *model) reconcile(faults bool) {
 	m.verify(decision)
 	m.Record = decision.Record
 
-	if decision.Call == "" || faults && m.chance(5) {
+	if decision.Call == "" || (faults && m.chance(5)) {
 		return
 	}
 
 	if decision.Call == hosts.ApplyConfig {
-		m.hardware, m.configs = accepting, m.configs+1
+		m.hardware = accepting
+		m.configs = m.configs + 1
 	} else {
-		m.hardware, m.resets = resetting, m.resets+1
+		m.hardware = resetting
+		m.resets = m.resets + 1
 	}
 }
 
@@ -101,7 +105,9 @@ func (m *model) advance() {
 	case c.Machine == hosts.Present:
 		c.Host, c.HasBootstrapData = "h", c.Host != ""
 	case c.Machine == hosts.Deleting && !c.Drained && m.chance(3):
-		c.Drained, c.HostMachine, m.everDrained = true, min(c.HostMachine*2, hosts.Deleting), true
+		c.Drained = true
+		c.HostMachine = min(c.HostMachine*2, hosts.Deleting)
+		m.everDrained = true
 	case c.Drained && c.HostMachine == hosts.Missing:
 		*c = hosts.Claimant{}
 	}
@@ -118,7 +124,9 @@ func (m *model) disturb() {
 	switch m.random.IntN(40) {
 	case 0, 1, 2, 3:
 		if m.Record.Phase == infrastructurev1.HostAvailable && c.Machine == hosts.Missing {
-			m.Record.Phase, m.Record.Claim, m.everDrained = infrastructurev1.HostClaimed, claim, false
+			m.Record.Phase = infrastructurev1.HostClaimed
+			m.Record.Claim = claim
+			m.everDrained = false
 			*c = hosts.Claimant{HostMachine: hosts.Present, Machine: hosts.Present}
 		}
 	case 4:
@@ -140,10 +148,13 @@ func (m *model) disturb() {
 			m.hardware = unconfigured
 		}
 	case 11, 12, 13, 14, 15, 16, 17, 18:
-		m.off, m.swapped, m.Duplicate = false, false, ""
+		m.off = false
+		m.swapped = false
+		m.Duplicate = ""
 	case 19, 20, 21:
 		if m.hardware == installing {
-			m.hardware, m.failedInstalls = unconfigured, m.failedInstalls+1
+			m.hardware = unconfigured
+			m.failedInstalls = m.failedInstalls + 1
 		}
 	}
 }
@@ -152,7 +163,8 @@ const keepingTheCluster = false
 
 func (m *model) deleteMachine(teardown bool) {
 	if m.Claimant.Machine == hosts.Present {
-		m.Claimant.Machine, m.Claimant.Teardown = hosts.Deleting, teardown
+		m.Claimant.Machine = hosts.Deleting
+		m.Claimant.Teardown = teardown
 	}
 }
 
@@ -161,14 +173,15 @@ func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *test
 
 	for seed := range uint64(500) {
 		m := &model{Snapshot: hostIn(infrastructurev1.HostAvailable), random: rand.New(rand.NewPCG(seed, 0))}
-		m.Record.Claim, m.Claimant = infrastructurev1.HostClaim{}, hosts.Claimant{}
+		m.Record.Claim = infrastructurev1.HostClaim{}
+		m.Claimant = hosts.Claimant{}
 		m.verify = func(decision hosts.Decision) {
 			policy := m.Spec.Release.Policy
-			policyResets := policy == infrastructurev1.ReleaseReset || policy != infrastructurev1.ReleaseRetain && !m.Claimant.Teardown
+			policyResets := policy == infrastructurev1.ReleaseReset || (policy != infrastructurev1.ReleaseRetain && !m.Claimant.Teardown)
 			freed := decision.Record.Phase == infrastructurev1.HostAvailable && m.Record.Phase != infrastructurev1.HostAvailable
 
 			for invariant, broken := range map[string]bool{
-				"no call reaches another machine":          decision.Call != "" && (m.swapped || m.Duplicate != "" && m.Node.Mode != hosts.Member),
+				"no call reaches another machine":          decision.Call != "" && (m.swapped || (m.Duplicate != "" && m.Node.Mode != hosts.Member)),
 				"a config reaches only an empty host":      decision.Call == hosts.ApplyConfig && m.hardware != unconfigured,
 				"a config is sent only for a live Machine": decision.Call == hosts.ApplyConfig && m.Claimant.Machine != hosts.Present,
 				"a failed install is not repeated at once": decision.Call == hosts.ApplyConfig && m.Now.Sub(decision.Record.Attempts.LastFailure) < time.Minute,
@@ -199,7 +212,8 @@ func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *test
 			t.Fatalf("seed %d: the deletion never ends: %+v", seed, m.Snapshot)
 		}
 
-		configs, resets = configs+m.configs, resets+m.resets
+		configs = configs + m.configs
+		resets = resets + m.resets
 	}
 
 	if configs < 500 || resets < 200 {

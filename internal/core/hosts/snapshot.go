@@ -55,16 +55,16 @@ type Claimant struct {
 
 	HasBootstrapData bool
 
-	// Drained is true once Cluster API is past the Machine's drain and all its deletion hooks. Those hooks evacuate the volumes and
-	// remove the etcd member.
+	// Drained is true once Cluster API is past the Machine's drain and all its deletion hooks. Those hooks evacuate the
+	// volumes and remove the etcd member.
 	Drained bool
 
-	// DrainSkipped is true if the Machine has a Node that was neither drained before the deletion of the TalosHostMachine nor excluded from
-	// draining, or if it is deleted in the foreground.
+	// DrainSkipped is true if the Machine has a Node that was neither drained before the deletion of the TalosHostMachine
+	// nor excluded from draining, or if it is deleted in the foreground.
 	DrainSkipped bool
 
-	// Teardown is true if the Cluster, or the control plane of a control-plane Machine, is being deleted or is gone. Nothing is then
-	// evacuated, and the host may hold the only copy of the data.
+	// Teardown is true if the Cluster, or the control plane of a control-plane Machine, is being deleted or is gone.
+	// Nothing is then evacuated, and the host may hold the only copy of the data.
 	Teardown bool
 
 	// FormerMember is true if the control plane shuts the host down whenever it responds. It is read only for a retained host.
@@ -113,12 +113,12 @@ type Node struct {
 	// Architecture is set in maintenance mode, from Talos 1.13 on.
 	Architecture string
 
-	// Boot identifies the current boot: by the certificate fingerprint in maintenance mode, and by the boot ID otherwise. A call is made
-	// only to the boot that it was decided for.
+	// Boot identifies the current boot: by the certificate fingerprint in maintenance mode, and by the boot ID otherwise.
+	// A call is made only to the boot that it was decided for.
 	Boot string
 
-	// The schematic and extensions that the host booted, its Secure Boot state, and its disks and links are set in maintenance mode.
-	// The disks are also set for a member that is being released.
+	// The schematic and extensions that the host booted, its Secure Boot state, and its disks and links are set in
+	// maintenance mode. The disks are also set for a member that is being released.
 	SchematicID, SchematicYAML string
 	Extensions                 []string
 	SecureBoot                 bool

@@ -87,7 +87,8 @@ func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 
 // replacesAPatchWithoutAQuestion needs no confirmation, because a sysctl disrupts no node.
 func (l *lab) replacesAPatchWithoutAQuestion() {
-	worker, before := l.nodes["lab-worker-1"], l.changes()
+	worker := l.nodes["lab-worker-1"]
+	before := l.changes()
 
 	l.remove("sysctl.yaml")
 	l.Expect(l.up(0)).To(And(ContainSubstring("has no changes"), ContainSubstring("TalosConfigPatch default/sysctl is no longer in lab/sysctl.yaml")))
@@ -250,8 +251,12 @@ func (l *lab) upWithPipedSecrets(answer string) string {
 	const firstExtraFile = 3
 
 	cmd := l.Command(l.t.Context(), upArguments("--secrets-file", "-", "--take-over")...)
-	cmd.Stdin, cmd.ExtraFiles, cmd.SysProcAttr = bytes.NewReader(secrets), []*os.File{terminal}, cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
-	cmd.SysProcAttr.Setsid, cmd.SysProcAttr.Setctty, cmd.SysProcAttr.Ctty = true, true, firstExtraFile
+	cmd.Stdin = bytes.NewReader(secrets)
+	cmd.ExtraFiles = []*os.File{terminal}
+	cmd.SysProcAttr = cmp.Or(cmd.SysProcAttr, &syscall.SysProcAttr{})
+	cmd.SysProcAttr.Setsid = true
+	cmd.SysProcAttr.Setctty = true
+	cmd.SysProcAttr.Ctty = firstExtraFile
 
 	// Only an answer after the question counts.
 	l.Expect(keyboard.WriteString("y\n")).Error().NotTo(HaveOccurred())

@@ -58,9 +58,9 @@ func TestUpCreatesAClusterThatBecomesSelfHosted(t *testing.T) {
 	l.Expect(l.watch.Check(t.Context())).To(Succeed())
 }
 
-// newFullLab returns hosts with real etcd members and API servers. In the long form, the CLI comes from a release archive, and has
-// already created and upgraded the cluster. CI has TestArchiveHasTheCLIWithItsComponentsAndAChecksum, and upgrades the cluster of
-// TestUpAppliesEditsToTheManifestFolder.
+// newFullLab returns hosts with real etcd members and API servers. In the long form, the CLI comes from a release
+// archive, and has already created and upgraded the cluster. CI has TestArchiveHasTheCLIWithItsComponentsAndAChecksum,
+// and upgrades the cluster of TestUpAppliesEditsToTheManifestFolder.
 func newFullLab(t *testing.T) *lab {
 	t.Helper()
 
@@ -209,7 +209,8 @@ func (l *lab) listeners() (addresses []string) {
 }
 
 func (l *lab) movesIntoItself(watch *command) {
-	ctx, before := l.t.Context(), l.changes()
+	ctx := l.t.Context()
+	before := l.changes()
 
 	itself, err := stage.Start(context.WithoutCancel(ctx), stage.Options{Hosts: true, Existing: l.workloadConfig()})
 	l.Expect(err).NotTo(HaveOccurred())

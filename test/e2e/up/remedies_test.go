@@ -26,7 +26,8 @@ spec:
   documents: [{kind: Config, config: {machine: {kubelet: {extraConfig: {evictionHard: {nodefs.available: 85%}}}}}}]
 `
 
-// Each command has to start the management cluster itself. To share the time, other tests run enable-operations, rotate-ca and delete-cluster.
+// Each command has to start the management cluster itself. To share the time, other tests run enable-operations,
+// rotate-ca and delete-cluster.
 func TestRemediesWorkAfterUpHasExited(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestRemedyCommandsAnnotateOrDeleteTheirTargets, TestUpEndsOnlyWhenTheClusterIsUpToDateOrBlocked and TestSaveOnAFullDiskKeepsThePreviousStateAndReportsTheCause.
 	t.Parallel()

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The test must build the earlier releases. In CI, TestReleasedStateOpensWholeAndMatchesItsFolder reads the first one's state file,
-// and TestUpAppliesEditsToTheManifestFolder resumes an upgrade after a kill.
+// The test must build the earlier releases. In CI, TestReleasedStateOpensWholeAndMatchesItsFolder reads the first one's
+// state file, and TestUpAppliesEditsToTheManifestFolder resumes an upgrade after a kill.
 func TestUpResumesTheStateOfAnEarlierRelease(t *testing.T) {
 	tier.OnlyLong(t)
 

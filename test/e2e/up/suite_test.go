@@ -75,12 +75,13 @@ func run(m *testing.M) (code int, err error) {
 	return m.Run(), nil
 }
 
-// unpackArchive packs the installed binaries into a release archive, and returns a directory with its content. A static build as for a
-// release would recompile every dependency.
+// unpackArchive packs the installed binaries into a release archive, and returns a directory with its content. A static
+// build as for a release would recompile every dependency.
 func unpackArchive(t *testing.T) string {
 	t.Helper()
 
-	g, dir := NewWithT(t), filepath.Dir(installed)
+	g := NewWithT(t)
+	dir := filepath.Dir(installed)
 	archive := filepath.Join(dir, "clusterctl-ichor_"+workstation.Version+"_"+filepath.Base(installed)+".tar.gz")
 	unpacked := filepath.Join(dir, "unpacked")
 
@@ -181,7 +182,8 @@ func (l *lab) boot(role string, count int) string {
 		l.Eventually(func() hosts.Mode { return talos.InspectMaintenance(l.t.Context(), site.Addresses(node)).Mode }).Should(Equal(hosts.Maintenance))
 		l.requireConsent(name, node)
 
-		l.nodes[name], nodes = node, append(nodes, node)
+		l.nodes[name] = node
+		nodes = append(nodes, node)
 	}
 
 	return site.Addresses(nodes...)

@@ -43,8 +43,8 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 
 			ruleIsNewer := !c.recordsKnownRules()
 
-			// Choose the scenario by whether the old release supports node operations. If it does, it has enabled them on the cluster that
-			// it just created.
+			// Choose the scenario by whether the old release supports node operations. If it does, it has enabled them on the
+			// cluster that it just created.
 			if c.controlPlane(c).NodeOperationsEnabled() {
 				upgradeDuringAnOperation(c)
 			} else {
@@ -72,8 +72,8 @@ func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.
 	}
 }
 
-// upgradeWithPendingChanges upgrades from a release without node operations. That release accepts changes without acting on them, and
-// the new one must not act either until it is activated.
+// upgradeWithPendingChanges upgrades from a release without node operations. That release accepts changes without
+// acting on them, and the new one must not act either until it is activated.
 func upgradeWithPendingChanges(c *cluster) {
 	before := c.nodes(c)
 
@@ -93,8 +93,8 @@ func upgradeWithPendingChanges(c *cluster) {
 	c.awaitPatch("vm.max_map_count")
 }
 
-// upgradeDuringAnOperation upgrades from a release with node operations, which stay active throughout. The new release must not repeat
-// the operations that the old one finished, and must finish the one that it left running.
+// upgradeDuringAnOperation upgrades from a release with node operations, which stay active throughout. The new release
+// must not repeat the operations that the old one finished, and must finish the one that it left running.
 func upgradeDuringAnOperation(c *cluster) {
 	workers := c.workers()
 	rebooted, upgrading := workers[0], workers[1]
@@ -138,7 +138,8 @@ func upgradeDuringAnOperation(c *cluster) {
 	c.Expect(c.nodes(c)).To(Equal(before), "the new release finds nothing else to do")
 }
 
-// checkout extracts a Git revision of Ichor and returns its directory. The path is always the same, so that Go's build cache can be reused.
+// checkout extracts a Git revision of Ichor and returns its directory. The path is always the same, so that Go's build
+// cache can be reused.
 func checkout(t *testing.T, revision string) string {
 	t.Helper()
 

@@ -38,8 +38,8 @@ var _ = Describe("MachineDeploymentScale", func() {
 	})
 })
 
-// This spec runs only the scaling steps of Cluster API's scale spec. The full spec ends by requiring an Available Cluster, and a Cluster
-// without a control-plane provider never becomes Available.
+// This spec runs only the scaling steps of Cluster API's scale spec. The full spec ends by requiring an Available
+// Cluster, and a Cluster without a control-plane provider never becomes Available.
 var _ = It("MachineDeploymentScale on CAPD", Label("capd"), func() {
 	for _, name := range []string{"KUBERNETES_CA", "ETCD_CA"} {
 		certificate, key, err := builder.RSAAuthority(name)
@@ -51,7 +51,8 @@ var _ = It("MachineDeploymentScale on CAPD", Label("capd"), func() {
 	const spec = "capd-scale"
 
 	namespace, cancelWatches := framework.SetupSpecNamespace(ctx, spec, management, *artifacts, nil)
-	result, workerIntervals := &clusterctl.ApplyClusterTemplateAndWaitResult{}, e2eConfig.GetIntervals(spec, "wait-worker-nodes")
+	result := &clusterctl.ApplyClusterTemplateAndWaitResult{}
+	workerIntervals := e2eConfig.GetIntervals(spec, "wait-worker-nodes")
 
 	defer func() {
 		framework.DumpSpecResourcesAndCleanup(ctx, spec, management, clusterctlConfig, *artifacts, namespace, cancelWatches, result.Cluster, e2eConfig.GetIntervals, *skipCleanup)
@@ -109,7 +110,8 @@ func addHealthCheck(ctx context.Context, input clusterctl.ApplyCustomClusterTemp
 	})).To(Succeed())
 }
 
-// Upstream's KCPAndMachineDeploymentRolloutSpec requires a KubeadmControlPlane. This runs its two MachineDeployment rollout steps.
+// Upstream's KCPAndMachineDeploymentRolloutSpec requires a KubeadmControlPlane. This runs its two MachineDeployment
+// rollout steps.
 var _ = Describe("MachineDeploymentRollout", func() {
 	capie2e.QuickStartSpec(ctx, func() capie2e.QuickStartSpecInput {
 		return capie2e.QuickStartSpecInput{

@@ -103,7 +103,8 @@ func startManagementCluster() string {
 	return w.KubeconfigPath()
 }
 
-// directProxy connects to workload clusters directly. For in-memory clusters the framework forwards a port, which needs a real kubelet.
+// directProxy connects to workload clusters directly. For in-memory clusters the framework forwards a port, which needs
+// a real kubelet.
 type directProxy struct{ framework.ClusterProxy }
 
 func (p directProxy) GetWorkloadCluster(ctx context.Context, namespace, name string, options ...framework.Option) framework.ClusterProxy {
@@ -116,8 +117,8 @@ func (p directProxy) GetWorkloadCluster(ctx context.Context, namespace, name str
 	return framework.NewClusterProxy(name, path, p.GetScheme(), options...)
 }
 
-// waiters wait for the control plane through the Cluster's conditions. The default waiters of Cluster API's test framework look for a
-// KubeadmControlPlane.
+// waiters wait for the control plane through the Cluster's conditions. The default waiters of Cluster API's test
+// framework look for a KubeadmControlPlane.
 var waiters = clusterctl.ControlPlaneWaiters{
 	WaitForControlPlaneInitialized:   waitFor(clusterv1.ClusterControlPlaneInitializedCondition),
 	WaitForControlPlaneMachinesReady: waitFor(clusterv1.ClusterControlPlaneMachinesReadyCondition),

@@ -162,7 +162,8 @@ func (c *cluster) startProvider(on *stage.Stage) {
 func (c *cluster) startFakes() {
 	var running sync.WaitGroup
 
-	api, key := c.Client, c.Key(scenario.Cluster)
+	api := c.Client
+	key := c.Key(scenario.Cluster)
 	ctx, cancel := context.WithCancel(c.Ctx)
 
 	running.Go(func() {
@@ -241,7 +242,8 @@ func (c *cluster) create(objects ...*unstructured.Unstructured) {
 	}
 }
 
-// run creates the cluster, runs the selected steps and deletes it. After each step, it must converge and the invariants must hold.
+// run creates the cluster, runs the selected steps and deletes it. After each step, it must converge and the invariants
+// must hold.
 func (c *cluster) run(objects []*unstructured.Unstructured, names ...string) {
 	if *onlySteps != "" {
 		selected := strings.Split(*onlySteps, ",")

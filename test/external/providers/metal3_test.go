@@ -80,7 +80,8 @@ func (m *metal3) sync(ctx context.Context, api client.Client) error {
 
 // reconcile advances a host by one state. Source: baremetal-operator, reconcileHostData and hostStateMachine.
 func (m *metal3) reconcile(ctx context.Context, api client.Client, object *unstructured.Unstructured) (err error) {
-	h, saved := m.hosts[object.GetName()], object.GetAnnotations()[statusAnnotation]
+	h := m.hosts[object.GetName()]
+	saved := object.GetAnnotations()[statusAnnotation]
 	state, _, _ := unstructured.NestedString(object.Object, "status", "provisioning", "state")
 	image, _, _ := unstructured.NestedString(object.Object, "spec", "image", "url")
 	online, _, _ := unstructured.NestedBool(object.Object, "spec", "online")
@@ -96,13 +97,15 @@ func (m *metal3) reconcile(ctx context.Context, api client.Client, object *unstr
 
 		return api.Update(ctx, object)
 	case state == "", state == "deprovisioning":
-		state, err = "available", m.clean(h)
+		state = "available"
+		err = m.clean(h)
 	case state == "available" && image != "" && online:
 		state = "provisioning"
 	case state != "available" && image == "":
 		state = "deprovisioning"
 	case state == "provisioning":
-		state, err = "provisioned", m.provision(ctx, api, object, h)
+		state = "provisioned"
+		err = m.provision(ctx, api, object, h)
 	default:
 		return nil
 	}
@@ -157,7 +160,8 @@ func (m *metal3) provision(ctx context.Context, api client.Client, object *unstr
 	return m.boot(ctx, h.Hostname, h.address, drive["userData"])
 }
 
-// providerID evaluates the transformation that the template has installed. Source: talos-cloud-controller-manager, InstanceMetadata.
+// providerID evaluates the transformation that the template has installed. Source: talos-cloud-controller-manager,
+// InstanceMetadata.
 func (m *metal3) providerID(ctx context.Context, workload client.Client, node string) (string, error) {
 	var config struct {
 		Transformations [1]struct{ PlatformMetadata map[string]string }

@@ -50,17 +50,23 @@ func TestTemplate(t *testing.T) {
 
 // request sets the number of workers and the Kubernetes version, and waits for them.
 func (c *cluster) request(workers int32, kubernetes string) {
-	c.workers, c.kubernetes = workers, kubernetes
+	c.workers = workers
+	c.kubernetes = kubernetes
 
 	if object := scenario.Get(c, scenario.Cluster, &clusterv1.Cluster{}); object.Spec.Topology.IsDefined() {
 		c.Patch(object, object.Name, func() {
-			object.Spec.Topology.Version, object.Spec.Topology.Workers.MachineDeployments[0].Replicas = kubernetes, &workers
+			object.Spec.Topology.Version = kubernetes
+			object.Spec.Topology.Workers.MachineDeployments[0].Replicas = &workers
 		})
 	} else {
-		tcp, md := c.ControlPlane(), &clusterv1.MachineDeployment{}
+		tcp := c.ControlPlane()
+		md := &clusterv1.MachineDeployment{}
 		c.Patch(tcp, tcp.Name, func() { tcp.Spec.Version = kubernetes })
 		c.Settled(controlPlanes)
-		c.Patch(md, scenario.Cluster+"-workers", func() { md.Spec.Template.Spec.Version, md.Spec.Replicas = kubernetes, &workers })
+		c.Patch(md, scenario.Cluster+"-workers", func() {
+			md.Spec.Template.Spec.Version = kubernetes
+			md.Spec.Replicas = &workers
+		})
 	}
 
 	c.converged()
@@ -121,10 +127,12 @@ func (c *cluster) installLonghorn() {
 	c.extensions = slices.Concat(c.extensions, longhornExtensions)
 	c.hardware.schematic.Store(new(schematicID(c.extensions)))
 	c.changeImage(func(spec *bootstrapv1.TalosSpec) {
-		spec.Schematic.Extensions, spec.ImageFactory.URL = append(spec.Schematic.Extensions, longhornExtensions...), c.factory.URL
+		spec.Schematic.Extensions = append(spec.Schematic.Extensions, longhornExtensions...)
+		spec.ImageFactory.URL = c.factory.URL
 	})
 
-	storage, workers := scenario.LonghornStorage(), c.workerNames()
+	storage := scenario.LonghornStorage()
+	workers := c.workerNames()
 	storage.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{clusterv1.MachineDeploymentNameLabel: scenario.Cluster + "-workers"}}
 	c.Create(builder.These{storage})
 

@@ -95,7 +95,8 @@ func readInputs() error {
 			return err
 		}
 
-		components.CRDs, components.Others = append(components.CRDs, read.CRDs...), append(components.Others, read.Others...)
+		components.CRDs = append(components.CRDs, read.CRDs...)
+		components.Others = append(components.Others, read.Others...)
 	}
 
 	return nil

@@ -144,8 +144,8 @@ func (v *vSphere) powerOn(ctx context.Context, name string) error {
 	return fmt.Errorf("VM %s has no guestinfo.userdata; vcsim before 0.55 drops it from a clone", name)
 }
 
-// report is the guest agent: a VM has an address only while the extension runs. Source: the provider's GetNetworkStatus reads guest.net,
-// which vcsim sets in applyExtraConfig.
+// report is the guest agent: a VM has an address only while the extension runs. Source: the provider's GetNetworkStatus
+// reads guest.net, which vcsim sets in applyExtraConfig.
 func (v *vSphere) report(ctx context.Context, node *talossim.Node) error {
 	ip := noAddress
 	if slices.Contains(node.Extensions(), guestAgent) {
@@ -175,9 +175,11 @@ func (v *vSphere) providerID(_ context.Context, _ client.Client, node string) (s
 
 // vMotion moves every VM to the other host, and waits until its Node's label shows that.
 func (c *cluster) vMotion() {
-	workload, moved := c.Workload(), map[string]string{}
+	workload := c.Workload()
+	moved := map[string]string{}
 	hosts := func() map[string]string {
-		nodes, found := &corev1.NodeList{}, map[string]string{}
+		nodes := &corev1.NodeList{}
+		found := map[string]string{}
 		c.Expect(workload.List(c.Ctx, nodes)).To(Succeed())
 
 		for _, node := range nodes.Items {
@@ -204,7 +206,8 @@ func TestClusterClass(t *testing.T) {
 		t.Skip("runs on vSphere")
 	}
 
-	c, byKind := newCluster(t), map[string]*unstructured.Unstructured{}
+	c := newCluster(t)
+	byKind := map[string]*unstructured.Unstructured{}
 	for _, object := range c.generate("cluster-template-vsphere.yaml") {
 		byKind[object.GetKind()] = object
 	}
@@ -225,7 +228,8 @@ func TestClusterClass(t *testing.T) {
 	}
 
 	// This also drops the variable talosVersion, which sets the image of simulated machines.
-	topology, patch := c.generate("sim/cluster-template-topology.yaml")[0], byKind["TalosConfigPatch"]
+	topology := c.generate("sim/cluster-template-topology.yaml")[0]
+	patch := byKind["TalosConfigPatch"]
 	variable := map[string]any{"name": "controlPlanePatches", "value": []any{map[string]any{"name": patch.GetName()}}}
 	c.Expect(unstructured.SetNestedSlice(topology.Object, []any{variable}, "spec", "topology", "variables")).To(Succeed())
 

@@ -22,7 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// inactive matches the states of a placement group that lacks OSDs. Peering, which follows every change for a moment, is not among them.
+// inactive matches the states of a placement group that lacks OSDs. Peering, which follows every change for a moment,
+// is not among them.
 var inactive = regexp.MustCompile(`\b(peered|down|incomplete|unfound)\b`)
 
 func TestCeph(t *testing.T) {
@@ -49,7 +50,8 @@ func TestCeph(t *testing.T) {
 
 func content(i int) string { return strings.Repeat(fmt.Sprintf("%8d", i), 8<<10) }
 
-// keepWriting writes objects and watches the placement groups. The returned function stops that, and returns the number of objects.
+// keepWriting writes objects and watches the placement groups. The returned function stops that, and returns the number
+// of objects.
 func (c *cluster) keepWriting() (finish func() int) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 

@@ -59,8 +59,8 @@ osd mclock skip benchmark = true
 `
 )
 
-// cluster is a real Ceph with the layout of storagetest.Rook. Its simulated pods stay ready when a daemon stops, so that only Ceph's
-// answers can block.
+// cluster is a real Ceph with the layout of storagetest.Rook. Its simulated pods stay ready when a daemon stops, so
+// that only Ceph's answers can block.
 type cluster struct {
 	*WithT
 
@@ -113,7 +113,8 @@ func startCluster(t *testing.T) *cluster {
 // in returns the cluster for a test or subtest.
 func (c *cluster) in(t *testing.T) *cluster {
 	same := *c
-	same.t, same.WithT = t, NewWithT(t)
+	same.t = t
+	same.WithT = NewWithT(t)
 	same.SetDefaultEventuallyTimeout(4 * time.Minute)
 	same.SetDefaultEventuallyPollingInterval(2 * time.Second)
 
@@ -127,7 +128,9 @@ func (c *cluster) run(command []string) (storage.Output, error) {
 	var stdout, stderr strings.Builder
 
 	process := exec.CommandContext(ctx, command[0], slices.DeleteFunc(command[1:], func(argument string) bool { return argument == rookConfig })...)
-	process.Dir, process.Stdout, process.Stderr = c.dir, &stdout, &stderr
+	process.Dir = c.dir
+	process.Stdout = &stdout
+	process.Stderr = &stderr
 
 	if err := process.Run(); process.ProcessState == nil {
 		return storage.Output{}, err

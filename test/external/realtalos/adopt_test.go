@@ -23,8 +23,8 @@ var (
 	vipLink       = flag.String("link", "eth0", "link of the virtual IP in the step adopt")
 )
 
-// adoptStep names the step that adopts a cluster created with talosctl. If the -steps flag begins with it, adoption replaces the normal
-// cluster creation.
+// adoptStep names the step that adopts a cluster created with talosctl. If the -steps flag begins with it, adoption
+// replaces the normal cluster creation.
 const adoptStep = "adopt"
 
 // adopt creates the cluster as talosctl would, and adopts it without changing a node.
@@ -34,7 +34,8 @@ func (r *run) adopt() {
 
 	r.createWithTalosctl(folder)
 
-	// fingerprint detects a reboot or an applied config, because either changes the version or update time of a node's config resource.
+	// fingerprint detects a reboot or an applied config, because either changes the version or update time of a node's
+	// config resource.
 	fingerprint := func() (string, error) {
 		versions, err := r.talosctl(folder, "get", "machineconfig", "v1alpha1", "--nodes", nodes, "-o", "jsonpath={.metadata.version} {.metadata.updated}")
 
@@ -90,7 +91,8 @@ func (r *run) createWithTalosctl(folder string) {
 
 func (r *run) talosctl(folder string, args ...string) (string, error) {
 	command := exec.CommandContext(r.Ctx, *talosctlPath, args...)
-	command.Dir, command.Env = folder, append(os.Environ(), "TALOSCONFIG="+filepath.Join(folder, "talosconfig"))
+	command.Dir = folder
+	command.Env = append(os.Environ(), "TALOSCONFIG="+filepath.Join(folder, "talosconfig"))
 
 	output, err := command.CombinedOutput()
 	if err != nil {

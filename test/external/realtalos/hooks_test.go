@@ -31,7 +31,8 @@ func (r *run) hooks() {
 		AfterReboot: r.addCronJob("after", `test "$ICHOR_OPERATION $ICHOR_NODE_NAME" = "Reboot `+node+`"`),
 	})
 
-	machine, name := &clusterv1.Machine{}, r.MachineOn(node)
+	machine := &clusterv1.Machine{}
+	name := r.MachineOn(node)
 
 	// Later steps need a worker without a pending reboot, even if this one fails.
 	defer func() {

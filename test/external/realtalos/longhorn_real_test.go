@@ -133,7 +133,8 @@ func (l *realLonghorn) verify(claim string) {
 	l.stopWriting(claim)
 	l.Eventually(l.pods).WithArguments(metav1.NamespaceDefault, "writer", claim).Should(BeEmpty())
 
-	written, clientset := l.written(claim), kubernetes.NewForConfigOrDie(l.WorkloadConfig())
+	written := l.written(claim)
+	clientset := kubernetes.NewForConfigOrDie(l.WorkloadConfig())
 
 	var log string
 
@@ -210,19 +211,23 @@ func checksums(log, word string) sets.Set[string] {
 
 // The simulator runs no containers, so this runs the writer as a process.
 func TestLonghornWriterNoticesLostAndChangedRecords(t *testing.T) {
-	g, folder := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	folder := t.TempDir()
 
 	writeThree := func() (log string) {
 		writer := exec.CommandContext(t.Context(), "sh", "-c", writerScript)
-		writer.Dir, writer.Env = folder, append(os.Environ(), "INTERVAL=0")
+		writer.Dir = folder
+		writer.Env = append(os.Environ(), "INTERVAL=0")
 
 		output, input, err := os.Pipe()
 		g.Expect(err).NotTo(HaveOccurred())
 
 		defer func() { _ = output.Close() }()
 
-		// The children of a killed shell may still write to the folder. Each inherits the extra file, so the output ends after the last.
-		writer.Stdout, writer.ExtraFiles = input, []*os.File{input}
+		// The children of a killed shell may still write to the folder. Each inherits the extra file, so the output ends
+		// after the last.
+		writer.Stdout = input
+		writer.ExtraFiles = []*os.File{input}
 		g.Expect(writer.Start()).To(Succeed())
 		g.Expect(input.Close()).To(Succeed())
 

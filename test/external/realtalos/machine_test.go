@@ -54,7 +54,8 @@ func (r *run) machineFromFlags() *machine {
 	}}
 }
 
-// machineLifecycle runs the test steps that need a real disk. It runs them all on one worker, so the other hosts may be containers.
+// machineLifecycle runs the test steps that need a real disk. It runs them all on one worker, so the other hosts may be
+// containers.
 func (r *run) machineLifecycle() {
 	if r.machine == nil {
 		r.T.Skip("-machine is not set")
@@ -81,7 +82,8 @@ func (r *run) machineLifecycle() {
 }
 
 func (r *run) installMachine() {
-	m, folder := r.machine, r.T.TempDir()
+	m := r.machine
+	folder := r.T.TempDir()
 
 	// `clusterctl ichor init` accepts only hosts of one kind, so generate this host's manifests as a separate cluster.
 	arguments := []string{
@@ -118,7 +120,8 @@ func (r *run) applyHostsPatch(folder string) {
 	r.applyReplacing(file, "c-hosts", machineName, "layer: Cluster", "layer: Machine\n  "+selector)
 }
 
-// undoReboot checks that a change that breaks the boot is undone. It adds a file that Talos accepts in a config but fails to write at boot.
+// undoReboot checks that a change that breaks the boot is undone. It adds a file that Talos accepts in a config but
+// fails to write at boot.
 func (r *run) undoReboot() {
 	const patch = "unwritable-file"
 

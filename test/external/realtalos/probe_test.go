@@ -24,8 +24,8 @@ const (
 	probeTimeout  = 2 * time.Second
 )
 
-// probeEndpoint queries /readyz over a new connection each time, until the returned function is called. That returns the longest outage,
-// or an error if no query has succeeded.
+// probeEndpoint queries /readyz over a new connection each time, until the returned function is called. That returns
+// the longest outage, or an error if no query has succeeded.
 func probeEndpoint(ctx context.Context, config *rest.Config) (stop func() (time.Duration, error)) {
 	var (
 		prober  sync.WaitGroup
@@ -42,7 +42,8 @@ func probeEndpoint(ctx context.Context, config *rest.Config) (stop func() (time.
 		}
 
 		if failure = err; err == nil {
-			lastReady, served = time.Now(), true
+			lastReady = time.Now()
+			served = true
 		}
 	}
 

@@ -94,7 +94,8 @@ func TestRealTalos(t *testing.T) {
 	s.SetDefaultEventuallyPollingInterval(time.Second)
 
 	r := &run{Site: s, addresses: addresses, vip: *vip, toTalos: *toTalos, timeout: *stepTimeout, observation: 20 * time.Second, watch: 90 * time.Second}
-	r.machine, r.readyTimeout = r.machineFromFlags(), *readyTimeout
+	r.machine = r.machineFromFlags()
+	r.readyTimeout = *readyTimeout
 
 	if *installLonghorn != "" {
 		r.storage = &realLonghorn{run: r, whole: t, acknowledged: map[string]sets.Set[string]{}}

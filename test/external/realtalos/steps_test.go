@@ -53,11 +53,12 @@ type run struct {
 	timeout      time.Duration
 	simulated    bool
 
-	// observation is how long a state must last to count as stable. watch is how long the test checks that new configs stay in place, which
-	// is longer than Ichor monitors a finished rollout.
+	// observation is how long a state must last to count as stable. watch is how long the test checks that new configs
+	// stay in place, which is longer than Ichor monitors a finished rollout.
 	observation, watch time.Duration
 
-	// inContainers is true if the nodes are containers. Those cannot be reset, so each replaced control-plane Machine uses up a spare host.
+	// inContainers is true if the nodes are containers. Those cannot be reset, so each replaced control-plane Machine uses
+	// up a spare host.
 	inContainers bool
 	spares       int
 
@@ -95,7 +96,8 @@ func (r *run) step(t *testing.T, s step) {
 		return
 	}
 
-	started, stop := time.Now(), probeEndpoint(r.Ctx, r.WorkloadConfig())
+	started := time.Now()
+	stop := probeEndpoint(r.Ctx, r.WorkloadConfig())
 
 	defer func() {
 		outage, err := stop()
@@ -157,7 +159,8 @@ func (r *run) create() {
 		r.Apply(*patches)
 	}
 
-	r.controlPlanes, r.workers = *controlPlanesFlag, *workersFlag
+	r.controlPlanes = *controlPlanesFlag
+	r.workers = *workersFlag
 	size := r.controlPlanes + r.workers
 
 	r.Apply(r.init(r.addresses[:r.controlPlanes], "--worker", strings.Join(r.addresses[r.controlPlanes:size], ",")))
@@ -178,8 +181,8 @@ func (r *run) before114() bool {
 	return scenario.Get(r, cluster, &bootstrapv1.TalosClusterConfig{}).Spec.Talos.ConfigContract < "v1.14"
 }
 
-// apply creates a TalosConfigPatch for a role. Its document is before114 or since114, depending on whether the cluster's config contract is
-// older than Talos 1.14.
+// apply creates a TalosConfigPatch for a role. Its document is before114 or since114, depending on whether the
+// cluster's config contract is older than Talos 1.14.
 func (r *run) apply(name string, role bootstrapv1.MachineRole, before114, since114 string) {
 	text := since114
 	if r.before114() {

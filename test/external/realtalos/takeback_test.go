@@ -51,8 +51,8 @@ type change struct {
 	spec, before114 string
 }
 
-// etcdFirewall returns a change whose firewall rules block etcd's ports but allow the other cluster traffic. Established etcd connections
-// survive it.
+// etcdFirewall returns a change whose firewall rules block etcd's ports but allow the other cluster traffic.
+// Established etcd connections survive it.
 func etcdFirewall(name string) change {
 	return change{name: name, allow: "firewall", spec: controlPlaneRole + `documents: [
 {kind: NetworkDefaultActionConfig, networkDefaultActionConfig: {ingress: block}},
@@ -100,8 +100,8 @@ func (r *run) deadMirror() {
 	active, _, err := r.configsOf(r.addresses[0])
 	r.Expect(err).NotTo(HaveOccurred())
 
-	// Delete the registry mirror's existing endpoints, which come from the -patches flag. Merging would otherwise append the dead endpoint
-	// to the working ones.
+	// Delete the registry mirror's existing endpoints, which come from the -patches flag. Merging would otherwise append
+	// the dead endpoint to the working ones.
 	var deletions []string
 
 	if mirror, found := active.Config().RegistryMirrorConfigs()["*"]; found {
@@ -126,8 +126,8 @@ func (r *run) validFlag() {
 	r.reachesControlPlane(previous)
 }
 
-// managerDown stops the manager while an API server restarts for a harmless change. Talos undoes the unconfirmed change, and Ichor must
-// report the missed confirmation as the cause, not the change itself.
+// managerDown stops the manager while an API server restarts for a harmless change. Talos undoes the unconfirmed
+// change, and Ichor must report the missed confirmation as the cause, not the change itself.
 func (r *run) managerDown() {
 	const (
 		patch = "manager-down"
@@ -232,7 +232,8 @@ func (r *run) isTakenBack(c change, previous map[string]string) (id string) {
 	return id
 }
 
-// insistOn forces Ichor to apply a harmful change to the control-plane nodes, and returns the checksums of their previous configs.
+// insistOn forces Ichor to apply a harmful change to the control-plane nodes, and returns the checksums of their
+// previous configs.
 func (r *run) insistOn(c change) map[string]string {
 	previous := r.configs()
 

@@ -56,9 +56,11 @@ func (r *run) brokenEtcd() {
 	r.needsMirror()
 	r.prepareUpgrade()
 
-	images, versions := map[string]sets.Set[string]{}, map[string]string{}
+	images := map[string]sets.Set[string]{}
+	versions := map[string]string{}
 	for _, address := range r.provisionedAddresses() {
-		images[address], versions[address] = r.etcdImages(address), r.versionOf(address).GetVersion().GetTag()
+		images[address] = r.etcdImages(address)
+		versions[address] = r.versionOf(address).GetVersion().GetTag()
 	}
 
 	r.whileWriting(func() {
@@ -169,7 +171,8 @@ func (r *run) runWorkload() {
 	r.Expect(err).NotTo(HaveOccurred())
 
 	r.Eventually(func(g Gomega) {
-		workload, deployment := r.Workload(), &appsv1.Deployment{}
+		workload := r.Workload()
+		deployment := &appsv1.Deployment{}
 		for _, object := range objects {
 			g.Expect(client.IgnoreAlreadyExists(workload.Create(r.Ctx, object.DeepCopy()))).To(Succeed())
 		}
@@ -187,7 +190,9 @@ func (r *run) whileWriting(do func()) {
 	ctx, stop := context.WithCancel(r.Ctx)
 	defer stop()
 
-	config, acknowledged, attempts := r.WorkloadConfig(), sets.New[string](), 0
+	config := r.WorkloadConfig()
+	acknowledged := sets.New[string]()
+	attempts := 0
 
 	writer.Go(func() {
 		wait.Until(func() {
@@ -251,7 +256,8 @@ func (r *run) nodesAreInService(g Gomega) {
 
 // bootsAndPods returns what a reboot or a drain changes: the boot IDs, and the names of the workload's pods.
 func (r *run) bootsAndPods(g Gomega) []string {
-	pods, found := &corev1.PodList{}, sets.New[string]()
+	pods := &corev1.PodList{}
+	found := sets.New[string]()
 	g.Expect(r.Workload().List(r.Ctx, pods, client.MatchingLabels{"app": workloadName})).To(Succeed())
 
 	for _, pod := range pods.Items {

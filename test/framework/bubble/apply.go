@@ -23,8 +23,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 )
 
-// This file has the writes of the control-plane reconciler that the fake API lacks. It tracks no field managers, so an apply never removes
-// a field. The scenarios test that.
+// This file has the writes of the control-plane reconciler that the fake API lacks. It tracks no field managers, so an
+// apply never removes a field. The scenarios test that.
 
 func apply(ctx context.Context, api client.WithWatch, configuration runtime.ApplyConfiguration, _ ...client.ApplyOption) error {
 	applied := configuration.(runtime.Unstructured)

@@ -31,8 +31,8 @@ import (
 // longestStep bounds how long a step may make no progress without becoming stuck.
 const longestStep = 8 * time.Minute
 
-// audit checks the invariants against the true state of the nodes, never against what the Reconciler concludes. It also keeps a transcript
-// for each Machine, because the order between Machines is not always defined.
+// audit checks the invariants against the true state of the nodes, never against what the Reconciler concludes. It also
+// keeps a transcript for each Machine, because the order between Machines is not always defined.
 type audit struct {
 	*Cluster
 
@@ -191,7 +191,8 @@ func callName(method string, request any) string {
 }
 
 func (a *audit) checkCall(node *talossim.Node, method string, request any) {
-	call, name := callName(method, request), node.Name()
+	call := callName(method, request)
+	name := node.Name()
 	if call == "" || a.byHand.Load() || a.replacesMachines {
 		return
 	}
@@ -210,7 +211,8 @@ func (a *audit) checkCall(node *talossim.Node, method string, request any) {
 
 // checkOwnCall checks a call that must belong to the Machine's own operation.
 func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, call string) {
-	name, record := node.Name(), stateOf(machine).Record
+	name := node.Name()
+	record := stateOf(machine).Record
 
 	a.Never(record.ID == "", "%s on %s without a stored record", call, name)
 	a.Never(a.lease().Entries[name].Operation != record.ID, "%s on %s without the lease", call, name)
@@ -224,7 +226,7 @@ func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, ca
 	switch {
 	case call == "Install" && record.Step == nodeops.StepVerify:
 		previous := version.EtcdOf(nodeopstest.Must(version.ParseTalos(record.Before.System.Version)))
-		a.Never(!node.ControlPlane() || previous != "" && version.EtcdReads(previous, node.EtcdStorageVersion()), "an install on %s deletes a usable rollback image", name)
+		a.Never(!node.ControlPlane() || (previous != "" && version.EtcdReads(previous, node.EtcdStorageVersion())), "an install on %s deletes a usable rollback image", name)
 		a.Add(name, earlierInstalls, 1)
 	case strings.HasPrefix(call, "Reboot"), call == "Upgrade", call == "Install":
 		a.checkReboot(node, machine, call)
@@ -237,7 +239,8 @@ func (a *audit) checkOwnCall(node *talossim.Node, machine *clusterv1.Machine, ca
 	}
 }
 
-// pullsForControlPlane reports whether a Machine's operation is one for which all control-plane nodes pull their Kubernetes images.
+// pullsForControlPlane reports whether a Machine's operation is one for which all control-plane nodes pull their
+// Kubernetes images.
 func pullsForControlPlane(machine clusterv1.Machine) bool {
 	state := stateOf(&machine)
 	component := state.Record.Work.Component
@@ -274,7 +277,8 @@ func (a *audit) checkTry(node *talossim.Node, work *nodeops.Work) {
 }
 
 func (a *audit) checkReboot(node *talossim.Node, machine *clusterv1.Machine, call string) {
-	name, record := node.Name(), stateOf(machine).Record
+	name := node.Name()
+	record := stateOf(machine).Record
 
 	a.Never(metav1.HasLabel(machine.ObjectMeta, controlplanev1.LockLabel), "%s on %s while it is locked", call, name)
 	a.checkControlPlaneSurvives(node, call, record.Work.Urgent())
@@ -288,7 +292,8 @@ func (a *audit) checkReboot(node *talossim.Node, machine *clusterv1.Machine, cal
 	a.Never(record.Hooks.BeforeDrain.IsDefined() && !a.has(name, Succeeded(nodeops.HookBeforeDrain)), "%s on %s before its first hook has succeeded", call, name)
 }
 
-// checkControlPlaneSurvives requires that both other nodes serve. A repair needs only one, or none if the node does not serve either.
+// checkControlPlaneSurvives requires that both other nodes serve. A repair needs only one, or none if the node does not
+// serve either.
 func (a *audit) checkControlPlaneSurvives(node *talossim.Node, call string, repairs bool) {
 	others := slices.DeleteFunc(a.Nodes("cp"), func(other *talossim.Node) bool { return other == node })
 	if !node.ControlPlane() || len(others) == 0 {
@@ -297,7 +302,8 @@ func (a *audit) checkControlPlaneSurvives(node *talossim.Node, call string, repa
 
 	// The node is read first, because a quorum may be returning.
 	serves := node.ServesAPI()
-	members, servers := Count(others, (*talossim.Node).EtcdRuns), Count(others, (*talossim.Node).ServesAPI)
+	members := Count(others, (*talossim.Node).EtcdRuns)
+	servers := Count(others, (*talossim.Node).ServesAPI)
 	stopsEtcd := call != "a try" && node.EtcdRuns()
 
 	a.Never(stopsEtcd && members == 1, "%s on %s although quorum would not survive", call, node.Name())
@@ -306,7 +312,9 @@ func (a *audit) checkControlPlaneSurvives(node *talossim.Node, call string, repa
 }
 
 func (a *audit) checkTransition(old, machine *clusterv1.Machine) {
-	name, before, after := machine.Name, stateOf(old), stateOf(machine)
+	name := machine.Name
+	before := stateOf(old)
+	after := stateOf(machine)
 	from, to := before.Record.Step, after.Record.Step
 
 	a.checkSkew()
@@ -394,7 +402,8 @@ func (a *audit) checkEnd(before *nodeops.State, machine *clusterv1.Machine) {
 // checkCluster verifies the invariants that span Machines.
 func (a *audit) checkCluster() {
 	machines := a.Machines()
-	disrupted, rebooting := map[bool]int{}, map[bool]int{}
+	disrupted := map[bool]int{}
+	rebooting := map[bool]int{}
 
 	a.checkPlan(machines)
 	a.checkLease()

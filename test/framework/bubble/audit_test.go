@@ -48,7 +48,8 @@ func (r rogue) apply(name string, mode machineapi.ApplyConfigurationRequest_Mode
 // store changes the state of a Machine's operation.
 func (r rogue) store(name string, change func(*nodeops.State)) {
 	machine := r.Machine(name)
-	before, state := machine.DeepCopy(), stateOf(machine)
+	before := machine.DeepCopy()
+	state := stateOf(machine)
 
 	change(&state)
 	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.MachineSkipRemediationAnnotation, "")

@@ -312,11 +312,13 @@ func (c *Cluster) Stops(parts ...string) {
 	c.RunUntil("no operation runs", c.idle)
 }
 
-// StaysPut requires that no operation starts or advances for longer than any retry is delayed, and that the manager stops writing.
+// StaysPut requires that no operation starts or advances for longer than any retry is delayed, and that the manager
+// stops writing.
 func (c *Cluster) StaysPut() {
 	c.T.Helper()
 
-	reason, transcript := c.Plan().Reason, c.Audit.Transcript()
+	reason := c.Plan().Reason
+	transcript := c.Audit.Transcript()
 	c.RunFor(Timing.Backoff)
 
 	writes := c.writes.Load()

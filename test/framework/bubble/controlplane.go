@@ -35,8 +35,8 @@ import (
 // GracePeriod is how long a node may be unreachable before the conditions of its Machine become unknown.
 const GracePeriod = 40 * time.Second
 
-// ControlPlane is a Cluster under the reconciler of the TalosControlPlane, instead of that of node operations. Its first Machines are cp1,
-// cp2 and so on. It replaces Machines to update them, and its endpoint is a load balancer.
+// ControlPlane is a Cluster under the reconciler of the TalosControlPlane, instead of that of node operations. Its
+// first Machines are cp1, cp2 and so on. It replaces Machines to update them, and its endpoint is a load balancer.
 type ControlPlane struct {
 	*Cluster
 
@@ -53,7 +53,8 @@ func RunControlPlane(t *testing.T, replicas int, test func(*ControlPlane)) {
 
 	inBubble(t, func(c *Cluster) {
 		p := &ControlPlane{Cluster: c, templates: map[string]Template{}}
-		c.reconciler, c.replacesMachines = p.setUp, true
+		c.reconciler = p.setUp
+		c.replacesMachines = true
 		p.provision(replicas)
 
 		p.Watch = invariants.Start(c.Ctx, invariants.Options{
@@ -161,7 +162,8 @@ var (
 	}
 )
 
-// Settled waits until that many Machines are available and up to date, and requires that etcd has as many voters. It returns Names.
+// Settled waits until that many Machines are available and up to date, and requires that etcd has as many voters. It
+// returns Names.
 func (p *ControlPlane) Settled(replicas int) []string {
 	p.T.Helper()
 
@@ -202,7 +204,8 @@ func (p *ControlPlane) Plans(reason string, parts ...string) {
 	})
 }
 
-// Shows waits until a condition has a status, and a message with all the parts. The object is a Machine, or ClusterName for the control plane.
+// Shows waits until a condition has a status, and a message with all the parts. The object is a Machine, or ClusterName
+// for the control plane.
 func (p *ControlPlane) Shows(object, condition string, status metav1.ConditionStatus, parts ...string) {
 	p.T.Helper()
 
@@ -221,7 +224,8 @@ func (p *ControlPlane) Holds(names ...string) {
 	p.T.Helper()
 	p.RunFor(GracePeriod + healthInterval)
 
-	tcp, machines := p.Object(), p.Machines()
+	tcp := p.Object()
+	machines := p.Machines()
 	p.RunFor(pollInterval + healthInterval)
 	p.Expect(p.Object()).To(Equal(tcp), "the manager keeps writing")
 	p.Expect(p.Machines()).To(And(Equal(machines), HaveEach(HaveField("DeletionTimestamp", BeNil()))))

@@ -9,7 +9,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// DelayManagement has wait run before each of the manager's writes and live reads. A request whose context has ended by then is not served.
+// DelayManagement has wait run before each of the manager's writes and live reads. A request whose context has ended by
+// then is not served.
 func (c *Cluster) DelayManagement(wait func(context.Context)) { c.managementDelay.Store(&wait) }
 
 func (c *Cluster) afterDelay(ctx context.Context, request func() error) error {

@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 )
 
-// ProtectMachines adds the reconciler of evacuations to the manager, with api as its client, and waits until all Machines have its hooks.
-// The cluster must have data to protect. The deletion of a Machine drains no pods.
+// ProtectMachines adds the reconciler of evacuations to the manager, with api as its client, and waits until all
+// Machines have its hooks. The cluster must have data to protect. The deletion of a Machine drains no pods.
 func (c *Cluster) ProtectMachines(api client.Client) {
 	c.T.Helper()
 

@@ -30,8 +30,10 @@ type LonghornSim struct {
 // EvictsReplicas is the shape of a cluster whose TalosStorage moves replicas away before a reboot.
 var EvictsReplicas = Shape{Workers: 1, Prepare: func(c *Cluster) {
 	storage := &bootstrapv1.TalosStorage{ObjectMeta: c.meta("longhorn")}
-	storage.Spec.ClusterName, storage.Spec.Preset = ClusterName, bootstrapv1.StoragePresetLonghornV1
-	storage.Spec.Volume.Type, storage.Spec.Reboot.Strategy = bootstrapv1.StorageVolumeDirectory, bootstrapv1.StorageStrategyEvict
+	storage.Spec.ClusterName = ClusterName
+	storage.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
+	storage.Spec.Volume.Type = bootstrapv1.StorageVolumeDirectory
+	storage.Spec.Reboot.Strategy = bootstrapv1.StorageStrategyEvict
 	c.Create(storage)
 }}
 
@@ -48,8 +50,8 @@ var schemalessCRDs = sync.OnceValue(func() []*apiextensionsv1.CustomResourceDefi
 	return crds
 })
 
-// InstallLonghorn creates an attached volume for each list of nodes. Each volume must end with all its replicas, and may never
-// lack a readable copy unless the cluster has only one node.
+// InstallLonghorn creates an attached volume for each list of nodes. Each volume must end with all its replicas, and
+// may never lack a readable copy unless the cluster has only one node.
 func (c *Cluster) InstallLonghorn(attachedTo string, volumes ...[]string) LonghornSim {
 	admin := nodeopstest.Must(client.New(c.Network.adminConfig(), client.Options{Scheme: longhornsim.NewScheme()}))
 	for _, crd := range schemalessCRDs() {

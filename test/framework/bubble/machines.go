@@ -30,7 +30,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// This file does the work of Cluster API's Machine controller, and of the bootstrap and infrastructure providers, for a ControlPlane.
+// This file does the work of Cluster API's Machine controller, and of the bootstrap and infrastructure providers, for a
+// ControlPlane.
 
 // FirstTemplate names the Template of the first Machines, which has no faults.
 const FirstTemplate = "first"
@@ -155,7 +156,8 @@ func (p *ControlPlane) startMachine(machine *clusterv1.Machine) {
 	node.SetFaults(template.Faults)
 
 	Edit(p.Cluster, machine.Name, machine, func(m *clusterv1.Machine) {
-		m.Finalizers, m.Spec.ProviderID = []string{clusterv1.MachineFinalizer}, m.Name
+		m.Finalizers = []string{clusterv1.MachineFinalizer}
+		m.Spec.ProviderID = m.Name
 
 		if template.SharedAddress != "" {
 			m.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: template.SharedAddress}}
@@ -182,7 +184,8 @@ func (p *ControlPlane) reportNode(machine *clusterv1.Machine, nodes []corev1.Nod
 
 	i := slices.IndexFunc(nodes, func(node corev1.Node) bool { return node.Name == hostname })
 	if i >= 0 {
-		machine.Status.NodeRef.Name, machine.Status.NodeInfo = hostname, &nodes[i].Status.NodeInfo
+		machine.Status.NodeRef.Name = hostname
+		machine.Status.NodeInfo = &nodes[i].Status.NodeInfo
 	}
 
 	isClosed := func(gate clusterv1.MachineReadinessGate) bool { return !conditions.IsTrue(machine, gate.ConditionType) }
@@ -198,7 +201,8 @@ func (p *ControlPlane) reportNode(machine *clusterv1.Machine, nodes []corev1.Nod
 func setCondition(machine *clusterv1.Machine, name string, holds bool) {
 	condition := metav1.Condition{Type: name, Status: metav1.ConditionTrue, Reason: name}
 	if !holds {
-		condition.Status, condition.Reason = metav1.ConditionFalse, "Not"+name
+		condition.Status = metav1.ConditionFalse
+		condition.Reason = "Not" + name
 	}
 
 	conditions.Set(machine, condition)
@@ -214,7 +218,8 @@ func (p *ControlPlane) advanceDeletion(machine *clusterv1.Machine) {
 	case annotations.HasWithPrefix(clusterv1.PreTerminateDeleteHookAnnotationPrefix, machine.Annotations):
 		deleting.Reason = clusterv1.MachineDeletingWaitingForPreTerminateHookReason
 	default:
-		deleting.Reason, machine.Finalizers = clusterv1.MachineDeletingDeletionCompletedReason, nil
+		deleting.Reason = clusterv1.MachineDeletingDeletionCompletedReason
+		machine.Finalizers = nil
 
 		for _, node := range p.Nodes(machine.Name) {
 			p.destroy(machine, node)

@@ -57,8 +57,8 @@ var scheme = launch.NewScheme(bootstrapv1.AddToScheme, controlplanev1.AddToSchem
 
 var mapper = sync.OnceValue(func() meta.RESTMapper { return testrestmapper.TestOnlyStaticRESTMapper(scheme) })
 
-// newManagementAPI leaves out the tracking of managed fields, and reads by deep copies as a cache does. The fake client's own ways cost
-// more than a reconcile.
+// newManagementAPI leaves out the tracking of managed fields, and reads by deep copies as a cache does. The fake
+// client's own ways cost more than a reconcile.
 func newManagementAPI() client.WithWatch {
 	tracker := clienttesting.NewObjectTracker(scheme, serializer.NewCodecFactory(scheme).UniversalDecoder())
 	byName := func(object client.Object) []string { return []string{object.GetName()} }
@@ -188,7 +188,8 @@ func (c *Cluster) StartManager() {
 
 	api := c.withDelayedWrites(audited)
 
-	// The priority queue can deadlock when a busy manager stops; see package graceful. In a bubble, that stops the clock or fails the test.
+	// The priority queue can deadlock when a busy manager stops; see package graceful. In a bubble, that stops the clock
+	// or fails the test.
 	controllers := ctrlconfig.Controller{SkipNameValidation: new(true), UsePriorityQueue: new(false)}
 
 	mgr := nodeopstest.Must(ctrl.NewManager(c.deletionsConfig(), ctrl.Options{
@@ -203,7 +204,8 @@ func (c *Cluster) StartManager() {
 	}})
 	Must(errors.Join(mgr.Add(pool), c.reconciler(ctx, mgr, pool)))
 
-	ended, stopOther := make(chan error), c.stopManager
+	ended := make(chan error)
+	stopOther := c.stopManager
 	go func() { ended <- mgr.Start(ctx) }()
 
 	c.stopManager = func() {

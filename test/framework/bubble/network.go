@@ -160,7 +160,8 @@ func (t transport) RoundTrip(request *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 
-	recorder, received := httptest.NewRecorder(), request.Clone(request.Context())
+	recorder := httptest.NewRecorder()
+	received := request.Clone(request.Context())
 	received.Body = cmp.Or[io.ReadCloser](received.Body, http.NoBody)
 	handler.ServeHTTP(recorder, received)
 
@@ -178,11 +179,12 @@ func (n *network) adminConfig() *rest.Config {
 func (n *network) managerConfig() *rest.Config { return transport(n.endpoint).config() }
 
 func (n *network) endpoint() (http.Handler, error) {
-	controlPlanes, server := n.cluster.Nodes("cp"), n.endpointServer()
+	controlPlanes := n.cluster.Nodes("cp")
+	server := n.endpointServer()
 	quorum := Count(controlPlanes, (*talossim.Node).EtcdRuns) > len(controlPlanes)/2
 
 	// Behind a load balancer, nodes join and leave, and the invariant Quorum requires a majority of the members.
-	if server == nil || !server.ServesAPI() || !quorum && !n.cluster.replacesMachines || n.Offline.Load() {
+	if server == nil || !server.ServesAPI() || (!quorum && !n.cluster.replacesMachines) || n.Offline.Load() {
 		return nil, clustercache.ErrClusterNotConnected
 	}
 

@@ -83,8 +83,10 @@ func edit[T client.Object](c *Cluster, name string, object T, change func(T), ob
 }
 
 func (c *Cluster) provision(s Shape) {
-	s.ControlPlanes, s.Talos = max(s.ControlPlanes, 1), cmp.Or(s.Talos, TalosFirst)
-	c.disks, c.uki = s.Disks, s.UKI
+	s.ControlPlanes = max(s.ControlPlanes, 1)
+	s.Talos = cmp.Or(s.Talos, TalosFirst)
+	c.disks = s.Disks
+	c.uki = s.UKI
 	c.createCluster(s)
 
 	for i := range s.ControlPlanes {
@@ -141,17 +143,22 @@ func (c *Cluster) createCluster(s Shape) {
 	object.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{APIGroup: controlplanev1.GroupVersion.Group, Kind: "TalosControlPlane", Name: ClusterName}
 
 	config := &bootstrapv1.TalosClusterConfig{ObjectMeta: c.meta(ClusterName)}
-	config.Spec.ClusterName, config.Spec.Talos.Version = ClusterName, s.Talos
+	config.Spec.ClusterName = ClusterName
+	config.Spec.Talos.Version = s.Talos
 
 	tcp := &controlplanev1.TalosControlPlane{ObjectMeta: c.meta(ClusterName)}
 	tcp.Annotations = map[string]string{controlplanev1.NodeOperationsAnnotation: controlplanev1.NodeOperationsEnabledValue}
-	tcp.Spec.Version, tcp.Spec.Replicas = kubernetesFirst, new(int32(s.ControlPlanes))
-	tcp.Status.Version, tcp.Status.ObservedGeneration = kubernetesFirst, 1
+	tcp.Spec.Version = kubernetesFirst
+	tcp.Spec.Replicas = new(int32(s.ControlPlanes))
+	tcp.Status.Version = kubernetesFirst
+	tcp.Status.ObservedGeneration = 1
 	tcp.Status.Initialization.ControlPlaneInitialized = new(true)
 	conditions.Set(tcp, metav1.Condition{Type: controlplanev1.InitializedCondition, Status: metav1.ConditionTrue})
 
 	spec := &tcp.Spec.NodeOperations
-	spec.ReadyTimeoutSeconds, spec.Drain.TimeoutSeconds, spec.AllowDowntime = TimeoutSeconds, TimeoutSeconds, new(s.ControlPlanes == 1)
+	spec.ReadyTimeoutSeconds = TimeoutSeconds
+	spec.Drain.TimeoutSeconds = TimeoutSeconds
+	spec.AllowDowntime = new(s.ControlPlanes == 1)
 
 	c.Create(object, config, tcp)
 	c.Create(nodeopstest.Must(secrets.BundleSecret(object, Bundle(), version.Contract{})), c.kubeconfigSecret())
@@ -186,8 +193,11 @@ func (c *Cluster) CreateMachine(name, talosVersion string) *talossim.Node {
 	config.Status.ConfigContract = nodeopstest.Must(version.ParseTalos(talosVersion)).Contract().String()
 
 	machine := &clusterv1.Machine{ObjectMeta: c.meta(name)}
-	machine.Labels[nameLabel], machine.Finalizers = name, []string{clusterv1.MachineFinalizer}
-	machine.Spec.ClusterName, machine.Spec.Version, machine.Spec.ProviderID = ClusterName, kubernetesFirst, name
+	machine.Labels[nameLabel] = name
+	machine.Finalizers = []string{clusterv1.MachineFinalizer}
+	machine.Spec.ClusterName = ClusterName
+	machine.Spec.Version = kubernetesFirst
+	machine.Spec.ProviderID = name
 	machine.Spec.Bootstrap.ConfigRef = clusterv1.ContractVersionedObjectReference{APIGroup: bootstrapv1.GroupVersion.Group, Kind: "TalosConfig", Name: name}
 	machine.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: node.Address()}}
 
@@ -218,7 +228,8 @@ func (c *Cluster) inputOf(machine *clusterv1.Machine) machineconfig.Input {
 	}))
 
 	input := nodeopstest.Must(seen.Resolve(reader.Live(c.Ctx, c.Namespace)))
-	input.Bundle, input.Contract = Bundle(), nodeopstest.Must(seen.Contract(""))
+	input.Bundle = Bundle()
+	input.Contract = nodeopstest.Must(seen.Contract(""))
 	input.Descriptive = true // A test may start a node with a harmful config.
 
 	return input
@@ -235,8 +246,10 @@ func (c *Cluster) syncMachines() {
 			continue
 		}
 
-		node, changed := &nodes.Items[i], machine.DeepCopy()
-		changed.Status.NodeRef.Name, changed.Status.NodeInfo = node.Name, &node.Status.NodeInfo
+		node := &nodes.Items[i]
+		changed := machine.DeepCopy()
+		changed.Status.NodeRef.Name = node.Name
+		changed.Status.NodeInfo = &node.Status.NodeInfo
 
 		ready := metav1.Condition{Type: clusterv1.MachineNodeReadyCondition, Status: metav1.ConditionFalse}
 		if health.NodeReady(node) {

@@ -57,7 +57,8 @@ func (a *audit) checkPlan(machines []clusterv1.Machine) {
 
 // lacks names what a Machine's node should have and does not, or returns the empty string.
 func (a *audit) lacks(machine *clusterv1.Machine) string {
-	node, input := a.Node(machine.Name), a.inputOf(machine)
+	node := a.Node(machine.Name)
+	input := a.inputOf(machine)
 
 	if target := nodeopstest.Must(machineconfig.TalosFor(input.ClusterConfig, machine.Labels)).Version; target != node.Version() {
 		return "Talos " + target

@@ -19,8 +19,8 @@ func minorIn(config []byte, component string) int {
 	return minor
 }
 
-// checkSkew verifies Kubernetes' version skew policy against every API server, because KubePrism leads to any. A new Machine starts all
-// its components at once, so this holds only for upgrades in place.
+// checkSkew verifies Kubernetes' version skew policy against every API server, because KubePrism leads to any. A new
+// Machine starts all its components at once, so this holds only for upgrades in place.
 func (a *audit) checkSkew() {
 	if a.replacesMachines {
 		return

@@ -55,7 +55,9 @@ const overriddenRules = "component-config,endpoint-port,endpoint-vip,firewall,ku
 func (c *Cluster) NewPatch(name, prefix string, documents ...string) *bootstrapv1.TalosConfigPatch {
 	patch := &bootstrapv1.TalosConfigPatch{ObjectMeta: c.meta(name)}
 	patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: overriddenRules}
-	patch.Spec.ClusterName, patch.Spec.Layer, patch.Spec.MachineSelector = ClusterName, bootstrapv1.PatchLayerMachine, c.Selector(prefix)
+	patch.Spec.ClusterName = ClusterName
+	patch.Spec.Layer = bootstrapv1.PatchLayerMachine
+	patch.Spec.MachineSelector = c.Selector(prefix)
 	Must(yaml.UnmarshalStrict([]byte("["+strings.Join(documents, ", ")+"]"), &patch.Spec.Documents))
 
 	return patch

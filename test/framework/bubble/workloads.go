@@ -15,9 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// RunCanaries acts as the Job controller, the scheduler and the containers. A pod with a volume never ends on the Talos version noAttach,
-// and no name resolves on a node whose kubelet has its own clusterDNS. It returns the Nodes on which the scheduler has placed pods. The
-// scheduler of cp1 leads, and ignores all pods if it has another name.
+// RunCanaries acts as the Job controller, the scheduler and the containers. A pod with a volume never ends on the Talos
+// version noAttach, and no name resolves on a node whose kubelet has its own clusterDNS. It returns the Nodes on which
+// the scheduler has placed pods. The scheduler of cp1 leads, and ignores all pods if it has another name.
 func (c *Cluster) RunCanaries(noAttach string) *[]string {
 	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "kube-scheduler"}}
 	lease.Spec.HolderIdentity = new("cp1_0f8fad5b")
@@ -28,7 +28,8 @@ func (c *Cluster) RunCanaries(noAttach string) *[]string {
 	// The next tick repeats a request that has failed.
 	run := func(job *batchv1.Job) {
 		pod := &corev1.Pod{ObjectMeta: job.Spec.Template.ObjectMeta, Spec: job.Spec.Template.Spec}
-		pod.Namespace, pod.Name = job.Namespace, job.Name+"-1"
+		pod.Namespace = job.Namespace
+		pod.Name = job.Name + "-1"
 		pod.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(job, batchv1.SchemeGroupVersion.WithKind("Job"))}
 
 		if affinity := pod.Spec.Affinity; affinity != nil && Runs("bin-packing")(c.Node("cp1")) {
@@ -70,8 +71,8 @@ func (c *Cluster) RunCanaries(noAttach string) *[]string {
 	return &placed
 }
 
-// RunDaemonSet acts as the controller and the scheduler for a DaemonSet on a node. Its pod is replaced at once whenever the node starts or
-// stops having room for it, so no failed pod is ever seen. It returns what it does at each tick.
+// RunDaemonSet acts as the controller and the scheduler for a DaemonSet on a node. Its pod is replaced at once whenever
+// the node starts or stops having room for it, so no failed pod is ever seen. It returns what it does at each tick.
 func (c *Cluster) RunDaemonSet(node string, full func(*talossim.Node) bool) (reconcile func()) {
 	set := &appsv1.DaemonSet{ObjectMeta: InDefault("agent")}
 	set.Spec.Selector = &metav1.LabelSelector{MatchLabels: set.Labels}
@@ -82,7 +83,8 @@ func (c *Cluster) RunDaemonSet(node string, full func(*talossim.Node) bool) (rec
 	Must(c.Kubernetes.Status().Patch(c.Ctx, set, client.MergeFrom(&appsv1.DaemonSet{ObjectMeta: set.ObjectMeta})))
 
 	reconcile = func() {
-		pod, fits := &corev1.Pod{ObjectMeta: InDefault("agent")}, !full(c.Node(node))
+		pod := &corev1.Pod{ObjectMeta: InDefault("agent")}
+		fits := !full(c.Node(node))
 
 		if c.Kubernetes.Get(c.Ctx, client.ObjectKeyFromObject(pod), pod) == nil {
 			if fits == (pod.Spec.NodeName != "") {

@@ -18,8 +18,8 @@ const KubernetesVersion = "v1.36.1"
 // TalosVersion is the builders' default: that of the linked machinery.
 var TalosVersion = gendata.VersionTag
 
-// Builder builds one object or a related set. The objects have no namespace, and are ordered so that each follows those it
-// references.
+// Builder builds one object or a related set. The objects have no namespace, and are ordered so that each follows those
+// it references.
 type Builder interface {
 	Objects() []client.Object
 }

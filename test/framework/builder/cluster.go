@@ -65,8 +65,8 @@ func (b *ClusterBuilder) Label(key, value string) *ClusterBuilder {
 	return b
 }
 
-// ControlPlane sets the Cluster's control plane to the last object of the given builder. For a ControlPlaneBuilder, that is
-// the TalosControlPlane.
+// ControlPlane sets the Cluster's control plane to the last object of the given builder. For a ControlPlaneBuilder,
+// that is the TalosControlPlane.
 func (b *ClusterBuilder) ControlPlane(controlPlane Builder) *ClusterBuilder {
 	b.controlPlane = controlPlane
 
@@ -89,7 +89,9 @@ func (b *ClusterBuilder) Config(change func(*bootstrapv1.TalosClusterConfigSpec)
 
 // Topology uses a ClusterClass instead of explicit infrastructure and control-plane objects.
 func (b *ClusterBuilder) Topology(topology clusterv1.Topology) *ClusterBuilder {
-	b.infrastructure, b.controlPlane, b.cluster.Spec.Topology = nil, nil, topology
+	b.infrastructure = nil
+	b.controlPlane = nil
+	b.cluster.Spec.Topology = topology
 
 	return b
 }
@@ -100,7 +102,8 @@ func (b *ClusterBuilder) Objects() []client.Object {
 		return []client.Object{b.config.DeepCopy(), b.cluster.DeepCopy()}
 	}
 
-	cluster, objects := b.cluster.DeepCopy(), []client.Object{b.config.DeepCopy()}
+	cluster := b.cluster.DeepCopy()
+	objects := []client.Object{b.config.DeepCopy()}
 
 	if infrastructure := b.infrastructure.Cluster(b.cluster.Name); infrastructure != nil {
 		cluster.Spec.InfrastructureRef = referenceTo(infrastructure)

@@ -101,8 +101,8 @@ func (CAPD) Template(name string) client.Object {
 	return capdObject("DevMachineTemplate", name, map[string]any{"template": map[string]any{"spec": inMemory()}})
 }
 
-// Hosts builds objects for Ichor's own infrastructure provider, which runs Machines on TalosHosts and creates its own infrastructure
-// cluster.
+// Hosts builds objects for Ichor's own infrastructure provider, which runs Machines on TalosHosts and creates its own
+// infrastructure cluster.
 type Hosts infrastructurev1.HostSelection
 
 // AnyHost selects every TalosHost of the namespace.

@@ -35,7 +35,8 @@ func PoolPatch(name string, documents ...machineconfigv1alpha1.Document) *PatchB
 
 // Role targets machines with the given role.
 func (b *PatchBuilder) Role(role bootstrapv1.MachineRole) *PatchBuilder {
-	b.patch.Spec.Layer, b.patch.Spec.Role = bootstrapv1.PatchLayerRole, role
+	b.patch.Spec.Layer = bootstrapv1.PatchLayerRole
+	b.patch.Spec.Role = role
 
 	return b
 }

@@ -10,17 +10,17 @@ import (
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
 )
 
-// The patch from References reads its private key from key WireguardKey of Secret WireguardSecret, and a file containing NFSSetting from a
-// ConfigMap.
+// The patch from References reads its private key from key WireguardKey of Secret WireguardSecret, and a file
+// containing NFSSetting from a ConfigMap.
 const (
 	WireguardSecret = "wireguard"
 	WireguardKey    = "private"
 	NFSSetting      = "nfsvers=4.1"
 )
 
-// References returns a Cluster's indirect config inputs. The TalosConfigPatch "references" reads a file from the included
-// ConfigMap "nfs" and a private key from WireguardSecret, which the test must create. The TalosStorage "longhorn" selects
-// machines by their "role" label.
+// References returns a Cluster's indirect config inputs. The TalosConfigPatch "references" reads a file from the
+// included ConfigMap "nfs" and a private key from WireguardSecret, which the test must create. The TalosStorage
+// "longhorn" selects machines by their "role" label.
 func References(cluster, role string) These {
 	const configMap, key = "nfs", "nfsmount.conf"
 

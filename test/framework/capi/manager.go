@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package capi runs Cluster API's core controllers and webhooks in the test process, where they share its virtual clock. It follows
-// Cluster API's core/main.go, without the CRD migrator and add-ons. It is not pure, and only packages under test/ may import it.
+// Package capi runs Cluster API's core controllers and webhooks in the test process, where they share its virtual
+// clock. It follows Cluster API's core/main.go, without the CRD migrator and add-ons. It is not pure, and only packages
+// under test/ may import it.
 package capi
 
 import (
@@ -46,7 +47,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 )
 
-// syncPeriod is shorter than a scenario's timeout. Cluster API relies on its resync, by default every 10 minutes, after a missed event.
+// syncPeriod is shorter than a scenario's timeout. Cluster API relies on its resync, by default every 10 minutes, after
+// a missed event.
 const syncPeriod = 3 * time.Minute
 
 // The core manager's name and defaults.
@@ -111,7 +113,9 @@ type reconciler interface {
 }
 
 func addReconcilers(ctx context.Context, mgr ctrl.Manager, clusters clustercache.ClusterCache) error {
-	c, live, hooks := mgr.GetClient(), mgr.GetAPIReader(), newExtensions(mgr.GetAPIReader())
+	c := mgr.GetClient()
+	live := mgr.GetAPIReader()
+	hooks := newExtensions(mgr.GetAPIReader())
 	reconcilers := []reconciler{
 		&cluster.Reconciler{Client: c, APIReader: live, ClusterCache: clusters, RemoteConnectionGracePeriod: connectionGracePeriod},
 		&machine.Reconciler{Client: c, APIReader: live, ClusterCache: clusters, RuntimeClient: hooks, RemoteConditionsGracePeriod: conditionsGracePeriod},

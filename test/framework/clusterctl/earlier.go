@@ -30,8 +30,8 @@ var LaterFields = map[string]map[string]string{
 	"control-plane-ichor": {"taloscontrolplanes.controlplane.ichor.maesh.dev": "remediation"},
 }
 
-// makeEarlier edits a provider's components to simulate an earlier version for upgrade tests. It removes a CRD field, and
-// adds a manager flag and an object that the upgrade must remove.
+// makeEarlier edits a provider's components to simulate an earlier version for upgrade tests. It removes a CRD field,
+// and adds a manager flag and an object that the upgrade must remove.
 func makeEarlier(repository, label, file string) error {
 	path := filepath.Join(repository, label, EarlierVersion, file)
 
@@ -45,7 +45,8 @@ func makeEarlier(repository, label, file string) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 
-	namespace, changed := "", 0
+	namespace := ""
+	changed := 0
 
 	for _, object := range objects {
 		switch object.GetKind() {

@@ -41,7 +41,8 @@ func upstream(options Options) []provider {
 	}
 
 	if options.Oldest {
-		providers[0].components, providers[0].tool = tools.OldestCAPICoreComponents, tools.OldestCAPICore
+		providers[0].components = tools.OldestCAPICoreComponents
+		providers[0].tool = tools.OldestCAPICore
 	}
 
 	if options.CAPD {

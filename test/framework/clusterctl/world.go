@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// The two Ichor versions in the clusterctl repository, as their managers report them. Version is this checkout. EarlierVersion is the
-// release that upgrade tests start from; see makeEarlier.
+// The two Ichor versions in the clusterctl repository, as their managers report them. Version is this checkout.
+// EarlierVersion is the release that upgrade tests start from; see makeEarlier.
 const (
 	EarlierVersion = "v0.1.0"
 	Version        = harness.ProviderVersion
@@ -39,10 +39,12 @@ type Options struct {
 	// Earlier adds a simulated earlier release of Ichor to the repository, for upgrade tests.
 	Earlier bool
 
-	// EarlierCheckout is a checkout of an older Ichor, which is published unmodified as EarlierVersion. Do not combine it with Earlier.
+	// EarlierCheckout is a checkout of an older Ichor, which is published unmodified as EarlierVersion. Do not combine it
+	// with Earlier.
 	EarlierCheckout string
 
-	// FastRetry runs a build of Cluster API's core manager that retries connecting to a workload cluster every second instead of every 30.
+	// FastRetry runs a build of Cluster API's core manager that retries connecting to a workload cluster every second
+	// instead of every 30.
 	FastRetry bool
 
 	// Oldest selects the oldest supported Cluster API, without FastRetry, and harness.Options.Oldest.
@@ -198,7 +200,8 @@ func (w *World) images(ctx context.Context, providers []provider, options Option
 			}
 
 			if !provider.RepositoryOnly {
-				image.LeaseNamespaceFlag, image.Confined = "--leader-elect-namespace", options.Confined
+				image.LeaseNamespaceFlag = "--leader-elect-namespace"
+				image.Confined = options.Confined
 			}
 
 			images[provider.Image+":"+version] = image
@@ -229,13 +232,14 @@ func (w *World) run(ctx context.Context, arguments, flags []string) (string, err
 		return "", err
 	}
 
-	// Give clusterctl this process's environment, which may hold provider variables. Also turn off Cluster API's reconcile rate limit, and
-	// enable ClusterClasses.
+	// Give clusterctl this process's environment, which may hold provider variables. Also turn off Cluster API's reconcile
+	// rate limit, and enable ClusterClasses.
 	command.Env = slices.Concat(os.Environ(), command.Env, []string{"EXP_RECONCILER_RATE_LIMITING=false", "CLUSTER_TOPOLOGY=true"})
 
 	var output, messages bytes.Buffer
 
-	command.Stdout, command.Stderr = &output, &messages
+	command.Stdout = &output
+	command.Stderr = &messages
 
 	if err := command.Run(); err != nil {
 		return output.String(), fmt.Errorf("clusterctl %s: %w\n%s", strings.Join(arguments, " "), err, messages.String())
@@ -244,7 +248,8 @@ func (w *World) run(ctx context.Context, arguments, flags []string) (string, err
 	return output.String(), nil
 }
 
-// Init installs Cluster API's core provider, a version of Ichor's, and infrastructure providers by name, and waits until they are available.
+// Init installs Cluster API's core provider, a version of Ichor's, and infrastructure providers by name, and waits
+// until they are available.
 func (w *World) Init(ctx context.Context, version string, infrastructure ...string) error {
 	arguments := []string{
 		"init", "--core", "cluster-api", "--bootstrap", "ichor:" + version, "--control-plane", "ichor:" + version,

@@ -24,7 +24,8 @@ type Change struct{ Key, Value string }
 func Write(t *testing.T, history ...Change) string {
 	t.Helper()
 
-	g, file := NewWithT(t), filepath.Join(t.TempDir(), "snapshot")
+	g := NewWithT(t)
+	file := filepath.Join(t.TempDir(), "snapshot")
 	db := backend.NewDefaultBackend(zap.NewNop(), file+".db")
 	store := mvcc.NewStore(zap.NewNop(), db, &lease.FakeLessor{}, mvcc.StoreConfig{})
 

@@ -19,8 +19,8 @@ import (
 // startTimeout bounds the wait for a manager's cache and webhooks.
 const startTimeout = time.Minute
 
-// Start starts a manager and waits until its cache is filled and its webhooks, if it has any, respond. The manager outlives ctx, and runs
-// until stop is called.
+// Start starts a manager and waits until its cache is filled and its webhooks, if it has any, respond. The manager
+// outlives ctx, and runs until stop is called.
 func Start(ctx context.Context, mgr manager.Manager, hasWebhooks bool) (stop func() error, err error) {
 	serves := healthz.Ping
 	if hasWebhooks {
@@ -49,8 +49,8 @@ func Start(ctx context.Context, mgr manager.Manager, hasWebhooks bool) (stop fun
 
 // Run runs a manager until ctx ends. A shutdown that times out is an error, unless controller-runtime's own queue is the cause.
 //
-// In controller-runtime v0.24, the priority queue may hand an item to a worker that has just exited. It then keeps its lock forever, and
-// the other workers cannot finish. Source: pkg/controller/priorityqueue, handleReadyItems.
+// In controller-runtime v0.24, the priority queue may hand an item to a worker that has just exited. It then keeps its
+// lock forever, and the other workers cannot finish. Source: pkg/controller/priorityqueue, handleReadyItems.
 func Run(ctx context.Context, mgr manager.Runnable) error {
 	err := mgr.Start(ctx)
 

@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// The test provokes the deadlock in controller-runtime's priority queue that package graceful works around. If the deadlock no longer
-// occurs, controller-runtime has fixed it, and the package can be removed.
+// The test provokes the deadlock in controller-runtime's priority queue that package graceful works around. If the
+// deadlock no longer occurs, controller-runtime has fixed it, and the package can be removed.
 func TestShutdownTimeoutIsIgnoredOnlyIfTheQueueIsDeadlocked(t *testing.T) {
 	tier.OnlyLong(t) // it provokes a race
 

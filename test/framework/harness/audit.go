@@ -18,8 +18,8 @@ import (
 	auditv1 "k8s.io/apiserver/pkg/apis/audit/v1"
 )
 
-// auditPolicy logs every request without its body, once it is answered. A long-running request such as a watch is logged when the response
-// starts and again when it ends.
+// auditPolicy logs every request without its body, once it is answered. A long-running request such as a watch is
+// logged when the response starts and again when it ends.
 const auditPolicy = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
@@ -32,8 +32,8 @@ type Request struct {
 	// User and UserAgent identify the caller.
 	User, UserAgent string
 
-	// Verb is an RBAC verb: get, list, watch, create, update, patch, delete or deletecollection. For a non-resource URI it is the lowercase
-	// HTTP method.
+	// Verb is an RBAC verb: get, list, watch, create, update, patch, delete or deletecollection. For a non-resource URI it
+	// is the lowercase HTTP method.
 	Verb string
 
 	// Group, Resource and Subresource are empty for a non-resource URI.
@@ -53,7 +53,8 @@ type Request struct {
 // Forbidden reports whether the user lacked a permission.
 func (r Request) Forbidden() bool { return r.Code == http.StatusForbidden }
 
-// Live reports whether the request bypassed all caches. Informer lists do not count: they specify a resource version or a page size.
+// Live reports whether the request bypassed all caches. Informer lists do not count: they specify a resource version or
+// a page size.
 func (r Request) Live() bool {
 	if r.Verb != "list" {
 		return r.Verb == "get"
@@ -150,8 +151,11 @@ func requestOf(event auditv1.Event) Request {
 		Received: event.RequestReceivedTimestamp.Time, Answered: event.StageTimestamp.Time,
 	}
 	if object := event.ObjectRef; object != nil {
-		request.Group, request.Resource, request.Subresource = object.APIGroup, object.Resource, object.Subresource
-		request.Namespace, request.Name = object.Namespace, object.Name
+		request.Group = object.APIGroup
+		request.Resource = object.Resource
+		request.Subresource = object.Subresource
+		request.Namespace = object.Namespace
+		request.Name = object.Name
 	}
 	if event.ResponseStatus != nil {
 		request.Code = int(event.ResponseStatus.Code)
@@ -163,8 +167,8 @@ func (mc *ManagementCluster) auditLog() string {
 	return filepath.Join(mc.dir, "audit.log")
 }
 
-// auditArguments configures audit logging. Entries are written before the request ends, so a caller that has its response finds the request
-// in the log.
+// auditArguments configures audit logging. Entries are written before the request ends, so a caller that has its
+// response finds the request in the log.
 func (mc *ManagementCluster) auditArguments() ([]string, error) {
 	if !mc.options.Audit {
 		return nil, nil

@@ -49,8 +49,10 @@ func TestLiveReadsAreDistinguishedFromInformerLists(t *testing.T) {
 	}
 
 	for name, test := range tests {
-		if got := (Request{Verb: test.verb, URI: test.uri}).Live(); got != test.want {
-			t.Errorf("%s: got %t", name, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			if got := (Request{Verb: test.verb, URI: test.uri}).Live(); got != test.want {
+				t.Errorf("%s: got %t", name, got)
+			}
+		})
 	}
 }

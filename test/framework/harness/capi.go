@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// IdleCAPICore restarts Cluster API's core manager so that it watches only its own namespace. Its webhooks keep serving all namespaces, but
-// its controllers no longer reconcile the objects of a test.
+// IdleCAPICore restarts Cluster API's core manager so that it watches only its own namespace. Its webhooks keep serving
+// all namespaces, but its controllers no longer reconcile the objects of a test.
 func (mc *ManagementCluster) IdleCAPICore(ctx context.Context) error {
 	if mc.coreProcess == nil {
 		return errors.New("the core manager runs only with Options.CAPICore")

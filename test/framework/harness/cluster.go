@@ -34,12 +34,12 @@ type Options struct {
 	// LogDir receives one file for each component, NAME.log. Default: logs in Dir.
 	LogDir string
 
-	// Existing is an admin REST config for a running local cluster with its own controller manager. If it is set, that cluster is used
-	// instead of a new one. It cannot be combined with Audit or Images.
+	// Existing is an admin REST config for a running local cluster with its own controller manager. If it is set, that
+	// cluster is used instead of a new one. It cannot be combined with Audit or Images.
 	Existing *rest.Config
 
-	// CRDs are installed before the controllers start. Prefer this to InstallCRDs: the garbage collector takes up to 30 seconds to notice
-	// later kinds, and the core manager needs the kinds that it watches.
+	// CRDs are installed before the controllers start. Prefer this to InstallCRDs: the garbage collector takes up to 30
+	// seconds to notice later kinds, and the core manager needs the kinds that it watches.
 	CRDs []*apiextensionsv1.CustomResourceDefinition
 
 	// Manifests are YAML files that are applied after the CRDs and before the controllers start, for instance the
@@ -55,12 +55,12 @@ type Options struct {
 	// the label cluster.x-k8s.io/aggregate-to-manager: "true", here as in production.
 	CAPICore bool
 
-	// CAPIFeatureGates override the core manager's release defaults. ReconcilerRateLimiting, which limits each object to one reconcile a
-	// second, is off unless it is set here.
+	// CAPIFeatureGates override the core manager's release defaults. ReconcilerRateLimiting, which limits each object to
+	// one reconcile a second, is off unless it is set here.
 	CAPIFeatureGates map[string]bool
 
-	// Images runs the Pods with these images through package pods, and simulates cert-manager. Providers installed with clusterctl or by
-	// hand then run, serve webhooks and become available. It implies ControllerManager.
+	// Images runs the Pods with these images through package pods, and simulates cert-manager. Providers installed with
+	// clusterctl or by hand then run, serve webhooks and become available. It implies ControllerManager.
 	Images map[string]pods.Image
 
 	// Audit enables audit logging, for Requests. It adds time and disk space to every request.
@@ -73,7 +73,8 @@ type Options struct {
 // OldestKubernetesEnv names a directory with the kube-apiserver and kube-controller-manager of the oldest supported Kubernetes.
 const OldestKubernetesEnv = "ICHOR_OLDEST_KUBERNETES"
 
-// startTimeout bounds the whole startup, excluding tool builds. It is generous, because several test packages may share two cores.
+// startTimeout bounds the whole startup, excluding tool builds. It is generous, because several test packages may share
+// two cores.
 const startTimeout = 3 * time.Minute
 
 // workloadControllers create pods for disruption budgets and add-on rollouts, although the pods never run.
@@ -102,8 +103,9 @@ type ManagementCluster struct {
 	stopped bool
 }
 
-// StartManagementCluster builds any missing tools, starts a management cluster and waits until it is ready. ctx bounds only the start. The
-// cluster runs until Stop or until this process exits (on Linux, even if it is killed). If the start fails, all components are stopped.
+// StartManagementCluster builds any missing tools, starts a management cluster and waits until it is ready. ctx bounds
+// only the start. The cluster runs until Stop or until this process exits (on Linux, even if it is killed). If the
+// start fails, all components are stopped.
 func StartManagementCluster(ctx context.Context, options Options) (*ManagementCluster, error) {
 	if options.CAPICore || options.Images != nil {
 		options.ControllerManager = true
@@ -243,8 +245,8 @@ func (mc *ManagementCluster) prepareDirectories() (err error) {
 	return os.MkdirAll(mc.logDir, 0o755)
 }
 
-// Stop stops all processes in reverse order, and removes the directory if it is temporary. It returns an error if a process had exited
-// unexpectedly. A second call does nothing.
+// Stop stops all processes in reverse order, and removes the directory if it is temporary. It returns an error if a
+// process had exited unexpectedly. A second call does nothing.
 func (mc *ManagementCluster) Stop() error {
 	mc.mu.Lock()
 	defer mc.mu.Unlock()

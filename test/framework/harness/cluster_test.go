@@ -61,7 +61,8 @@ func TestManagementClusterDoesNotStartInANonEmptyDirectory(t *testing.T) {
 }
 
 func testUsers(t *testing.T, mc *harness.ManagementCluster) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	config, err := mc.UserConfig("reader", "readers")
 	g.Expect(err).NotTo(HaveOccurred())
 	reader, err := client.New(config, client.Options{Scheme: management.NewScheme()})
@@ -84,7 +85,9 @@ func testUsers(t *testing.T, mc *harness.ManagementCluster) {
 }
 
 func testNamespace(t *testing.T, mc *harness.ManagementCluster) {
-	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
+	g := NewWithT(t)
+	ctx := t.Context()
+	c := mc.Client()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "short-lived"}}
 	g.Expect(c.Create(ctx, ns)).To(Succeed())
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: ns.Name, Name: "default"}}
@@ -97,7 +100,9 @@ func testNamespace(t *testing.T, mc *harness.ManagementCluster) {
 }
 
 func testCoreWebhooks(t *testing.T, mc *harness.ManagementCluster) {
-	g, ctx, c := NewWithT(t), t.Context(), mc.Client()
+	g := NewWithT(t)
+	ctx := t.Context()
+	c := mc.Client()
 	defaulted := machine("defaulted", "webhooks")
 	defaulted.Spec.Version = "1.36.3"
 	g.Expect(c.Create(ctx, defaulted)).To(Succeed())
@@ -115,7 +120,8 @@ func testCoreWebhooks(t *testing.T, mc *harness.ManagementCluster) {
 }
 
 func testManifests(t *testing.T, mc *harness.ManagementCluster) {
-	g, ctx := NewWithT(t), t.Context()
+	g := NewWithT(t)
+	ctx := t.Context()
 	dir := t.TempDir()
 	good, bad := filepath.Join(dir, "good.yaml"), filepath.Join(dir, "bad.yaml")
 	g.Expect(os.WriteFile(good, []byte(`# a comment alone

@@ -14,9 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// InfrastructureCRDs returns Cluster API's fake infrastructure kinds: GenericInfrastructureCluster, GenericInfrastructureMachine and their
-// templates, in infrastructure.cluster.x-k8s.io. They have the contract label, accept any fields, and have no controller, so a test acts as
-// the provider by writing their status.
+// InfrastructureCRDs returns Cluster API's fake infrastructure kinds: GenericInfrastructureCluster,
+// GenericInfrastructureMachine and their templates, in infrastructure.cluster.x-k8s.io. They have the contract label,
+// accept any fields, and have no controller, so a test acts as the provider by writing their status.
 func InfrastructureCRDs() []*apiextensionsv1.CustomResourceDefinition {
 	return []*apiextensionsv1.CustomResourceDefinition{
 		builder.GenericInfrastructureClusterCRD.DeepCopy(),

@@ -20,14 +20,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 )
 
-// egressConfig routes the API server's cluster traffic, which is calls to webhook Services, through a proxy. Webhooks with a URL bypass it.
+// egressConfig routes the API server's cluster traffic, which is calls to webhook Services, through a proxy. Webhooks
+// with a URL bypass it.
 const egressConfig = "egress.yaml"
 
 // resolver finds the process behind a port of a Service's cluster IP or DNS name.
 type resolver func(ctx context.Context, host string, port int) (string, error)
 
-// egress is the proxy from the API server to Pod processes. It replaces kube-proxy and the pod network by connecting cluster IPs to local
-// ports. Webhook configurations therefore stay as installed, and certificates are verified against the Service's name.
+// egress is the proxy from the API server to Pod processes. It replaces kube-proxy and the pod network by connecting
+// cluster IPs to local ports. Webhook configurations therefore stay as installed, and certificates are verified against
+// the Service's name.
 type egress struct {
 	server  *http.Server
 	resolve atomic.Pointer[resolver]

@@ -4,8 +4,8 @@ package harness
 
 import "testing"
 
-// ForTest starts a management cluster that stops with the test. If the test fails, it prints the end of each component's log. A component
-// that exits unexpectedly fails the test.
+// ForTest starts a management cluster that stops with the test. If the test fails, it prints the end of each
+// component's log. A component that exits unexpectedly fails the test.
 func ForTest(t testing.TB, options Options) *ManagementCluster {
 	t.Helper()
 	mc, err := StartManagementCluster(t.Context(), options)

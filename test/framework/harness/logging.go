@@ -11,8 +11,8 @@ import (
 
 // NewLogger returns a logger for every level that the manager allows, so that the search for leaked secrets covers all messages.
 //
-// It drops one message, which holds only object names: controller-runtime 0.24's priority queue logs its items after releasing its lock,
-// which the race detector would report in whichever test is running.
+// It drops one message, which holds only object names: controller-runtime 0.24's priority queue logs its items after
+// releasing its lock, which the race detector would report in whichever test is running.
 func NewLogger(to io.Writer) klog.Logger {
 	logger := textlogger.NewLogger(textlogger.NewConfig(textlogger.Output(to), textlogger.Verbosity(7)))
 

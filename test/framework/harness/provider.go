@@ -28,8 +28,8 @@ const ProviderVersion = "v0.1.1"
 // providerTags are the Makefile's build tags.
 const providerTags = "kustomize_disable_go_plugin_support,grpcnotrace"
 
-// BuildProvider builds the manager in a directory of the checkout, such as "bootstrap", and returns its path. The path is the same for all
-// suites, so the go command links the manager again only when its source has changed.
+// BuildProvider builds the manager in a directory of the checkout, such as "bootstrap", and returns its path. The path
+// is the same for all suites, so the go command links the manager again only when its source has changed.
 func BuildProvider(ctx context.Context, provider string) (string, error) {
 	root, err := tools.RepositoryRoot()
 	if err != nil {
@@ -88,7 +88,8 @@ type Provider struct {
 	DiagnosticsAddress string
 }
 
-// StartProvider starts a manager and waits until its webhooks respond, whether or not it is the leader. The cluster's Stop also stops it.
+// StartProvider starts a manager and waits until its webhooks respond, whether or not it is the leader. The cluster's
+// Stop also stops it.
 func (mc *ManagementCluster) StartProvider(ctx context.Context, options ProviderOptions) (*Provider, error) {
 	health, err := mc.ports.Port()
 	if err != nil {
@@ -122,7 +123,8 @@ func (p *Provider) Kill() error {
 	return p.process.Kill()
 }
 
-// Stop terminates the manager as the kubelet does. It returns an error if the manager had to be killed, had already exited, or failed.
+// Stop terminates the manager as the kubelet does. It returns an error if the manager had to be killed, had already
+// exited, or failed.
 func (p *Provider) Stop() error {
 	if err := p.process.Stop(); err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 // ArgoDirectory holds the shipped checks.
 var ArgoDirectory = filepath.Join("..", "..", "..", "docs", "gitops", "argocd")
 
-// ArgoHealth runs the kind's health check as Argo CD does: with the object in obj, and without the Lua libraries that Argo CD disables by
-// default, such as string.
+// ArgoHealth runs the kind's health check as Argo CD does: with the object in obj, and without the Lua libraries that
+// Argo CD disables by default, such as string.
 func ArgoHealth(t *testing.T, object *unstructured.Unstructured) string {
 	t.Helper()
 

@@ -40,8 +40,8 @@ func FluxExpressions(t *testing.T) map[string]FluxExpression {
 	return byKind
 }
 
-// Status evaluates the expressions in Flux's order: unobserved generation (in progress), in progress, failed, current. No match means in
-// progress. On an error, Flux retries.
+// Status evaluates the expressions in Flux's order: unobserved generation (in progress), in progress, failed, current.
+// No match means in progress. On an error, Flux retries.
 func (e FluxExpression) Status(t *testing.T, object *unstructured.Unstructured) string {
 	t.Helper()
 

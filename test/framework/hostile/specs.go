@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// The webhooks' limits for a TalosConfigPatch spec: Largest is its maximum size in bytes, and ManyValues its maximum number of JSON values.
+// The webhooks' limits for a TalosConfigPatch spec: Largest is its maximum size in bytes, and ManyValues its maximum
+// number of JSON values.
 const (
 	Largest    = 1 << 20
 	ManyValues = 20_000

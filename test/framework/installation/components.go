@@ -65,8 +65,8 @@ func (p Provider) Read(ctx context.Context, root string) (Components, error) {
 
 // Components holds a provider's manifests, grouped by when they are needed.
 type Components struct {
-	// The embedded Components hold the provider's manifests. Pass their CRDs in harness.Options, because they must be served before a
-	// manager starts.
+	// The embedded Components hold the provider's manifests. Pass their CRDs in harness.Options, because they must be
+	// served before a manager starts.
 	management.Components
 
 	// AggregatedRole is a file with the role that lets Cluster API's core manager handle the CRDs: give it to

@@ -20,15 +20,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// RegisterExtension applies the shipped ExtensionConfig with the address of the running manager in place of its Service, and lets it
-// select a namespace.
+// RegisterExtension applies the shipped ExtensionConfig with the address of the running manager in place of its
+// Service, and lets it select a namespace.
 func RegisterExtension(ctx context.Context, cluster *harness.ManagementCluster, root, namespace string) error {
 	webhooks := &admissionv1.ValidatingWebhookConfiguration{}
 	if err := cluster.Client().Get(ctx, client.ObjectKey{Name: "ichor-controlplane-validating-webhook-configuration"}, webhooks); err != nil {
 		return err
 	}
 
-	served, config := webhooks.Webhooks[0].ClientConfig, &unstructured.Unstructured{}
+	served := webhooks.Webhooks[0].ClientConfig
+	config := &unstructured.Unstructured{}
 	address, addressErr := url.Parse(*served.URL)
 	shipped, readErr := os.ReadFile(filepath.Join(root, "config", "extension", "extensionconfig.yaml"))
 

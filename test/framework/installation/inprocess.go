@@ -25,14 +25,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// Speedup is how many times faster than real nodes the simulated nodes must run to finish within the timeouts in OperationTiming. See
-// talossim.Node.UseDelays.
+// Speedup is how many times faster than real nodes the simulated nodes must run to finish within the timeouts in
+// OperationTiming. See talossim.Node.UseDelays.
 const Speedup = 20
 
-// HealthInterval is how often the managers probe a healthy simulated node. Waiting costs nothing in virtual time, but probing does.
+// HealthInterval is how often the managers probe a healthy simulated node. Waiting costs nothing in virtual time, but
+// probing does.
 var HealthInterval = tier.ByClock(time.Second, time.Minute/Speedup)
 
-// OperationTiming holds the timeouts of node operations for simulated nodes. They are longer than Speedup implies, to tolerate a busy host.
+// OperationTiming holds the timeouts of node operations for simulated nodes. They are longer than Speedup implies, to
+// tolerate a busy host.
 var OperationTiming = nodeops.Timing{
 	Settle:         nodeops.DefaultTiming().Settle / Speedup,
 	Stability:      nodeops.DefaultTiming().Stability / Speedup,
@@ -69,11 +71,13 @@ func newControlPlaneManager(ctx context.Context, config *rest.Config, fast bool,
 	set(&options.Options)
 
 	if fast {
-		options.PollInterval, options.HealthInterval = time.Second, HealthInterval
+		options.PollInterval = time.Second
+		options.HealthInterval = HealthInterval
 		options.ClusterCacheRetryInterval = time.Second
 		options.RemoteConditionsGracePeriod = 2 * time.Minute
 		options.OperationTiming = OperationTiming
-		options.Concurrency, options.ClusterCacheConcurrency = concurrency, concurrency
+		options.Concurrency = concurrency
+		options.ClusterCacheConcurrency = concurrency
 	}
 
 	options.SnapshotRoot = os.TempDir()
@@ -89,7 +93,9 @@ func newInfrastructureManager(ctx context.Context, config *rest.Config, fast boo
 	set(&options.Options)
 
 	if fast {
-		options.PollInterval, options.HealthInterval, options.Timing = HealthInterval/2, HealthInterval, HostTiming
+		options.PollInterval = HealthInterval / 2
+		options.HealthInterval = HealthInterval
+		options.Timing = HostTiming
 		options.Concurrency = concurrency
 	}
 
@@ -158,7 +164,8 @@ func (c Components) install(ctx context.Context, cluster *harness.ManagementClus
 func quiet(o *launch.Options, webhooks management.WebhookServer) {
 	o.KubeAPIQPS = -1
 	o.HealthAddress = "0"
-	o.WebhookPort, o.WebhookCertDir = webhooks.Port, webhooks.CertDir
+	o.WebhookPort = webhooks.Port
+	o.WebhookCertDir = webhooks.CertDir
 	o.Diagnostics.DiagnosticsAddress = "0"
 	o.Diagnostics.InsecureDiagnostics = true
 	o.Diagnostics.TLSMinVersion = "VersionTLS12"

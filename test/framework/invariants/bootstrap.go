@@ -12,11 +12,12 @@ import (
 // bootstrapCall matches a Bootstrap call in a transcript and captures the node.
 var bootstrapCall = regexp.MustCompile(`^(\S+): Bootstrap\b.* by \S+: \w+$`)
 
-// checkBootstrap verifies that at most one Bootstrap call took effect. Repeated calls are allowed, because a node that goes
-// down can lose one. All calls, even failed ones, must target the same node, because a call to another could create a second
-// cluster.
+// checkBootstrap verifies that at most one Bootstrap call took effect. Repeated calls are allowed, because a node that
+// goes down can lose one. All calls, even failed ones, must target the same node, because a call to another could
+// create a second cluster.
 func (w *Watch) checkBootstrap() {
-	made, called := w.options.Bootstraps(), map[string]bool{}
+	made := w.options.Bootstraps()
+	called := map[string]bool{}
 
 	for line := range strings.Lines(w.options.Transcript()) {
 		if call := bootstrapCall.FindStringSubmatch(strings.TrimSpace(line)); call != nil {

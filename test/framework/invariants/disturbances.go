@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	// election is how long a running node may be unhealthy before it counts as disrupted. Losing the etcd leader stalls all
-	// members and API servers until the next election. Kubernetes gives a kubelet twice this long to report.
+	// election is how long a running node may be unhealthy before it counts as disrupted. Losing the etcd leader stalls
+	// all members and API servers until the next election. Kubernetes gives a kubelet twice this long to report.
 	election = 20 * time.Second
 
 	// departure is how long a node counts as disrupted after a request to leave etcd, regardless of its state. Two nodes
@@ -34,15 +34,16 @@ type machine struct {
 	resets int
 }
 
-// planes is the state for detecting control-plane machines that are down or gone without a replacement. standing is the highest number of
-// healthy machines seen, capped at the desired replicas. asked is when the desired replicas were last read.
+// planes is the state for detecting control-plane machines that are down or gone without a replacement. standing is the
+// highest number of healthy machines seen, capped at the desired replicas. asked is when the desired replicas were last
+// read.
 type planes struct {
 	standing int
 	asked    time.Time
 }
 
-// sampleDisturbances counts the nodes that are no longer ready or have left etcd. Destroyed or reset machines are not counted, but
-// a control-plane vacancy counts until a replacement is ready.
+// sampleDisturbances counts the nodes that are no longer ready or have left etcd. Destroyed or reset machines are not
+// counted, but a control-plane vacancy counts until a replacement is ready.
 func (w *Watch) sampleDisturbances(ctx context.Context) {
 	nodes := w.options.Nodes()
 
@@ -51,15 +52,15 @@ func (w *Watch) sampleDisturbances(ctx context.Context) {
 	w.planes.standing = max(w.planes.standing, len(well))
 
 	if len(disturbed) > w.allowed || w.planes.standing-len(well) > w.allowed {
-		// Sample again, and keep only the nodes that are disrupted both times. A single pass reads the nodes one by one, so it could count
-		// two nodes that were never down together.
+		// Sample again, and keep only the nodes that are disrupted both times. A single pass reads the nodes one by one, so
+		// it could count two nodes that were never down together.
 		still, back := w.classify(nodes)
 		maps.DeleteFunc(disturbed, func(node *talossim.Node, _ string) bool { return still[node] == "" })
 		maps.Copy(well, back)
 	}
 
 	missing := w.planes.standing - len(well)
-	ask := missing > w.allowed || missing > 0 && time.Since(w.planes.asked) > askPeriod
+	ask := missing > w.allowed || (missing > 0 && time.Since(w.planes.asked) > askPeriod)
 	w.most = max(w.most, len(disturbed))
 
 	if len(disturbed) > w.allowed {
@@ -76,7 +77,8 @@ func (w *Watch) sampleDisturbances(ctx context.Context) {
 
 // classify returns the disrupted nodes with their reasons, and the healthy control-plane nodes. The caller holds the lock.
 func (w *Watch) classify(nodes []*talossim.Node) (disturbed map[*talossim.Node]string, well map[*talossim.Node]bool) {
-	disturbed, well = map[*talossim.Node]string{}, map[*talossim.Node]bool{}
+	disturbed = map[*talossim.Node]string{}
+	well = map[*talossim.Node]bool{}
 
 	for _, node := range nodes {
 		state := node.State()
@@ -124,8 +126,9 @@ func (m *machine) trouble(node *talossim.Node, state talossim.NodeState) string 
 	}
 }
 
-// judgeMissing records a violation if too many control-plane machines are unhealthy or gone; well is the number of healthy ones. Machines
-// above the desired replicas do not count, nor do any if the TalosControlPlane is absent or being deleted.
+// judgeMissing records a violation if too many control-plane machines are unhealthy or gone; well is the number of
+// healthy ones. Machines above the desired replicas do not count, nor do any if the TalosControlPlane is absent or
+// being deleted.
 func (w *Watch) judgeMissing(ctx context.Context, well int) {
 	wanted := 0
 

@@ -104,8 +104,8 @@ func TestMachineIsDisruptedFromLeavingEtcdUntilItIsDestroyed(t *testing.T) {
 	}
 }
 
-// A control-plane machine that is gone counts toward the disruption limit until its replacement is ready, unless the control plane is
-// scaling down or being deleted.
+// A control-plane machine that is gone counts toward the disruption limit until its replacement is ready, unless the
+// control plane is scaling down or being deleted.
 func TestMissingMachineCountsAsDisruptedUntilReplaced(t *testing.T) {
 	controlPlane := func(replicas int32) *controlplanev1.TalosControlPlane {
 		return &controlplanev1.TalosControlPlane{
@@ -113,7 +113,8 @@ func TestMissingMachineCountsAsDisruptedUntilReplaced(t *testing.T) {
 		}
 	}
 	deleted := controlPlane(3)
-	deleted.DeletionTimestamp, deleted.Finalizers = new(metav1.Now()), []string{"x/y"}
+	deleted.DeletionTimestamp = new(metav1.Now())
+	deleted.Finalizers = []string{"x/y"}
 
 	tests := map[string]struct {
 		of      []client.Object

@@ -16,8 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// sampleMembers records which node each etcd member ID belongs to, so that a member removed after its node is gone can still be identified.
-// It also starts observing the Talos API calls to new nodes.
+// sampleMembers records which node each etcd member ID belongs to, so that a member removed after its node is gone can
+// still be identified. It also starts observing the Talos API calls to new nodes.
 func (w *Watch) sampleMembers() {
 	for _, node := range w.options.Nodes() {
 		member := node.EtcdMemberID()
@@ -42,14 +42,15 @@ func (w *Watch) sampleMembers() {
 	}
 }
 
-// seeCall checks that a Talos API call removes an etcd member only after its Machine was drained. The call waits for this check, so the
-// Machine is read as it was at that moment. The check ignores cancellation, because the node completes the call even if the manager is
-// killed.
+// seeCall checks that a Talos API call removes an etcd member only after its Machine was drained. The call waits for
+// this check, so the Machine is read as it was at that moment. The check ignores cancellation, because the node
+// completes the call even if the manager is killed.
 func (w *Watch) seeCall(ctx context.Context, node *talossim.Node, method string, request any) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), askTimeout)
 	defer cancel()
 
-	name, neverStarted := node.Name(), false
+	name := node.Name()
+	neverStarted := false
 
 	switch method {
 	case "EtcdLeaveCluster":

@@ -30,9 +30,11 @@ func leaving(name, reason string) *clusterv1.Machine {
 	return machine
 }
 
-// Removing an etcd member before its Machine is drained is a violation, whether the member leaves by itself or another node removes it.
+// Removing an etcd member before its Machine is drained is a violation, whether the member leaves by itself or another
+// node removes it.
 func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
-	drained, drains := clusterv1.MachineDeletingWaitingForPreTerminateHookReason, clusterv1.MachineDeletingDrainingNodeReason
+	drained := clusterv1.MachineDeletingWaitingForPreTerminateHookReason
+	drains := clusterv1.MachineDeletingDrainingNodeReason
 
 	tests := map[string]struct {
 		machine *clusterv1.Machine
@@ -72,7 +74,8 @@ func TestMemberRemovalBeforeTheDrainIsDetected(t *testing.T) {
 
 // The old management cluster keeps a paused copy of a restored Machine, and nothing of a moved one.
 func TestMemberRemovalIsJudgedByTheNewManagementCluster(t *testing.T) {
-	running, drained := machineOf("TalosControlPlane", "cp3", nil), leaving("cp3", clusterv1.MachineDeletingWaitingForPreTerminateHookReason)
+	running := machineOf("TalosControlPlane", "cp3", nil)
+	drained := leaving("cp3", clusterv1.MachineDeletingWaitingForPreTerminateHookReason)
 
 	tests := map[string]struct {
 		from, to *fake.ClientBuilder

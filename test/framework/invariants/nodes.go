@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The user agents of those who may delete any Node. Every other client counts as Ichor's, because not all of those name themselves. The
-// username cannot tell them apart: all use the same kubeconfig.
+// The user agents of those who may delete any Node. Every other client counts as Ichor's, because not all of those name
+// themselves. The username cannot tell them apart: all use the same kubeconfig.
 const (
 	// UserAgent marks the requests that a test makes as a user.
 	UserAgent = "test-user"
@@ -43,7 +43,8 @@ func (d deletion) byIchor() bool {
 	return d.agent != UserAgent && !strings.Contains(d.agent, clusterAPIAgent) && !strings.Contains(d.agent, vSphereAgent)
 }
 
-// MemoryAudit takes the place of an audit log for the API servers in memory. The zero value is ready, and serves any number of clusters.
+// MemoryAudit takes the place of an audit log for the API servers in memory. The zero value is ready, and serves any
+// number of clusters.
 type MemoryAudit struct {
 	mu        sync.Mutex
 	deletions map[*talossim.Node][]deletion

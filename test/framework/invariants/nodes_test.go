@@ -23,8 +23,8 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 			`","objectRef":{"resource":"` + resource + `","name":"cp1","apiVersion":"v1"}}` + "\n"
 	}
 
-	// These user agents have the format that Cluster API's library produces: one of the core manager, and one of Ichor's manager in a test
-	// binary.
+	// These user agents have the format that Cluster API's library produces: one of the core manager, and one of Ichor's
+	// manager in a test binary.
 	core := "capi-core-manager/v1.14.2 cluster-api-controller-manager (linux/amd64) cluster.x-k8s.io/unknown"
 	inTest := "controlplane.test/unknown ichor-controlplane-manager (linux/amd64) cluster.x-k8s.io/unknown"
 
@@ -61,7 +61,8 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 }
 
 func TestIchorMayDeleteANodeOnlyWhileItsHostIsReset(t *testing.T) {
-	c, audit := newCluster(t, "cp1", "cp2", "cp3"), &invariants.MemoryAudit{}
+	c := newCluster(t, "cp1", "cp2", "cp3")
+	audit := &invariants.MemoryAudit{}
 	c.watch = invariants.Start(t.Context(), invariants.Options{Nodes: c.Nodes, Transcript: c.Transcript, Bootstraps: c.Bootstraps, MemoryAudit: audit})
 	t.Cleanup(c.watch.Stop)
 	c.Expect(c.broken()).To(BeEmpty())

@@ -35,9 +35,9 @@ type quorum struct {
 	asked  time.Time
 }
 
-// sampleQuorum checks that a majority of etcd voters is running. Before reporting a violation it reads the voter list again, because a
-// stopped member may have left etcd. It skips clusters with fewer than three voters, which lose quorum in any reboot; Check verifies that
-// those recover.
+// sampleQuorum checks that a majority of etcd voters is running. Before reporting a violation it reads the voter list
+// again, because a stopped member may have left etcd. It skips clusters with fewer than three voters, which lose quorum
+// in any reboot; Check verifies that those recover.
 func (w *Watch) sampleQuorum(ctx context.Context) {
 	w.mu.Lock()
 	known := w.quorum
@@ -125,8 +125,8 @@ func votersOf(view talossim.EtcdView) map[uint64]string {
 	return voters
 }
 
-// checkAgreement waits until all running members agree on the leader and membership. Lasting disagreement means a split or
-// broken cluster.
+// checkAgreement waits until all running members agree on the leader and membership. Lasting disagreement means a split
+// or broken cluster.
 func (w *Watch) checkAgreement(ctx context.Context) error {
 	last := ""
 
@@ -185,7 +185,8 @@ func disagreement(ctx context.Context, nodes []*talossim.Node) string {
 		case view.Learner:
 			continue
 		case teller == "":
-			first, teller = view, node.Name()
+			first = view
+			teller = node.Name()
 		case !maps.Equal(votersOf(first), votersOf(view)):
 			return fmt.Sprintf("the etcd members of %s and %s are not of one cluster: the first knows %s, the second %s", teller, node.Name(), names(first), names(view))
 		}

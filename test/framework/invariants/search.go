@@ -26,8 +26,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Search scans logs and all objects other than Secrets, including conditions and events, for secret values. It is safe for
-// concurrent use.
+// Search scans logs and all objects other than Secrets, including conditions and events, for secret values. It is safe
+// for concurrent use.
 type Search struct {
 	client client.Client
 	kinds  []kind
@@ -76,8 +76,8 @@ func NewSearch(config *rest.Config, c client.Client, logs ...string) (*Search, e
 	return s, nil
 }
 
-// At returns a Search of another management cluster, and of further logs. It continues in the logs of s, and knows the values that s
-// has seen.
+// At returns a Search of another management cluster, and of further logs. It continues in the logs of s, and knows the
+// values that s has seen.
 func (s *Search) At(config *rest.Config, c client.Client, logs ...string) (*Search, error) {
 	there, err := NewSearch(config, c, slices.Concat(s.logs, logs)...)
 	if err != nil {
@@ -92,8 +92,8 @@ func (s *Search) At(config *rest.Config, c client.Client, logs ...string) (*Sear
 	return there, nil
 }
 
-// Wrote adds a value that a test wrote to a Secret to the values searched for, in case the Secret is overwritten before the search runs.
-// origin identifies the value in reports.
+// Wrote adds a value that a test wrote to a Secret to the values searched for, in case the Secret is overwritten before
+// the search runs. origin identifies the value in reports.
 func (s *Search) Wrote(value, origin string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -222,8 +222,8 @@ func (s *Search) readObjects(ctx context.Context, of kind, namespace string, pla
 	return nil
 }
 
-// leaksIn returns a description of each secret value from texts that occurs in places, which maps the name of a log or object to its
-// content. The result is sorted by place.
+// leaksIn returns a description of each secret value from texts that occurs in places, which maps the name of a log or
+// object to its content. The result is sorted by place.
 func leaksIn(places map[string]string, texts Texts) []string {
 	var leaks []string
 

@@ -77,7 +77,8 @@ trustdinfo: {token: abcdef.0123456789abcdef}`,
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g, texts := NewWithT(t), Texts{}
+			g := NewWithT(t)
+			texts := Texts{}
 			g.Expect(texts.AddSecret(&corev1.Secret{
 				ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: test.name}, Data: map[string][]byte{test.key: []byte(test.value)},
 			})).To(Succeed())
@@ -120,7 +121,8 @@ func TestLogsAndObjectsAreSearchedForLeakedSecrets(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			g, dir := NewWithT(t), t.TempDir()
+			g := NewWithT(t)
+			dir := t.TempDir()
 			g.Expect(os.WriteFile(filepath.Join(dir, "m.log"), []byte(test.log), 0o600)).To(Succeed())
 
 			registry := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "registry"}, Data: map[string][]byte{"password": []byte(password)}}

@@ -47,8 +47,8 @@ func IsWrite(request harness.Request) bool {
 	return slices.Contains(writes, request.Verb) && !slices.Contains(accounts, request.Resource)
 }
 
-// Steady waits until nothing has been written for q.For. On timeout, the error lists the continuing writes. It detects a
-// manager that keeps rewriting unchanged state.
+// Steady waits until nothing has been written for q.For. On timeout, the error lists the continuing writes. It detects
+// a manager that keeps rewriting unchanged state.
 func Steady(ctx context.Context, q Quiet) error {
 	var (
 		busy       []string
@@ -69,12 +69,14 @@ func Steady(ctx context.Context, q Quiet) error {
 					written = append(written, "machines: "+lines[len(lines)-1])
 				}
 
-				transcript, quiet = now, time.Now()
+				transcript = now
+				quiet = time.Now()
 			}
 		}
 
 		if len(written) > 0 {
-			busy, quiet = written, time.Now()
+			busy = written
+			quiet = time.Now()
 		}
 
 		return time.Since(quiet) >= q.For, nil

@@ -22,8 +22,8 @@ const shortest = 12
 // Texts maps each secret value, which must appear only in Secrets, to a description of where the value came from.
 type Texts map[string]string
 
-// Add records a secret value to search for. It also records the value's base64 encoding and, because logs escape line breaks, each of its
-// lines.
+// Add records a secret value to search for. It also records the value's base64 encoding and, because logs escape line
+// breaks, each of its lines.
 func (t Texts) Add(value, origin string) {
 	value = strings.TrimSpace(value)
 	if len(value) < shortest {
@@ -49,8 +49,8 @@ var public = []string{
 	"server", "name", "cluster", "current-context", "kind", "apiVersion", "roles",
 }
 
-// addLeaves records every string in a decoded document as a secret value, except those under the keys listed in public. A key that holds a
-// map is never skipped, because the secrets bundle also has a section named "cluster".
+// addLeaves records every string in a decoded document as a secret value, except those under the keys listed in public.
+// A key that holds a map is never skipped, because the secrets bundle also has a section named "cluster".
 func (t Texts) addLeaves(node any, path string) {
 	switch node := node.(type) {
 	case map[string]any:
@@ -117,7 +117,8 @@ func (t Texts) Finder() func(content string) []string {
 		for i := 0; i+shortest <= len(content); i++ {
 			for _, text := range byPrefix[content[i:i+shortest]] {
 				if strings.HasPrefix(content[i:], text) && !slices.Contains(found, text) {
-					found, origins = append(found, text), append(origins, t[text])
+					found = append(found, text)
+					origins = append(origins, t[text])
 				}
 			}
 		}

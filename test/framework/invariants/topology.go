@@ -40,11 +40,11 @@ func Reconciled(ctx context.Context, c client.Client, cluster client.ObjectKey, 
 	return nil
 }
 
-// ReconcileAgain triggers several reconciles of an unchanged topology and waits for each. The caller compares the state before
-// and after.
+// ReconcileAgain triggers several reconciles of an unchanged topology and waits for each. The caller compares the state
+// before and after.
 func ReconcileAgain(ctx context.Context, c client.Client, cluster client.ObjectKey, times int, within time.Duration) error {
-	// Each round changes the Cluster's spec, and so triggers a reconcile, by setting an availability gate for a nonexistent condition. The
-	// last round removes the gate.
+	// Each round changes the Cluster's spec, and so triggers a reconcile, by setting an availability gate for a
+	// nonexistent condition. The last round removes the gate.
 	for round := range times + 1 {
 		var gates []clusterv1.ClusterAvailabilityGate
 		if round < times {

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/invariants"
 )
 
-// ReconcileAgain triggers topology reconciles and leaves the Cluster's spec as it was. It returns an error if the topology controller fails
-// or does not reconcile.
+// ReconcileAgain triggers topology reconciles and leaves the Cluster's spec as it was. It returns an error if the
+// topology controller fails or does not reconcile.
 func TestTopologyReconcilesCanBeForcedWithoutAChange(t *testing.T) {
 	tests := map[string]struct {
 		status metav1.ConditionStatus

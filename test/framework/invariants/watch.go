@@ -24,8 +24,8 @@ const (
 	// Quorum requires that a majority of etcd voters is running and agrees on the membership.
 	Quorum Invariant = "quorum"
 
-	// Disturbances limits how many nodes may be disrupted at once: unready, or removed from a control plane without a replacement. An
-	// unhealthy node gets a grace period, which is the constant named election.
+	// Disturbances limits how many nodes may be disrupted at once: unready, or removed from a control plane without a
+	// replacement. An unhealthy node gets a grace period, which is the constant named election.
 	Disturbances Invariant = "disturbances"
 
 	// Bootstrap requires that the etcd bootstrap takes effect once and is called on only one node.
@@ -34,12 +34,13 @@ const (
 	// Hooks requires that control-plane Machines are created with the pre-terminate hook.
 	Hooks Invariant = "hooks"
 
-	// Leaves requires that, while a Machine exists, its etcd member leaves etcd only after the Machine's deletion has begun and its Node
-	// has been drained.
+	// Leaves requires that, while a Machine exists, its etcd member leaves etcd only after the Machine's deletion has
+	// begun and its Node has been drained.
 	Leaves Invariant = "leaves"
 
-	// Nodes requires that Ichor deletes a Node only while its host is reset, because a deleted Node cannot be drained. It does so for a
-	// Node that was never linked. An etcd restore may also delete a Node that no machine runs. Cluster API deletes all others.
+	// Nodes requires that Ichor deletes a Node only while its host is reset, because a deleted Node cannot be drained. It
+	// does so for a Node that was never linked. An etcd restore may also delete a Node that no machine runs. Cluster API
+	// deletes all others.
 	Nodes Invariant = "nodes"
 
 	// Secrets requires that secret values appear only in Secrets.
@@ -74,8 +75,8 @@ type Options struct {
 	// Bootstraps returns the number of etcd clusters ever created.
 	Bootstraps func() int
 
-	// AuditLogs returns the paths of the audit logs of real API servers, and MemoryAudit has the requests to those in memory. The Nodes
-	// invariant needs one of them.
+	// AuditLogs returns the paths of the audit logs of real API servers, and MemoryAudit has the requests to those in
+	// memory. The Nodes invariant needs one of them.
 	AuditLogs   func() ([]string, error)
 	MemoryAudit *MemoryAudit
 
@@ -138,7 +139,8 @@ func (w *Watch) Stop() {
 	w.stopped.Store(true)
 }
 
-// Finish ends the watch and returns its violations, unless it has already ended. It makes no request, so it can follow the test's teardown.
+// Finish ends the watch and returns its violations, unless it has already ended. It makes no request, so it can follow
+// the test's teardown.
 func (w *Watch) Finish() error {
 	if w.stopped.Load() {
 		return nil
@@ -163,8 +165,8 @@ func (w *Watch) Allow(disturbances int) {
 	w.allowed = disturbances
 }
 
-// MoveTo names the management cluster that manages the Machines from now on, and a Search of it, which may be nil. The Hooks and
-// Secrets invariants also keep checking the earlier management clusters.
+// MoveTo names the management cluster that manages the Machines from now on, and a Search of it, which may be nil. The
+// Hooks and Secrets invariants also keep checking the earlier management clusters.
 func (w *Watch) MoveTo(management client.WithWatch, search *Search) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -233,7 +235,8 @@ func (w *Watch) violations() error {
 	return errors.Join(errs...)
 }
 
-// fault records a violation unless it is a duplicate, the invariant is paused, or the teardown stops the nodes. The caller holds the lock.
+// fault records a violation unless it is a duplicate, the invariant is paused, or the teardown stops the nodes. The
+// caller holds the lock.
 func (w *Watch) fault(invariant Invariant, format string, args ...any) {
 	fault := &Fault{Invariant: invariant, Text: fmt.Sprintf(format, args...)}
 	known := slices.ContainsFunc(w.faults, func(other *Fault) bool { return *other == *fault })

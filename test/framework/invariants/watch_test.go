@@ -244,8 +244,8 @@ func TestPausedInvariantRecordsNoViolation(t *testing.T) {
 	c.Expect(c.broken()).To(BeEmpty())
 }
 
-// Scaling down is not a violation: a destroyed machine does not count as disrupted, and an etcd member that has left does not count toward
-// quorum.
+// Scaling down is not a violation: a destroyed machine does not count as disrupted, and an etcd member that has left
+// does not count toward quorum.
 func TestScaleDownViolatesNoInvariant(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 
@@ -267,7 +267,8 @@ func TestDestroyingTwoOfThreeEtcdMembersViolatesTheQuorumInvariant(t *testing.T)
 	c.Eventually(c.broken).Should(HaveKeyWithValue(invariants.Quorum, ContainSubstring("of 3 members with a vote too few run")))
 }
 
-// The Watch reports a second etcd bootstrap in two ways: Bootstrap was called on several nodes, and two etcd clusters were created.
+// The Watch reports a second etcd bootstrap in two ways: Bootstrap was called on several nodes, and two etcd clusters
+// were created.
 func TestSecondBootstrapIsDetected(t *testing.T) {
 	c := newCluster(t, "cp1")
 

@@ -18,16 +18,17 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// Ports are reserved from a range below the ephemeral ports, so an outgoing connection cannot take a port between the check and the bind.
-// The range also avoids the fixed ports of Kubernetes components, such as 10257, and CAPD's debug port 19000.
+// Ports are reserved from a range below the ephemeral ports, so an outgoing connection cannot take a port between the
+// check and the bind. The range also avoids the fixed ports of Kubernetes components, such as 10257, and CAPD's debug
+// port 19000.
 const (
 	firstPort = 11000
 	lastPort  = 18999
 )
 
 const (
-	// tries limits how many random ports or addresses a reservation attempts. Collisions are rare among thousands of ports and millions of
-	// addresses.
+	// tries limits how many random ports or addresses a reservation attempts. Collisions are rare among thousands of ports
+	// and millions of addresses.
 	tries = 200
 
 	// waitInterval is the poll interval of WaitForPort.
@@ -122,8 +123,8 @@ func (r *Reservations) Release() error {
 	return errors.Join(errs...)
 }
 
-// hold reserves a port or address by taking the file lock with the given name. It returns false if the lock is already held or usable
-// returns false.
+// hold reserves a port or address by taking the file lock with the given name. It returns false if the lock is already
+// held or usable returns false.
 func (r *Reservations) hold(name string, usable func() bool) (bool, error) {
 	lock, err := tryLock(name)
 	if lock == nil {
@@ -181,8 +182,8 @@ func tryLock(name string) (*os.File, error) {
 	return lock, nil
 }
 
-// current reports whether an open lock file is still the file at its path. The lock's previous holder may have deleted the file after this
-// process opened it.
+// current reports whether an open lock file is still the file at its path. The lock's previous holder may have deleted
+// the file after this process opened it.
 func current(file *os.File) bool {
 	opened, err := file.Stat()
 	if err != nil {

@@ -24,7 +24,9 @@ func reservations(t *testing.T) *loopback.Reservations {
 
 // A reserved address is exclusive even within one process.
 func TestAddressIsExclusiveUntilFreed(t *testing.T) {
-	g, mine, yours := NewWithT(t), reservations(t), reservations(t)
+	g := NewWithT(t)
+	mine := reservations(t)
+	yours := reservations(t)
 
 	address, err := mine.Address(50000)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -39,7 +41,8 @@ func TestAddressIsExclusiveUntilFreed(t *testing.T) {
 }
 
 func TestAddressRequiresAllPortsToBeFree(t *testing.T) {
-	g, r := NewWithT(t), reservations(t)
+	g := NewWithT(t)
+	r := reservations(t)
 
 	everywhere, err := net.Listen("tcp", "0.0.0.0:0") //nolint:gosec // it has to be in the way on all addresses
 	g.Expect(err).NotTo(HaveOccurred())
@@ -60,7 +63,9 @@ func TestAddressRequiresAllPortsToBeFree(t *testing.T) {
 }
 
 func TestReservedPortsAreUniqueAndWaitForPortBlocksUntilRelease(t *testing.T) {
-	g, mine, yours := NewWithT(t), reservations(t), reservations(t)
+	g := NewWithT(t)
+	mine := reservations(t)
+	yours := reservations(t)
 	seen := map[int]bool{}
 
 	for range 50 {

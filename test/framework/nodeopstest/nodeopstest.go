@@ -58,7 +58,8 @@ const (
 
 // Etcd returns the members of the Machines cp0, cp1 and so on.
 func Etcd(states ...Health) etcd.Cluster {
-	list, hosts := make([]etcd.Member, len(states)), make([]etcd.Host, len(states))
+	list := make([]etcd.Member, len(states))
+	hosts := make([]etcd.Host, len(states))
 
 	for i, state := range states {
 		list[i] = etcd.Member{ID: etcd.MemberID(i + 1), Name: fmt.Sprint("cp", i)}
@@ -99,7 +100,8 @@ func NewJourney(runs, wants upgradepath.Versions) *Journey {
 		ControlPlane: upgradepath.Node{Name: "cp", ControlPlane: true, Runs: runs, Wants: wants},
 		Worker:       upgradepath.Node{Name: "w", Runs: runs, Wants: wants},
 	}
-	j.Spec.Version, j.Spec.Rollout.Strategy.Type = wants.Kubernetes.String(), controlplanev1.InPlaceRollout
+	j.Spec.Version = wants.Kubernetes.String()
+	j.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 	j.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
 
 	return j

@@ -26,7 +26,8 @@ func (r Permission) String() string {
 		return r.Verb + " " + r.URL
 	}
 
-	what, where := r.Resource+"."+r.Group, "every namespace"
+	what := r.Resource + "." + r.Group
+	where := "every namespace"
 	if r.Name != "" {
 		what += " " + r.Name
 	}

@@ -30,7 +30,8 @@ func Start(t *testing.T) (endpoint, files string) {
 		tier.Missing(t, "rclone 1.65 or later is not on the PATH")
 	}
 
-	g, root := gomega.NewWithT(t), t.TempDir()
+	g := gomega.NewWithT(t)
+	root := t.TempDir()
 	files = filepath.Join(root, Bucket)
 	g.Expect(os.Mkdir(files, 0o700)).To(gomega.Succeed())
 

@@ -140,8 +140,8 @@ func ClusterConfig(namespace, cluster string) *bootstrapv1.TalosClusterConfig {
 // MachineName returns the name of the Machine with index i.
 func MachineName(i int) string { return "m-" + strconv.Itoa(100_000 + i)[1:] }
 
-// AddMachines creates Machines and their TalosConfigs with the owner references that Cluster API would set, so a manager can
-// render them immediately.
+// AddMachines creates Machines and their TalosConfigs with the owner references that Cluster API would set, so a
+// manager can render them immediately.
 func (w *World) AddMachines(ctx context.Context, f *Fleet, n int) error {
 	return Each(ctx, n, Workers, func(ctx context.Context, i int) error {
 		return w.AddMachine(ctx, f.Namespace, f.Cluster.Name, MachineName(i), false)

@@ -140,8 +140,8 @@ func (w *World) CollectServerGarbage(ctx context.Context) error {
 	return err
 }
 
-// Settled calls collect repeatedly to force garbage collections in a process. It returns the lowest memory usage seen, once the usage has
-// stopped shrinking for the duration settling.
+// Settled calls collect repeatedly to force garbage collections in a process. It returns the lowest memory usage seen,
+// once the usage has stopped shrinking for the duration settling.
 func Settled(ctx context.Context, pid int, settling time.Duration, collect func() error) (Memory, error) {
 	var (
 		least Memory
@@ -160,7 +160,8 @@ func Settled(ctx context.Context, pid int, settling time.Duration, collect func(
 
 		// Ignore memory changes below 1%.
 		if least.Resident == 0 || now.Resident < least.Resident-least.Resident/100 {
-			least, since = now, time.Now()
+			least = now
+			since = time.Now()
 		}
 
 		if time.Since(since) >= settling {

@@ -24,8 +24,8 @@ var machineConditions = map[string]string{
 	clusterv1.MachineDeletingCondition:      clusterv1.MachineNotDeletingReason,
 }
 
-// RunMachines gives the fleet's first n Machines a status as large as that of a running Machine. It omits nodeRef, because the manager
-// renders no config for a Machine that has joined.
+// RunMachines gives the fleet's first n Machines a status as large as that of a running Machine. It omits nodeRef,
+// because the manager renders no config for a Machine that has joined.
 func (w *World) RunMachines(ctx context.Context, f *Fleet, n int) error {
 	return Each(ctx, n, Workers, func(ctx context.Context, i int) error {
 		machine := &clusterv1.Machine{}

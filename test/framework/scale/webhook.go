@@ -24,7 +24,8 @@ const webhookPath = "/validate-bootstrap-ichor-maesh-dev-v1alpha1-talosconfigpat
 
 // Review returns an AdmissionReview for creating the given JSON-encoded TalosConfigPatch.
 func Review(namespace, name string, patch []byte) []byte {
-	group, apiVersion := bootstrapv1.GroupVersion.Group, bootstrapv1.GroupVersion.Version
+	group := bootstrapv1.GroupVersion.Group
+	apiVersion := bootstrapv1.GroupVersion.Version
 
 	review, _ := json.Marshal(admissionv1.AdmissionReview{
 		TypeMeta: metav1.TypeMeta{APIVersion: admissionv1.SchemeGroupVersion.String(), Kind: "AdmissionReview"},

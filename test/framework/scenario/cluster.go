@@ -25,8 +25,8 @@ func (s *Scenario) Bootstrap(machines []clusterv1.Machine) {
 	s.Talosctl(Address(ControlPlanes(machines)[0]), func(c *talosclient.Client) error { return c.Bootstrap(s.Ctx, &machineapi.BootstrapRequest{}) })
 }
 
-// WriteKubeconfig creates the kubeconfig Secret that Cluster API needs for a cluster without a control-plane provider. It
-// waits for the endpoint and CA.
+// WriteKubeconfig creates the kubeconfig Secret that Cluster API needs for a cluster without a control-plane provider.
+// It waits for the endpoint and CA.
 func (s *Scenario) WriteKubeconfig() {
 	s.t.Helper()
 	s.Eventually(func() error { return stage.CreateKubeconfig(s.Ctx, s.Client, s.Key(Cluster)) }).Should(Succeed())
@@ -79,7 +79,8 @@ func (s *Scenario) NodesAreReady(count int, but ...string) {
 		for _, node := range nodes.Items {
 			want := true
 			if at := slices.Index(unready, node.Name); at >= 0 {
-				unready, want = slices.Delete(unready, at, at+1), false
+				unready = slices.Delete(unready, at, at+1)
+				want = false
 			}
 
 			g.Expect(ready(node)).To(Equal(want), "Node %s is ready: %v", node.Name, node.Status.Conditions)

@@ -19,7 +19,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// graceTimeout is how long to wait for a status that changes only after a grace period, as for an unreachable node or an orphaned etcd member.
+// graceTimeout is how long to wait for a status that changes only after a grace period, as for an unreachable node or
+// an orphaned etcd member.
 const graceTimeout = 8 * time.Minute
 
 // ControlPlane fetches the namespace's only TalosControlPlane.
@@ -40,9 +41,9 @@ func (s *Scenario) ControlPlaneMachines() []clusterv1.Machine {
 	return machines
 }
 
-// Settled waits until the TalosControlPlane has the given number of ready, up-to-date Machines, its conditions agree and no
-// action is pending. It returns the Machines, oldest first. A control plane never settles on light machines, which have no
-// Kubernetes.
+// Settled waits until the TalosControlPlane has the given number of ready, up-to-date Machines, its conditions agree
+// and no action is pending. It returns the Machines, oldest first. A control plane never settles on light machines,
+// which have no Kubernetes.
 func (s *Scenario) Settled(replicas int) []clusterv1.Machine {
 	s.Eventually(func(g Gomega) {
 		list := &controlplanev1.TalosControlPlaneList{}
@@ -118,7 +119,8 @@ func (s *Scenario) Plans(reason string, words ...string) {
 
 // Power sets the power state of the named Machine or SimMachine, and waits until the infrastructure provider reports it.
 func (s *Scenario) Power(name string, state infrav1.Power) {
-	machine, reason := &infrav1.SimMachine{}, infrav1.RunningReason
+	machine := &infrav1.SimMachine{}
+	reason := infrav1.RunningReason
 	if state == infrav1.PowerOff {
 		reason = infrav1.PoweredOffReason
 	}

@@ -31,7 +31,8 @@ func (s *Scenario) Export(kinds ...schema.GroupVersionKind) (objects []unstructu
 	return objects
 }
 
-// Import creates exported objects with new UIDs and no status, and then unpauses the Cluster. Owners must come before their dependents.
+// Import creates exported objects with new UIDs and no status, and then unpauses the Cluster. Owners must come before
+// their dependents.
 func (s *Scenario) Import(to *stage.Stage, objects []unstructured.Unstructured) {
 	s.t.Helper()
 

@@ -107,7 +107,8 @@ func TestSimProviderIgnoresAnExternallyManagedSimCluster(t *testing.T) {
 		g.Expect(object.OwnerReferences).NotTo(BeEmpty(), "Cluster API has not taken it over")
 	}).Should(Succeed())
 
-	// Create a second cluster and wait until it is provisioned. By then, the provider has also seen the externally managed SimCluster.
+	// Create a second cluster and wait until it is provisioned. By then, the provider has also seen the externally managed
+	// SimCluster.
 	other := suite.New(t)
 	other.Create(builder.Cluster(scenario.Cluster).Light())
 	awaitServing(other, scenario.Cluster)
@@ -203,8 +204,8 @@ func TestRestartingTheSimProviderKeepsItsMachinesRunning(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// If the platform loses a simulated machine, the provider does not recreate it, because controllers that rely on its etcd member or volumes
-// must learn of the loss.
+// If the platform loses a simulated machine, the provider does not recreate it, because controllers that rely on its
+// etcd member or volumes must learn of the loss.
 func TestLostMachineIsReportedAndNotRecreated(t *testing.T) {
 	s := suite.New(t)
 	t.Parallel()
@@ -253,10 +254,11 @@ func TestSimClustersAndSimMachinesCanBeDeletedFromAnyState(t *testing.T) {
 
 	object := scenario.Get(s, scenario.Cluster, &infrav1.SimCluster{})
 
-	node, endpoint := s.Node("cp1"), object.Spec.ControlPlaneEndpoint
+	node := s.Node("cp1")
+	endpoint := object.Spec.ControlPlaneEndpoint
 
-	// Add a pre-terminate hook that blocks the Machine's deletion. That also keeps the SimCluster, which Cluster API deletes only after the
-	// last Machine.
+	// Add a pre-terminate hook that blocks the Machine's deletion. That also keeps the SimCluster, which Cluster API
+	// deletes only after the last Machine.
 	machine := &clusterv1.Machine{}
 	s.Patch(machine, "cp1", func() {
 		metav1.SetMetaDataAnnotation(&machine.ObjectMeta, clusterv1.PreTerminateDeleteHookAnnotationPrefix+"/test", "kept")
@@ -273,7 +275,8 @@ func TestSimClustersAndSimMachinesCanBeDeletedFromAnyState(t *testing.T) {
 	forceOut(s, machine)
 
 	simulated := &infrav1.SimMachine{}
-	simulated.Namespace, simulated.Name = s.Namespace, "cp1"
+	simulated.Namespace = s.Namespace
+	simulated.Name = "cp1"
 	s.Expect(client.IgnoreNotFound(s.Client.Delete(s.Ctx, simulated))).To(Succeed())
 	s.Gone(simulated, "cp1")
 	s.Expect(node.On()).To(BeFalse())

@@ -24,7 +24,8 @@ type Longhorn struct {
 func (s *Scenario) StartLonghorn(settings map[string]string, nodes ...string) *Longhorn {
 	s.t.Helper()
 
-	l, config := &Longhorn{s: s}, s.WorkloadConfig()
+	l := &Longhorn{s: s}
+	config := s.WorkloadConfig()
 
 	// Retry, because the endpoint of a cluster that has just started can still drop connections.
 	s.Eventually(func() (err error) {
@@ -55,7 +56,9 @@ func (l *Longhorn) StallRebuilds(stall bool) {
 // LonghornStorage returns the TalosStorage longhorn, which keeps the Cluster's volumes in a directory.
 func LonghornStorage() *bootstrapv1.TalosStorage {
 	object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-	object.Spec.ClusterName, object.Spec.Preset, object.Spec.Volume.Type = Cluster, bootstrapv1.StoragePresetLonghornV1, bootstrapv1.StorageVolumeDirectory
+	object.Spec.ClusterName = Cluster
+	object.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
+	object.Spec.Volume.Type = bootstrapv1.StorageVolumeDirectory
 
 	return object
 }

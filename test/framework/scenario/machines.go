@@ -148,7 +148,9 @@ func (s *Scenario) explainFailure() {
 		return
 	}
 
-	ctx, controlPlanes, machines := context.WithoutCancel(s.Ctx), &controlplanev1.TalosControlPlaneList{}, &clusterv1.MachineList{}
+	ctx := context.WithoutCancel(s.Ctx)
+	controlPlanes := &controlplanev1.TalosControlPlaneList{}
+	machines := &clusterv1.MachineList{}
 	if err := errors.Join(s.Client.List(ctx, controlPlanes, client.InNamespace(s.Namespace)), s.Client.List(ctx, machines, client.InNamespace(s.Namespace))); err != nil {
 		s.t.Log(err)
 	}

@@ -16,7 +16,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// purge removes the cluster without asking its controllers. In virtual time, whatever keeps running costs every later scenario CPU time.
+// purge removes the cluster without asking its controllers. In virtual time, whatever keeps running costs every later
+// scenario CPU time.
 func (s *Scenario) purge() {
 	for _, kind := range []schema.GroupVersionKind{
 		clusterv1.GroupVersion.WithKind("Cluster"), controlplanev1.GroupVersion.WithKind("TalosControlPlane"),

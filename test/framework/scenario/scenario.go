@@ -33,8 +33,8 @@ const (
 var (
 	interval = tier.ByClock(100*time.Millisecond, 250*time.Millisecond)
 
-	// Quiet is how long the managers must do nothing for that to count. A redundant write recurs either immediately, subject to rate
-	// limits, or with each probe of a node.
+	// Quiet is how long the managers must do nothing for that to count. A redundant write recurs either immediately,
+	// subject to rate limits, or with each probe of a node.
 	Quiet = 2*installation.HealthInterval + time.Second
 )
 

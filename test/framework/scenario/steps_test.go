@@ -40,7 +40,8 @@ func TestScenarioFailureNamesItsStep(t *testing.T) {
 
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			failure, ended := &failedTest{}, make(chan struct{})
+			failure := &failedTest{}
+			ended := make(chan struct{})
 
 			go func() {
 				defer close(ended)

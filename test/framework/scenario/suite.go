@@ -82,7 +82,8 @@ func run(m *testing.M, suite **Suite, options stage.Options) (code int, err erro
 	klog.SetLogger(logger)
 
 	// The check that the managers have stopped writing needs the audit log.
-	options.Audit, options.Machines.WrapAPI = true, s.audit.Wrap
+	options.Audit = true
+	options.Machines.WrapAPI = s.audit.Wrap
 
 	if s.Stage, err = stage.Start(context.Background(), options); err != nil {
 		return 1, err

@@ -95,7 +95,8 @@ func (s *Scenario) Talosctl(address string, call func(*talosclient.Client) error
 	s.Expect(c.Close()).To(Succeed())
 }
 
-// Ichor runs a command of clusterctl-ichor against the scenario's namespace, and returns its messages and output, and its exit code.
+// Ichor runs a command of clusterctl-ichor against the scenario's namespace, and returns its messages and output, and
+// its exit code.
 func (s *Scenario) Ichor(args ...string) (string, int) {
 	streams, _, out, _ := genericiooptions.NewTestIOStreams()
 	streams.ErrOut = out

@@ -52,8 +52,8 @@ const (
 	Kill
 )
 
-// Victim is a manager whose requests a scenario can drop, and which it can kill. A killed manager reaches no API server, but keeps running
-// until it is restarted.
+// Victim is a manager whose requests a scenario can drop, and which it can kill. A killed manager reaches no API
+// server, but keeps running until it is restarted.
 type Victim struct {
 	scenario *Scenario
 	provider installation.Provider
@@ -65,8 +65,9 @@ type Victim struct {
 	judge   func(Request) Fate
 }
 
-// Intercept restarts a manager as a Victim, until the test ends. judge sees each write and each read of one object, except for Events:
-// before it is sent, and again with its reply. Its calls do not overlap. All scenarios share the managers, so the test cannot be parallel.
+// Intercept restarts a manager as a Victim, until the test ends. judge sees each write and each read of one object,
+// except for Events: before it is sent, and again with its reply. Its calls do not overlap. All scenarios share the
+// managers, so the test cannot be parallel.
 func (s *Scenario) Intercept(provider installation.Provider, judge func(Request) Fate) *Victim {
 	v := &Victim{scenario: s, provider: provider, judge: judge}
 

@@ -97,8 +97,8 @@ func lockDir(dir string, how int) (*os.File, error) {
 	return lock, nil
 }
 
-// sweep removes abandoned directories. It ignores errors: the directory either belongs to another user or is retried by the
-// next sweep.
+// sweep removes abandoned directories. It ignores errors: the directory either belongs to another user or is retried by
+// the next sweep.
 func sweep() {
 	left, err := filepath.Glob(filepath.Join(os.TempDir(), prefix+"*"))
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scratch"
 )
 
-// child is the environment variable that makes the re-executed test binary create a temporary directory and then exit or wait to be killed.
+// child is the environment variable that makes the re-executed test binary create a temporary directory and then exit
+// or wait to be killed.
 const child = "ICHOR_SCRATCH_TEST_CHILD"
 
 func TestMain(m *testing.M) {
@@ -56,8 +57,8 @@ func play(t *testing.T, role string) (*exec.Cmd, string) {
 	return command, lines.Text()
 }
 
-// The next process that creates a directory deletes a killed process's files, except for logs, which are kept for a day. A running
-// process's directory is kept.
+// The next process that creates a directory deletes a killed process's files, except for logs, which are kept for a
+// day. A running process's directory is kept.
 func TestTemporaryFilesOfAKilledProcessAreDeleted(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 

@@ -35,7 +35,9 @@ func (s *Site) Simulate(fidelity infrav1.Fidelity) string {
 func (s *Site) Boot(options talossim.NodeOptions) *talossim.Node {
 	s.T.Helper()
 
-	options.Blank, options.Metal, options.Image = true, true, cmp.Or(options.Image, "ghcr.io/siderolabs/installer:"+BootTalos)
+	options.Blank = true
+	options.Metal = true
+	options.Image = cmp.Or(options.Image, "ghcr.io/siderolabs/installer:"+BootTalos)
 
 	node, err := s.World().Start(s.Ctx, options, nil)
 	s.Expect(err).NotTo(HaveOccurred())

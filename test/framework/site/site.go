@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package site extends a scenario with what a user of TalosHosts does: running the CLI and kubectl, and waiting for hosts and nodes. The
-// helpers work on simulated and on real machines. Only tests may import the package.
+// Package site extends a scenario with what a user of TalosHosts does: running the CLI and kubectl, and waiting for
+// hosts and nodes. The helpers work on simulated and on real machines. Only tests may import the package.
 package site
 
 import (
@@ -199,7 +199,8 @@ func (s *Site) Available() {
 
 func (s *Site) describe() string {
 	ctx := context.WithoutCancel(s.Ctx)
-	hosts, machines := &infrastructurev1.TalosHostList{}, &clusterv1.MachineList{}
+	hosts := &infrastructurev1.TalosHostList{}
+	machines := &clusterv1.MachineList{}
 
 	if err := errors.Join(s.Client.List(ctx, hosts, client.InNamespace(s.Namespace)), s.Client.List(ctx, machines, client.InNamespace(s.Namespace))); err != nil {
 		return err.Error()

@@ -57,8 +57,8 @@ func CallTalos(ctx context.Context, config *clientconfig.Config, address string)
 }
 
 // CreateKubeconfig creates the Secret CLUSTER-kubeconfig, signed by the CA in CLUSTER-ca, for a cluster without a
-// control-plane provider. Cluster API needs it to reach the cluster and would create it too, but retries only 30 seconds
-// after finding no CA.
+// control-plane provider. Cluster API needs it to reach the cluster and would create it too, but retries only 30
+// seconds after finding no CA.
 func CreateKubeconfig(ctx context.Context, c client.Client, key client.ObjectKey) error {
 	cluster := &clusterv1.Cluster{}
 	if err := c.Get(ctx, key, cluster); err != nil {

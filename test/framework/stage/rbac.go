@@ -10,15 +10,16 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/permissions"
 )
 
-// infrastructurePermissions lists the permissions that docs/kinds/taloscontrolplane.md requires infrastructure providers to grant.
+// infrastructurePermissions lists the permissions that docs/kinds/taloscontrolplane.md requires infrastructure
+// providers to grant.
 var infrastructurePermissions = map[string][]string{
 	"simmachines":         {"create", "delete", "list", "patch", "watch"},
 	"simmachinetemplates": {"get", "list", "patch", "watch"},
 }
 
-// MissingAndUnusedPermissions returns the control-plane manager's missing and unused RBAC permissions. It requires Options.Audit. It ignores
-// permissions for leader election and metrics authentication, which are not exercised here. It also ignores finalizer
-// updates, which are never requested directly but are needed to set blockOwnerDeletion under
+// MissingAndUnusedPermissions returns the control-plane manager's missing and unused RBAC permissions. It requires
+// Options.Audit. It ignores permissions for leader election and metrics authentication, which are not exercised here.
+// It also ignores finalizer updates, which are never requested directly but are needed to set blockOwnerDeletion under
 // OwnerReferencesPermissionEnforcement.
 func (s *Stage) MissingAndUnusedPermissions() ([]string, error) {
 	requests, err := s.Requests(installation.ControlPlane.User())

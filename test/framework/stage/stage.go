@@ -28,14 +28,14 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// Options configures a Stage. The zero value suits most scenarios, because each SimCluster specifies how realistically its own machines are
-// simulated.
+// Options configures a Stage. The zero value suits most scenarios, because each SimCluster specifies how realistically
+// its own machines are simulated.
 type Options struct {
 	// Machines holds the settings of the simulated infrastructure provider.
 	Machines machines.Options
 
-	// Farm holds the simulated machines of another Stage, so that its clusters can be moved to this one. The other Stage closes the Farm.
-	// If Farm is nil, Start creates a new one.
+	// Farm holds the simulated machines of another Stage, so that its clusters can be moved to this one. The other Stage
+	// closes the Farm. If Farm is nil, Start creates a new one.
 	Farm *machines.Farm
 
 	// Hosts installs Ichor's infrastructure provider for TalosHosts, in addition to the simulated one.
@@ -139,8 +139,8 @@ func Start(ctx context.Context, options Options) (_ *Stage, err error) {
 	return s, s.RestartInfrastructure(ctx)
 }
 
-// readComponents builds the providers' manifests. It adds their CRDs and aggregated roles to the management cluster's harness.Options,
-// because the CRDs and roles must exist before any manager starts.
+// readComponents builds the providers' manifests. It adds their CRDs and aggregated roles to the management cluster's
+// harness.Options, because the CRDs and roles must exist before any manager starts.
 func (s *Stage) readComponents(ctx context.Context, cluster *harness.Options) error {
 	root, err := tools.RepositoryRoot()
 	if err != nil {
@@ -148,7 +148,8 @@ func (s *Stage) readComponents(ctx context.Context, cluster *harness.Options) er
 	}
 
 	add := func(components installation.Components) {
-		cluster.CRDs, cluster.Manifests = append(cluster.CRDs, components.CRDs...), append(cluster.Manifests, components.AggregatedRole)
+		cluster.CRDs = append(cluster.CRDs, components.CRDs...)
+		cluster.Manifests = append(cluster.Manifests, components.AggregatedRole)
 	}
 
 	for _, provider := range s.Providers() {
@@ -179,7 +180,8 @@ func (s *Stage) Providers() []installation.Provider {
 	return []installation.Provider{installation.Bootstrap, installation.ControlPlane}
 }
 
-// RestartManager starts a provider's manager, and first stops it if it runs. A non-nil wrap wraps the transport of an in-process manager.
+// RestartManager starts a provider's manager, and first stops it if it runs. A non-nil wrap wraps the transport of an
+// in-process manager.
 func (s *Stage) RestartManager(ctx context.Context, provider installation.Provider, wrap func(http.RoundTripper) http.RoundTripper) (err error) {
 	_ = s.StopManager(provider) // A manager that reaches no API server does not stop cleanly.
 
@@ -205,7 +207,8 @@ func (s *Stage) RestartManager(ctx context.Context, provider installation.Provid
 	return err
 }
 
-// StartSecondManager starts another manager of a provider, without leader election. It takes over the webhooks. The caller must stop it.
+// StartSecondManager starts another manager of a provider, without leader election. It takes over the webhooks. The
+// caller must stop it.
 func (s *Stage) StartSecondManager(ctx context.Context, provider installation.Provider) (stop func() error, err error) {
 	return s.components[provider.Account].Start(ctx, s.ManagementCluster, nil)
 }
@@ -228,8 +231,8 @@ func (s *Stage) StartControlPlane(ctx context.Context) error {
 // StopControlPlane stops the control-plane manager if it is running.
 func (s *Stage) StopControlPlane() error { return s.StopManager(installation.ControlPlane) }
 
-// RestartInfrastructure restarts the infrastructure provider while its machines keep running. After an error the provider is
-// stopped, and the call can be retried.
+// RestartInfrastructure restarts the infrastructure provider while its machines keep running. After an error the
+// provider is stopped, and the call can be retried.
 func (s *Stage) RestartInfrastructure(ctx context.Context) (err error) {
 	if stop := s.stopInfrastructure; stop != nil {
 		s.stopInfrastructure = nil

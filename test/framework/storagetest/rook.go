@@ -15,8 +15,8 @@ import (
 // Monitors are the monitors of node-0 to node-2.
 var Monitors = []string{"a", "b", "c"}
 
-// Rook returns the objects of a cluster in which each of node-0 to node-3 has the OSD of its number, and node-4 has the operator. Pods
-// are named as Ceph names their daemons. Source: Rook, pkg/operator/ceph/cluster/{osd,mon}/spec.go.
+// Rook returns the objects of a cluster in which each of node-0 to node-3 has the OSD of its number, and node-4 has the
+// operator. Pods are named as Ceph names their daemons. Source: Rook, pkg/operator/ceph/cluster/{osd,mon}/spec.go.
 func Rook() []Object {
 	objects := append(deployed("operator", "node-4", map[string]string{"app": "rook-ceph-operator"}), Node("node-4"))
 
@@ -50,7 +50,8 @@ func deployed(name, node string, set map[string]string) []Object {
 	deployment := &appsv1.Deployment{ObjectMeta: pod.ObjectMeta}
 	deployment.Name = "rook-ceph-" + strings.ReplaceAll(name, ".", "-")
 	deployment.Spec.Template.Spec.NodeSelector = map[string]string{corev1.LabelHostname: node}
-	deployment.Spec.Selector, deployment.Spec.Template.Labels = &metav1.LabelSelector{MatchLabels: set}, set
+	deployment.Spec.Selector = &metav1.LabelSelector{MatchLabels: set}
+	deployment.Spec.Template.Labels = set
 	deployment.Spec.Template.Spec.Containers = []corev1.Container{{Name: "ceph", Image: "ceph"}}
 
 	return []Object{deployment, pod}

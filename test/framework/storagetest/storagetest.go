@@ -89,7 +89,8 @@ func Affinity(key string, values ...string) *corev1.VolumeNodeAffinity {
 
 // LocalVolume returns the volume pv-NAME of the StorageClass local-path, and its claim default/NAME.
 func LocalVolume(name, node string) (*corev1.PersistentVolume, *corev1.PersistentVolumeClaim) {
-	size, modes := corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}, []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
+	size := corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("1Gi")}
+	modes := []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce}
 
 	volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-" + name}, Spec: corev1.PersistentVolumeSpec{
 		Capacity: size, AccessModes: modes, StorageClassName: "local-path", NodeAffinity: Affinity(corev1.LabelHostname, node),

@@ -18,12 +18,15 @@ func WireGuardKey(number int) string {
 	return base64.StdEncoding.EncodeToString(key[:])
 }
 
-// Customized returns patches that give a node a hostname, a bond, a VLAN, WireGuard, registry credentials and encryption, in the format of
-// the cluster's config contract. A worker also gets a volume for Longhorn. The node's static address is derived from number.
+// Customized returns patches that give a node a hostname, a bond, a VLAN, WireGuard, registry credentials and
+// encryption, in the format of the cluster's config contract. A worker also gets a volume for Longhorn. The node's
+// static address is derived from number.
 func (c *Cluster) Customized(hostname string, number int, controlPlane bool) []string {
-	node, storage := documents, storageDocument
+	node := documents
+	storage := storageDocument
 	if c.Contract.Minor < 12 {
-		node, storage = legacy, legacyStorage
+		node = legacy
+		storage = legacyStorage
 	}
 
 	host := fmt.Sprintf("%d.%d", number/250, number%250+1)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package talosctl creates configs and clusters without Ichor, with the generator, the patcher and the client that talosctl uses. Only
-// tests may import it.
+// Package talosctl creates configs and clusters without Ichor, with the generator, the patcher and the client that
+// talosctl uses. Only tests may import it.
 package talosctl
 
 import (

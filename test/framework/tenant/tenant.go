@@ -86,7 +86,8 @@ func SilentFactory() (configs builder.These, stop func()) {
 	}
 }
 
-// CreateLargeDaemonSets creates DaemonSets of 900 KB each that run no pod, and returns a gate that is closed only by the last of them.
+// CreateLargeDaemonSets creates DaemonSets of 900 KB each that run no pod, and returns a gate that is closed only by
+// the last of them.
 func CreateLargeDaemonSets(ctx context.Context, workload client.Client, count int) (controlplanev1.Gate, error) {
 	pod := corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: large},

@@ -11,8 +11,8 @@ type ender interface {
 	Fatal(args ...any)
 }
 
-// Missing ends a test that lacks a program or file from outside the repository. It skips the test, or fails it if ICHOR_REQUIRE_INPUTS is
-// set, as in the GitHub workflow.
+// Missing ends a test that lacks a program or file from outside the repository. It skips the test, or fails it if
+// ICHOR_REQUIRE_INPUTS is set, as in the GitHub workflow.
 func Missing(t ender, reason string) {
 	t.Helper()
 

@@ -16,11 +16,13 @@ func (o *outcome) Fatal(...any) { *o = "failed" }
 
 func TestMissingInputFailsWhereInputsAreRequired(t *testing.T) {
 	for required, want := range map[string]outcome{"": "skipped", "true": "failed"} {
-		t.Setenv("ICHOR_REQUIRE_INPUTS", required)
+		t.Run(required, func(t *testing.T) {
+			t.Setenv("ICHOR_REQUIRE_INPUTS", required)
 
-		var got outcome
-		if tier.Missing(&got, "no input"); got != want {
-			t.Errorf("with ICHOR_REQUIRE_INPUTS=%q, the test %s", required, got)
-		}
+			var got outcome
+			if tier.Missing(&got, "no input"); got != want {
+				t.Errorf("with ICHOR_REQUIRE_INPUTS=%q, the test %s", required, got)
+			}
+		})
 	}
 }

@@ -77,8 +77,8 @@ func topLevel(t *testing.T) string {
 
 var virtualPreferred bool
 
-// PreferVirtual declares in TestMain that the package's scenarios run in virtual time. On the real clock, only those that call AlsoReal or
-// OnlyReal then run, unless -real is given.
+// PreferVirtual declares in TestMain that the package's scenarios run in virtual time. On the real clock, only those
+// that call AlsoReal or OnlyReal then run, unless -real is given.
 func PreferVirtual() { virtualPreferred = true }
 
 // Select skips a scenario that PreferVirtual leaves to virtual time.

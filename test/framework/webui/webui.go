@@ -197,8 +197,8 @@ func (p Page) Values(attribute string) []string {
 	return values
 }
 
-// Raw returns the text inside all HTML elements whose given attribute has the given value. It keeps whitespace, and adds a space after each
-// text node.
+// Raw returns the text inside all HTML elements whose given attribute has the given value. It keeps whitespace, and
+// adds a space after each text node.
 func (p Page) Raw(attribute, value string) string {
 	var text strings.Builder
 

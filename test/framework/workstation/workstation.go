@@ -101,7 +101,8 @@ func New(bin string) (*Workstation, error) {
 // Command returns a command of the CLI, which runs in the home directory.
 func (w *Workstation) Command(ctx context.Context, args ...string) *exec.Cmd {
 	command := exec.CommandContext(ctx, filepath.Join(w.Bin, "clusterctl-ichor"), args...)
-	command.Dir, command.Env = w.Home, append([]string{"HOME=" + w.Home}, w.Env...)
+	command.Dir = w.Home
+	command.Env = append([]string{"HOME=" + w.Home}, w.Env...)
 
 	if os.Geteuid() == 0 {
 		command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}

@@ -29,14 +29,16 @@ func TestTemplatesAreImmutableExceptInTopologyDryRuns(t *testing.T) {
 	}
 }
 
-// checkTemplate checks that a template kind is immutable. format is the template's spec, with a placeholder for a TalosConfig spec.
+// checkTemplate checks that a template kind is immutable. format is the template's spec, with a placeholder for a
+// TalosConfig spec.
 func checkTemplate(t *testing.T, kind, format string) {
 	g := NewWithT(t)
 
 	template := object(kind, "template", fmt.Sprintf(format, "{configContract: v1.13}"))
 	create(t, template)
 
-	// Mimic the topology controller: a forced server-side apply with its field manager. Callers add the dry-run option and annotation.
+	// Mimic the topology controller: a forced server-side apply with its field manager. Callers add the dry-run option and
+	// annotation.
 	ask := func(spec string, annotations map[string]string, options ...client.ApplyOption) error {
 		asked := object(kind, "template", spec)
 		asked.SetAnnotations(annotations)
@@ -69,7 +71,8 @@ func checkTemplate(t *testing.T, kind, format string) {
 	g.Expect(spec).To(Equal(object(kind, "", fmt.Sprintf(format, "{configContract: v1.13}")).Object["spec"]), "nothing has been set by default or by a dry run")
 }
 
-// contract: mutable fields of a TalosConfig can change while its machine runs; changes that a running machine cannot apply are rejected.
+// contract: mutable fields of a TalosConfig can change while its machine runs; changes that a running machine cannot
+// apply are rejected.
 func TestRunningMachineAcceptsOnlyMutableConfigChanges(t *testing.T) {
 	const spec = "{configContract: v1.13, install: {disk: /dev/sda}, hostname: {source: MachineName}}"
 
@@ -171,8 +174,8 @@ func TestValidationErrorsInAStoredObjectDoNotBlockUpdates(t *testing.T) {
 	g.Expect(apierrors.IsNotFound(admin.Get(t.Context(), client.ObjectKeyFromObject(stored), stored))).To(BeTrue())
 }
 
-// The webhook identifies an entry of spec.registries by its host, so it still tolerates a stored invalid entry after the entry moves in the
-// list.
+// The webhook identifies an entry of spec.registries by its host, so it still tolerates a stored invalid entry after
+// the entry moves in the list.
 func TestExistingRegistryErrorIsToleratedWhenTheEntryChangesIndex(t *testing.T) {
 	g := NewWithT(t)
 
@@ -213,7 +216,8 @@ func TestAddressClaimsOfATalosConfigAreImmutable(t *testing.T) {
 
 	const claims = "addressClaims: [{name: lan, poolRef: {apiGroup: ipam.cluster.x-k8s.io, kind: InClusterIPPool, name: %s}}]"
 
-	g, config := NewWithT(t), object("TalosConfig", "with-claims", fmt.Sprintf(claims, "a"))
+	g := NewWithT(t)
+	config := object("TalosConfig", "with-claims", fmt.Sprintf(claims, "a"))
 	create(t, config)
 
 	for _, spec := range []string{fmt.Sprintf(claims, "b"), "addressClaims: null"} {

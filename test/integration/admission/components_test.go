@@ -43,8 +43,8 @@ func TestManagerMeetsTheRestrictedPodSecurityStandard(t *testing.T) {
 	})
 }
 
-// The manager has liveness and readiness probes, resource requests and a read-only file system. Its replicas elect a leader, and nothing in
-// the pod prevents running several.
+// The manager has liveness and readiness probes, resource requests and a read-only file system. Its replicas elect a
+// leader, and nothing in the pod prevents running several.
 func TestManagerDeploymentHasProbesResourcesAndLeaderElection(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
@@ -88,8 +88,8 @@ var referencedKinds = map[*provider][]string{
 	control:   {"TalosControlPlane", "TalosControlPlaneTemplate"},
 }
 
-// contract: the CRDs have the names that clusterctl and core compute, core can find the version of the kinds that it references, and a move
-// includes all kinds.
+// contract: the CRDs have the names that clusterctl and core compute, core can find the version of the kinds that it
+// references, and a move includes all kinds.
 func TestCRDsFollowClusterAPIConventions(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
@@ -160,8 +160,9 @@ func TestAggregatedRoleGrantsClusterAPIAccessToTheReferencedKinds(t *testing.T) 
 	})
 }
 
-// contract: the status fields that Cluster API reads exist at the expected paths, without the terminal failures of older contracts.
-// contract: a template has metadata and a spec, and no defaults, because the topology controller compares dry runs.
+// contract: the status fields that Cluster API reads exist at the expected paths, without the terminal failures of
+// older contracts. contract: a template has metadata and a spec, and no defaults, because the topology controller
+// compares dry runs.
 func TestBootstrapCRDSchemasFollowTheClusterAPIContract(t *testing.T) {
 	g := NewWithT(t)
 
@@ -186,7 +187,8 @@ func TestBootstrapCRDSchemasFollowTheClusterAPIContract(t *testing.T) {
 	}
 }
 
-// templateErrors returns an error message for each field in a template's schema that has a default or is a list without a list type.
+// templateErrors returns an error message for each field in a template's schema that has a default or is a list without
+// a list type.
 func templateErrors(path string, schema apiextensionsv1.JSONSchemaProps) []string {
 	var found []string
 
@@ -219,10 +221,12 @@ func TestBuiltInRoleCoversProvidersWithoutATemplate(t *testing.T) {
 	}
 
 	for prefix, group := range map[string]string{"cloudscale": "infrastructure.cluster.x-k8s.io", "xo": "vates.infrastructure.cluster.x-k8s.io"} {
-		for suffix, verbs := range map[string]string{"machines": "create delete list patch watch", "machinetemplates": "get list patch watch"} {
-			NewWithT(t).Expect(rules).To(ContainElement(And(HaveField("APIGroups", ConsistOf(group)),
-				HaveField("Resources", ContainElement(prefix+suffix)), HaveField("Verbs", strings.Fields(verbs)))))
-		}
+		t.Run(prefix, func(t *testing.T) {
+			for suffix, verbs := range map[string]string{"machines": "create delete list patch watch", "machinetemplates": "get list patch watch"} {
+				NewWithT(t).Expect(rules).To(ContainElement(And(HaveField("APIGroups", ConsistOf(group)),
+					HaveField("Resources", ContainElement(prefix+suffix)), HaveField("Verbs", strings.Fields(verbs)))))
+			}
+		})
 	}
 }
 

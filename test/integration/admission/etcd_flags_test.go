@@ -14,8 +14,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// The etcd of Talos 1.14 dropped some flags. A warning names the flag and its replacement, both when a patch that sets it is created and
-// when the patch's machines move to Talos 1.14. Talos 1.13 causes no warning.
+// The etcd of Talos 1.14 dropped some flags. A warning names the flag and its replacement, both when a patch that sets
+// it is created and when the patch's machines move to Talos 1.14. Talos 1.13 causes no warning.
 func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 	const (
 		flags  = "documents: [{kind: Config, config: {cluster: {etcd: {extraArgs: {experimental-corrupt-check-time: [4h], experimental-enable-lease-checkpoint: ['true']}}}}}]"
@@ -81,9 +81,9 @@ func TestRemovedEtcdFlagsCauseWarnings(t *testing.T) {
 				create(t, before)
 			}
 
-			// ask creates or updates the object in a dry run and returns the API server's warnings. Callers poll it, because the webhook's
-			// caches may not have the Cluster and the patch yet. They match the warning's prefix to exclude warnings about the patch
-			// itself.
+			// ask creates or updates the object in a dry run and returns the API server's warnings. Callers poll it, because the
+			// webhook's caches may not have the Cluster and the patch yet. They match the warning's prefix to exclude warnings
+			// about the patch itself.
 			ask := func() string {
 				if test.before == "" {
 					g.Expect(admin.Create(t.Context(), object(test.kind, name, test.after), client.DryRunAll)).To(Succeed())

@@ -22,8 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/hostile"
 )
 
-// The API server responds to each hostile patch, and validation needs under 100 MB, including the webhook server's decoding. The lowest
-// memory use of several runs is checked. CPU time is only logged, because the race detector multiplies it.
+// The API server responds to each hostile patch, and validation needs under 100 MB, including the webhook server's
+// decoding. The lowest memory use of several runs is checked. CPU time is only logged, because the race detector
+// multiplies it.
 func TestHostilePatchesAreValidatedInBoundedMemory(t *testing.T) {
 	const (
 		maxMemory = 100 << 20
@@ -37,7 +38,8 @@ func TestHostilePatchesAreValidatedInBoundedMemory(t *testing.T) {
 			raw := []byte(`{"apiVersion":"bootstrap.ichor.maesh.dev/v1alpha1","kind":"TalosConfigPatch","metadata":{"name":"hostile","namespace":"default"},"spec":` + spec + `}`)
 			g.Expect(len(spec)).To(BeNumerically("<=", hostile.Largest))
 
-			shortest, memory := time.Hour, uint64(1<<62)
+			shortest := time.Hour
+			memory := uint64(1 << 62)
 			faults := 0
 
 			for range tries {

@@ -19,7 +19,8 @@ import (
 
 const providerLabel = "cluster.x-k8s.io/provider"
 
-// contract: the components have one Namespace that contains all other objects, all are labeled, and the container is named manager.
+// contract: the components have one Namespace that contains all other objects, all are labeled, and the container is
+// named manager.
 func TestComponentsFollowTheClusterctlContract(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
@@ -48,8 +49,8 @@ func TestComponentsFollowTheClusterctlContract(t *testing.T) {
 	})
 }
 
-// The webhook certificate is issued for the Service's name, its Secret is mounted where the manager expects it, the Service targets the
-// webhook port, and the CA is injected.
+// The webhook certificate is issued for the Service's name, its Secret is mounted where the manager expects it, the
+// Service targets the webhook port, and the CA is injected.
 func TestWebhookCertificateWiringIsConsistent(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
@@ -152,7 +153,8 @@ func convert[T any](t *testing.T, object *unstructured.Unstructured) *T {
 	return into
 }
 
-// createWithoutWebhook creates an invalid object of a bootstrap resource while its webhook is disabled, as if the object predated it.
+// createWithoutWebhook creates an invalid object of a bootstrap resource while its webhook is disabled, as if the
+// object predated it.
 func createWithoutWebhook(t *testing.T, resource string, invalid *unstructured.Unstructured) {
 	t.Helper()
 

@@ -11,7 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Each case creates an object. The API server must accept the cases that have no expected error, and no error may quote a secret value.
+// Each case creates an object. The API server must accept the cases that have no expected error, and no error may quote
+// a secret value.
 func TestInvalidObjectsAreRejectedOnCreate(t *testing.T) {
 	tests := map[string]struct{ kind, spec, want string }{
 		"unknown Talos":                                 {"TalosClusterConfig", "{clusterName: a, talos: {version: v1.99.0}}", `spec.talos.version: Invalid value: talos version "v1.99.0": not known to this release, which knows Talos v1.12 to v1.15`},

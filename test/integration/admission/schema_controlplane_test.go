@@ -116,10 +116,12 @@ func TestTemplateRejectsFieldsThatTheTopologyControllerSets(t *testing.T) {
 	t.Parallel()
 
 	for _, field := range []string{"replicas: 3", "version: v1.36.1", "machineTemplate: {spec: {infrastructureRef: {apiGroup: a.b, kind: K, name: n}}}"} {
-		spec := "{template: {spec: {" + field + "}}}"
+		t.Run(field, func(t *testing.T) {
+			spec := "{template: {spec: {" + field + "}}}"
 
-		err := admin.Create(t.Context(), object("TalosControlPlaneTemplate", "topology", spec), client.FieldValidation("Strict"), client.DryRunAll)
-		NewWithT(t).Expect(err).To(MatchError(ContainSubstring("unknown field")), field)
+			err := admin.Create(t.Context(), object("TalosControlPlaneTemplate", "topology", spec), client.FieldValidation("Strict"), client.DryRunAll)
+			NewWithT(t).Expect(err).To(MatchError(ContainSubstring("unknown field")), field)
+		})
 	}
 }
 
@@ -181,18 +183,20 @@ func TestControlPlaneCRDsHaveNoDefaults(t *testing.T) {
 	t.Parallel()
 
 	for _, name := range []string{"taloscontrolplanes", "taloscontrolplanetemplates"} {
-		crd := &apiextensionsv1.CustomResourceDefinition{}
-		NewWithT(t).Expect(admin.Get(t.Context(), client.ObjectKey{Name: name + ".controlplane.ichor.maesh.dev"}, crd)).To(Succeed())
+		t.Run(name, func(t *testing.T) {
+			crd := &apiextensionsv1.CustomResourceDefinition{}
+			NewWithT(t).Expect(admin.Get(t.Context(), client.ObjectKey{Name: name + ".controlplane.ichor.maesh.dev"}, crd)).To(Succeed())
 
-		// The topology controller compares dry runs, so a default in a spec would cause a rollout.
-		data, err := json.Marshal(crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"])
-		NewWithT(t).Expect(err).NotTo(HaveOccurred())
+			// The topology controller compares dry runs, so a default in a spec would cause a rollout.
+			data, err := json.Marshal(crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"])
+			NewWithT(t).Expect(err).NotTo(HaveOccurred())
 
-		// Ignore the empty default that a Secret reference's name has: the name is required, so that default never applies.
-		data = bytes.ReplaceAll(data, []byte(`"default":""`), nil)
+			// Ignore the empty default that a Secret reference's name has: the name is required, so that default never applies.
+			data = bytes.ReplaceAll(data, []byte(`"default":""`), nil)
 
-		if found := strings.Index(string(data), `"default":`); found >= 0 {
-			t.Errorf("%s: the spec has a default: %s", name, data[max(0, found-100):found+50])
-		}
+			if found := strings.Index(string(data), `"default":`); found >= 0 {
+				t.Errorf("%s: the spec has a default: %s", name, data[max(0, found-100):found+50])
+			}
+		})
 	}
 }

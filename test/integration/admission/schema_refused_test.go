@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// A forbidden field of each type is rejected with Ichor's message, and neither the API server nor kubectl reveals its value.
-// internal/codegen/acceptance validates every such field with every form of value.
+// A forbidden field of each type is rejected with Ichor's message, and neither the API server nor kubectl reveals its
+// value. internal/codegen/acceptance validates every such field with every form of value.
 func TestForbiddenPatchFieldsAreRejectedWithoutRevealingTheirValues(t *testing.T) {
 	t.Parallel()
 
@@ -30,18 +30,20 @@ func TestForbiddenPatchFieldsAreRejectedWithoutRevealingTheirValues(t *testing.T
 		"{kind: WireguardConfig, wireguardConfig: {name: a, privateKey: %s}}":            "privateKey: Forbidden: a credential",
 		"{kind: KubeStaticPodConfig, kubeStaticPodConfig: {name: a, pod: {a: {b: %s}}}}": "pod: Forbidden: whole pods",
 	} {
-		g := NewWithT(t)
+		t.Run(document, func(t *testing.T) {
+			g := NewWithT(t)
 
-		manifest, err := object("TalosConfigPatch", "refused", "{layer: Pool, documents: ["+fmt.Sprintf(document, secret)+"]}").MarshalJSON()
-		g.Expect(err).NotTo(HaveOccurred())
+			manifest, err := object("TalosConfigPatch", "refused", "{layer: Pool, documents: ["+fmt.Sprintf(document, secret)+"]}").MarshalJSON()
+			g.Expect(err).NotTo(HaveOccurred())
 
-		for _, mode := range []string{"--server-side=false", "--server-side"} {
-			command := exec.CommandContext(t.Context(), kubectl, "--kubeconfig", cluster.KubeconfigPath(), "apply", "--dry-run=server", "-f", "-", mode)
-			command.Stdin = bytes.NewReader(manifest)
+			for _, mode := range []string{"--server-side=false", "--server-side"} {
+				command := exec.CommandContext(t.Context(), kubectl, "--kubeconfig", cluster.KubeconfigPath(), "apply", "--dry-run=server", "-f", "-", mode)
+				command.Stdin = bytes.NewReader(manifest)
 
-			output, err := command.CombinedOutput()
-			g.Expect(err).To(HaveOccurred(), mode)
-			g.Expect(string(output)).To(And(ContainSubstring(want), Not(ContainSubstring(secret))), mode)
-		}
+				output, err := command.CombinedOutput()
+				g.Expect(err).To(HaveOccurred(), mode)
+				g.Expect(string(output)).To(And(ContainSubstring(want), Not(ContainSubstring(secret))), mode)
+			}
+		})
 	}
 }

@@ -15,7 +15,8 @@ import (
 )
 
 func TestInfrastructureManagerCanDeleteOnlyBootstrapDataAndTheCredentialsOfItsHosts(t *testing.T) {
-	g, manager := NewWithT(t), installation.Infrastructure
+	g := NewWithT(t)
+	manager := installation.Infrastructure
 
 	components, err := installation.Build(t.Context(), root, manager.Directory+"/default")
 	g.Expect(err).NotTo(HaveOccurred())
@@ -40,7 +41,8 @@ func TestInfrastructureManagerCanDeleteOnlyBootstrapDataAndTheCredentialsOfItsHo
 	}
 
 	data := secretOf("data", bootstrap.group, "TalosConfig", new(true))
-	ofHost, bundle := secretOf("gone-talos", "infrastructure.ichor.maesh.dev", "TalosHost", nil), secretOf("live-talos", "cluster.x-k8s.io", "Cluster", nil)
+	ofHost := secretOf("gone-talos", "infrastructure.ichor.maesh.dev", "TalosHost", nil)
+	bundle := secretOf("live-talos", "cluster.x-k8s.io", "Cluster", nil)
 	others := []*corev1.Secret{
 		secretOf("unowned", "", "", nil),
 		secretOf("uncontrolled", bootstrap.group, "TalosConfig", nil),

@@ -14,7 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// The machinery of each older Talos minor strictly loads the golden configs of its config contract, and validates them as a node does.
+// The machinery of each older Talos minor strictly loads the golden configs of its config contract, and validates them
+// as a node does.
 func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 	t.Parallel()
 
@@ -35,7 +36,8 @@ func TestOlderMachineryAcceptsItsGoldenConfigs(t *testing.T) {
 			var out bytes.Buffer
 
 			command := exec.CommandContext(t.Context(), validator, append([]string{"-mode", "metal"}, configs...)...)
-			command.Stdout, command.Stderr = &out, &out
+			command.Stdout = &out
+			command.Stderr = &out
 
 			check.NoError(t, command.Run(), out.String())
 

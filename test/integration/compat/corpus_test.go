@@ -54,8 +54,8 @@ var corpus = map[string]struct{ patch, since string }{
 	"kind":                     {modern + "VRFConfig\nname: vrf0\nlinks: [eth0]\ntable: 123", "v1.13"},
 }
 
-// Each patch is merged into a config for an older Talos minor. That minor's machinery must reject exactly the configs that Ichor's tables
-// of per-version fields reject.
+// Each patch is merged into a config for an older Talos minor. That minor's machinery must reject exactly the configs
+// that Ichor's tables of per-version fields reject.
 func TestIchorAndOlderTalosMachineryRejectTheSamePatches(t *testing.T) {
 	t.Parallel()
 
@@ -109,8 +109,8 @@ func mergeInto(t *testing.T, base []byte, patch string) *merge.Config {
 	return merged
 }
 
-// tooNew returns an error if the merged patch uses a setting that, according to Ichor's tables of per-version fields, this Talos version
-// lacks. Any other error fails the test.
+// tooNew returns an error if the merged patch uses a setting that, according to Ichor's tables of per-version fields,
+// this Talos version lacks. Any other error fails the test.
 func tooNew(t *testing.T, talos version.Talos, merged *merge.Config) error {
 	t.Helper()
 

@@ -106,19 +106,21 @@ func TestIchorsListsOfKubernetesFlagsMatchTheComponentBinaries(t *testing.T) {
 	apiServer, controllerManager := rules.KubernetesFlags()
 
 	for name, known := range map[string][]string{tools.KubeAPIServer: apiServer, tools.KubeControllerManager: controllerManager} {
-		program, err := tools.Path(t.Context(), name)
-		check.NoError(t, err)
+		t.Run(name, func(t *testing.T) {
+			program, err := tools.Path(t.Context(), name)
+			check.NoError(t, err)
 
-		help, err := exec.CommandContext(t.Context(), program, "--help").CombinedOutput()
-		check.NoError(t, err, name, help)
+			help, err := exec.CommandContext(t.Context(), program, "--help").CombinedOutput()
+			check.NoError(t, err, name, help)
 
-		var flags []string
-		for _, match := range regexp.MustCompile(`(?m)^ +(?:-[a-z], )?--([a-z0-9-]+)`).FindAllStringSubmatch(string(help), -1) {
-			flags = append(flags, match[1])
-		}
+			var flags []string
+			for _, match := range regexp.MustCompile(`(?m)^ +(?:-[a-z], )?--([a-z0-9-]+)`).FindAllStringSubmatch(string(help), -1) {
+				flags = append(flags, match[1])
+			}
 
-		slices.Sort(flags)
+			slices.Sort(flags)
 
-		check.EqualIn(t, name, slices.Compact(flags), known)
+			check.EqualIn(t, name, slices.Compact(flags), known)
+		})
 	}
 }

@@ -35,9 +35,9 @@ func (s sample) String() string {
 	return strings.TrimSuffix(s.kind+" "+s.pointer+" "+s.value, " ")
 }
 
-// The test builds one config document for every field of every kind, and for every enum value. For an older Talos, Ichor's tables of
-// per-version fields must allow exactly the documents that its machinery can decode. Validation errors are ignored, because a document with
-// a single field is rarely valid.
+// The test builds one config document for every field of every kind, and for every enum value. For an older Talos,
+// Ichor's tables of per-version fields must allow exactly the documents that its machinery can decode. Validation
+// errors are ignored, because a document with a single field is rarely valid.
 func TestVersionTablesMatchOlderMachineryForEveryField(t *testing.T) {
 	t.Parallel()
 
@@ -164,8 +164,8 @@ func samplesOf(t *testing.T, table *history.Table) []sample {
 	return samples
 }
 
-// withItems returns a copy of document that also has the field paths that only rows lists. Such a path is the item of a field that can also
-// be a list. The item has no type of its own, so it is added as a string.
+// withItems returns a copy of document that also has the field paths that only rows lists. Such a path is the item of a
+// field that can also be a list. The item has no type of its own, so it is added as a string.
 func withItems(document history.Document, rows map[string]int) history.Document {
 	document = maps.Clone(document)
 
@@ -217,7 +217,8 @@ func sampleJSON(document history.Document, s sample, examples map[string]any) ([
 	if s.kind == "v1alpha1" {
 		object["version"] = "v1alpha1"
 	} else {
-		object["apiVersion"], object["kind"] = "v1alpha1", s.kind
+		object["apiVersion"] = "v1alpha1"
+		object["kind"] = s.kind
 	}
 
 	return json.Marshal(object)

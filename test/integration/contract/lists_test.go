@@ -56,7 +56,8 @@ func TestEveryRowOfTheRulesAndFailuresDocsNamesAnExistingTest(t *testing.T) {
 		content, err := os.ReadFile(list)
 		g.Expect(err).NotTo(HaveOccurred())
 
-		section, rows := "", map[string]int{}
+		section := ""
+		rows := map[string]int{}
 
 		for line := range strings.Lines(string(content)) {
 			if title, ok := strings.CutPrefix(line, "## "); ok {
@@ -118,7 +119,7 @@ func testFunctions(t *testing.T) map[string]testFunction {
 			return err
 		}
 
-		if entry.IsDir() && (entry.Name() == "testdata" || entry.Name() == "bin" || strings.HasPrefix(entry.Name(), ".") && path != root) {
+		if entry.IsDir() && (entry.Name() == "testdata" || entry.Name() == "bin" || (strings.HasPrefix(entry.Name(), ".") && path != root)) {
 			return fs.SkipDir
 		}
 
@@ -288,7 +289,8 @@ func TestOther(t *testing.T) { t.Run("run of another test", nil); _ = unused }
 	file, err := parser.ParseFile(token.NewFileSet(), "p_test.go", source, parser.SkipObjectResolution)
 	g.Expect(err).NotTo(HaveOccurred())
 
-	declarations, cases := map[string]declaration{}, map[string]bool{}
+	declarations := map[string]declaration{}
+	cases := map[string]bool{}
 	for _, each := range file.Decls {
 		declare(declarations, each)
 	}

@@ -97,7 +97,8 @@ func documentedReasons(t *testing.T) map[string]bool {
 
 // Every event reason in the code must be in the table in docs/observability.md.
 func TestEveryEventIsDocumented(t *testing.T) {
-	text, found := page(t, "observability.md"), 0
+	text := page(t, "observability.md")
+	found := 0
 
 	for _, directory := range []string{"bootstrap", "controlplane", "internal"} {
 		for name, reason := range eventReasons(t, filepath.Join(root, directory)) {

@@ -107,7 +107,8 @@ func TestAlertsPassPromtool(t *testing.T) {
 		tier.Missing(t, "promtool is not on the PATH; Debian's package prometheus has it")
 	}
 
-	g, directory := NewWithT(t), t.TempDir()
+	g := NewWithT(t)
+	directory := t.TempDir()
 
 	content, err := os.ReadFile(filepath.Join(root, "config", "monitoring", "alerts.yaml"))
 	g.Expect(err).NotTo(HaveOccurred())
@@ -125,7 +126,11 @@ func TestAlertsPassPromtool(t *testing.T) {
 		{"check", "rules", filepath.Join(directory, "rules.yaml")},
 		{"test", "rules", filepath.Join(directory, "alerts_test.yaml")},
 	} {
-		output, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput()
-		g.Expect(err).NotTo(HaveOccurred(), "%s", output)
+		t.Run(strings.Join(args, " "), func(t *testing.T) {
+			g := NewWithT(t)
+
+			output, err := exec.CommandContext(t.Context(), "promtool", args...).CombinedOutput()
+			g.Expect(err).NotTo(HaveOccurred(), "%s", output)
+		})
 	}
 }

@@ -13,7 +13,8 @@ import (
 	. "github.com/onsi/gomega"
 )
 
-// The responses follow Mayastor's v0_api_spec.yaml and LINSTOR's PrometheusBuilder.java. An empty one stands for a failed request.
+// The responses follow Mayastor's v0_api_spec.yaml and LINSTOR's PrometheusBuilder.java. An empty one stands for a
+// failed request.
 func TestDocumentedProbesPassOnlyWhileAllReplicasAreHealthy(t *testing.T) {
 	mayastor := func(volume, replica string) string {
 		return `{"entries":[{"spec":{"status":"Created"},"state":{"status":"` + volume + `","replica_topology":{"r":{"state":"` + replica + `"}}}}]}`
@@ -37,7 +38,8 @@ func TestDocumentedProbesPassOnlyWhileAllReplicasAreHealthy(t *testing.T) {
 		"LINSTOR/unreachable":                  {},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, dir := NewWithT(t), t.TempDir()
+			g := NewWithT(t)
+			dir := t.TempDir()
 			system, _, _ := strings.Cut(name, "/")
 
 			found := regexp.MustCompile("(?s)### " + system + ".*?```sh\n(.*?)```").FindStringSubmatch(page(t, "how-to/pooled-storage.md"))

@@ -102,9 +102,11 @@ func TestDocumentedSnippetsCompile(t *testing.T) {
 	faults := compileSnippets(t, sources)
 
 	for name, tc := range brokenSnippets {
-		if !slices.ContainsFunc(faults, func(fault string) bool { return strings.Contains(fault, name+tc.want) }) {
-			t.Errorf("%s: what no longer compiles is not found: %q", name, faults)
-		}
+		t.Run(name, func(t *testing.T) {
+			if !slices.ContainsFunc(faults, func(fault string) bool { return strings.Contains(fault, name+tc.want) }) {
+				t.Errorf("%s: what no longer compiles is not found: %q", name, faults)
+			}
+		})
 	}
 
 	for _, fault := range faults {

@@ -162,8 +162,8 @@ func (s state) object(t *testing.T) *unstructured.Unstructured {
 	return object
 }
 
-// Argo CD distinguishes healthy, progressing, degraded and suspended. Flux with the expressions distinguishes waiting and failed. kstatus
-// alone never reports failure.
+// Argo CD distinguishes healthy, progressing, degraded and suspended. Flux with the expressions distinguishes waiting
+// and failed. kstatus alone never reports failure.
 func TestArgoCDFluxAndKstatusReportTheExpectedHealthForEachState(t *testing.T) {
 	expressions := healthchecks.FluxExpressions(t)
 	for kind, expression := range expressions {

@@ -41,7 +41,8 @@ func stale(text string) string {
 }
 
 func settingRollouts() map[string]state {
-	ready, applyFailed := condition("Ready", "True", "Ready", ""), condition("Ready", "False", "ApplyFailed", "why")
+	ready := condition("Ready", "True", "Ready", "")
+	applyFailed := condition("Ready", "False", "ApplyFailed", "why")
 	harmful := verdicts{healthy, status.InProgressStatus, "Failed"}
 
 	states := map[string]state{

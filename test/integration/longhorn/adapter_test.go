@@ -75,7 +75,9 @@ func check(kubeconfig, node string, more ...string) string {
 }
 
 func testLocalVolume(t *testing.T, cluster *harness.ManagementCluster) {
-	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
+	g := NewWithT(t)
+	ctx := t.Context()
+	c := cluster.Client()
 
 	node := storagetest.Node("plain")
 	volume, claim := storagetest.LocalVolume("db", node.Name)
@@ -95,7 +97,9 @@ func testLocalVolume(t *testing.T, cluster *harness.ManagementCluster) {
 }
 
 func testAbsence(t *testing.T, cluster *harness.ManagementCluster) {
-	g, ctx, c := NewWithT(t), t.Context(), cluster.Client()
+	g := NewWithT(t)
+	ctx := t.Context()
+	c := cluster.Client()
 	reasons := func() []storage.Reason {
 		return longhornapi.Source{Reader: c, Config: cluster.Config()}.Read(ctx, namespace).Reboot(storage.Request{Node: "a"}).Reasons
 	}
@@ -196,10 +200,13 @@ func testAdapter(t *testing.T, crds []*apiextensionsv1.CustomResourceDefinition)
 }
 
 func (f fixture) testRestore() {
-	open, closed, evicting := longhornapi.Scheduling{AllowScheduling: true}, longhornapi.Scheduling{}, longhornapi.Scheduling{EvictionRequested: true}
+	open := longhornapi.Scheduling{AllowScheduling: true}
+	closed := longhornapi.Scheduling{}
+	evicting := longhornapi.Scheduling{EvictionRequested: true}
 	set := func(s longhornapi.Scheduling) error {
 		return f.PatchNode(f.ctx, "c", func(spec *lh.NodeSpec) {
-			spec.AllowScheduling, spec.EvictionRequested = s.AllowScheduling, s.EvictionRequested
+			spec.AllowScheduling = s.AllowScheduling
+			spec.EvictionRequested = s.EvictionRequested
 		})
 	}
 	evict := func() error { return longhornapi.RequestEviction(f.ctx, f.c, namespace, "c") }

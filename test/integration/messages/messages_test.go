@@ -108,7 +108,9 @@ var (
 )
 
 func TestEveryCommandInAMessageWorksAsPrinted(t *testing.T) {
-	g, found, calls := NewWithT(t), 0, 0
+	g := NewWithT(t)
+	found := 0
+	calls := 0
 
 	for _, m := range allMessages(g) {
 		for _, match := range ichorCommand.FindAllStringSubmatch(m.text, -1) {

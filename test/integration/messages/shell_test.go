@@ -137,7 +137,9 @@ func (c call) print(computed string) string {
 func (c call) checkInShell(t *testing.T, place string) {
 	t.Helper()
 
-	g, words, printed := NewWithT(t), c.words(hostile), c.print(hostile)
+	g := NewWithT(t)
+	words := c.words(hostile)
+	printed := c.print(hostile)
 	unquoted := func(command string) string { return command[1 : len(command)-1] }
 
 	switch c.function {

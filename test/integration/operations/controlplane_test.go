@@ -27,7 +27,10 @@ func createControlPlane(t *testing.T, namespace string, labels map[string]string
 	g.Expect(client.IgnoreAlreadyExists(admin.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: namespace}}))).To(Succeed())
 
 	objects := builder.ControlPlane("c", "t", 1).With(func(controlPlane *controlplanev1.TalosControlPlane) {
-		controlPlane.Namespace, controlPlane.Name, controlPlane.GenerateName, controlPlane.Labels = namespace, "", "cp-", labels
+		controlPlane.Namespace = namespace
+		controlPlane.Name = ""
+		controlPlane.GenerateName = "cp-"
+		controlPlane.Labels = labels
 		controlPlane.Annotations = map[string]string{clusterv1.PausedAnnotation: ""}
 	}).Objects()
 	made := objects[len(objects)-1]
@@ -49,7 +52,8 @@ func isReconciled(ctx context.Context, g Gomega, object client.Object) bool {
 // contract: with leader election one manager works and another takes over, and diagnostics require authorization.
 func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testing.T) {
 	g := NewWithT(t)
-	user, namespace := installation.ControlPlane.User(), installation.ControlPlane.Namespace
+	user := installation.ControlPlane.User()
+	namespace := installation.ControlPlane.Namespace
 	flags := []string{"--leader-elect", "--leader-elect-namespace=" + namespace, "--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms"}
 
 	first := startControlPlane(t, "controlplane-first", user, flags...)
@@ -88,7 +92,8 @@ func TestControlPlaneManagerFailsOverAndProtectsMetricsWithShippedRBAC(t *testin
 func TestControlPlaneManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	g := NewWithT(t)
 	labelled := map[string]string{"cluster.x-k8s.io/watch-filter": "mine"}
-	mine, theirs := createControlPlane(t, exampleNamespace, labelled), createControlPlane(t, exampleNamespace, nil)
+	mine := createControlPlane(t, exampleNamespace, labelled)
+	theirs := createControlPlane(t, exampleNamespace, nil)
 	elsewhere := createControlPlane(t, "controlplanes", labelled)
 	user := installNamespaced(t, installation.ControlPlane)
 	m := startControlPlane(t, "controlplane-namespaced", user, "--namespace="+exampleNamespace, "--watch-filter=mine", "--insecure-diagnostics")

@@ -13,10 +13,11 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/harness"
 )
 
-// An installation creates CRDs and managers at once. A manager that starts first waits for each CRD, in any order, instead of exiting into
-// a crash loop backoff.
+// An installation creates CRDs and managers at once. A manager that starts first waits for each CRD, in any order,
+// instead of exiting into a crash loop backoff.
 func TestManagerWaitsForItsCRDs(t *testing.T) {
-	g, empty := NewWithT(t), harness.ForTest(t, harness.Options{})
+	g := NewWithT(t)
+	empty := harness.ForTest(t, harness.Options{})
 
 	var managers []*harness.Provider
 

@@ -123,8 +123,8 @@ func checkDiagnostics(t *testing.T, m *manager, scraper string) {
 
 	for _, path := range []string{"/metrics", "/debug/pprof/", "/debug/pprof/cmdline", "/debug/pprof/heap", "/debug/flags/v"} {
 		g.Expect(m.get("https://", path, nil).Code).To(Equal(http.StatusUnauthorized), path)
-		// Accept status 500 as well as 401 for an invalid token, because controller-runtime does not distinguish it from an error during
-		// authentication.
+		// Accept status 500 as well as 401 for an invalid token, because controller-runtime does not distinguish it from an
+		// error during authentication.
 		g.Expect(m.get("https://", path, bearer("nonsense")).Code).To(BeElementOf(http.StatusUnauthorized, http.StatusInternalServerError), path)
 		g.Expect(m.get("https://", path, bearer(unauthorized)).Code).To(Equal(http.StatusForbidden), path)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// A manager is killed while it creates a cluster's Secrets. The next manager derives the missing ones from the existing secrets bundle, and
-// every machine's config uses that bundle.
+// A manager is killed while it creates a cluster's Secrets. The next manager derives the missing ones from the existing
+// secrets bundle, and every machine's config uses that bundle.
 func TestMissingSecretsAreDerivedFromTheBundleAfterTheManagerIsKilled(t *testing.T) {
 	names := append([]string{secrets.BundleName("c")}, secrets.AuthorityNames("c")...)
 

@@ -17,8 +17,8 @@ var elect = []string{
 	"--leader-elect-lease-duration=10s", "--leader-elect-renew-deadline=8s", "--leader-elect-retry-period=500ms",
 }
 
-// One of two managers reconciles, and both serve webhooks. The other takes over when the leader dies, and a terminated leader releases its
-// lease first.
+// One of two managers reconciles, and both serve webhooks. The other takes over when the leader dies, and a terminated
+// leader releases its lease first.
 func TestStandbyManagerTakesOverFromTheLeader(t *testing.T) {
 	w := newTenant(t, "leaders").withRegistry()
 	first := start(t, "first", managerUser, elect...)

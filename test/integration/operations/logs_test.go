@@ -20,12 +20,13 @@ var objectKinds = map[string]string{
 	"talosconfigpatch":   "TalosConfigPatch",
 }
 
-// checkLog parses the log as a collector does. Ichor's controllers must use Cluster API's object keys, and messages that are capitalized
-// without a final period.
+// checkLog parses the log as a collector does. Ichor's controllers must use Cluster API's object keys, and messages
+// that are capitalized without a final period.
 func checkLog(t *testing.T, w *tenant, log string) {
 	g := NewWithT(t)
 
-	ours, rendered := map[string]int{}, false
+	ours := map[string]int{}
+	rendered := false
 
 	for line := range strings.Lines(log) {
 		entry := map[string]any{}

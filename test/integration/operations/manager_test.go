@@ -25,12 +25,12 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/ipamsim"
 )
 
-// maxEvents bounds the number of events in the test. Each missing input may get its own event, and an error that cannot be written to the
-// status is repeated with backoff.
+// maxEvents bounds the number of events in the test. Each missing input may get its own event, and an error that cannot
+// be written to the status is repeated with backoff.
 const maxEvents = 50
 
-// The installed manager exercises all its features. It has exactly the RBAC permissions that it needs, and its metrics, logs and events are
-// correct, complete, free of secrets and not repeated.
+// The installed manager exercises all its features. It has exactly the RBAC permissions that it needs, and its metrics,
+// logs and events are correct, complete, free of secrets and not repeated.
 func TestBootstrapManagerHasExactRBACAndCorrectMetricsLogsAndEvents(t *testing.T) {
 	g := NewWithT(t)
 	m := start(t, "whole", managerUser, "--leader-elect", "--leader-elect-namespace="+systemNamespace, "--v=5")
@@ -86,8 +86,8 @@ func TestBootstrapManagerHasExactRBACAndCorrectMetricsLogsAndEvents(t *testing.T
 
 // work exercises every feature of the bootstrap manager.
 func work(w *tenant) {
-	// A Machine waits for its registry Secret. The Secret is first missing, then invalid, then invalid in another way, and then invalid in
-	// the first way again.
+	// A Machine waits for its registry Secret. The Secret is first missing, then invalid, then invalid in another way, and
+	// then invalid in the first way again.
 	w.machine("w-1")
 	w.faulty("w-1", "InvalidReference", `"registry"`)
 
@@ -178,7 +178,8 @@ metadata: {name: frozen}
 spec: {policyName: frozen, validationActions: [Deny]}
 `
 
-// repeatEvent blocks status writes, so that the manager reports the same error twice for one object version, which creates an event series.
+// repeatEvent blocks status writes, so that the manager reports the same error twice for one object version, which
+// creates an event series.
 func repeatEvent(w *tenant) {
 	policy, err := management.DecodeYAML([]byte(frozenYAML))
 	w.Expect(err).NotTo(HaveOccurred())
@@ -234,7 +235,8 @@ var kinds = map[string]client.ObjectList{
 // enough is the number of reconciles that each object must get while nothing changes.
 const enough = 3
 
-// checkSteady starts a second manager after the first, lets it reconcile every object several times, and checks that it writes nothing.
+// checkSteady starts a second manager after the first, lets it reconcile every object several times, and checks that it
+// writes nothing.
 func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 	g := NewWithT(t)
 
@@ -270,7 +272,7 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 
 	for _, request := range requests[len(before):] {
 		// Skip other tests' requests, and the watches and lists that fill the manager's caches.
-		if request.Namespace != w.namespace || request.Verb == "watch" || request.Verb == "list" && !request.Live() {
+		if request.Namespace != w.namespace || request.Verb == "watch" || (request.Verb == "list" && !request.Live()) {
 			continue
 		}
 
@@ -279,8 +281,8 @@ func checkSteady(t *testing.T, w *tenant, events map[string]int32) {
 		reads[request.URI]++
 	}
 
-	// A new manager has no cached renders, so it may read an input once for each of four objects: the pool's TalosConfig, the
-	// TalosClusterConfig and two TalosConfigPatches.
+	// A new manager has no cached renders, so it may read an input once for each of four objects: the pool's TalosConfig,
+	// the TalosClusterConfig and two TalosConfigPatches.
 	for uri, count := range reads {
 		g.Expect(count).To(BeNumerically("<=", 4), "nothing is read live again: %s", uri)
 	}

@@ -52,22 +52,26 @@ func TestShippedPodMonitorMatchesTheManagerPods(t *testing.T) {
 		To(HaveField("Annotations", HaveKeyWithValue("kubernetes.io/service-account.name", prometheus)))
 
 	for job, provider := range map[string]installation.Components{"bootstrap-ichor": components, "control-plane-ichor": controlPlane} {
-		deployment := deploymentOf(g, provider.Others)
-		pod := deployment.Spec.Template
+		t.Run(job, func(t *testing.T) {
+			g := NewWithT(t)
 
-		g.Expect(monitor.NamespaceSelector.MatchNames).To(ContainElement(deployment.Namespace))
-		g.Expect(labels.SelectorFromSet(monitor.Selector.MatchLabels).Matches(labels.Set(pod.Labels))).To(BeTrue(), job)
-		g.Expect(pod.Labels).To(HaveKeyWithValue(monitor.JobLabel, job))
-		g.Expect(pod.Spec.Containers[0].Ports).To(ContainElement(HaveField("Name", endpoint.Port)))
+			deployment := deploymentOf(g, provider.Others)
+			pod := deployment.Spec.Template
 
-		g.Eventually(func() (*authorizationv1.SubjectAccessReview, error) {
-			return clientset(t).AuthorizationV1().SubjectAccessReviews().Create(t.Context(), &authorizationv1.SubjectAccessReview{
-				Spec: authorizationv1.SubjectAccessReviewSpec{
-					User:               "system:serviceaccount:monitoring:prometheus-k8s",
-					ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: deployment.Namespace, Verb: "watch", Resource: "pods"},
-				},
-			}, metav1.CreateOptions{})
-		}, waitTimeout, interval).Should(HaveField("Status.Allowed", BeTrue()))
+			g.Expect(monitor.NamespaceSelector.MatchNames).To(ContainElement(deployment.Namespace))
+			g.Expect(labels.SelectorFromSet(monitor.Selector.MatchLabels).Matches(labels.Set(pod.Labels))).To(BeTrue(), job)
+			g.Expect(pod.Labels).To(HaveKeyWithValue(monitor.JobLabel, job))
+			g.Expect(pod.Spec.Containers[0].Ports).To(ContainElement(HaveField("Name", endpoint.Port)))
+
+			g.Eventually(func() (*authorizationv1.SubjectAccessReview, error) {
+				return clientset(t).AuthorizationV1().SubjectAccessReviews().Create(t.Context(), &authorizationv1.SubjectAccessReview{
+					Spec: authorizationv1.SubjectAccessReviewSpec{
+						User:               "system:serviceaccount:monitoring:prometheus-k8s",
+						ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: deployment.Namespace, Verb: "watch", Resource: "pods"},
+					},
+				}, metav1.CreateOptions{})
+			}, waitTimeout, interval).Should(HaveField("Status.Allowed", BeTrue()))
+		})
 	}
 }
 

@@ -11,8 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/installation"
 )
 
-// With the namespaced kustomize overlay, a manager has its full RBAC permissions only in its own namespace, and cluster-wide only the few
-// roles listed here. The test catches a ClusterRoleBinding that the overlay failed to convert.
+// With the namespaced kustomize overlay, a manager has its full RBAC permissions only in its own namespace, and
+// cluster-wide only the few roles listed here. The test catches a ClusterRoleBinding that the overlay failed to
+// convert.
 func TestNamespacedOverlayConfinesPermissions(t *testing.T) {
 	tests := map[string]struct {
 		provider installation.Provider
@@ -41,8 +42,8 @@ func TestNamespacedOverlayConfinesPermissions(t *testing.T) {
 	}
 }
 
-// bound returns the roles that objects bind to the manager in the namespace. If namespace is empty, it returns the roles bound
-// cluster-wide.
+// bound returns the roles that objects bind to the manager in the namespace. If namespace is empty, it returns the
+// roles bound cluster-wide.
 func bound(g Gomega, objects []*unstructured.Unstructured, provider installation.Provider, namespace string) []string {
 	kind := "ClusterRoleBinding"
 	if namespace != "" {

@@ -98,7 +98,8 @@ func (w *tenant) secret(name string, values map[string]string) {
 			return err
 		}
 
-		secret.Data, secret.StringData = nil, values
+		secret.Data = nil
+		secret.StringData = values
 
 		if err == nil {
 			return admin.Update(w.t.Context(), secret)
@@ -125,7 +126,8 @@ func (w *tenant) pool(name string, change ...func(*bootstrapv1.TalosConfig)) {
 	w.owned(builder.Pool("c", name, 1), change...)
 }
 
-// owned creates a builder's objects and, as Cluster API would, makes the last one, a Machine or MachinePool, the owner of the TalosConfig.
+// owned creates a builder's objects and, as Cluster API would, makes the last one, a Machine or MachinePool, the owner
+// of the TalosConfig.
 func (w *tenant) owned(of builder.Builder, change ...func(*bootstrapv1.TalosConfig)) {
 	w.t.Helper()
 

@@ -34,7 +34,8 @@ func (w *tenant) take(resource string, verbs ...string) (give func()) {
 	role := &rbacv1.ClusterRole{}
 	w.Expect(admin.Get(w.t.Context(), client.ObjectKey{Name: managerRole}, role)).To(Succeed())
 
-	whole, group := slices.Clone(role.DeepCopy().Rules), ""
+	whole := slices.Clone(role.DeepCopy().Rules)
+	group := ""
 
 	for i := range role.Rules {
 		if rule := &role.Rules[i]; slices.Contains(rule.Resources, resource) {
@@ -87,8 +88,8 @@ func (w *tenant) steady(objects ...client.Object) {
 	w.Consistently(versions, tier.Pick("3s", "5s"), "200ms").Should(Equal(versions()), "an object is written for each try")
 }
 
-// The manager reports the missing permission once on each waiting object, loses nothing, and resumes when it is restored. Machines that
-// have their config are unaffected.
+// The manager reports the missing permission once on each waiting object, loses nothing, and resumes when it is
+// restored. Machines that have their config are unaffected.
 func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	w := newTenant(t, "permissions").withRegistry()
 	w.secret(builder.WireguardSecret, map[string]string{builder.WireguardKey: "yAnz5TF+lXXJte14tji3zlMNq+hd2rYUIgJBgB3fBmk="})
@@ -119,8 +120,8 @@ func TestManagerReportsRevokedPermissionsAndResumesOnceRestored(t *testing.T) {
 	w.Expect(m.Stop()).To(Succeed())
 }
 
-// startWithoutLists checks that a manager that may not list a kind logs that kind, acts on nothing, and exits if the wait times out. It
-// returns a manager that has just been given the permission, with Machine w-1 waiting.
+// startWithoutLists checks that a manager that may not list a kind logs that kind, acts on nothing, and exits if the
+// wait times out. It returns a manager that has just been given the permission, with Machine w-1 waiting.
 func (w *tenant) startWithoutLists() *manager {
 	give := w.take("secrets", "list", "watch")
 	w.ends()
@@ -148,7 +149,9 @@ func (w *tenant) withoutReads() {
 	w.secret("registry", map[string]string{"password": "hunter3-hunter3"})
 	w.machine("w-2")
 
-	machine, pool, config := &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosClusterConfig{}
+	machine := &bootstrapv1.TalosConfig{}
+	pool := &bootstrapv1.TalosConfig{}
+	config := &bootstrapv1.TalosClusterConfig{}
 
 	w.awaitCondition(machine, "w-2", "DataSecretAvailable", "NotAvailable", mayNotRead)
 	w.awaitCondition(machine, "w-2", "Ready", "NotReady", mayNotRead)
@@ -166,7 +169,8 @@ func (w *tenant) withoutReads() {
 }
 
 func (w *tenant) withoutCreates() {
-	give, machine := w.take("secrets", "create"), &bootstrapv1.TalosConfig{}
+	give := w.take("secrets", "create")
+	machine := &bootstrapv1.TalosConfig{}
 	w.machine("w-3")
 	w.awaitCondition(machine, "w-3", "DataSecretAvailable", "NotAvailable", "The API server rejected Secret w-3", "cannot create resource")
 	w.steady(machine)
@@ -175,7 +179,8 @@ func (w *tenant) withoutCreates() {
 }
 
 func (w *tenant) withoutPatches() {
-	give, pool := w.take("secrets", "patch"), &bootstrapv1.TalosConfig{}
+	give := w.take("secrets", "patch")
+	pool := &bootstrapv1.TalosConfig{}
 	w.secret("registry", map[string]string{"password": "hunter4-hunter4"})
 	w.awaitCondition(pool, "pool", "ConfigRendered", "RenderFailed", "The API server rejected the update of Secret pool: Forbidden", "missing RBAC permissions")
 	w.steady(pool)
@@ -196,15 +201,16 @@ func (w *tenant) withoutStatus() {
 	w.Expect(eventsOf(w)).To(HaveKeyWithValue("TalosConfig w-4: Warning StatusRefused", BeEquivalentTo(1)), "it is reported once")
 }
 
-// withoutTheRest checks that a running manager still produces bootstrap data while it may not record events, or list and watch Secrets.
+// withoutTheRest checks that a running manager still produces bootstrap data while it may not record events, or list
+// and watch Secrets.
 func (w *tenant) withoutTheRest() {
 	give := w.take("events", "create", "patch")
 	w.machine("w-5")
 	w.ready("w-5")
 	give()
 
-	// A running manager keeps working without list and watch on Secrets, because its open watches continue. Only a newly started manager
-	// would be blocked.
+	// A running manager keeps working without list and watch on Secrets, because its open watches continue. Only a newly
+	// started manager would be blocked.
 	give = w.take("secrets", "list", "watch")
 	w.machine("w-6")
 	w.ready("w-6")
@@ -213,8 +219,8 @@ func (w *tenant) withoutTheRest() {
 	w.Eventually(func() string { return string(w.ready("pool").Data["value"]) }).Should(ContainSubstring("hunter6-hunter6"))
 }
 
-// ends runs an in-process manager with a short cache sync timeout, and checks that it exits. The manager's error names the first kind whose
-// cache it waited for, and its log names the kind that it may not list.
+// ends runs an in-process manager with a short cache sync timeout, and checks that it exits. The manager's error names
+// the first kind whose cache it waited for, and its log names the kind that it may not list.
 func (w *tenant) ends() {
 	w.t.Helper()
 
@@ -225,13 +231,17 @@ func (w *tenant) ends() {
 	w.Expect(err).NotTo(HaveOccurred())
 
 	options := setup.NewOptions()
-	options.HealthAddress, options.LeaderElect = "0", false
-	options.WebhookPort, options.WebhookCertDir = webhooks.Port, webhooks.CertDir
-	options.Diagnostics.DiagnosticsAddress, options.Diagnostics.InsecureDiagnostics = "0", true
+	options.HealthAddress = "0"
+	options.LeaderElect = false
+	options.WebhookPort = webhooks.Port
+	options.WebhookCertDir = webhooks.CertDir
+	options.Diagnostics.DiagnosticsAddress = "0"
+	options.Diagnostics.InsecureDiagnostics = true
 	options.Diagnostics.TLSMinVersion = "VersionTLS12"
 
 	mgr, err := setup.NewManager(w.t.Context(), config, options, func(o *ctrl.Options) {
-		o.Controller.CacheSyncTimeout, o.Controller.SkipNameValidation = 2*time.Second, new(true)
+		o.Controller.CacheSyncTimeout = 2 * time.Second
+		o.Controller.SkipNameValidation = new(true)
 	})
 	w.Expect(err).NotTo(HaveOccurred())
 

@@ -21,15 +21,16 @@ const exampleNamespace = "my-clusters"
 // contract: a manager with --namespace reconciles only that namespace, and one with --watch-filter only labeled objects.
 func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	g := NewWithT(t)
-	w, elsewhere := newTenant(t, exampleNamespace).withRegistry(), newTenant(t, "elsewhere").withRegistry()
+	w := newTenant(t, exampleNamespace).withRegistry()
+	elsewhere := newTenant(t, "elsewhere").withRegistry()
 	user := installNamespaced(t, installation.Bootstrap)
 
 	elsewhere.machine("labelled", labelled(clusterv1.WatchLabel, "mine"))
 	w.machine("unlabelled")
 	w.machine("another", labelled(clusterv1.WatchLabel, "theirs"))
 
-	// Run with Cluster API's default feature gates, as in production. Some of those features track what the cache has seen, which must also
-	// work if the cache covers only one namespace.
+	// Run with Cluster API's default feature gates, as in production. Some of those features track what the cache has
+	// seen, which must also work if the cache covers only one namespace.
 	m := startWith(t, nil, "namespaced", user, "--namespace="+exampleNamespace, "--watch-filter=mine", "--insecure-diagnostics")
 
 	// The manager completes all its work, and its first write does not block later ones.
@@ -52,12 +53,13 @@ func TestManagerRespectsNamespaceAndWatchFilter(t *testing.T) {
 	expectOnlyNamespacedRequests(g, user)
 }
 
-// installNamespaced binds the roles of a provider's namespaced overlay to a separate ServiceAccount, because the default one already has
-// cluster-wide permissions. It returns that account's user name.
+// installNamespaced binds the roles of a provider's namespaced overlay to a separate ServiceAccount, because the
+// default one already has cluster-wide permissions. It returns that account's user name.
 func installNamespaced(t *testing.T, provider installation.Provider) string {
 	t.Helper()
 
-	g, account := NewWithT(t), "namespaced-"+provider.Namespace
+	g := NewWithT(t)
+	account := "namespaced-" + provider.Namespace
 
 	overlay, err := installation.Build(t.Context(), root, provider.Directory+"/namespaced")
 	g.Expect(err).NotTo(HaveOccurred())
@@ -74,7 +76,8 @@ func installNamespaced(t *testing.T, provider installation.Provider) string {
 	return "system:serviceaccount:" + provider.Namespace + ":" + account
 }
 
-// expectOnlyNamespacedRequests checks that no request was forbidden, and that all were for exampleNamespace or a cluster-wide resource.
+// expectOnlyNamespacedRequests checks that no request was forbidden, and that all were for exampleNamespace or a
+// cluster-wide resource.
 func expectOnlyNamespacedRequests(g *WithT, user string, clusterWide ...string) {
 	requests, err := cluster.Requests(user)
 	g.Expect(err).NotTo(HaveOccurred())
@@ -89,7 +92,8 @@ func expectOnlyNamespacedRequests(g *WithT, user string, clusterWide ...string) 
 	}
 }
 
-// rename points a ServiceAccount or role binding at another account, and prefixes the binding's name so that the default one survives.
+// rename points a ServiceAccount or role binding at another account, and prefixes the binding's name so that the
+// default one survives.
 func rename(g *WithT, component *unstructured.Unstructured, account string) {
 	if component.GetKind() == "ServiceAccount" {
 		component.SetName(account)

@@ -42,7 +42,8 @@ func (w *world) opened() *secrets.Bundle {
 func (w *world) expectSecretsMatchBundle() {
 	w.t.Helper()
 
-	bundle, owner := w.opened(), w.clusterOwner()
+	bundle := w.opened()
+	owner := w.clusterOwner()
 
 	for _, name := range ownSecrets {
 		secret := &corev1.Secret{}
@@ -68,8 +69,9 @@ func (w *world) none(names ...string) {
 	}
 }
 
-// Two active managers serve many clusters at once. Each cluster gets exactly one bundle, whichever TalosConfig is reconciled first, and all
-// its Secrets and machine configs derive from it. The managers agree on each status, and then stop writing.
+// Two active managers serve many clusters at once. Each cluster gets exactly one bundle, whichever TalosConfig is
+// reconciled first, and all its Secrets and machine configs derive from it. The managers agree on each status, and then
+// stop writing.
 func TestConcurrentManagersCreateOneBundlePerClusterAndStopWriting(t *testing.T) {
 	second := &requests{}
 
@@ -121,8 +123,8 @@ func TestConcurrentManagersCreateOneBundlePerClusterAndStopWriting(t *testing.T)
 	}
 }
 
-// CAs that exist before the bundle is generated are imported. Otherwise the kubeconfig would be signed by a CA that the cluster does not
-// trust.
+// CAs that exist before the bundle is generated are imported. Otherwise the kubeconfig would be signed by a CA that the
+// cluster does not trust.
 func TestSuppliedCAsAreImportedIntoTheBundle(t *testing.T) {
 	t.Parallel()
 
@@ -172,8 +174,8 @@ func TestSuppliedCAsAreImportedIntoTheBundle(t *testing.T) {
 	}
 }
 
-// Ichor uses a secrets bundle from another Talos provider without changing it. This bundle is like one from before Talos 1.3: its only
-// encryption key is AES-CBC, and its service account key is RSA.
+// Ichor uses a secrets bundle from another Talos provider without changing it. This bundle is like one from before
+// Talos 1.3: its only encryption key is AES-CBC, and its service account key is RSA.
 func TestBundleOfAnotherProviderIsAdoptedUnchanged(t *testing.T) {
 	const key = "Zm9ydHktdHdvLWJ5dGVzLW9mLWEta2V5LWZvci1hZXM="
 
@@ -185,7 +187,8 @@ func TestBundleOfAnotherProviderIsAdoptedUnchanged(t *testing.T) {
 	w.Expect(err).NotTo(HaveOccurred())
 
 	bundle.Certs.K8sServiceAccount = &x509.PEMEncodedKey{Key: certs.EncodePrivateKeyPEM(made)}
-	bundle.Secrets.SecretboxEncryptionSecret, bundle.Secrets.AESCBCEncryptionSecret = "", key
+	bundle.Secrets.SecretboxEncryptionSecret = ""
+	bundle.Secrets.AESCBCEncryptionSecret = key
 	before := encode(w, bundle)
 
 	w.secret("c-talos", map[string]string{secrets.BundleKey: before})

@@ -82,6 +82,7 @@ func TestMultipleClusterConfigsForOneClusterAreAnError(t *testing.T) {
 	w.change(second, "second", func() { metav1.SetMetaDataAnnotation(&second.ObjectMeta, "test.example.com/again", "1") })
 	w.delete(second, "second")
 	w.reports("c", "Ready", "True", "Ready")
-	// Poll, because the request log records the status patch only when its response arrives, which can be after the new status is visible.
+	// Poll, because the request log records the status patch only when its response arrives, which can be after the new
+	// status is visible.
 	w.Eventually(since).Should(ConsistOf("PATCH talosclusterconfigs/c/status"))
 }

@@ -65,7 +65,8 @@ func TestDeletedSecretsAreRestoredFromTheBundle(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// A restored backup has no owner references, and clusterctl move depends on them. The Cluster becomes the owner again, under its new UID.
+// A restored backup has no owner references, and clusterctl move depends on them. The Cluster becomes the owner again,
+// under its new UID.
 func TestSecretsRestoredFromBackupRegainTheirOwnerReference(t *testing.T) {
 	w := running(t)
 
@@ -74,7 +75,10 @@ func TestSecretsRestoredFromBackupRegainTheirOwnerReference(t *testing.T) {
 
 	for _, name := range ownSecrets {
 		secret := &corev1.Secret{}
-		w.change(secret, name, func() { secret.OwnerReferences, secret.Labels = nil, nil })
+		w.change(secret, name, func() {
+			secret.OwnerReferences = nil
+			secret.Labels = nil
+		})
 	}
 
 	w.change(owner, "c", func() { owner.Spec.Paused = nil })
@@ -216,7 +220,8 @@ func TestUserWrittenTalosconfigIsPreserved(t *testing.T) {
 	w.Expect(parsed(w).Contexts["c"].Endpoints).To(Equal([]string{"192.0.2.1"}))
 }
 
-// Other Talos providers in the same management cluster use the same Secret names as Ichor, so Ichor must not modify their Secrets.
+// Other Talos providers in the same management cluster use the same Secret names as Ichor, so Ichor must not modify
+// their Secrets.
 func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()
@@ -240,8 +245,8 @@ func TestClustersOfOtherProvidersAreLeftAlone(t *testing.T) {
 
 const acceptedCAsYAML = clusterConfigYAML + "  acceptedCAsSecretRef: {name: roots}\n"
 
-// Additional CAs that nodes must trust during a CA rotation appear in the configs of new machines. If one is invalid, the error identifies
-// it without quoting its content.
+// Additional CAs that nodes must trust during a CA rotation appear in the configs of new machines. If one is invalid,
+// the error identifies it without quoting its content.
 func TestAcceptedCAsReachNewMachines(t *testing.T) {
 	w := newWorld(t)
 	w.bundle()

@@ -19,7 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// Each patch is reconciled at most twice per batching delay, not once per change: once to start the wait, and once to compute its status.
+// Each patch is reconciled at most twice per batching delay, not once per change: once to start the wait, and once to
+// compute its status.
 func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 	// The many renders would delay the status updates that other tests wait for.
 	w := newWorldAlone(t)
@@ -37,7 +38,8 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 	}
 
 	changeEachMachine := func(applied int, change func(name string)) {
-		began, logged := time.Now(), logs.size()
+		began := time.Now()
+		logged := logs.size()
 
 		for i := range machines {
 			change(fmt.Sprint("w-", i))
@@ -50,12 +52,15 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 		reconciles := func(kind string) int {
 			return occurrences(logs.lines(logged), `"Reconciling"`, " "+kind+`="`+w.namespace+"/")
 		}
-		ofPatches, ofConfig, limit := reconciles("TalosConfigPatch"), reconciles("TalosClusterConfig"), 2*(int(time.Since(began)/settle)+2)
+		ofPatches := reconciles("TalosConfigPatch")
+		ofConfig := reconciles("TalosClusterConfig")
+		limit := 2 * (int(time.Since(began)/settle) + 2)
 		w.Expect(ofPatches).To(And(BeNumerically(">=", patches), BeNumerically("<=", patches*limit)))
 		w.Expect(ofConfig).To(BeNumerically("<=", limit))
 	}
 
-	// The first render creates the Cluster's own Secrets. Each of them reconciles the TalosClusterConfig at once, which is not a cost per Machine.
+	// The first render creates the Cluster's own Secrets. Each of them reconciles the TalosClusterConfig at once, which is
+	// not a cost per Machine.
 	w.machineOf("first")
 	w.ready("first")
 	w.rests()
@@ -68,14 +73,16 @@ func TestChangeIsEvaluatedOnceForAllPatches(t *testing.T) {
 		})
 	})
 
-	since, patch := w.rests(), &bootstrapv1.TalosConfigPatch{}
+	since := w.rests()
+	patch := &bootstrapv1.TalosConfigPatch{}
 	w.change(patch, "p0", func() { patch.Spec.Documents[0].SysctlConfig.Params["kernel.x0"] = "2" })
 	w.counts("p0", int32(1+machines), 0)
 	w.rests()
 	w.Expect(occurrences(since(), "PATCH talosconfigpatches")).To(Equal(1), "the status of the others is unchanged")
 }
 
-// Many Clusters share one TalosClusterConfig. When one Cluster's Secret changes, the manager must not check the other Clusters again.
+// Many Clusters share one TalosClusterConfig. When one Cluster's Secret changes, the manager must not check the other
+// Clusters again.
 func TestSecretChangeRechecksOnlyItsOwnCluster(t *testing.T) {
 	const clusters = 10
 
@@ -83,7 +90,8 @@ func TestSecretChangeRechecksOnlyItsOwnCluster(t *testing.T) {
 	bundle := w.otherBundle()
 
 	for i := range clusters {
-		name, owner := fmt.Sprint("c-", i), &clusterv1.Cluster{}
+		name := fmt.Sprint("c-", i)
+		owner := &clusterv1.Cluster{}
 		w.create(strings.ReplaceAll(clusterYAML, "name: c", "name: "+name))
 		w.get(owner, name)
 

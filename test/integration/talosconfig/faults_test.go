@@ -14,8 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// fault is a test case with an error in a TalosConfig's inputs. The TalosConfig must report the error and get no data Secret. Fixing the
-// input must trigger a reconcile.
+// fault is a test case with an error in a TalosConfig's inputs. The TalosConfig must report the error and get no data
+// Secret. Fixing the input must trigger a reconcile.
 type fault struct {
 	// make creates the inputs. The Cluster already exists; Machine w-1 is created afterwards.
 	make func(*world)
@@ -223,7 +223,10 @@ var faults = map[string]fault{
 func changeRegistry(values map[string]string) func(*world) {
 	return func(w *world) {
 		secret := &corev1.Secret{}
-		w.change(secret, "registry", func() { secret.Data, secret.StringData = nil, values })
+		w.change(secret, "registry", func() {
+			secret.Data = nil
+			secret.StringData = values
+		})
 	}
 }
 

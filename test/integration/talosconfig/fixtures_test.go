@@ -21,8 +21,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// clusterYAML is the manifest of Cluster "c". Its infrastructure cluster is listed first, because Cluster API waits 30 seconds before
-// looking again for one that is missing.
+// clusterYAML is the manifest of Cluster "c". Its infrastructure cluster is listed first, because Cluster API waits 30
+// seconds before looking again for one that is missing.
 const clusterYAML = `
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: GenericInfrastructureCluster
@@ -95,7 +95,8 @@ spec:
 
 var machineTemplate = template.Must(template.New("machine").Parse(machineYAML))
 
-// machine creates a Machine with its TalosConfig. labels is the content of a YAML flow mapping; spec is added to the TalosConfig's spec.
+// machine creates a Machine with its TalosConfig. labels is the content of a YAML flow mapping; spec is added to the
+// TalosConfig's spec.
 func (w *world) machine(name, labels, spec string) {
 	w.t.Helper()
 
@@ -124,8 +125,8 @@ func machineWithData(name, secret string) string {
 	return bareMachine(name) + "    dataSecretName: " + secret + "\n"
 }
 
-// ownedConfig creates a TalosConfig with the owner reference and label that Cluster API would set later. It first reads the owning object,
-// which has the same name as the TalosConfig, into owner.
+// ownedConfig creates a TalosConfig with the owner reference and label that Cluster API would set later. It first reads
+// the owning object, which has the same name as the TalosConfig, into owner.
 func (w *world) ownedConfig(name, kind string, owner client.Object) {
 	w.t.Helper()
 	w.get(owner, name)
@@ -152,7 +153,8 @@ const (
 	controlPlane = `cluster.x-k8s.io/control-plane: ""`
 )
 
-// sharedBundle is a secrets bundle whose keys take a millisecond to generate. All tests that do not cover bundle generation share it.
+// sharedBundle is a secrets bundle whose keys take a millisecond to generate. All tests that do not cover bundle
+// generation share it.
 var sharedBundle = sync.OnceValues(newBundle)
 
 func newBundle() (*secrets.Bundle, error) {

@@ -14,8 +14,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// A data Secret is named after its TalosConfig. If that name is reserved for a cluster-wide Secret, such as <cluster>-ca, the reconciler
-// creates no data Secret, even if admission accepted the TalosConfig.
+// A data Secret is named after its TalosConfig. If that name is reserved for a cluster-wide Secret, such as
+// <cluster>-ca, the reconciler creates no data Secret, even if admission accepted the TalosConfig.
 func TestReservedSecretNamesAreRejected(t *testing.T) {
 	w := newCluster(t)
 
@@ -124,8 +124,8 @@ func TestUnlabeledSecretIsStillFound(t *testing.T) {
 	w.Eventually(func() map[string]string { w.get(secret, "w-1"); return secret.Labels }).Should(HaveKeyWithValue(clusterv1.ClusterNameLabel, "c"))
 	w.Eventually(func() string { return conditions.GetReason(w.config("w-1"), dataSecret) }).Should(Equal("Available"))
 
-	// A foreign Secret already has the name w-2. The reconciler must detect that without rendering the config or trying to create the
-	// Secret.
+	// A foreign Secret already has the name w-2. The reconciler must detect that without rendering the config or trying to
+	// create the Secret.
 	w.secret("w-2", map[string]string{"value": "foreign"})
 	w.machine("w-2", worker, "")
 	w.condition("w-2", dataSecret, "ForeignSecret")

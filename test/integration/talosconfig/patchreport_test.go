@@ -78,8 +78,8 @@ spec:
 	w.counts("sysctls", 3, 1)
 	w.counts("again", 2, 0)
 
-	// Once a Machine records which patch generation its node runs, that record overrides its bootstrap config. The patch counts as applied
-	// only on nodes that run its current generation.
+	// Once a Machine records which patch generation its node runs, that record overrides its bootstrap config. The patch
+	// counts as applied only on nodes that run its current generation.
 	for i, name := range []string{"w-1", "w-2"} {
 		w.runs(name, 2-i)
 		w.counts("sysctls", 3, int32(i))
@@ -98,7 +98,8 @@ spec:
 	w.Consistently(since, 3*settle).Should(BeEmpty())
 }
 
-// A render error names the machine, layer, patch, document and field. An error caused by another object is attributed to that object.
+// A render error names the machine, layer, patch, document and field. An error caused by another object is attributed
+// to that object.
 func TestPatchErrorsNameTheirSource(t *testing.T) {
 	w := newCluster(t)
 	w.create(patchYAML)

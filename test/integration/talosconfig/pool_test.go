@@ -101,8 +101,8 @@ func TestMachinePoolSecretIsUpdatedWhenItsInputsChange(t *testing.T) {
 	w.Expect(since()).To(BeEmpty())
 	w.Expect(w.config("pool").Status.ConfigContract).To(Equal("v1.14"))
 
-	// A config contract set in the TalosConfig applies to the pool's new instances and stays pinned. A contract that the instances' Talos
-	// version cannot read is rejected.
+	// A config contract set in the TalosConfig applies to the pool's new instances and stays pinned. A contract that the
+	// instances' Talos version cannot read is rejected.
 	config := &bootstrapv1.TalosConfig{}
 	w.change(config, "pool", func() { config.Spec.ConfigContract = "v1.13" })
 	w.Eventually(func() string { return w.config("pool").Status.ConfigContract }).Should(Equal("v1.13"))
@@ -192,20 +192,22 @@ func TestMachinePoolSecretIsRestoredIfItsValueOrHashAnnotationIsRemoved(t *testi
 		"no value": func() { secret.Data = map[string][]byte{"other": []byte("kept")} },
 		"no hash":  func() { delete(secret.Annotations, bootstrapv1.RenderedHashAnnotation) },
 	} {
-		w.change(secret, "pool", damage)
-		w.Eventually(func(g Gomega) {
-			now := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "pool"}}
-			g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(now), now)).To(Succeed())
-			g.Expect(now.Data["value"]).To(Equal(before.Data["value"]))
-			g.Expect(now.Annotations).To(HaveKeyWithValue(bootstrapv1.RenderedHashAnnotation, before.Annotations[bootstrapv1.RenderedHashAnnotation]))
-		}).Should(Succeed(), name)
+		t.Run(name, func(t *testing.T) {
+			w.change(secret, "pool", damage)
+			w.Eventually(func(g Gomega) {
+				now := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "pool"}}
+				g.Expect(admin.Get(t.Context(), client.ObjectKeyFromObject(now), now)).To(Succeed())
+				g.Expect(now.Data["value"]).To(Equal(before.Data["value"]))
+				g.Expect(now.Annotations).To(HaveKeyWithValue(bootstrapv1.RenderedHashAnnotation, before.Annotations[bootstrapv1.RenderedHashAnnotation]))
+			}).Should(Succeed(), name)
+		})
 	}
 
 	w.Eventually(w.events("pool")).Should(ContainElement("DataSecretUpdated"))
 }
 
-// A pool Secret that an older Ichor rendered differently is kept until an input changes: upgrading Ichor must not replace the instances of
-// every pool. Neither must a move, which changes every UID and resource version.
+// A pool Secret that an older Ichor rendered differently is kept until an input changes: upgrading Ichor must not
+// replace the instances of every pool. Neither must a move, which changes every UID and resource version.
 func TestPoolSecretSurvivesAnIchorUpgradeAndAMove(t *testing.T) {
 	w := newRegistryCluster(t, registryYAML)
 	w.create(patchYAML)
@@ -239,8 +241,9 @@ func TestPoolSecretSurvivesAnIchorUpgradeAndAMove(t *testing.T) {
 	w.Eventually(w.events("pool")).Should(ContainElement("DataSecretUpdated"))
 }
 
-// Managers of different builds can render different configs from the same inputs. Even if the other manager overwrites every config that
-// differs from its own, this one writes once per input change, so the two do not fight over the Secret.
+// Managers of different builds can render different configs from the same inputs. Even if the other manager overwrites
+// every config that differs from its own, this one writes once per input change, so the two do not fight over the
+// Secret.
 func TestManagersOfDifferentBuildsDoNotFightOverAPoolSecret(t *testing.T) {
 	w := newCluster(t)
 

@@ -20,7 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// sent returns "METHOD PATH" for a request for the named Secret in the test's namespace, or for the Secret collection if name is empty.
+// sent returns "METHOD PATH" for a request for the named Secret in the test's namespace, or for the Secret collection
+// if name is empty.
 func (w *world) sent(method, name string) string {
 	request := method + " /api/v1/namespaces/" + w.namespace + "/secrets"
 	if name != "" {
@@ -30,7 +31,8 @@ func (w *world) sent(method, name string) string {
 	return request
 }
 
-// When two managers create a cluster's secrets concurrently, the winner's config contract also applies to the loser's first machine.
+// When two managers create a cluster's secrets concurrently, the winner's config contract also applies to the loser's
+// first machine.
 func TestFirstBundlePinsTheConfigContract(t *testing.T) {
 	w := newClusterWithoutBundle(t)
 
@@ -53,8 +55,8 @@ func TestFirstBundlePinsTheConfigContract(t *testing.T) {
 	w.expectSecretsMatchBundle()
 }
 
-// unreported adds the paused annotation to the object in a manifest. The object's own controller then does not read the Secrets that it
-// references, so any such read comes from a render.
+// unreported adds the paused annotation to the object in a manifest. The object's own controller then does not read the
+// Secrets that it references, so any such read comes from a render.
 func unreported(text string) string {
 	return strings.Replace(text, "metadata: {", `metadata: {annotations: {cluster.x-k8s.io/paused: ""}, `, 1)
 }
@@ -80,8 +82,8 @@ func TestPauseDuringARenderPreventsTheWrite(t *testing.T) {
 	w.ready("w-1")
 }
 
-// A Machine and TalosConfig that are recreated under the same names during a render get their own Secret. Nothing owned by the deleted
-// objects remains.
+// A Machine and TalosConfig that are recreated under the same names during a render get their own Secret. Nothing owned
+// by the deleted objects remains.
 func TestMachineRecreatedDuringARenderGetsItsOwnSecret(t *testing.T) {
 	w := newRegistryCluster(t, unreported(registryYAML))
 
@@ -113,7 +115,8 @@ func (w *world) patchList() string {
 	return "GET /apis/bootstrap.ichor.maesh.dev/v1alpha1/namespaces/" + w.namespace + "/talosconfigpatches"
 }
 
-// A machine boots only once, so its config must include a patch that was created before it, even if the cache has not seen the patch yet.
+// A machine boots only once, so its config must include a patch that was created before it, even if the cache has not
+// seen the patch yet.
 func TestPatchCreatedRightBeforeItsMachineIsApplied(t *testing.T) {
 	w := newCluster(t)
 
@@ -153,8 +156,8 @@ func TestConcurrentRendersShareALiveListOfPatches(t *testing.T) {
 
 func TestPoolDeletedDuringARenderGetsNoSecret(t *testing.T) {
 	w := newRegistryCluster(t, unreported(registryYAML))
-	// Give the pool an infrastructure kind that Cluster API can query: it finishes deleting a MachinePool only after seeing that the
-	// infrastructure object is gone.
+	// Give the pool an infrastructure kind that Cluster API can query: it finishes deleting a MachinePool only after
+	// seeing that the infrastructure object is gone.
 	w.create(strings.Replace(poolYAML, "kind: GenericInfrastructureMachinePool", "kind: GenericInfrastructureMachine", 1))
 
 	defer traffic.before(w.sent("GET", "registry"), func() {
@@ -183,8 +186,8 @@ func (w *world) machineOf(name string) {
 	w.ownedConfig(name, "Machine", &clusterv1.Machine{})
 }
 
-// A Secret derived from the secrets bundle is deleted during the first machine's render. In the end, all cluster-wide Secrets and the
-// machine's config must match the same bundle.
+// A Secret derived from the secrets bundle is deleted during the first machine's render. In the end, all cluster-wide
+// Secrets and the machine's config must match the same bundle.
 func TestSecretsDeletedDuringCreationConverge(t *testing.T) {
 	t.Parallel()
 
@@ -195,8 +198,8 @@ func TestSecretsDeletedDuringCreationConverge(t *testing.T) {
 			w.create(unreported(registryYAML))
 			w.secret("registry", map[string]string{"password": registryPassword})
 
-			// Delete the Secret in the middle of the render, just before the registry Secret is read. All cluster-wide Secrets exist by
-			// then.
+			// Delete the Secret in the middle of the render, just before the registry Secret is read. All cluster-wide Secrets
+			// exist by then.
 			defer traffic.before(w.sent("GET", "registry"), func() { w.delete(&corev1.Secret{}, name) })()
 
 			w.machine("w-1", worker, "")

@@ -48,8 +48,8 @@ func TestMachineWaitsForASecretReferencedByAPatch(t *testing.T) {
 	w.Expect(string(w.ready("w-1").Data["value"])).To(ContainSubstring("privateKey: " + wireguardKey + "\n"))
 	w.Expect(w.config("w-1").Status.Inputs).To(ContainElement(bootstrapv1.RenderedInput{Kind: "Secret", Name: "wireguard", Layer: "Cluster"}))
 
-	// Wait for the result of everything that follows the render, because a busy manager can be silent for longer than rests waits and still
-	// have work left.
+	// Wait for the result of everything that follows the render, because a busy manager can be silent for longer than
+	// rests waits and still have work left.
 	w.handedOver("w-1")
 	w.Eventually(read[corev1.Secret](w, "c-talosconfig")).ShouldNot(BeNil())
 	w.Eventually(read[corev1.Secret](w, "wireguard")).Should(HaveField("Labels", HaveKey(moveLabel)))

@@ -84,8 +84,8 @@ func TestSecretRejectedByAPolicyIsReported(t *testing.T) {
 	}
 }
 
-// policy makes the API server reject Secret w-1 in the test namespace with the message, a CEL expression. It returns a function that
-// removes the policy.
+// policy makes the API server reject Secret w-1 in the test namespace with the message, a CEL expression. It returns a
+// function that removes the policy.
 func (w *world) policy(message string) func() {
 	w.t.Helper()
 
@@ -128,8 +128,8 @@ func (w *world) policy(message string) func() {
 	}
 }
 
-// If an admission webhook denies the creation of a Secret or does not respond, the TalosConfig reports that in the condition that
-// previously reported waiting.
+// If an admission webhook denies the creation of a Secret or does not respond, the TalosConfig reports that in the
+// condition that previously reported waiting.
 func TestSecretRejectedByAWebhookIsReported(t *testing.T) {
 	t.Parallel()
 

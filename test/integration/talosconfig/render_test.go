@@ -39,8 +39,9 @@ spec:
     sysctlConfig: {params: {vm.max_map_count: "262144"}}
 `
 
-// End to end: a cluster with only Machines gets its secrets, each Machine gets its config, and Cluster API copies the data Secret names.
-// contract: the data Secret has the name, label, type, owner and key that the infrastructure provider expects.
+// End to end: a cluster with only Machines gets its secrets, each Machine gets its config, and Cluster API copies the
+// data Secret names. contract: the data Secret has the name, label, type, owner and key that the infrastructure
+// provider expects.
 func TestEachMachineGetsADataSecretWithItsRenderedConfig(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})
@@ -65,7 +66,8 @@ func TestEachMachineGetsADataSecretWithItsRenderedConfig(t *testing.T) {
 		w.Expect(rendered.Machine().Type().String()).To(Equal(machineType))
 		w.Expect(string(secret.Data["value"])).To(And(ContainSubstring(registryPassword), ContainSubstring("vm.max_map_count")))
 
-		// Choosing a config contract does not imply an installation. A machine that boots from a platform image must not install on disk "".
+		// Choosing a config contract does not imply an installation. A machine that boots from a platform image must not
+		// install on disk "".
 		w.Expect(string(secret.Data["value"])).NotTo(Or(contains("UnattendedInstallConfig", "install:", "installer")...))
 
 		status := config.Status
@@ -131,7 +133,8 @@ func TestTalosConfigBecomesReadyWithOneSecretAndOneStatusWrite(t *testing.T) {
 
 	w.create(bareMachine("second"))
 
-	// Wait until the manager has cached the Machine. Otherwise it would make an extra status write to report waiting for the Machine.
+	// Wait until the manager has cached the Machine. Otherwise it would make an extra status write to report waiting for
+	// the Machine.
 	machine := &clusterv1.Machine{}
 	w.get(machine, "second")
 	w.seen(machine)

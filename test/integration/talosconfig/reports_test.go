@@ -46,8 +46,8 @@ func TestClusterConfigReportsAndClearsSecretErrors(t *testing.T) {
 		w.reports("c", "Ready", "True", "Ready")
 	}
 
-	// The TalosClusterConfig's status follows the Secrets that it references. Check it with a different bundle, with no bundle reference,
-	// and with missing CAs.
+	// The TalosClusterConfig's status follows the Secrets that it references. Check it with a different bundle, with no
+	// bundle reference, and with missing CAs.
 	config := &bootstrapv1.TalosClusterConfig{}
 	w.secret("other", map[string]string{"bundle": encode(w, other)})
 	w.change(config, "c", func() { config.Spec.SecretsRef = &corev1.LocalObjectReference{Name: "other"} })
@@ -92,8 +92,8 @@ func TestLeftoverSecretsAreAdoptedOnceAMachineUsesThem(t *testing.T) {
 
 	secret := &corev1.Secret{StringData: map[string]string{secrets.BundleKey: encode(w, bundle)}}
 	w.named(secret, "c-talos")
-	// Make the bundle owned by a deleted Cluster of the same name. The owner reference has an unknown API version, so that the garbage
-	// collector does not delete the Secret.
+	// Make the bundle owned by a deleted Cluster of the same name. The owner reference has an unknown API version, so that
+	// the garbage collector does not delete the Secret.
 	secret.OwnerReferences = []metav1.OwnerReference{{APIVersion: "cluster.x-k8s.io/v1beta9", Kind: "Cluster", Name: "c", UID: "before"}}
 	w.Expect(admin.Create(t.Context(), secret)).To(Succeed())
 	w.machine("w-1", worker, "")
@@ -125,8 +125,8 @@ func TestSelectorsAreReevaluatedWhenClusterOrMachineLabelsChange(t *testing.T) {
 	w.patchReports("sysctls", "Effective", "Unknown", "NoCluster", ContainSubstring("spec.clusterSelector selects none"))
 	w.counts("sysctls", 0, 0)
 
-	// Restore the Cluster's label so that the patch selects it again. Then change the Machine's label so that the patch no longer selects
-	// the Machine.
+	// Restore the Cluster's label so that the patch selects it again. Then change the Machine's label so that the patch no
+	// longer selects the Machine.
 	w.change(owner, "c", func() { owner.Labels["site"] = "lab" })
 	w.reports("c", "SecretsBundleAvailable", "True", "Available")
 	w.counts("sysctls", 1, 0)
@@ -137,17 +137,22 @@ func TestSelectorsAreReevaluatedWhenClusterOrMachineLabelsChange(t *testing.T) {
 	w.patchReports("sysctls", "Effective", "Unknown", "NoMachines", Equal("Cluster c has no machine that machineSelector selects"))
 
 	// Create a TalosClusterConfig with a misspelled Cluster name, and a patch that applies only by reference.
-	config, patch := &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
-	w.change(config, "c", func() { config.Spec.ClusterSelector, config.Spec.ClusterName = nil, "cc" })
+	config := &bootstrapv1.TalosClusterConfig{}
+	patch := &bootstrapv1.TalosConfigPatch{}
+	w.change(config, "c", func() {
+		config.Spec.ClusterSelector = nil
+		config.Spec.ClusterName = "cc"
+	})
 	w.reports("c", "SecretsBundleAvailable", "False", "NoCluster", ContainSubstring(`Cluster "cc" does not exist`))
 	w.change(patch, "sysctls", func() {
-		patch.Spec.ClusterSelector, patch.Spec.MachineSelector = nil, nil
+		patch.Spec.ClusterSelector = nil
+		patch.Spec.MachineSelector = nil
 	})
 	w.patchReports("sysctls", "Effective", "Unknown", "NoMachines", ContainSubstring("spec.patchRefs"))
 }
 
-// A paused object reports the pause for its latest generation, so that a tool which waits for observedGeneration is not blocked. It catches
-// up when unpaused.
+// A paused object reports the pause for its latest generation, so that a tool which waits for observedGeneration is not
+// blocked. It catches up when unpaused.
 func TestPausedObjectsUpdateObservedGenerationAndResume(t *testing.T) {
 	w := newCluster(t)
 	w.create(patchYAML)
@@ -158,7 +163,9 @@ func TestPausedObjectsUpdateObservedGenerationAndResume(t *testing.T) {
 
 	pause := func(object metav1.Object) { object.SetAnnotations(map[string]string{clusterv1.PausedAnnotation: ""}) }
 
-	config, clusterConfig, patch := &bootstrapv1.TalosConfig{}, &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
+	config := &bootstrapv1.TalosConfig{}
+	clusterConfig := &bootstrapv1.TalosClusterConfig{}
+	patch := &bootstrapv1.TalosConfigPatch{}
 	w.change(config, "w-1", func() { pause(config); config.Spec.PatchRefs = []bootstrapv1.PatchReference{{Name: "sysctls"}} })
 	w.change(clusterConfig, "c", func() { pause(clusterConfig); clusterConfig.Spec.CertSANs = []string{"a.example.com"} })
 	w.change(patch, "sysctls", func() { pause(patch); patch.Spec.Priority = new(int32(7)) })
@@ -174,8 +181,8 @@ func TestPausedObjectsUpdateObservedGenerationAndResume(t *testing.T) {
 	w.patchReports("sysctls", "Paused", "False", "NotPaused")
 }
 
-// The clusterctl move label is set once, but not while the Cluster is paused or without RBAC permission. The manager does not fight other
-// controllers over it.
+// The clusterctl move label is set once, but not while the Cluster is paused or without RBAC permission. The manager
+// does not fight other controllers over it.
 func TestReferencedObjectsAreLabeledForMove(t *testing.T) {
 	w := newCluster(t)
 

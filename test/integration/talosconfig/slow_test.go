@@ -16,7 +16,8 @@ import (
 // patchLag delays the manager's watch of TalosConfigPatches, in nanoseconds.
 var patchLag atomic.Int64
 
-// lagging wraps the response of a TalosConfigPatch watch so that its events are delayed by patchLag. It leaves other responses unchanged.
+// lagging wraps the response of a TalosConfigPatch watch so that its events are delayed by patchLag. It leaves other
+// responses unchanged.
 func lagging(request *http.Request, response *http.Response) {
 	if request.URL.Query().Get("watch") == "true" && strings.HasSuffix(request.URL.Path, "/talosconfigpatches") {
 		response.Body = lagged{response.Body, request.Context().Done()}

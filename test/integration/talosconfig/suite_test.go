@@ -37,8 +37,8 @@ const managerUser = "system:serviceaccount:ichor-bootstrap-system:ichor-bootstra
 // settle is how long the manager batches changes before it updates the status of patches: a tenth of the production value.
 const settle = 500 * time.Millisecond
 
-// The management cluster of this package: a real API server with the real Cluster API core manager, and the manager of the
-// bootstrap provider in this process.
+// The management cluster of this package: a real API server with the real Cluster API core manager, and the manager of
+// the bootstrap provider in this process.
 var (
 	cluster *harness.ManagementCluster
 	admin   client.Client
@@ -119,8 +119,8 @@ func run(m *testing.M) (code int, err error) {
 
 	code = m.Run()
 
-	// After a failure, print the panics that controllers recovered from. The log may be the only sign of such a panic, because a test that
-	// has finished can no longer be marked as failed.
+	// After a failure, print the panics that controllers recovered from. The log may be the only sign of such a panic,
+	// because a test that has finished can no longer be marked as failed.
 	if code != 0 {
 		for line := range strings.Lines(logs.String()) {
 			if strings.Contains(line, "[recovered]") {
@@ -164,7 +164,8 @@ func startManager(ctx context.Context, counter *requests) (func() error, error) 
 	// Generating an RSA key takes ten seconds under the race detector. TestBundleOfAnotherProviderIsAdoptedUnchanged covers RSA.
 	options.Bundle = []secrets.Option{secrets.WithECDSAServiceAccountKey()}
 	options.HealthAddress = "0"
-	options.WebhookPort, options.WebhookCertDir = webhooks.Port, webhooks.CertDir
+	options.WebhookPort = webhooks.Port
+	options.WebhookCertDir = webhooks.CertDir
 	options.Diagnostics.DiagnosticsAddress = "0"
 	options.Diagnostics.InsecureDiagnostics = true
 	options.Diagnostics.TLSMinVersion = "VersionTLS12"
@@ -174,8 +175,8 @@ func startManager(ctx context.Context, counter *requests) (func() error, error) 
 	mgr, err := setup.NewManager(ctx, config, options, func(o *ctrl.Options) {
 		// Skip the check for unique controller names, because several managers run in this process.
 		o.Controller.SkipNameValidation = new(true)
-		// In production the Pod's grace period limits shutdown. Here a worker may be mid-render on a busy machine, and a shutdown timeout
-		// would fail the package after the last test.
+		// In production the Pod's grace period limits shutdown. Here a worker may be mid-render on a busy machine, and a
+		// shutdown timeout would fail the package after the last test.
 		o.GracefulShutdownTimeout = new(waitTimeout)
 	})
 	if err != nil {
@@ -258,7 +259,8 @@ type hook struct {
 	done  chan struct{}
 }
 
-// answer is an interceptor: given the transport to the API server, it returns a transport that may replace the server's responses.
+// answer is an interceptor: given the transport to the API server, it returns a transport that may replace the server's
+// responses.
 type answer func(server http.RoundTripper) http.RoundTripper
 
 // intercept changes the responses to all further requests in a namespace.
@@ -288,8 +290,9 @@ func (r *requests) server(request *http.Request, server http.RoundTripper) http.
 	return server
 }
 
-// before runs a function once, right before the next matching request, such as "POST /api/v1/namespaces/NAMESPACE/secrets". The test must
-// defer the returned function, which waits for it. Otherwise a failure after the test has ended fails the package without a message.
+// before runs a function once, right before the next matching request, such as "POST
+// /api/v1/namespaces/NAMESPACE/secrets". The test must defer the returned function, which waits for it. Otherwise a
+// failure after the test has ended fails the package without a message.
 func (r *requests) before(request string, do func()) (end func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

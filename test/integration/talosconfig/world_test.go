@@ -126,7 +126,8 @@ func (w *world) named(object client.Object, name string) {
 	object.SetName(name)
 }
 
-// seen waits until the manager's cache has the object as the test just wrote it. Otherwise the test's next write may arrive first.
+// seen waits until the manager's cache has the object as the test just wrote it. Otherwise the test's next write may
+// arrive first.
 func (w *world) seen(object client.Object) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {
@@ -196,7 +197,8 @@ func (w *world) handedOver(name string) {
 	}).Should(HaveValue(Equal(name)))
 }
 
-// condition waits until the named TalosConfig's condition is False with the given reason and a matching message, and returns the message.
+// condition waits until the named TalosConfig's condition is False with the given reason and a matching message, and
+// returns the message.
 func (w *world) condition(name, conditionType, reason string, message ...types.GomegaMatcher) string {
 	w.t.Helper()
 
@@ -281,8 +283,8 @@ func (w *world) clusterOwner() metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "Cluster", Name: owner.Name, UID: owner.UID}
 }
 
-// rests waits until the manager has been idle for longer than the batching delay, because other reconcilers react to newly created Secrets.
-// It returns a function that lists the requests since then.
+// rests waits until the manager has been idle for longer than the batching delay, because other reconcilers react to
+// newly created Secrets. It returns a function that lists the requests since then.
 func (w *world) rests() (since func() []string) {
 	w.t.Helper()
 

@@ -53,8 +53,8 @@ func respond(request *http.Request, code int, reason metav1.StatusReason, messag
 	}, nil
 }
 
-// afterwards returns an interceptor that lets the API server perform the request, but gives the client the response from instead. This
-// simulates a write that takes effect although it appears to fail.
+// afterwards returns an interceptor that lets the API server perform the request, but gives the client the response
+// from instead. This simulates a write that takes effect although it appears to fail.
 func afterwards(instead answer) answer {
 	return func(server http.RoundTripper) http.RoundTripper {
 		return roundTripper(func(request *http.Request) (*http.Response, error) {
@@ -152,8 +152,8 @@ func (w *world) firstOfEach(instead answer) (given func() []string) {
 	}
 }
 
-// The first write of each verb fails, with or without taking effect. In the end the cluster has one set of secrets, each machine has one
-// config rendered from them, and a MachinePool's config matches its inputs.
+// The first write of each verb fails, with or without taking effect. In the end the cluster has one set of secrets,
+// each machine has one config rendered from them, and a MachinePool's config matches its inputs.
 func TestSecretsAndConfigsConvergeAfterFailedWrites(t *testing.T) {
 	tests := map[string]answer{
 		"conflict":                           refusal(http.StatusConflict, metav1.StatusReasonConflict, "the object has been modified", nil),
@@ -205,8 +205,8 @@ func TestSecretsAndConfigsConvergeAfterFailedWrites(t *testing.T) {
 	}
 }
 
-// fits waits until the TalosConfig is ready, its machine config contains a token from the cluster's secrets bundle, and status.renderedHash
-// is the hash of that config.
+// fits waits until the TalosConfig is ready, its machine config contains a token from the cluster's secrets bundle, and
+// status.renderedHash is the hash of that config.
 func (w *world) fits(name string) {
 	w.t.Helper()
 	w.Eventually(func(g Gomega) {

@@ -47,7 +47,9 @@ func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
 		t.Run(flavor, func(t *testing.T) {
 			t.Parallel()
 
-			g, template, mode := NewWithT(t), read(t, file), nodeMode("cloud")
+			g := NewWithT(t)
+			template := read(t, file)
+			mode := nodeMode("cloud")
 			if provider, isTopology := strings.CutSuffix(flavor, "-topology"); isTopology {
 				template += "\n---\n" + read(t, folder+"clusterclass-ichor-"+provider+".yaml")
 			}
@@ -78,21 +80,25 @@ func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
 
 func TestCloudTemplatesKeepPodsFromTheUserData(t *testing.T) {
 	for _, flavor := range []string{"hetzner", "openstack"} {
-		for _, first := range version.Minors() {
-			g, minor := NewWithT(t), first.MinorName()
+		t.Run(flavor, func(t *testing.T) {
+			for _, first := range version.Minors() {
+				g := NewWithT(t)
+				minor := first.MinorName()
 
-			for _, machine := range render(t, generate(t, read(t, folder+"cluster-template-"+flavor+".yaml"), minor+".1")) {
-				if minor != "v1.12" {
-					g.Expect(machine.Config).To(MatchRegexp(`src: 10.244.0.0/16\s+dst: 169.254.169.254/32\s+(table: .*\s+)?action: prohibit`), "%s on %s", flavor, minor)
+				for _, machine := range render(t, generate(t, read(t, folder+"cluster-template-"+flavor+".yaml"), minor+".1")) {
+					if minor != "v1.12" {
+						g.Expect(machine.Config).To(MatchRegexp(`src: 10.244.0.0/16\s+dst: 169.254.169.254/32\s+(table: .*\s+)?action: prohibit`), "%s on %s", flavor, minor)
+					}
 				}
 			}
-		}
+		})
 	}
 }
 
 func TestHetznerNodesAdmitOnlyTheirPrivateNetworkExceptOnPublicPorts(t *testing.T) {
 	for _, first := range version.Minors() {
-		g, minor := NewWithT(t), first.MinorName()
+		g := NewWithT(t)
+		minor := first.MinorName()
 
 		for _, machine := range render(t, generate(t, read(t, folder+"cluster-template-hetzner.yaml"), minor+".1")) {
 			config, err := configloader.NewFromBytes([]byte(machine.Config))
@@ -140,14 +146,16 @@ func read(t *testing.T, file string) string {
 	return string(content)
 }
 
-// generate substitutes the variables and encodes the objects again, as clusterctl does. Only the providers read the unlisted variables.
+// generate substitutes the variables and encodes the objects again, as clusterctl does. Only the providers read the
+// unlisted variables.
 func generate(t *testing.T, template, talos string) []byte {
 	t.Helper()
 
 	ca, err := x509.NewSelfSignedCertificateAuthority(x509.ECDSA(true))
 	check.NoError(t, err)
 
-	certificate, key := base64.StdEncoding.EncodeToString(ca.CrtPEM), base64.StdEncoding.EncodeToString(ca.KeyPEM)
+	certificate := base64.StdEncoding.EncodeToString(ca.CrtPEM)
+	key := base64.StdEncoding.EncodeToString(ca.KeyPEM)
 	values := map[string]string{
 		"CLUSTER_NAME": "c", "NAMESPACE": "default", "TALOS_VERSION": talos, "KUBERNETES_VERSION": "v1.35.2",
 		"CONTROL_PLANE_MACHINE_COUNT": "3", "WORKER_MACHINE_COUNT": "2", "CONTROL_PLANE_ENDPOINT_HOST": "192.0.2.2", "INSTALL_DISK": "/dev/sda",

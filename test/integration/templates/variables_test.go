@@ -34,31 +34,36 @@ func TestOperationVariablesChangeOnlyNodeOperations(t *testing.T) {
 	)
 
 	for template := range classes {
-		g, plain := NewWithT(t), expand(t, template, `{}`)
-		g.Expect(plain.Errors).To(BeEmpty())
-		g.Expect(takeNodeOperations(t, plain)).To(MatchJSON(`null`), template)
+		t.Run(template, func(t *testing.T) {
+			g := NewWithT(t)
+			plain := expand(t, template, `{}`)
+			g.Expect(plain.Errors).To(BeEmpty())
+			g.Expect(takeNodeOperations(t, plain)).To(MatchJSON(`null`), template)
 
-		for _, variables := range []string{
-			`{"mode": "PlanOnly"}`, `{"maxUnavailableWorkers": 2}`, `{` + windows + `}`, `{` + bucket + `}`,
-			`{"mode": "Automatic", "maxUnavailableWorkers": "25%", "etcdSnapshot": {"mode": "BeforeUpgrade", "directory": "/snapshots"}, ` + windows + `}`,
-		} {
-			changed := expand(t, template, variables)
-			g.Expect(changed.Errors).To(BeEmpty())
-			g.Expect(takeNodeOperations(t, changed)).To(MatchJSON(variables), template)
-			g.Expect(changed.Objects).To(ConsistOf(plain.Objects), template)
-		}
+			for _, variables := range []string{
+				`{"mode": "PlanOnly"}`, `{"maxUnavailableWorkers": 2}`, `{` + windows + `}`, `{` + bucket + `}`,
+				`{"mode": "Automatic", "maxUnavailableWorkers": "25%", "etcdSnapshot": {"mode": "BeforeUpgrade", "directory": "/snapshots"}, ` + windows + `}`,
+			} {
+				changed := expand(t, template, variables)
+				g.Expect(changed.Errors).To(BeEmpty())
+				g.Expect(takeNodeOperations(t, changed)).To(MatchJSON(variables), template)
+				g.Expect(changed.Objects).To(ConsistOf(plain.Objects), template)
+			}
+		})
 	}
 }
 
 func TestInvalidOperationVariablesAreRejectedWithTheCluster(t *testing.T) {
 	for template := range classes {
-		for _, variables := range []string{
-			`{"mode": "Paused"}`, `{"maxUnavailableWorkers": 0}`, `{"maxUnavailableWorkers": ""}`, `{"etcdSnapshot": {}}`,
-			`{"windows": [{"name": "saturday", "cron": "4 * * 6", "durationMinutes": 60}]}`,
-			`{"windows": [{"name": "saturday", "cron": "0 4 * * 6", "durationMinutes": 60, "timezone": "UTC"}]}`,
-		} {
-			NewWithT(t).Expect(expand(t, template, variables).Errors.ToAggregate()).To(MatchError(ContainSubstring("spec.topology.variables")), "%s: %s", template, variables)
-		}
+		t.Run(template, func(t *testing.T) {
+			for _, variables := range []string{
+				`{"mode": "Paused"}`, `{"maxUnavailableWorkers": 0}`, `{"maxUnavailableWorkers": ""}`, `{"etcdSnapshot": {}}`,
+				`{"windows": [{"name": "saturday", "cron": "4 * * 6", "durationMinutes": 60}]}`,
+				`{"windows": [{"name": "saturday", "cron": "0 4 * * 6", "durationMinutes": 60, "timezone": "UTC"}]}`,
+			} {
+				NewWithT(t).Expect(expand(t, template, variables).Errors.ToAggregate()).To(MatchError(ContainSubstring("spec.topology.variables")), "%s: %s", template, variables)
+			}
+		})
 	}
 }
 
@@ -76,7 +81,8 @@ func expand(t *testing.T, template, variables string) topology.Result {
 		return found
 	}
 
-	cluster, class := &clusterv1.Cluster{}, &clusterv1.ClusterClass{}
+	cluster := &clusterv1.Cluster{}
+	class := &clusterv1.ClusterClass{}
 	check.NoError(t, runtime.DefaultUnstructuredConverter.FromUnstructured(find("Cluster", "c").Object, cluster))
 	check.NoError(t, runtime.DefaultUnstructuredConverter.FromUnstructured(find("ClusterClass", cluster.Spec.Topology.ClassRef.Name).Object, class))
 

@@ -63,8 +63,8 @@ func findChromium(t *testing.T) string {
 	return path
 }
 
-// openBrowser starts a headless Chromium and opens the UI. The test fails if a page logs an error, such as a violation of its content
-// security policy.
+// openBrowser starts a headless Chromium and opens the UI. The test fails if a page logs an error, such as a violation
+// of its content security policy.
 func openBrowser(t *testing.T, ui *webui.Client) *browser {
 	t.Helper()
 
@@ -212,7 +212,8 @@ func (b *browser) fill(name, text string) {
 	b.keys(text)
 }
 
-// checkPage checks that the page fits a narrow window and that its controls have names. With -screenshots, it also saves pictures.
+// checkPage checks that the page fits a narrow window and that its controls have names. With -screenshots, it also
+// saves pictures.
 func (b *browser) checkPage(name string) {
 	b.t.Helper()
 

@@ -35,7 +35,8 @@ func (w *world) documentedRoles() (clusters, manager *rbacv1.Role) {
 	manifests, _, _ = strings.Cut(manifests, "```")
 	first, second, _ := strings.Cut(manifests, "---\n")
 
-	clusters, manager = &rbacv1.Role{}, &rbacv1.Role{}
+	clusters = &rbacv1.Role{}
+	manager = &rbacv1.Role{}
 	w.Expect(errors.Join(yaml.UnmarshalStrict([]byte(first), clusters), yaml.UnmarshalStrict([]byte(second), manager))).To(Succeed())
 
 	return clusters, manager
@@ -66,7 +67,8 @@ func (w *world) lackPermissions(t *testing.T) {
 	kubeconfig, err := w.UserKubeconfig(user)
 	w.Expect(err).NotTo(HaveOccurred())
 
-	ui, machine := webui.Start(t, "--kubeconfig", kubeconfig, "-n", w.Namespace), w.cluster+"/machines/db-1"
+	ui := webui.Start(t, "--kubeconfig", kubeconfig, "-n", w.Namespace)
+	machine := w.cluster + "/machines/db-1"
 
 	w.shows(t, ui, w.cluster, "nodes", `^# Machine .* db-1 `)
 	w.shows(t, ui, w.cluster, "events", `Unavailable Failed to read Events: .*cannot list resource "events".* Grant this RBAC permission`)
@@ -178,7 +180,8 @@ func (c *cable) unplug(unplugged bool) {
 		_ = conn.Close()
 	}
 
-	c.unplugged, c.open = unplugged, nil
+	c.unplugged = unplugged
+	c.open = nil
 }
 
 func (w *world) loseWatch(t *testing.T) {

@@ -63,7 +63,8 @@ func largerDump(t *testing.T) string {
 		volumes = append(volumes, volume)
 	}
 
-	g, file := NewWithT(t), filepath.Join(t.TempDir(), "dump.json")
+	g := NewWithT(t)
+	file := filepath.Join(t.TempDir(), "dump.json")
 
 	state, err := longhornsim.Offline(nodes, volumes...)
 	g.Expect(err).NotTo(HaveOccurred())

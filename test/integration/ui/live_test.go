@@ -269,7 +269,8 @@ func (w *world) hideSecrets(*testing.T) {
 	}
 }
 
-// secrets returns the registry password, and the keys and tokens of the secrets bundle and the kubeconfig, in base64 and as lines of PEM.
+// secrets returns the registry password, and the keys and tokens of the secrets bundle and the kubeconfig, in base64
+// and as lines of PEM.
 func (w *world) secrets() []string {
 	field := regexp.MustCompile(`(?mi)^\s*(?:key|\w*token|\w*secret|client-key-data): (\S{16,})$`)
 	values := []string{registryPassword}

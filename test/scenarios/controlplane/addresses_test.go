@@ -36,7 +36,8 @@ documents:
 	})
 }
 
-// addressed plays the IPAM provider until exactly that many addresses are allocated, and requires that each worker's config has its own.
+// addressed plays the IPAM provider until exactly that many addresses are allocated, and requires that each worker's
+// config has its own.
 func (s *scenario) addressed(workers int) map[string]string {
 	s.t.Helper()
 
@@ -61,7 +62,9 @@ func (s *scenario) addressed(workers int) map[string]string {
 }
 
 func TestMachineDeploymentScalesWithAddressesFromAPool(t *testing.T) {
-	s, few, many := parallel(t), tier.Pick(1, 2), tier.Pick(2, 5)
+	s := parallel(t)
+	few := tier.Pick(1, 2)
+	many := tier.Pick(2, 5)
 	s.Watch.Pause(invariants.Disturbances) // Cluster API deletes several workers at once.
 	s.Create(s.addressPatch(), clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", int32(few)).Config(ipamsim.Claim))
 	s.settled(1)

@@ -45,7 +45,8 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 	})
 	s.Step("upgrade Kubernetes on the same hosts", func() {
 		s.change(func(tcp *controlplanev1.TalosControlPlane) {
-			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = "v1.36.2", new(int32(0))
+			tcp.Spec.Version = "v1.36.2"
+			tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32(0))
 		})
 		after := s.settled(3)
 		s.Expect(names(after)).NotTo(ContainElement(BeElementOf(names(before))))
@@ -65,8 +66,12 @@ func TestControlPlaneWorksOnBareMetalWithoutSpareHosts(t *testing.T) {
 			return // CI has the story upgrade.
 		}
 
-		machines, config := names(s.Machines(int(hosts))), &bootstrapv1.TalosClusterConfig{}
-		s.Patch(config, play.Cluster, func() { config.Spec.Talos.Version, config.Spec.Talos.Installer.Platform = "v1.14.2", "metal" })
+		machines := names(s.Machines(int(hosts)))
+		config := &bootstrapv1.TalosClusterConfig{}
+		s.Patch(config, play.Cluster, func() {
+			config.Spec.Talos.Version = "v1.14.2"
+			config.Spec.Talos.Installer.Platform = "metal"
+		})
 
 		for _, name := range machines {
 			s.Eventually(s.Node(name).Version).Should(Equal("v1.14.2"))

@@ -23,10 +23,10 @@ import (
 
 // The test runs with Cluster API's real core manager.
 //
-// contract: the Machine, TalosConfig and infrastructure machine share a name, and have the labels and owners that Cluster API expects.
-// contract: spec and metadata are applied by separate field managers, and the control plane's spec is never written.
-// contract: conditions and counters are where Cluster API reads them, and Available is mirrored to the Cluster.
-// contract: the infrastructure template is owned by the Cluster.
+// contract: the Machine, TalosConfig and infrastructure machine share a name, and have the labels and owners that
+// Cluster API expects. contract: spec and metadata are applied by separate field managers, and the control plane's spec
+// is never written. contract: conditions and counters are where Cluster API reads them, and Available is mirrored to
+// the Cluster. contract: the infrastructure template is owned by the Cluster.
 func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 	tier.OnlyReal(t)
 
@@ -116,7 +116,8 @@ func (s *scenario) reported() {
 	s.Eventually(func(g Gomega) {
 		g.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 
-		mirrored, own := conditions.Get(cluster, clusterv1.ClusterControlPlaneAvailableCondition), conditions.Get(s.ControlPlane(), controlplanev1.AvailableCondition)
+		mirrored := conditions.Get(cluster, clusterv1.ClusterControlPlaneAvailableCondition)
+		own := conditions.Get(s.ControlPlane(), controlplanev1.AvailableCondition)
 		g.Expect(mirrored).NotTo(BeNil())
 		g.Expect([]any{mirrored.Status, mirrored.Reason, mirrored.Message}).To(Equal([]any{own.Status, own.Reason, own.Message}))
 	}).Should(Succeed())

@@ -36,7 +36,8 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
   {kind: KubeAPIServerConfig, kubeAPIServerConfig: {extraArgs: {etcd-compaction-interval: [1s]}}}]`, quota), &small)).To(Succeed())
 
 	s := parallel(t, builder.Patch(play.Cluster, "small", small...).Role(bootstrapv1.MachineRoleControlPlane), clusterOf(infrav1.FidelityFull, 1))
-	node, kubernetes := s.Node(s.settled(1)[0].Name), s.Workload()
+	node := s.Node(s.settled(1)[0].Name)
+	kubernetes := s.Workload()
 	s.Watch.Pause(invariants.Quorum)
 
 	create := func(kibibytes int) error {
@@ -61,7 +62,8 @@ func TestRealEtcdIsDefragmentedBeforeAndAfterItsAlarm(t *testing.T) {
 	configure := func(mode controlplanev1.EtcdDefragmentation, allowDowntime bool) {
 		tcp := &controlplanev1.TalosControlPlane{}
 		s.Patch(tcp, s.ControlPlane().Name, func() {
-			tcp.Spec.NodeOperations.EtcdDefragmentation, tcp.Spec.NodeOperations.AllowDowntime = mode, &allowDowntime
+			tcp.Spec.NodeOperations.EtcdDefragmentation = mode
+			tcp.Spec.NodeOperations.AllowDowntime = &allowDowntime
 		})
 	}
 

@@ -18,9 +18,9 @@ import (
 	play "github.com/maesh-dev/ichor/test/framework/scenario"
 )
 
-// deleteGuarded deletes a Machine whose drain is blocked by a PodDisruptionBudget. It checks that the Machine's etcd member and all other
-// machines remain, and that a new drain timeout still reaches the Machine. It then deletes the budget, after which Cluster API deletes the
-// Machine and its Node.
+// deleteGuarded deletes a Machine whose drain is blocked by a PodDisruptionBudget. It checks that the Machine's etcd
+// member and all other machines remain, and that a new drain timeout still reaches the Machine. It then deletes the
+// budget, after which Cluster API deletes the Machine and its Node.
 func (s *scenario) deleteGuarded(name string, members []clusterv1.Machine) {
 	s.t.Helper()
 

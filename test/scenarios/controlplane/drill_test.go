@@ -21,7 +21,8 @@ import (
 
 // A backup of the management cluster is restored for a test, while the real management cluster keeps running.
 func TestByDefaultARestoredBackupLeavesTheClusterToItsLiveManager(t *testing.T) {
-	there, s := secondStage(t), newScenario(t)
+	there := secondStage(t)
+	s := newScenario(t)
 	s.Watch.Pause(invariants.Disturbances)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 
@@ -53,7 +54,8 @@ func TestByDefaultARestoredBackupLeavesTheClusterToItsLiveManager(t *testing.T) 
 }
 
 func TestRestoredBackupSucceedsAManagerThatIsGone(t *testing.T) {
-	there, s := secondStage(t), newScenario(t)
+	there := secondStage(t)
+	s := newScenario(t)
 	s.Watch.Pause(invariants.Disturbances)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 

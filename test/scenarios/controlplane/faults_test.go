@@ -16,8 +16,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// Talos chooses the hostnames, and the platform reports a shared address for every node. The control plane still comes up, replaces the
-// etcd leader's machine, and is deleted.
+// Talos chooses the hostnames, and the platform reports a shared address for every node. The control plane still comes
+// up, replaces the etcd leader's machine, and is deleted.
 func TestControlPlaneWorksWithTalosGeneratedHostnamesAndASharedAddress(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestEtcdLeaderWithAnotherHostnameAndASharedAddressIsReplaced.
 

@@ -14,8 +14,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// The first machine never boots. Before the cluster is initialized, switching to a working template does not replace that machine. Once the
-// user requests remediation, the machine is replaced and etcd is bootstrapped on the new one.
+// The first machine never boots. Before the cluster is initialized, switching to a working template does not replace
+// that machine. Once the user requests remediation, the machine is replaced and etcd is bootstrapped on the new one.
 func TestFirstMachineThatNeverBootsIsRemediated(t *testing.T) {
 	s := parallel(t, clusterOn(infrav1.FidelityLight, neverBoots, 1))
 	s.Eventually(func(g Gomega) {

@@ -86,8 +86,8 @@ var wanted = []string{
 	clusterv1.RollingOutCondition, clusterv1.RemediatingCondition, clusterv1.MachineUpdatingCondition,
 }
 
-// describesGreen checks that clusterctl describe shows the control plane, its machines and the workers, with no unknown or wrongly false
-// condition.
+// describesGreen checks that clusterctl describe shows the control plane, its machines and the workers, with no unknown
+// or wrongly false condition.
 func (s *scenario) describesGreen() {
 	s.t.Helper()
 

@@ -21,12 +21,14 @@ import (
 )
 
 func TestInvariantsCanFailInAnotherManagementCluster(t *testing.T) {
-	there, s := secondStage(t), newScenario(t)
+	there := secondStage(t)
+	s := newScenario(t)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 	s.settled(1)
 	s.restore(there, s.backUp())
 
-	moved, cluster := s.at(there), &clusterv1.Cluster{}
+	moved := s.at(there)
+	cluster := &clusterv1.Cluster{}
 	moved.Patch(cluster, play.Cluster, func() { cluster.Spec.Paused = new(true) })
 	moved.breaksSecretsAndHooks()
 	s.Expect(s.Watch.Finish()).NotTo(Succeed())
@@ -34,7 +36,8 @@ func TestInvariantsCanFailInAnotherManagementCluster(t *testing.T) {
 
 // breaksEachInvariant needs three control-plane Machines, and leaves them off.
 func (s *scenario) breaksEachInvariant() {
-	machines, cluster := s.ControlPlaneMachines(), &clusterv1.Cluster{}
+	machines := s.ControlPlaneMachines()
+	cluster := &clusterv1.Cluster{}
 	s.Patch(cluster, play.Cluster, func() { cluster.Spec.Paused = new(true) })
 
 	s.breaks(invariants.Nodes, func() {

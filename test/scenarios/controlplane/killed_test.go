@@ -25,23 +25,25 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// strides is both the number of test runs and the interval between kills. Each run kills the manager at every fifth API request with the
-// same verb and resource, from a different offset, so together the runs cover every request. If all requests shared one counter, the
-// manager might be killed at the same request forever. CI has the first run, and TestRandomInterleavingsKeepQuorumAndConverge.
+// strides is both the number of test runs and the interval between kills. Each run kills the manager at every fifth API
+// request with the same verb and resource, from a different offset, so together the runs cover every request. If all
+// requests shared one counter, the manager might be killed at the same request forever. CI has the first run, and
+// TestRandomInterleavingsKeepQuorumAndConverge.
 const strides = 5
 
-// sweeps is how many runs wait for leftover objects to be cleaned up. The first run kills the manager just before it creates the first
-// object of each kind, and the second run just after it creates the second.
+// sweeps is how many runs wait for leftover objects to be cleaned up. The first run kills the manager just before it
+// creates the first object of each kind, and the second run just after it creates the second.
 const sweeps = 2
 
-// A control plane grows to three machines while its manager is killed repeatedly, before a step or before its response arrives. Sometimes
-// the next manager finds a node unreachable for a while. A step is a write to the management cluster or the last read before Bootstrap. The
-// final state is normal, and etcd was bootstrapped once.
+// A control plane grows to three machines while its manager is killed repeatedly, before a step or before its response
+// arrives. Sometimes the next manager finds a node unreachable for a while. A step is a write to the management cluster
+// or the last read before Bootstrap. The final state is normal, and etcd was bootstrapped once.
 func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 	tier.Select(t)
 
 	// The test is not parallel, because other scenarios need the manager that it kills.
-	killed, early := map[string]int{}, 0
+	killed := map[string]int{}
+	early := 0
 
 	for run := range tier.Pick(1, strides) {
 		t.Run(fmt.Sprintf("from the %d. step of a kind on", run+1), func(t *testing.T) {
@@ -83,8 +85,8 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 			s.Eventually(s.ControlPlaneMachines).Should(HaveEach(HaveField("Annotations",
 				And(HaveKey(controlplanev1.EtcdMembersAnnotation), HaveKey(controlplanev1.PreTerminateHookAnnotation)))))
 
-			// Leftovers of an interrupted Machine creation are deleted after two minutes. Waiting for that in two runs is enough.
-			// CI has TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay.
+			// Leftovers of an interrupted Machine creation are deleted after two minutes. Waiting for that in two runs is
+			// enough. CI has TestObjectsOfAMachineThatWasNeverCreatedAreDeletedAfterADelay.
 			if run < sweeps && tier.Long {
 				s.tidy(3)
 			}
@@ -102,8 +104,8 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 
 	g := NewWithT(t)
 
-	// The first run always kills the manager at its first read before Bootstrap, when a node exists to make unreachable. In other runs, an
-	// outage before Bootstrap depends on timing.
+	// The first run always kills the manager at its first read before Bootstrap, when a node exists to make unreachable.
+	// In other runs, an outage before Bootstrap depends on timing.
 	g.Expect(early).To(BeNumerically(">", 0), "how often a node was unreachable before etcd was bootstrapped")
 
 	for _, step := range []string{
@@ -118,8 +120,8 @@ func TestControlPlaneComesUpDespiteKilledManagers(t *testing.T) {
 	}
 }
 
-// outage is how long a node stays unreachable: long enough for the restarted manager to probe it several times. Only some restarts get an
-// outage, because each outage causes more writes and thus more kills.
+// outage is how long a node stays unreachable: long enough for the restarted manager to probe it several times. Only
+// some restarts get an outage, because each outage causes more writes and thus more kills.
 const (
 	outage = 5 * time.Second
 	spared = 4
@@ -129,8 +131,8 @@ const (
 type outages struct {
 	s *scenario
 
-	// spared counts the managers killed since the last node outage. back ends the current outage by making the node reachable again. since
-	// is when the manager that sees the current outage started.
+	// spared counts the managers killed since the last node outage. back ends the current outage by making the node
+	// reachable again. since is when the manager that sees the current outage started.
 	spared int
 	back   func()
 	since  time.Time
@@ -139,8 +141,8 @@ type outages struct {
 	count, early int
 }
 
-// begin makes one machine's Talos API unreachable while the next manager starts, and reports whether it did. It picks a different machine
-// each time, and skips some managers and those that start before any machine exists.
+// begin makes one machine's Talos API unreachable while the next manager starts, and reports whether it did. It picks a
+// different machine each time, and skips some managers and those that start before any machine exists.
 func (o *outages) begin() bool {
 	if o.back != nil {
 		return false

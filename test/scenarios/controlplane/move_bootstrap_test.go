@@ -45,8 +45,8 @@ func TestMovePreservesSecretsAndRestoresStatus(t *testing.T) {
 
 	s := newScenario(t)
 
-	// Start the target management cluster before any parallel test runs. On an overloaded host, Cluster API's cache lags so far that it
-	// deletes the infrastructure of a new Machine as an orphan.
+	// Start the target management cluster before any parallel test runs. On an overloaded host, Cluster API's cache lags
+	// so far that it deletes the infrastructure of a new Machine as an orphan.
 	target, err := stage.Start(context.WithoutCancel(s.Ctx), stage.Options{Farm: suite.Farm, Audit: true})
 	s.Expect(err).NotTo(HaveOccurred())
 	t.Cleanup(func() { NewWithT(t).Expect(target.Stop()).To(Succeed()) })
@@ -161,7 +161,8 @@ var movedKinds = []schema.GroupVersionKind{
 	ipamv1.GroupVersion.WithKind("IPAddressClaim"), ipamv1.GroupVersion.WithKind("IPAddress"),
 }
 
-// fingerprints returns a hash of each object that must survive a move, by kind and name. Hashes keep Secrets out of failure messages.
+// fingerprints returns a hash of each object that must survive a move, by kind and name. Hashes keep Secrets out of
+// failure messages.
 func (s *scenario) fingerprints(g Gomega) map[string]string {
 	found := map[string]string{}
 

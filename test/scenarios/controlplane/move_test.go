@@ -19,9 +19,9 @@ import (
 // awayFor is how long a node stays unreachable: several poll periods.
 const awayFor = 10 * time.Second
 
-// A control plane moves to another management cluster without its status while the etcd node is unreachable. The controller must not assume
-// that the node is empty, create another machine or bootstrap. It resumes once the node responds. Both management clusters share the same
-// machines.
+// A control plane moves to another management cluster without its status while the etcd node is unreachable. The
+// controller must not assume that the node is empty, create another machine or bootstrap. It resumes once the node
+// responds. Both management clusters share the same machines.
 func TestMoveWithAnUnreachableNodeDoesNotBootstrapAgain(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestRestoreWithAnUnreachableNodeDoesNotBootstrapAgain.
 	tier.OnlyReal(t)
@@ -63,7 +63,8 @@ func TestMoveWithAnUnreachableNodeDoesNotBootstrapAgain(t *testing.T) {
 			s.Create(clusterOf(infrav1.FidelityFull, int32(test.replicas)))
 
 			all := names(s.settled(test.replicas))
-			machine, object := all[0], &infrav1.SimMachine{}
+			machine := all[0]
+			object := &infrav1.SimMachine{}
 			s.Patch(object, machine, func() { test.away(object, true) })
 			s.Eventually(func() bool { return s.answers(machine) }).Should(BeFalse())
 			test.bring(s, there)

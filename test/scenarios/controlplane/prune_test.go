@@ -119,7 +119,8 @@ func TestPrunedClusterReturnsFromItsBucketAndANewOneLeavesItsSnapshots(t *testin
 
 func TestRolloutReplacesNoMachineBeforeItsSnapshot(t *testing.T) {
 	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
-	old, directory := names(s.Settled(1)), filepath.Join(t.TempDir(), "snapshots")
+	old := names(s.Settled(1))
+	directory := filepath.Join(t.TempDir(), "snapshots")
 	s.Expect(os.WriteFile(directory, nil, 0o600)).To(Succeed())
 
 	s.change(func(tcp *controlplanev1.TalosControlPlane) {

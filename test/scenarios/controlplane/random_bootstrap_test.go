@@ -32,11 +32,13 @@ var seeds = flag.Uint64("seeds", 0, "number of control planes to create under ra
 // faultPeriod is how long faults are injected, unless etcd is bootstrapped sooner.
 const faultPeriod = time.Minute
 
-// Each run creates a control plane under random faults: the manager is killed before and after writes, a second manager overtakes it,
-// nodes are unreachable or lose power during Bootstrap, a user deletes a Machine, and everything is restored elsewhere without status. Etcd
-// is bootstrapped at most once. In the end the control plane is up, or the Machine chosen for the bootstrap is gone and the plan asks the user.
+// Each run creates a control plane under random faults: the manager is killed before and after writes, a second manager
+// overtakes it, nodes are unreachable or lose power during Bootstrap, a user deletes a Machine, and everything is
+// restored elsewhere without status. Etcd is bootstrapped at most once. In the end the control plane is up, or the
+// Machine chosen for the bootstrap is gone and the plan asks the user.
 func TestEtcdIsBootstrappedOnceUnderRandomFaults(t *testing.T) {
-	there, questions := secondStage(t), uint64(0)
+	there := secondStage(t)
+	questions := uint64(0)
 
 	for seed := uint64(1); seed <= cmp.Or(*seeds, tier.Pick[uint64](3, 10)); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
@@ -59,7 +61,8 @@ func TestEtcdIsBootstrappedOnceUnderRandomFaults(t *testing.T) {
 	NewWithT(t).Expect(questions).To(BeNumerically("<=", max(*seeds, 10)/5), "runs that end with a question to the user")
 }
 
-// asksOrComesUp waits until the control plane is up, or reports that the plan asks the user because the bootstrap Machine is gone.
+// asksOrComesUp waits until the control plane is up, or reports that the plan asks the user because the bootstrap
+// Machine is gone.
 func (s *scenario) asksOrComesUp(replicas int32) (asks bool) {
 	s.t.Helper()
 
@@ -104,7 +107,8 @@ type bootstrapFaults struct {
 }
 
 func (f *bootstrapFaults) run(cluster builder.Builder) {
-	held, fates := make(chan play.Request), make(chan play.Fate)
+	held := make(chan play.Request)
+	fates := make(chan play.Fate)
 	manager := f.s.Intercept(installation.ControlPlane, func(request play.Request) play.Fate {
 		select {
 		case held <- request:
@@ -192,7 +196,8 @@ func (f *bootstrapFaults) disturbNode() {
 	node.SetFaults(faults)
 }
 
-// restoreElsewhere restores the current objects, or an earlier backup with the same machines. The old manager finishes its reconcile.
+// restoreElsewhere restores the current objects, or an earlier backup with the same machines. The old manager finishes
+// its reconcile.
 func (f *bootstrapFaults) restoreElsewhere() {
 	deleting := slices.ContainsFunc(f.s.ControlPlaneMachines(), func(m clusterv1.Machine) bool { return !m.DeletionTimestamp.IsZero() })
 	if f.target == nil || deleting || f.rng.IntN(3) > 0 {
@@ -213,7 +218,8 @@ func (f *bootstrapFaults) restoreElsewhere() {
 
 	f.s.t.Logf("restore the machines %v elsewhere", machines)
 	f.s.restore(f.target, objects)
-	f.s, f.target = f.s.at(f.target), nil
+	f.s = f.s.at(f.target)
+	f.target = nil
 }
 
 func (f *bootstrapFaults) deleteMachine() {

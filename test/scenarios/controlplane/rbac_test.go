@@ -25,9 +25,9 @@ import (
 // refuse is the label of the namespaces in which the test's admission policy rejects new Machines.
 const refuse = "test.ichor.maesh.dev/no-machines"
 
-// The manager runs with exactly its installed permissions and exercises each: cleanup after a rejected Machine, bootstrap, the kubeconfig,
-// user-supplied CAs, adoption, in-place propagation and deletion. Requests from other scenarios also count as uses of a permission, but
-// this test passes without them.
+// The manager runs with exactly its installed permissions and exercises each: cleanup after a rejected Machine,
+// bootstrap, the kubeconfig, user-supplied CAs, adoption, in-place propagation and deletion. Requests from other
+// scenarios also count as uses of a permission, but this test passes without them.
 func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	tier.OnlyReal(t)
 
@@ -82,7 +82,8 @@ func TestRBACPermissionsAreNeitherMissingNorUnused(t *testing.T) {
 	s.Expect(unfit).To(BeEmpty())
 }
 
-// scaleDuringAnUpgrade uses the permissions for a Cluster with a class: to report on it, and to unblock its workers while an upgrade waits.
+// scaleDuringAnUpgrade uses the permissions for a Cluster with a class: to report on it, and to unblock its workers
+// while an upgrade waits.
 func (s *scenario) scaleDuringAnUpgrade() {
 	s.t.Helper()
 
@@ -95,19 +96,21 @@ func (s *scenario) scaleDuringAnUpgrade() {
 	})
 
 	s.Expect(s.topology(func(topology *clusterv1.Topology) {
-		topology.Version, topology.Workers.MachineDeployments[0].Replicas = ladder[1], new(int32(2))
+		topology.Version = ladder[1]
+		topology.Workers.MachineDeployments[0].Replicas = new(int32(2))
 	})).To(Succeed())
 	s.Plans(controlplanev1.OutsideWindowReason)
 	s.Machines(3)
 }
 
-// protectStorage creates a TalosStorage and deletes a worker that it selects. That makes the storage controllers use their RBAC permissions
-// for status, deletion hooks, the MachineDrainRule and the disruption lease.
+// protectStorage creates a TalosStorage and deletes a worker that it selects. That makes the storage controllers use
+// their RBAC permissions for status, deletion hooks, the MachineDrainRule and the disruption lease.
 func (s *scenario) protectStorage() {
 	s.t.Helper()
 
 	storage := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
-	storage.Spec.ClusterName, storage.Spec.Preset = play.Cluster, bootstrapv1.StoragePresetLonghornV1
+	storage.Spec.ClusterName = play.Cluster
+	storage.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
 	storage.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "storage"}}
 
 	s.Create(builder.These{storage}, builder.Machine(play.Cluster, "worker").Label("pool", "storage"))
@@ -169,8 +172,8 @@ func (s *scenario) refuseMachines(on bool) {
 	s.Eventually(func() error { return s.Client.Create(s.Ctx, probe.DeepCopy(), client.DryRunAll) }).Should(MatchError(ContainSubstring("no Machine here")))
 }
 
-// acceptOwnAuthority makes the nodes accept an extra CA from a user's Secret. It uses the cluster's Kubernetes CA, which signs no Talos
-// node certificate.
+// acceptOwnAuthority makes the nodes accept an extra CA from a user's Secret. It uses the cluster's Kubernetes CA,
+// which signs no Talos node certificate.
 func (s *scenario) acceptOwnAuthority() {
 	s.t.Helper()
 

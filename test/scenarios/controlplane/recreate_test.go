@@ -13,8 +13,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// A user deletes and recreates the control plane of an existing Cluster. A restore might still be in progress, so the plan asks for
-// confirmation, which the user gives.
+// A user deletes and recreates the control plane of an existing Cluster. A restore might still be in progress, so the
+// plan asks for confirmation, which the user gives.
 //
 // contract: etcd is bootstrapped once, unless a user names the machine whose etcd is lost.
 func TestRecreatedControlPlaneBootstrapsEtcdOnlyAfterConfirmation(t *testing.T) {

@@ -32,7 +32,8 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 
 	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
 
-	old, file := names(s.settled(3)), filepath.Join(t.TempDir(), "snapshot")
+	old := names(s.settled(3))
+	file := filepath.Join(t.TempDir(), "snapshot")
 	etcd := func(exit int, args ...string) string {
 		output, got := s.Ichor(slices.Concat([]string{"etcd"}, args, []string{file})...)
 		s.Expect(got).To(Equal(exit), "%s", output)
@@ -103,7 +104,8 @@ func TestPrintedCommandsRestoreTheSurvivorOfALostQuorum(t *testing.T) {
 	tier.OnlyReal(t)
 
 	s := parallel(t, clusterOf(infrav1.FidelityFull, 3))
-	old, directory := s.settled(3), t.TempDir()
+	old := s.settled(3)
+	directory := t.TempDir()
 
 	// paste runs the last command of Ichor in a message.
 	paste := func(message string, exit int) string {

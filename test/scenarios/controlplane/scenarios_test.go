@@ -43,8 +43,8 @@ func TestScaleUpAndDownSurvivesStatusLoss(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// A user deletes the etcd leader's Machine, whose drain is slow. Then a machine dies, and a MachineHealthCheck has it replaced. The
-// cluster then serves to show that the invariants can fail.
+// A user deletes the etcd leader's Machine, whose drain is slow. Then a machine dies, and a MachineHealthCheck has it
+// replaced. The cluster then serves to show that the invariants can fail.
 //
 // contract: a user's deletion waits at the hook until the member has left; an unhealthy machine is remediated.
 func TestDeletedAndDeadMachinesAreReplaced(t *testing.T) {
@@ -192,7 +192,8 @@ func TestClusterCanBeDeletedFromAnyState(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := parallel(t)
 
-			cluster, reason := clusterOn(infrav1.FidelityLight, test.machines, 1), controlplanev1.PlanWaitingForMachineReason
+			cluster := clusterOn(infrav1.FidelityLight, test.machines, 1)
+			reason := controlplanev1.PlanWaitingForMachineReason
 			if test.noTemplate {
 				cluster.ControlPlane(builder.These(replaced(test.machines, 1).Objects()[1:]))
 
@@ -259,8 +260,8 @@ func TestControlPlaneIsReconciledOnlyAfterItsClusterIsUnpaused(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// The response to Bootstrap is lost. The node then reports existing etcd data, so the controller treats the earlier call as successful and
-// proceeds.
+// The response to Bootstrap is lost. The node then reports existing etcd data, so the controller treats the earlier
+// call as successful and proceeds.
 //
 // contract: etcd is bootstrapped once, even if the response is lost.
 func TestLostBootstrapResponseDoesNotBootstrapAgain(t *testing.T) {

@@ -19,12 +19,14 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// The management cluster has the secrets and endpoint of a running control plane, but none of its Machines. No second one is started, even
-// while the first is unreachable or after a manager restart, until the user confirms that it is gone.
+// The management cluster has the secrets and endpoint of a running control plane, but none of its Machines. No second
+// one is started, even while the first is unreachable or after a manager restart, until the user confirms that it is
+// gone.
 //
 // contract: etcd is never bootstrapped while another control plane of the cluster is running.
 func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
-	there, s := secondStage(t), newScenario(t)
+	there := secondStage(t)
+	s := newScenario(t)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 	original := s.Node(s.settled(1)[0].Name)
 
@@ -62,9 +64,11 @@ func TestEtcdIsNotBootstrappedBesideARunningControlPlane(t *testing.T) {
 	moved.DeleteCluster()
 }
 
-// With secretsRef, the secrets are copied only for the first Machine, so no probe precedes it. Its node joins the running etcd by itself.
+// With secretsRef, the secrets are copied only for the first Machine, so no probe precedes it. Its node joins the
+// running etcd by itself.
 func TestFirstMachineBesideARunningControlPlaneJoinsItsEtcd(t *testing.T) {
-	there, s := secondStage(t), newScenario(t)
+	there := secondStage(t)
+	s := newScenario(t)
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1))
 	original := s.settled(1)[0].Name
 

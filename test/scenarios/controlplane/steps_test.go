@@ -77,7 +77,8 @@ func (s *scenario) quiet() {
 		return len(last) > 0 && slices.Equal(last, before)
 	}).WithPolling(3 * time.Second).Should(BeTrue())
 
-	asked, begin := calls(), time.Now()
+	asked := calls()
+	begin := time.Now()
 
 	s.Consistently(state).WithTimeout(8 * installation.HealthInterval).WithPolling(time.Second).Should(Equal(before))
 	// The control-plane and the node operations controllers each probe a node once in each interval.

@@ -27,7 +27,8 @@ func TestEveryTemplateRendersAndExplainsStraightFromClusterctl(t *testing.T) {
 
 	// Only a provider's repository makes clusterctl add the ClusterClass.
 	home := t.TempDir()
-	release, config := filepath.Join(home, "infrastructure-all", "v0.1.0"), filepath.Join(home, "clusterctl.yaml")
+	release := filepath.Join(home, "infrastructure-all", "v0.1.0")
+	config := filepath.Join(home, "clusterctl.yaml")
 	check.NoError(t, os.CopyFS(release, os.DirFS("../../../templates")))
 	check.NoError(t, os.CopyFS(release, os.DirFS("../../../templates/sim")))
 	check.NoError(t, os.WriteFile(config, []byte("providers: [{name: all, type: InfrastructureProvider, url: "+release+"/components.yaml}]"), 0o600))
@@ -38,7 +39,8 @@ func TestEveryTemplateRendersAndExplainsStraightFromClusterctl(t *testing.T) {
 	ca, err := x509.NewSelfSignedCertificateAuthority(x509.ECDSA(true))
 	check.NoError(t, err)
 
-	certificate, key := base64.StdEncoding.EncodeToString(ca.CrtPEM), base64.StdEncoding.EncodeToString(ca.KeyPEM)
+	certificate := base64.StdEncoding.EncodeToString(ca.CrtPEM)
+	key := base64.StdEncoding.EncodeToString(ca.KeyPEM)
 
 	for _, file := range files {
 		name := filepath.Base(file)

@@ -144,7 +144,8 @@ func TestProviderTemplatesRenderWhatTheirProvidersNeed(t *testing.T) {
 				check.NoError(t, err)
 				check.Equal(t, provider.platform, rendered.ClusterConfig.Spec.Talos.Installer.Platform)
 
-				config, wanted := string(rendered.Bytes), provider.inConfigs
+				config := string(rendered.Bytes)
+				wanted := provider.inConfigs
 				if subject.Machine.ControlPlane {
 					wanted = slices.Concat(wanted, provider.inControlPlane, []string{provider.cloudController})
 				}
@@ -190,7 +191,8 @@ func TestTemplatesAreValidAgainstProviderCRDs(t *testing.T) {
 				tier.Missing(t, "ICHOR_PROVIDER_CRDS has no directory for this provider")
 			}
 
-			s, server := newScenario(t), cluster.Client()
+			s := newScenario(t)
+			server := cluster.Client()
 
 			objects := slices.DeleteFunc(provider.generate(s),
 				func(object *unstructured.Unstructured) bool { return object.GroupVersionKind().Group != theirs })

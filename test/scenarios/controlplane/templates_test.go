@@ -34,8 +34,8 @@ import (
 // endpointHost is the variable for the control plane's address, which differs for each test.
 const endpointHost = "CONTROL_PLANE_ENDPOINT_HOST"
 
-// templateVariables lists each template's variables without a default, other than clusterctl's flags. The test fails if a template's
-// variables differ. These names are released.
+// templateVariables lists each template's variables without a default, other than clusterctl's flags. The test fails if
+// a template's variables differ. These names are released.
 var templateVariables = map[string]map[string]string{
 	"cluster-template.yaml":          {},
 	"cluster-template-topology.yaml": {},
@@ -62,14 +62,15 @@ var templateVariables = map[string]map[string]string{
 	},
 }
 
-// theirs is the API group of third-party infrastructure providers. TestTemplatesAreValidAgainstProviderCRDs validates the templates'
-// objects in that group.
+// theirs is the API group of third-party infrastructure providers. TestTemplatesAreValidAgainstProviderCRDs validates
+// the templates' objects in that group.
 const theirs = "infrastructure.cluster.x-k8s.io"
 
-// The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with strict validation,
-// and its control plane comes up. Simulated machines replace those of other providers. Templates that are only rendered are left to
-// TestProviderTemplatesRenderWhatTheirProvidersNeed. CI boots only the plain one of templates/sim, and submits the others as a dry run: that test
-// validates their machine configs, and TestClassVariablesReachTheMachineConfigs boots the topology.
+// The real clusterctl generates a cluster from each file in templates/. The API server and all webhooks accept it with
+// strict validation, and its control plane comes up. Simulated machines replace those of other providers. Templates
+// that are only rendered are left to TestProviderTemplatesRenderWhatTheirProvidersNeed. CI boots only the plain one of
+// templates/sim, and submits the others as a dry run: that test validates their machine configs, and
+// TestClassVariablesReachTheMachineConfigs boots the topology.
 func TestEveryTemplateYieldsAWorkingCluster(t *testing.T) {
 	t.Parallel()
 

@@ -38,8 +38,8 @@ import (
 // ladder lists the Kubernetes versions that the ClusterClass upgrades through, one per minor.
 var ladder = []string{"v1.34.4", "v1.35.2", "v1.36.1"}
 
-// The cluster uses the class in templates/sim, on machines without Kubernetes. Topology and class settings reach the control plane and
-// workers, and a new template in the class is rolled out.
+// The cluster uses the class in templates/sim, on machines without Kubernetes. Topology and class settings reach the
+// control plane and workers, and a new template in the class is rolled out.
 //
 // contract: a TalosControlPlaneTemplate works in a ClusterClass: dry runs are accepted, and nothing is written without a change.
 func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
@@ -61,10 +61,11 @@ func TestControlPlaneTemplateWorksInAClusterClass(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// The topology's version goes up by two minors, one at a time: first the control plane, by replacement, then the workers, which also get a
-// patch. New templates in the class then replace all machines again.
+// The topology's version goes up by two minors, one at a time: first the control plane, by replacement, then the
+// workers, which also get a patch. New templates in the class then replace all machines again.
 //
-// contract: a chained upgrade passes through each version, and status.versions signals when the next version and the workers can proceed.
+// contract: a chained upgrade passes through each version, and status.versions signals when the next version and the
+// workers can proceed.
 func TestTopologyUpgradePassesThroughEachMinor(t *testing.T) {
 	s := parallel(t)
 	s.class("Full", func(class *clusterv1.ClusterClass) { class.Spec.KubernetesVersions = ladder })
@@ -134,8 +135,8 @@ func (s *scenario) rejectsASkippedMinor(version string) {
 	s.Expect(err).To(MatchError(ContainSubstring("spec.topology.version")))
 }
 
-// class creates the ClusterClass in templates/sim and its templates, for machines of the given fidelity. The control plane gets the name that
-// scenarios expect.
+// class creates the ClusterClass in templates/sim and its templates, for machines of the given fidelity. The control
+// plane gets the name that scenarios expect.
 func (s *scenario) class(fidelity string, change func(*clusterv1.ClusterClass)) {
 	s.t.Helper()
 
@@ -263,8 +264,8 @@ func (s *scenario) workerTemplate(g Gomega) *bootstrapv1.TalosConfigTemplate {
 	return template
 }
 
-// workers waits until all worker Machines are available and at the given Kubernetes version, and none is named in before. It returns their
-// names.
+// workers waits until all worker Machines are available and at the given Kubernetes version, and none is named in
+// before. It returns their names.
 func (s *scenario) workers(version string, before []string) []string {
 	s.t.Helper()
 
@@ -305,8 +306,8 @@ func (s *scenario) workers(version string, before []string) []string {
 	return found
 }
 
-// follow records every change to the desired versions of the control plane and workers, and to the control plane's running version. The
-// returned function stops recording and returns the record.
+// follow records every change to the desired versions of the control plane and workers, and to the control plane's
+// running version. The returned function stops recording and returns the record.
 func (s *scenario) follow() func() []string {
 	s.t.Helper()
 
@@ -357,8 +358,8 @@ func (s *scenario) follow() func() []string {
 
 		say("the control plane runs", strings.Join(versions, " "))
 	})
-	// Wait for the control plane's first two records before watching the workers, because two watches do not preserve the order of
-	// near-simultaneous events.
+	// Wait for the control plane's first two records before watching the workers, because two watches do not preserve the
+	// order of near-simultaneous events.
 	s.Eventually(func() int { mu.Lock(); defer mu.Unlock(); return len(story) }).Should(Equal(2))
 	read(&clusterv1.MachineDeploymentList{}, func(object client.Object) {
 		say("workers should run", object.(*clusterv1.MachineDeployment).Spec.Template.Spec.Version)

@@ -30,8 +30,8 @@ func mapCountPatch() *builder.PatchBuilder {
 	return builder.PoolPatch("map-count", builder.Sysctl("vm.max_map_count", "262144"))
 }
 
-// contract: the objects that Cluster API clones from a template yield bootstrap data, and are deleted with their Machines.
-// contract: a TalosConfig's Ready condition becomes its Machine's BootstrapConfigReady.
+// contract: the objects that Cluster API clones from a template yield bootstrap data, and are deleted with their
+// Machines. contract: a TalosConfig's Ready condition becomes its Machine's BootstrapConfigReady.
 func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 	s := parallel(t)
 
@@ -40,7 +40,8 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 	s.Create(clusterOf(infrav1.FidelityInMemory, 1), builder.Workers("c", "workers", tier.Pick[int32](2, 10)))
 	s.settled(1)
 
-	before, token := s.workers(builder.KubernetesVersion, nil), s.machineToken()
+	before := s.workers(builder.KubernetesVersion, nil)
+	token := s.machineToken()
 	for _, name := range before {
 		s.Expect(s.configOf(name)).To(And(ContainSubstring("hostname: "+name+"\n"), ContainSubstring(token)), name)
 		s.AwaitCondition(&clusterv1.Machine{}, name, clusterv1.MachineBootstrapConfigReadyCondition, metav1.ConditionTrue)
@@ -91,7 +92,8 @@ func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 
 	pool := s.createPool(2)
 
-	before, after := &corev1.Secret{}, &corev1.Secret{}
+	before := &corev1.Secret{}
+	after := &corev1.Secret{}
 	s.Expect(s.Client.Get(s.Ctx, s.Key("pool"), before)).To(Succeed())
 	scale := func(replicas int32) []string {
 		s.Patch(pool, "pool", func() { pool.Spec.Replicas = &replicas })
@@ -116,8 +118,8 @@ func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// contract: a TalosConfigTemplate works in a ClusterClass: the topology controller's dry runs are accepted, and only a change creates a new
-// template.
+// contract: a TalosConfigTemplate works in a ClusterClass: the topology controller's dry runs are accepted, and only a
+// change creates a new template.
 func TestConfigTemplateWorksInAClusterClass(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestTopologyUpgradePassesThroughEachMinor.
 

@@ -64,8 +64,8 @@ func names(list []clusterv1.Machine) []string {
 	return out
 }
 
-// settled waits until the control plane has the given number of ready, up-to-date machines and no pending action. It checks the invariants
-// and returns the Machines.
+// settled waits until the control plane has the given number of ready, up-to-date machines and no pending action. It
+// checks the invariants and returns the Machines.
 func (s *scenario) settled(replicas int) []clusterv1.Machine {
 	s.t.Helper()
 
@@ -75,8 +75,8 @@ func (s *scenario) settled(replicas int) []clusterv1.Machine {
 	return list
 }
 
-// check verifies the invariants: every Machine has its hook and dependents, every running machine has an etcd member, and etcd was
-// bootstrapped once.
+// check verifies the invariants: every Machine has its hook and dependents, every running machine has an etcd member,
+// and etcd was bootstrapped once.
 func (s *scenario) check(list []clusterv1.Machine) {
 	s.t.Helper()
 
@@ -130,7 +130,8 @@ func (s *scenario) leader(list []clusterv1.Machine) string {
 func (s *scenario) tearOutCluster() *clusterv1.Cluster {
 	s.t.Helper()
 
-	cluster, now := &clusterv1.Cluster{}, &clusterv1.Cluster{}
+	cluster := &clusterv1.Cluster{}
+	now := &clusterv1.Cluster{}
 	s.Expect(s.Client.Get(s.Ctx, s.Key("c"), cluster)).To(Succeed())
 	s.Patch(now, "c", func() { now.Spec.Paused = new(true) })
 	s.Expect(s.Client.Delete(s.Ctx, now)).To(Succeed())

@@ -16,8 +16,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// withCeph creates a cluster whose nodes get an OSD and a monitor each: the workers, or else the control plane. Ceph does not respond,
-// so it would hold all of them. A MachineHealthCheck replaces those that fail.
+// withCeph creates a cluster whose nodes get an OSD and a monitor each: the workers, or else the control plane. Ceph
+// does not respond, so it would hold all of them. A MachineHealthCheck replaces those that fail.
 func (e *env) withCeph(controlPlanes, workerCount int) (nodes []string) {
 	check := builder.HealthCheck(cluster, "ceph")
 
@@ -26,7 +26,8 @@ func (e *env) withCeph(controlPlanes, workerCount int) (nodes []string) {
 
 	nodes, w := e.joined(controlPlanes + workerCount)
 	if workerCount > 0 {
-		nodes, check[0].(*clusterv1.MachineHealthCheck).Spec.Selector.MatchLabels = w, map[string]string{clusterv1.MachineDeploymentNameLabel: "md"}
+		nodes = w
+		check[0].(*clusterv1.MachineHealthCheck).Spec.Selector.MatchLabels = map[string]string{clusterv1.MachineDeploymentNameLabel: "md"}
 	}
 
 	for i, node := range nodes {

@@ -15,7 +15,8 @@ import (
 // Three control-plane nodes hold all three replicas of a volume. The cluster has no TalosStorage.
 func TestControlPlaneDeletionAndRolloutKeepVolumesReadable(t *testing.T) {
 	t.Parallel()
-	e, tcp := newEnv(t), &controlplanev1.TalosControlPlane{}
+	e := newEnv(t)
+	tcp := &controlplanev1.TalosControlPlane{}
 	e.Create(withControlPlane(3))
 	e.Settled(3)
 	cp, _ := e.joined(3)
@@ -34,7 +35,8 @@ func TestControlPlaneDeletionAndRolloutKeepVolumesReadable(t *testing.T) {
 	e.Step("without a spare host no Machine is deleted", func() {
 		e.Patch(tcp, "cp", func() {
 			tcp.Spec.Rollout.After = beforeDeletion
-			tcp.Spec.Rollout.Strategy.Type, tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = controlplanev1.RollingUpdateRollout, new(int32(0))
+			tcp.Spec.Rollout.Strategy.Type = controlplanev1.RollingUpdateRollout
+			tcp.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(int32(0))
 		})
 		e.Plans(controlplanev1.StorageUnsafeReason, "claim default/data", "add a storage node", "delete.strategy: WaitHealthy")
 		e.Expect(e.ControlPlaneMachines()).To(HaveEach(HaveField("DeletionTimestamp", BeNil())))

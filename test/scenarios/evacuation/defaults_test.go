@@ -41,7 +41,8 @@ func (e *env) protected(names ...string) {
 func (e *env) replace(manifests ...client.Object) {
 	for _, manifest := range manifests {
 		e.Eventually(func(g Gomega) {
-			stored, replacement := manifest.DeepCopyObject().(client.Object), manifest.DeepCopyObject().(client.Object)
+			stored := manifest.DeepCopyObject().(client.Object)
+			replacement := manifest.DeepCopyObject().(client.Object)
 			g.Expect(e.Client.Get(e.Ctx, e.Key(manifest.GetName()), stored)).To(Succeed())
 
 			replacement.SetNamespace(e.Namespace)
@@ -73,7 +74,8 @@ func TestLeavingSomethingOutLosesNoData(t *testing.T) {
 	tier.AlsoReal(t)
 
 	t.Parallel()
-	e, longhornStorage := newEnv(t), scenario.LonghornStorage()
+	e := newEnv(t)
+	longhornStorage := scenario.LonghornStorage()
 	longhornStorage.Spec.MachineSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"pool": "storage"}}
 
 	pool := func(name string, replicas int32) builder.Builder {
@@ -174,7 +176,8 @@ func TestLeavingSomethingOutLosesNoData(t *testing.T) {
 // As after adopt or migrate, the cluster has no TalosStorage, and its node operations are not activated.
 func TestLonghornIsProtectedBeforeNodeOperationsAreActivated(t *testing.T) {
 	t.Parallel()
-	e, tcp := newEnv(t), &controlplanev1.TalosControlPlane{}
+	e := newEnv(t)
+	tcp := &controlplanev1.TalosControlPlane{}
 	e.Create(withControlPlane(1), builder.Workers(cluster, "md", 2))
 	_, w := e.joined(3)
 
@@ -194,10 +197,13 @@ func TestLonghornIsProtectedBeforeNodeOperationsAreActivated(t *testing.T) {
 
 func TestClusterThatItsConfigNoLongerSelectsWaitsUntilTheDefaultsAreAccepted(t *testing.T) {
 	t.Parallel()
-	e, tcp, labeled := newEnv(t), &controlplanev1.TalosControlPlane{}, &clusterv1.Cluster{}
+	e := newEnv(t)
+	tcp := &controlplanev1.TalosControlPlane{}
+	labeled := &clusterv1.Cluster{}
 
 	e.Create(withControlPlane(1).Label("site", "lab").Config(func(spec *bootstrapv1.TalosClusterConfigSpec) {
-		spec.ClusterName, spec.ClusterSelector = "", &metav1.LabelSelector{MatchLabels: map[string]string{"site": "lab"}}
+		spec.ClusterName = ""
+		spec.ClusterSelector = &metav1.LabelSelector{MatchLabels: map[string]string{"site": "lab"}}
 		spec.Network.KubeProxy = bootstrapv1.Disabled
 	}))
 

@@ -101,7 +101,8 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 	e.must(e.StopControlPlane())
 	e.StartDeletion(&clusterv1.Machine{}, "w1")
 
-	// Each manager is killed at its first write to the disruption lease or to the Machine: in turns before the write and before its reply.
+	// Each manager is killed at its first write to the disruption lease or to the Machine: in turns before the write and
+	// before its reply.
 	var kills atomic.Int32
 
 	manager := e.Intercept(installation.ControlPlane, func(request scenario.Request) scenario.Fate {
@@ -123,8 +124,8 @@ func TestManagerKilledAtEachStepCompletesTheEvacuation(t *testing.T) {
 		e.Eventually(func() bool { return manager.Dead() || done() }).Should(BeTrue())
 	}
 
-	// Acquiring and releasing the disruption lease, and writing the condition and two hooks, take at least five writes. The manager is
-	// killed twice for each.
+	// Acquiring and releasing the disruption lease, and writing the condition and two hooks, take at least five writes.
+	// The manager is killed twice for each.
 	e.Expect(kills.Load()).To(BeNumerically(">=", 10))
 	manager.Release()
 	e.finish()

@@ -79,10 +79,12 @@ func volume(name string, nodes ...string) *longhornsim.VolumeBuilder {
 	return longhornsim.NewVolume(name).Size(256<<20, 64<<20).On(nodes...).Claim(metav1.NamespaceDefault, name)
 }
 
-// joined waits until there are exactly count Machines, all with a Node. It returns their names, which are also those of the Nodes.
+// joined waits until there are exactly count Machines, all with a Node. It returns their names, which are also those of
+// the Nodes.
 func (e *env) joined(count int) (controlPlanes, workers []string) {
 	e.Eventually(func(g Gomega) {
-		controlPlanes, workers = nil, nil
+		controlPlanes = nil
+		workers = nil
 
 		for _, m := range e.Machines(count) {
 			g.Expect(m.Status.NodeRef.IsDefined() && m.DeletionTimestamp.IsZero()).To(BeTrue(), m.Name)
@@ -98,8 +100,8 @@ func (e *env) joined(count int) (controlPlanes, workers []string) {
 	return controlPlanes, workers
 }
 
-// installLonghorn starts the simulated Longhorn and waits until each of the nodes has a Longhorn disk. If labeled is true, Longhorn creates
-// disks only on the nodes that a TalosStorage has labeled.
+// installLonghorn starts the simulated Longhorn and waits until each of the nodes has a Longhorn disk. If labeled is
+// true, Longhorn creates disks only on the nodes that a TalosStorage has labeled.
 func (e *env) installLonghorn(labeled bool, nodes ...string) {
 	var settings map[string]string
 	if labeled {
@@ -122,7 +124,8 @@ func (e *env) machine(name string) (*clusterv1.Machine, error) {
 
 // startUpgrade asks for an upgrade of Talos in place on one Machine.
 func (e *env) startUpgrade(name string) {
-	machine, config := &clusterv1.Machine{}, &bootstrapv1.TalosClusterConfig{}
+	machine := &clusterv1.Machine{}
+	config := &bootstrapv1.TalosClusterConfig{}
 	e.Patch(machine, name, func() { machine.Labels["pool"] = "next" })
 	e.Patch(config, cluster, func() {
 		config.Spec.Talos.Pools = []bootstrapv1.TalosPool{{

@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// createVolumes creates one Longhorn volume of each type that can be evacuated, each with a replica on the worker w[0]. All but one are
-// attached to the node named user.
+// createVolumes creates one Longhorn volume of each type that can be evacuated, each with a replica on the worker w[0].
+// All but one are attached to the node named user.
 func (e *env) createVolumes(user string, w []string) {
 	e.must(e.longhorn.Create(e.Ctx,
 		volume("single", w[0]).AttachedTo(user), volume("double", w[0], w[1]).AttachedTo(user), volume("triple", w[:3]...).AttachedTo(user),
@@ -89,7 +89,9 @@ func TestScaleDownEvacuatesReplicas(t *testing.T) {
 
 func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	t.Parallel()
-	e, md, replicas := newEnv(t), &clusterv1.MachineDeployment{}, tier.Pick(3, 5)
+	e := newEnv(t)
+	md := &clusterv1.MachineDeployment{}
+	replicas := tier.Pick(3, 5)
 	e.Create(workerStorage(), withControlPlane(1), builder.Workers(cluster, "md", int32(replicas)))
 	cp, w := e.joined(1 + replicas)
 	e.installLonghorn(true, w...)
@@ -110,11 +112,13 @@ func TestRollingReplacementKeepsVolumesReadable(t *testing.T) {
 	e.finish()
 }
 
-// Cluster API deletes the next Machine as soon as a replacement is available, which is before Longhorn has registered the replacement's
-// node.
+// Cluster API deletes the next Machine as soon as a replacement is available, which is before Longhorn has registered
+// the replacement's node.
 func TestReplacementWithoutSpareHostWaitsForLonghorn(t *testing.T) {
 	t.Parallel()
-	e, md, objects := newEnv(t), &clusterv1.MachineDeployment{}, workerStorage()
+	e := newEnv(t)
+	md := &clusterv1.MachineDeployment{}
+	objects := workerStorage()
 	objects[0].(*bootstrapv1.TalosStorage).Spec.Delete.Strategy = bootstrapv1.StorageStrategyWaitHealthy
 
 	e.Create(objects, withControlPlane(1), builder.Workers(cluster, "md", 3))
@@ -157,7 +161,8 @@ func TestReplacementWithoutSpareHostWaitsForLonghorn(t *testing.T) {
 
 func TestRemediationEvacuatesOrRequiresAcceptingDataLoss(t *testing.T) {
 	t.Parallel()
-	e, check := newEnv(t), builder.HealthCheck(cluster, "workers")
+	e := newEnv(t)
+	check := builder.HealthCheck(cluster, "workers")
 	check[0].(*clusterv1.MachineHealthCheck).Spec.Selector.MatchLabels = map[string]string{clusterv1.MachineDeploymentNameLabel: "md"}
 
 	e.Create(workerStorage(), withControlPlane(1), builder.Workers(cluster, "md", 4))

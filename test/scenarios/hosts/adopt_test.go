@@ -43,11 +43,13 @@ type running struct {
 	folder, secrets string
 }
 
-// newRunning starts a cluster on a version of Talos. The installer image in its configs is older, as it is after talosctl upgrade.
+// newRunning starts a cluster on a version of Talos. The installer image in its configs is older, as it is after
+// talosctl upgrade.
 func newRunning(t *testing.T, fidelity infrav1.Fidelity, talos string, minor, controlPlanes, workers int) *running {
 	t.Helper()
 
-	r, root := &running{lab: newLab(t, fidelity)}, t.TempDir()
+	r := &running{lab: newLab(t, fidelity)}
+	root := t.TempDir()
 	r.folder, r.secrets = filepath.Join(root, cluster), filepath.Join(root, "secrets.yaml")
 
 	var err error
@@ -55,7 +57,8 @@ func newRunning(t *testing.T, fidelity infrav1.Fidelity, talos string, minor, co
 	r.generator, err = talosctl.New("home_lab", "https://"+r.endpoint+":6443", minor)
 	r.Expect(err).NotTo(HaveOccurred())
 
-	r.generator.Disk, r.generator.Installer = "/dev/nvme0n1", fmt.Sprintf("ghcr.io/siderolabs/installer:v1.%d.0", minor)
+	r.generator.Disk = "/dev/nvme0n1"
+	r.generator.Installer = fmt.Sprintf("ghcr.io/siderolabs/installer:v1.%d.0", minor)
 
 	for i := range controlPlanes + workers {
 		name := fmt.Sprint("c-cp-", i+1)
@@ -102,7 +105,8 @@ func (r *running) writeManifests() {
 	}).Should(Succeed())
 
 	// Point the generated manifests at a simulated Image Factory, because the default one is on the internet.
-	factory, file := factorysim.Start(r.T, storage.Extensions()...), filepath.Join(r.folder, "cluster.yaml")
+	factory := factorysim.Start(r.T, storage.Extensions()...)
+	file := filepath.Join(r.folder, "cluster.yaml")
 
 	content, err := os.ReadFile(file)
 	r.Expect(err).NotTo(HaveOccurred())
@@ -112,7 +116,8 @@ func (r *running) writeManifests() {
 	r.Expect(os.WriteFile(file, fmt.Appendf(nil, "%s\n  talos:\n    imageFactory: {url: %q}\n%s", before, factory.URL, after), 0o600)).To(Succeed())
 }
 
-// takeOver waits until Ichor plans no changes, and checks that the bootstrap by talosctl is the only call that has changed a node.
+// takeOver waits until Ichor plans no changes, and checks that the bootstrap by talosctl is the only call that has
+// changed a node.
 func (r *running) takeOver(controlPlanes int) {
 	r.T.Helper()
 	r.Apply(r.secrets, r.folder)
@@ -337,7 +342,8 @@ func (r *running) removesAdoptedWorker() {
 func (r *running) leaves() {
 	r.Available()
 
-	forGit, forTalos := filepath.Join(r.T.TempDir(), "git"), filepath.Join(r.T.TempDir(), "talos")
+	forGit := filepath.Join(r.T.TempDir(), "git")
+	forTalos := filepath.Join(r.T.TempDir(), "talos")
 
 	output, exit := r.Ichor("export", "--cluster", cluster, "--output-dir", forGit)
 	r.Expect(exit).To(BeZero(), output)

@@ -143,13 +143,15 @@ func TestInvalidTalosHostsAndTalosHostMachineChangesAreRejected(t *testing.T) {
 func TestHostIsNotErasedIfItsSchematicIsInvalidOrItsHostnameIsTaken(t *testing.T) {
 	t.Parallel()
 
-	l, factory := newLab(t, infrav1.FidelityLight), factorysim.Start(t, storage.Extensions()...)
+	l := newLab(t, infrav1.FidelityLight)
+	factory := factorysim.Start(t, storage.Extensions()...)
 	l.addHost("first")
 	l.addHost("second")
 
 	l.Step("a misspelled extension holds the install", func() {
 		l.Create(bareCluster().Config(func(spec *bootstrapv1.TalosClusterConfigSpec) {
-			spec.Talos.ImageFactory.URL, spec.Talos.Schematic.Extensions = factory.URL, []string{"siderolabs/iscsi-tool"}
+			spec.Talos.ImageFactory.URL = factory.URL
+			spec.Talos.Schematic.Extensions = []string{"siderolabs/iscsi-tool"}
 		}))
 
 		var hostname machineconfigv1alpha1.Document

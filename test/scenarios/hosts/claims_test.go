@@ -95,8 +95,8 @@ func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 	l.Expect(l.nodes["h3"].CallCount("Reset")).To(BeZero())
 }
 
-// The manager is killed after each write other than to a status, before it sees the reply. Every third manager is killed only at its second
-// write, so that it can make the Talos call that follows the first.
+// The manager is killed after each write other than to a status, before it sees the reply. Every third manager is
+// killed only at its second write, so that it can make the Talos call that follows the first.
 func TestManagerKilledAtEachStepStillProvisionsAndReleasesHosts(t *testing.T) {
 	const (
 		hosts = 2
@@ -105,7 +105,8 @@ func TestManagerKilledAtEachStepStillProvisionsAndReleasesHosts(t *testing.T) {
 		writesOfThreeManagers = 4
 	)
 
-	l, writes := newLab(t, infrav1.FidelityLight), 0
+	l := newLab(t, infrav1.FidelityLight)
+	writes := 0
 
 	manager := l.Intercept(installation.Infrastructure, func(request scenario.Request) scenario.Fate {
 		if !request.Stored() || request.Method != http.MethodPatch || strings.HasSuffix(request.Resource, "/status") {

@@ -19,7 +19,8 @@ import (
 func TestConvertedRepositoryCreatesAnAvailableCluster(t *testing.T) {
 	tier.AlsoReal(t)
 
-	l, repository := newLab(t, infrav1.FidelityInMemory), t.TempDir()
+	l := newLab(t, infrav1.FidelityInMemory)
+	repository := t.TempDir()
 	l.addHost("first")
 	l.addHost("second")
 

@@ -22,7 +22,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
-// A retained host keeps its data, and only the bundle gives access to it, or can reset it with the command that its message prints.
+// A retained host keeps its data, and only the bundle gives access to it, or can reset it with the command that its
+// message prints.
 func TestByDefaultTheCredentialsOfARetainedHostOutliveItsCluster(t *testing.T) {
 	t.Parallel()
 

@@ -28,7 +28,8 @@ func TestFormerMembersFormNoSecondClusterAfterARestore(t *testing.T) {
 	tier.OnlyReal(t)
 	t.Parallel()
 
-	l, dead := newLab(t, infrav1.FidelityFull), []string{"c-cp-2", "c-cp-3"}
+	l := newLab(t, infrav1.FidelityFull)
+	dead := []string{"c-cp-2", "c-cp-3"}
 	l.Apply(l.Init("--endpoint", l.endpoint, "--control-plane", l.boot("cp", 3)))
 	l.Settled(3)
 

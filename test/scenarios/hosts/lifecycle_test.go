@@ -48,12 +48,14 @@ var (
 func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 	tier.OnlyReal(t)
 
-	l, factory := newLab(t, infrav1.FidelityFull), factorysim.Start(t, storage.Extensions()...)
+	l := newLab(t, infrav1.FidelityFull)
+	factory := factorysim.Start(t, storage.Extensions()...)
 
 	replicas := tier.Pick(1, 3)
 
 	l.Step("init, then kubectl apply", func() {
-		controlPlanes, workers := l.boot("cp", replicas, systemDisk, bootStick), l.boot("worker", 2, systemDisk, dataDisk, bootStick)
+		controlPlanes := l.boot("cp", replicas, systemDisk, bootStick)
+		workers := l.boot("worker", 2, systemDisk, dataDisk, bootStick)
 		folder := l.Init("--control-plane", controlPlanes, "--worker", workers, "--vip", l.endpoint, "--longhorn", "--encrypt", "node-id",
 			"--image-factory", factory.URL, "--install-disk", l.nodes[firstWorker].Address()+"=/dev/nvme0n1,"+l.nodes[secondWorker].Address()+"=/dev/nvme0n1")
 
@@ -97,7 +99,8 @@ func TestClusterGeneratedByInitBecomesSelfHosted(t *testing.T) {
 }
 
 func (l *lab) removesAndReusesLonghornWorker() {
-	longhorn, worker := l.StartLonghorn(map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}, firstWorker, secondWorker), l.nodes[firstWorker]
+	longhorn := l.StartLonghorn(map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}, firstWorker, secondWorker)
+	worker := l.nodes[firstWorker]
 	defer func() { l.Expect(longhorn.Stop()).To(Succeed()) }()
 
 	l.Step("the reset of a Longhorn worker waits for its evacuation", func() {
@@ -133,7 +136,8 @@ func (l *lab) removesAndReusesLonghornWorker() {
 }
 
 func (l *lab) relinksNode() {
-	workload, node := l.Workload(), &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: secondWorker}}
+	workload := l.Workload()
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: secondWorker}}
 
 	l.Expect(workload.Delete(l.Ctx, node)).To(Succeed())
 	l.Expect(l.nodes[secondWorker].Crash(l.Ctx)).To(Succeed())
@@ -233,7 +237,8 @@ func TestChangingTheExtensionsUpgradesTheNodes(t *testing.T) {
 	t.Parallel()
 
 	factory := factorysim.Start(t, storage.Extensions()...)
-	l, config := newLab(t, infrav1.FidelityInMemory), &bootstrapv1.TalosClusterConfig{}
+	l := newLab(t, infrav1.FidelityInMemory)
+	config := &bootstrapv1.TalosClusterConfig{}
 	setExtensions := func(names ...string) {
 		l.Patch(config, cluster, func() { config.Spec.Talos.Schematic.Extensions = names })
 	}

@@ -67,7 +67,8 @@ func newOld(t *testing.T, minor int, controlPlanes int64, specs func(generator *
 	generator.Endpoint = "https://" + created.Spec.ControlPlaneEndpoint.String()
 
 	workers := builder.Workers(cluster, "workers", 1).With(func(d *clusterv1.MachineDeployment) {
-		d.Spec.Template.Spec.Version, d.Spec.Template.Spec.Bootstrap.ConfigRef.APIGroup = talosctl.Kubernetes, oldproviders.Template.Group
+		d.Spec.Template.Spec.Version = talosctl.Kubernetes
+		d.Spec.Template.Spec.Bootstrap.ConfigRef.APIGroup = oldproviders.Template.Group
 	}).Objects()
 	workers[1] = oldproviders.Object(oldproviders.Template, "workers", map[string]any{"template": map[string]any{"spec": specs(generator, "worker")}})
 
@@ -105,7 +106,8 @@ func (o *old) awaitMigratable() {
 	}).WithPolling(time.Second).Should(Succeed())
 }
 
-// supplyTalosconfig creates the Secret that the old control plane needs, and that the old bootstrap provider writes only for generated configs.
+// supplyTalosconfig creates the Secret that the old control plane needs, and that the old bootstrap provider writes
+// only for generated configs.
 func (o *old) supplyTalosconfig(generator *talosctl.Cluster) {
 	talosconfig, err := generator.Talosconfig(talosrole.Admin)
 	o.Expect(err).NotTo(HaveOccurred())
@@ -155,7 +157,8 @@ func (o *old) undisturbed() {
 	}
 }
 
-// wiring returns what a migration changes: the owners, hooks, specs and pause state of the Cluster's objects, and the names of all others.
+// wiring returns what a migration changes: the owners, hooks, specs and pause state of the Cluster's objects, and the
+// names of all others.
 func (o *old) wiring() string {
 	const fields = `{range .items[*]}{.apiVersion} {.kind} {.metadata.name} {.metadata.ownerReferences[?(@.controller)].apiVersion} ` +
 		`{.metadata.labels.bootstrap\.ichor\.maesh\.dev/machine} {.metadata.annotations.cluster\.x-k8s\.io/paused} ` +
@@ -211,7 +214,8 @@ func (o *old) inSingleSteps(run func(*migrate.Journal, context.Context) error) {
 	}
 }
 
-// patchedSpecs names control-plane nodes as their SimMachines report: the old provider removes an etcd member with another hostname.
+// patchedSpecs names control-plane nodes as their SimMachines report: the old provider removes an etcd member with
+// another hostname.
 func patchedSpecs(generator *talosctl.Cluster, role string) map[string]any {
 	return map[string]any{
 		"talosVersion": generator.Contract.String(),
@@ -344,8 +348,8 @@ func TestMigrationTakesTheKubernetesVersionFromNodesThatTalosctlHasUpgraded(t *t
 	o.Expect(o.wiring()).To(And(ContainSubstring(upgraded), Not(ContainSubstring(talosctl.Kubernetes))))
 }
 
-// The end checks the simulation of Sidero Labs' provider: deleting its control plane must delete the Machines, because that is the danger
-// that migrate --finish protects against.
+// The end checks the simulation of Sidero Labs' provider: deleting its control plane must delete the Machines, because
+// that is the danger that migrate --finish protects against.
 func TestMigrationRejectsObstaclesAndDeletingTheOldControlPlaneDeletesTheMachines(t *testing.T) {
 	t.Parallel()
 

@@ -38,7 +38,9 @@ func TestManifestsBundleAndSnapshotBringALostClusterBack(t *testing.T) {
 	}
 
 	folder := l.Init("--endpoint", l.endpoint, "--control-plane", l.nodes[controlPlane].Address(), "--worker", l.nodes[firstWorker].Address())
-	worker, snapshot, bundle := l.nodes[firstWorker], filepath.Join(t.TempDir(), "snapshot"), &corev1.Secret{}
+	worker := l.nodes[firstWorker]
+	snapshot := filepath.Join(t.TempDir(), "snapshot")
+	bundle := &corev1.Secret{}
 
 	etcd := func(command string) string {
 		output, exit := l.Ichor("etcd", command, snapshot, "--timeout=3m")

@@ -78,7 +78,8 @@ func TestHostIsProvisionedAndReleased(t *testing.T) {
 	})
 
 	l.Step("the Talos API moves behind an endpoint that no certificate covers", func() {
-		config, endpoint := &bootstrapv1.TalosClusterConfig{}, forwardTalosAPI(t, l.nodes["c-cp-1"])
+		config := &bootstrapv1.TalosClusterConfig{}
+		endpoint := forwardTalosAPI(t, l.nodes["c-cp-1"])
 		l.Patch(config, cluster, func() { config.Spec.TalosAPI.Endpoints = []string{endpoint} })
 	})
 
@@ -97,7 +98,8 @@ func TestControlPlaneHostIsResetAfterLeavingEtcd(t *testing.T) {
 	l.create(3, 0)
 
 	l.Step("replace a Machine without a spare host", func() {
-		node, old := l.nodes["c-cp-2"], l.MachineOn("c-cp-2")
+		node := l.nodes["c-cp-2"]
+		old := l.MachineOn("c-cp-2")
 
 		var resetAsMember atomic.Bool
 
@@ -159,7 +161,8 @@ func TestNodeThatWasNeverLinkedIsDeletedIfItsHostIsReset(t *testing.T) {
 		"c-worker-3": {infrastructurev1.ReleaseReset, func(node *corev1.Node) { node.Spec.ProviderID = "other://1" }, false},
 	}
 
-	l, machines := newLab(t, infrav1.FidelityInMemory), map[string]string{}
+	l := newLab(t, infrav1.FidelityInMemory)
+	machines := map[string]string{}
 	flags := []string{"--control-plane", l.boot("cp", 1), "--worker", l.boot("worker", len(tests))}
 
 	for host := range tests {
@@ -179,7 +182,8 @@ func TestNodeThatWasNeverLinkedIsDeletedIfItsHostIsReset(t *testing.T) {
 	workload := l.Workload()
 
 	for _, host := range slices.Sorted(maps.Keys(tests)) {
-		test, node := tests[host], &corev1.Node{}
+		test := tests[host]
+		node := &corev1.Node{}
 		getNode := func() error { return workload.Get(l.Ctx, client.ObjectKey{Name: host}, node) }
 		l.Eventually(getNode).WithTimeout(2 * time.Minute).Should(Succeed())
 
@@ -254,7 +258,10 @@ func TestHostOfADeletedMachineIsWipedOrRetainedByItsReleasePolicy(t *testing.T) 
 			return machine.Spec.ProviderID, err
 		}).ShouldNot(BeEmpty())
 
-		l.editHost("plain", func(host *infrastructurev1.TalosHost) { host.Annotations, host.Finalizers = nil, nil })
+		l.editHost("plain", func(host *infrastructurev1.TalosHost) {
+			host.Annotations = nil
+			host.Finalizers = nil
+		})
 		l.Eventually(l.Host).WithArguments("plain").Should(HaveField("Finalizers", HaveLen(1)))
 		l.HostIs("plain", provisioned, infrastructurev1.ProvisionedReason)
 		l.Expect(l.nodes["plain"].CallCount("ApplyConfiguration")).To(Equal(1))

@@ -82,9 +82,10 @@ func (s *sequence) upgradeTalos() {
 // replaceMachine deletes a Machine, unless it is the only one of the control plane.
 func (s *sequence) replaceMachine() {
 	host := s.anyHost()
-	machine, isControlPlane := s.MachineOn(host), strings.Contains(host, "-cp-")
+	machine := s.MachineOn(host)
+	isControlPlane := strings.Contains(host, "-cp-")
 
-	if machine == "" || isControlPlane && s.controlPlanes == 1 {
+	if machine == "" || (isControlPlane && s.controlPlanes == 1) {
 		return
 	}
 
@@ -110,7 +111,8 @@ func (s *sequence) hasVacancyBesides(name string) bool {
 // resizeWorkers scales the workers from three to two, or back.
 func (s *sequence) resizeWorkers() {
 	if s.workers == 3 {
-		s.workers, s.removals = 2, s.removals+1
+		s.workers = 2
+		s.removals = s.removals + 1
 	} else {
 		s.workers = 3
 	}
@@ -137,7 +139,9 @@ var nodeFaults = map[string]talossim.Faults{
 
 // breakNode gives a node a fault for a while. Half of the time, the user makes an edit meanwhile.
 func (s *sequence) breakNode() {
-	host, seconds, edits := s.anyHost(), pick(s, 2, 8, 30), s.IntN(2) == 0
+	host := s.anyHost()
+	seconds := pick(s, 2, 8, 30)
+	edits := s.IntN(2) == 0
 	name := pick(s, powerCut, powerCut, "unreachable", "silent", "not ready", "pulls fail", "installs fail")
 
 	// Prefer a node that is already disrupted. Losing another one could cost the quorum or a volume, whatever Ichor does.
@@ -146,7 +150,8 @@ func (s *sequence) breakNode() {
 		host = busy[0]
 	}
 
-	node, degraded := s.nodes[host], s.longhorn != nil && s.volumeCopies() < 2
+	node := s.nodes[host]
+	degraded := s.longhorn != nil && s.volumeCopies() < 2
 	cutsPower := name == powerCut
 
 	if cutsPower && (len(busy) > 1 || degraded) {
@@ -187,7 +192,7 @@ func (s *sequence) disruptedHosts() (names []string) {
 	for _, host := range s.Hosts() {
 		_, leased := leases[host.Status.Claim.MachineName]
 
-		if leased || host.Status.Phase != available && s.nodes[host.Name].State() != talossim.NodeReady {
+		if leased || (host.Status.Phase != available && s.nodes[host.Name].State() != talossim.NodeReady) {
 			names = append(names, host.Name)
 		}
 	}

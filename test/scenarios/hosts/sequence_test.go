@@ -41,12 +41,14 @@ const (
 	killChance = 0.002
 )
 
-// kubeletPull is how long a host needs for the kubelet's image, which a reset wipes. If the workload cluster is down, Cluster API may
-// still delete a Node by name for 10 seconds after its Machine is gone. A faster host would lose its new Node.
+// kubeletPull is how long a host needs for the kubelet's image, which a reset wipes. If the workload cluster is down,
+// Cluster API may still delete a Node by name for 10 seconds after its Machine is gone. A faster host would lose its
+// new Node.
 const kubeletPull = 10 * time.Second
 
-// Each sequence creates a cluster with init, and then mixes edits, node faults and manager restarts, while writes and their replies get
-// lost. It must keep the invariants. Once the user has done what the plan advises, the cluster must converge and make no more writes.
+// Each sequence creates a cluster with init, and then mixes edits, node faults and manager restarts, while writes and
+// their replies get lost. It must keep the invariants. Once the user has done what the plan advises, the cluster must
+// converge and make no more writes.
 //
 // A seed fixes the layout and the events. It does not fix how goroutines interleave, so a failure may take a few runs to recur.
 func TestRandomSequencesKeepTheInvariantsAndConverge(t *testing.T) {
@@ -100,7 +102,9 @@ func newSequence(t *testing.T, seed uint64) *sequence {
 	t.Helper()
 
 	s := &sequence{lab: newLab(t, infrav1.FidelityInMemory), Rand: random(seed, 0), talos: site.BootTalos, patches: map[string]string{}}
-	s.controlPlanes, s.workers, s.longFaults = pick(s, 1, 3), 3, map[string]bool{}
+	s.controlPlanes = pick(s, 1, 3)
+	s.workers = 3
+	s.longFaults = map[string]bool{}
 
 	for i, provider := range s.Providers() {
 		s.managers = append(s.managers, s.Intercept(provider, unreliable(random(seed, uint64(i+1))))) //nolint:gosec // It is positive.
@@ -189,7 +193,8 @@ func (s *sequence) createCluster() {
 
 	tcp := s.ControlPlane()
 	s.Patch(tcp, tcp.Name, func() {
-		tcp.Spec.NodeOperations.AllowDowntime, tcp.Spec.NodeOperations.ReadyTimeoutSeconds = new(s.controlPlanes == 1), 60
+		tcp.Spec.NodeOperations.AllowDowntime = new(s.controlPlanes == 1)
+		tcp.Spec.NodeOperations.ReadyTimeoutSeconds = 60
 	})
 
 	if withLonghorn {
@@ -277,7 +282,8 @@ func (s *sequence) resetRetainedHosts() {
 	}
 }
 
-// deleteLeftoverNodes follows the rest of that advice. A retained host that restarts registers its Node again, which no Machine owns.
+// deleteLeftoverNodes follows the rest of that advice. A retained host that restarts registers its Node again, which no
+// Machine owns.
 func (s *sequence) deleteLeftoverNodes() {
 	for _, host := range s.Hosts() {
 		if host.Status.Phase == available && slices.Contains(s.resetByHand, host.Name) {

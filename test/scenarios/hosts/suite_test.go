@@ -120,8 +120,8 @@ func (l *lab) addHost(name string, change ...func(*infrastructurev1.TalosHostSpe
 	l.Create(builder.These{host})
 }
 
-// bareCluster returns a Cluster without a control-plane provider. Its control-plane Machines boot, and nothing bootstraps them. It has a
-// SimCluster, because Cluster API requires a control plane or an infrastructure object.
+// bareCluster returns a Cluster without a control-plane provider. Its control-plane Machines boot, and nothing
+// bootstraps them. It has a SimCluster, because Cluster API requires a control plane or an infrastructure object.
 func bareCluster() *builder.ClusterBuilder {
 	return builder.Cluster(cluster).Light().Config(func(spec *bootstrapv1.TalosClusterConfigSpec) {
 		spec.Talos.Version = site.BootTalos
@@ -129,8 +129,8 @@ func bareCluster() *builder.ClusterBuilder {
 	})
 }
 
-// keepHostsPoweredOn lets the hosts outlive a bareCluster, as real hosts do. Deleting a SimCluster powers off all machines on its network,
-// unless it is marked as moved.
+// keepHostsPoweredOn lets the hosts outlive a bareCluster, as real hosts do. Deleting a SimCluster powers off all
+// machines on its network, unless it is marked as moved.
 func (l *lab) keepHostsPoweredOn() {
 	l.Annotate(&infrav1.SimCluster{}, cluster, clusterctlv1.DeleteForMoveAnnotation, "")
 }
@@ -151,7 +151,8 @@ func (l *lab) scaleWorkers(replicas int32) {
 
 // removeWorker scales the workers down to replicas, and returns the Machine that was on the host.
 func (l *lab) removeWorker(host string, replicas int32) string {
-	name, machine := l.MachineOn(host), &clusterv1.Machine{}
+	name := l.MachineOn(host)
+	machine := &clusterv1.Machine{}
 
 	l.Annotate(machine, name, clusterv1.DeleteMachineAnnotation, "")
 	l.scaleWorkers(replicas)

@@ -122,7 +122,8 @@ func TestOneTeamWorksWhileAnotherBringsOversizedAndSlowInputs(t *testing.T) {
 	quiet.Expect(turnedFalse()).To(Succeed())
 }
 
-// watchConditions polls the summary conditions of the control plane and its settings. The result ends that, and returns the first that was not true.
+// watchConditions polls the summary conditions of the control plane and its settings. The result ends that, and returns
+// the first that was not true.
 func (l *lab) watchConditions() func() error {
 	const host = "c-cp-1"
 

@@ -53,14 +53,16 @@ func TestHostWithALastReplicaIsRetainedIfNoHookHoldsItsMachine(t *testing.T) {
 	l.Expect(l.nodes[firstWorker].CallCount("Reset")).To(BeZero())
 }
 
-// deleteUnlinkedWorkerWithALastReplica lets a worker join while nothing links its Node. It returns once its evacuation has stalled.
+// deleteUnlinkedWorkerWithALastReplica lets a worker join while nothing links its Node. It returns once its evacuation
+// has stalled.
 func (l *lab) deleteUnlinkedWorkerWithALastReplica() (_ *scenario.Longhorn, machine string) {
 	flags := []string{"--endpoint", l.endpoint, "--control-plane", l.boot("cp", 1), "--worker", l.boot("worker", 2)}
 	l.nodes[firstWorker].DelayNextKubelet(lateKubelet)
 	l.Apply(l.Init(flags...))
 	l.HostIs(firstWorker, provisioned, infrastructurev1.ProvisionedReason)
 
-	machine, hostMachine := l.MachineOn(firstWorker), &infrastructurev1.TalosHostMachine{}
+	machine = l.MachineOn(firstWorker)
+	hostMachine := &infrastructurev1.TalosHostMachine{}
 	l.Annotate(hostMachine, machine, clusterv1.PausedAnnotation, "")
 
 	workload := l.Workload()

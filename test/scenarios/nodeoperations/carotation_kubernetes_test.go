@@ -54,8 +54,8 @@ type kubernetesRotation struct {
 	accepted map[string][]string
 }
 
-// Even seeds use the v1alpha1 config, and odd ones the documents of Talos 1.14. This test replaces the manager that all tests share, so
-// it is not parallel.
+// Even seeds use the v1alpha1 config, and odd ones the documents of Talos 1.14. This test replaces the manager that all
+// tests share, so it is not parallel.
 func TestKubernetesCARotationLocksNothingOutDespiteKillsAndOutages(t *testing.T) {
 	for i := range cmp.Or(*seeds, tier.Pick[uint64](2, 8)) {
 		seed := *firstSeed + i
@@ -165,7 +165,8 @@ func (r *kubernetesRotation) moveInEachPhase() {
 	}
 }
 
-// restoreOldSnapshot writes the ConfigMap itself: first for the simulated etcd, which restores no keys, and then for the controller manager.
+// restoreOldSnapshot writes the ConfigMap itself: first for the simulated etcd, which restores no keys, and then for
+// the controller manager.
 func (r *kubernetesRotation) restoreOldSnapshot() {
 	old := string(r.secretsFile.CA.Crt)
 	file := etcdfile.Write(r.t, etcdfile.Change{Key: "/registry/configmaps/kube-system/" + rootCAConfigMap, Value: old})
@@ -185,7 +186,8 @@ func (r *kubernetesRotation) restoreOldSnapshot() {
 	r.Expect(question).To(ContainSubstring("predates a rotation"))
 
 	kubeletRestarts := func() int { return r.Node("w1").CallCount("ServiceRestart") }
-	before, output := kubeletRestarts(), make(chan string, 1)
+	before := kubeletRestarts()
+	output := make(chan string, 1)
 
 	go func() { output <- r.run("etcd", "restore", file, "--confirm", strings.TrimSpace(confirmation)) }()
 
@@ -227,8 +229,8 @@ func (r *kubernetesRotation) acceptedBy(machine string) (cas []string) {
 	return cas
 }
 
-// kubeletsAreAccepted asserts that every node trusts every API server, and that each of those accepts the workers. The kubelet of a
-// control-plane node has its own API server.
+// kubeletsAreAccepted asserts that every node trusts every API server, and that each of those accepts the workers. The
+// kubelet of a control-plane node has its own API server.
 func (r *kubernetesRotation) kubeletsAreAccepted() {
 	progress := r.caProgress()
 	if progress == r.checked {
@@ -240,7 +242,8 @@ func (r *kubernetesRotation) kubeletsAreAccepted() {
 		accepted[name] = r.acceptedBy(name)
 	}
 
-	r.checked, r.accepted = progress, accepted
+	r.checked = progress
+	r.accepted = accepted
 
 	for _, server := range r.controlPlanes {
 		for _, name := range r.all() {
@@ -271,9 +274,11 @@ func (r *kubernetesRotation) managersHaveAccess(g Gomega) {
 	}
 }
 
-// upFinds returns what up reports on a computer with only a secrets file. It names a manager only if it has read the holder's record.
+// upFinds returns what up reports on a computer with only a secrets file. It names a manager only if it has read the
+// holder's record.
 func (r *kubernetesRotation) upFinds(server string, secretsFile *statekey.Key) string {
-	cluster, notes := r.object(), &strings.Builder{}
+	cluster := r.object()
+	notes := &strings.Builder{}
 	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: r.Node(server).Address(), Port: 6443}
 
 	session := &share.Session{State: &local.State{Dir: r.t.TempDir()}, Cluster: cluster, Given: secretsFile, Connect: share.Connect, Out: notes}

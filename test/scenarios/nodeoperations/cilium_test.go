@@ -49,7 +49,8 @@ func TestClusterOfTheCiliumPageStartsWithoutKubeProxyAndUpgradesCilium(t *testin
 	blocks := regexp.MustCompile("(?s)```yaml\n(.*?) *```").FindAllSubmatch(page, -1)
 	s.Expect(blocks).To(HaveLen(2))
 
-	config, patch := &bootstrapv1.TalosClusterConfig{}, &bootstrapv1.TalosConfigPatch{}
+	config := &bootstrapv1.TalosClusterConfig{}
+	patch := &bootstrapv1.TalosConfigPatch{}
 	s.Expect(yaml.UnmarshalStrict(blocks[0][1], config)).To(Succeed())
 	s.Expect(yaml.UnmarshalStrict(blocks[1][1], patch)).To(Succeed())
 

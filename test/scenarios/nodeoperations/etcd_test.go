@@ -34,7 +34,8 @@ func TestTalosUpgradeWaitsForASnapshotAndReachesMachinesThatBootAnOlderTalos(t *
 	local := controlplanev1.EtcdSnapshotSpec{Mode: controlplanev1.SnapshotBeforeUpgrade, Schedule: "0 0 29 2 *", Retention: 1, Directory: directory}
 
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
-		spec.EtcdSnapshot, spec.AllowDowntime = local, new(true)
+		spec.EtcdSnapshot = local
+		spec.AllowDowntime = new(true)
 	})
 	c.Eventually(c.ControlPlane).Should(HaveField("Status.EtcdSnapshot.Name", Not(BeEmpty())))
 	scheduled := HaveSuffix(c.ControlPlane().Status.EtcdSnapshot.Name)
@@ -53,7 +54,8 @@ func TestTalosUpgradeWaitsForASnapshotAndReachesMachinesThatBootAnOlderTalos(t *
 			spec.EtcdSnapshot.S3 = controlplanev1.S3Target{Endpoint: bucket.URL, Bucket: "backups", CredentialsSecretRef: &corev1.LocalObjectReference{Name: "s3"}}
 		})
 		c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {
-			spec.Talos.Version, spec.Talos.BootVersion = talos114, talos113
+			spec.Talos.Version = talos114
+			spec.Talos.BootVersion = talos113
 		})
 		c.reports(controlplanev1.WaitingForSnapshotReason, "403 AccessDenied")
 		c.Expect(c.installs(c.controlPlanes[0])).To(BeZero())
@@ -85,7 +87,8 @@ func TestEtcdIsRestoredAfterLosingAllNodesOnceTheLossOfVolumesIsAccepted(t *test
 	tier.OnlyReal(t)
 
 	c := newCluster(t, shape{controlPlanes: tier.Pick(1, 3), workers: 1, talos: talos114, full: true})
-	file, sim := filepath.Join(t.TempDir(), "snapshot"), c.installLonghorn()
+	file := filepath.Join(t.TempDir(), "snapshot")
+	sim := c.installLonghorn()
 	written := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "proof"}, Data: map[string]string{"a": "b"}}
 
 	c.Expect(c.kubernetes.Create(c.Ctx, written)).To(Succeed())

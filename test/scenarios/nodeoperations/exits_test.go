@@ -43,14 +43,16 @@ func loseWorkerDuringUpgradePath(t *testing.T) (*cluster, string) {
 	created.Create(builder.Workers(scenario.Cluster, "pool", 1).On(sim).With(func(d *clusterv1.MachineDeployment) { d.Spec.Template.Spec.Version = kubernetesVersion }))
 
 	s.workers++
-	c, tcp := await(t, created, s), &controlplanev1.TalosControlPlane{}
+	c := await(t, created, s)
+	tcp := &controlplanev1.TalosControlPlane{}
 	lost := c.workers[0]
 
 	c.Step("the plan names the exit", func() {
 		c.Power(lost, "Off")
 		c.setVersion(talos114)
 		c.Patch(tcp, "cp", func() {
-			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = kubernetes137, controlplanev1.InPlaceRollout
+			tcp.Spec.Version = kubernetes137
+			tcp.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 			tcp.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
 		})
 		c.eventually(func(g Gomega) {

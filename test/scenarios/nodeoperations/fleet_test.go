@@ -71,7 +71,8 @@ func clusterOfTheClass(t *testing.T, strategy controlplanev1.RolloutStrategyType
 
 	workers := clusterv1.MachineDeploymentTopology{Class: "worker", Name: "workers", Replicas: new(int32(1))}
 	workers.Rollout.Strategy.Type = clusterv1.RollingUpdateMachineDeploymentStrategyType
-	workers.Rollout.Strategy.RollingUpdate.MaxSurge, workers.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(0)), new(intstr.FromInt32(1))
+	workers.Rollout.Strategy.RollingUpdate.MaxSurge = new(intstr.FromInt32(0))
+	workers.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1))
 	workers.Deletion.NodeDrainTimeoutSeconds = new(int32(10))
 	workers.HealthCheck.Checks.UnhealthyNodeConditions = []clusterv1.UnhealthyNodeCondition{
 		{Type: corev1.NodeReady, Status: corev1.ConditionUnknown, TimeoutSeconds: new(int32(10))},
@@ -192,7 +193,8 @@ func (c *cluster) revertsTheMachineTemplate() {
 func (c *cluster) available(workers int, version string, gone ...string) {
 	c.t.Helper()
 	c.eventually(func(g Gomega) {
-		c.controlPlanes, c.workers = nil, nil
+		c.controlPlanes = nil
+		c.workers = nil
 
 		for _, m := range scenario.List(c, &clusterv1.MachineList{}).Items {
 			g.Expect(gone).NotTo(ContainElement(m.Name))
@@ -212,7 +214,8 @@ func (c *cluster) available(workers int, version string, gone ...string) {
 }
 
 func (c *cluster) holdsOnlyTheUpgrade() {
-	controlPlane, failed := c.controlPlanes, c.workers[0]
+	controlPlane := c.controlPlanes
+	failed := c.workers[0]
 
 	c.setTopology(func(topology *clusterv1.Topology) { topology.Version = nextKubernetes })
 	c.Plans(controlplanev1.OutsideWindowReason, "leap-day")
@@ -230,7 +233,8 @@ func (c *cluster) holdsOnlyTheUpgrade() {
 }
 
 func (c *cluster) upgradesInTheWindow(inPlace bool) {
-	controlPlane, workers := c.controlPlanes, c.workers
+	controlPlane := c.controlPlanes
+	workers := c.workers
 
 	// In one cluster, the workers' own window stays closed for longer.
 	if inPlace {
@@ -280,21 +284,29 @@ func (c *cluster) showsAFailedPatch() {
 	c.gitOpsReports(healthy)
 }
 
-// Without a class, one commit raises both versions, so Cluster API begins the workers' rollout while the control plane still waits.
+// Without a class, one commit raises both versions, so Cluster API begins the workers' rollout while the control plane
+// still waits.
 func TestWorkerThatIsAheadOfAWaitingControlPlaneStaysAvailableAndThePlanHasARemedy(t *testing.T) {
-	c, deployment := parallel(t, shape{}), &clusterv1.MachineDeployment{}
+	c := parallel(t, shape{})
+	deployment := &clusterv1.MachineDeployment{}
 	sim := builder.Sim{MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + talos113}}
 
 	c.registerExtension()
 	c.Create(builder.Workers(scenario.Cluster, "workers", 1).On(sim).With(func(md *clusterv1.MachineDeployment) {
-		md.Spec.Template.Spec.Version, md.Spec.Rollout.Strategy.Type = kubernetesVersion, clusterv1.RollingUpdateMachineDeploymentStrategyType
-		md.Spec.Rollout.Strategy.RollingUpdate.MaxSurge, md.Spec.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(0)), new(intstr.FromInt32(1))
+		md.Spec.Template.Spec.Version = kubernetesVersion
+		md.Spec.Rollout.Strategy.Type = clusterv1.RollingUpdateMachineDeploymentStrategyType
+		md.Spec.Rollout.Strategy.RollingUpdate.MaxSurge = new(intstr.FromInt32(0))
+		md.Spec.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1))
 	}))
 	c.available(1, kubernetesVersion)
 
-	first, tcp := c.all(), &controlplanev1.TalosControlPlane{}
+	first := c.all()
+	tcp := &controlplanev1.TalosControlPlane{}
 
-	c.Patch(tcp, "cp", func() { tcp.Spec.Version, tcp.Spec.NodeOperations.Windows = nextKubernetes, leapDay })
+	c.Patch(tcp, "cp", func() {
+		tcp.Spec.Version = nextKubernetes
+		tcp.Spec.NodeOperations.Windows = leapDay
+	})
 	c.Patch(deployment, "workers", func() { deployment.Spec.Template.Spec.Version = nextKubernetes })
 	c.Plans(controlplanev1.OutsideWindowReason, "Waiting to replace Machine "+c.controlPlanes[0])
 
@@ -307,7 +319,8 @@ func TestWorkerThatIsAheadOfAWaitingControlPlaneStaysAvailableAndThePlanHasAReme
 	c.available(1, nextKubernetes)
 
 	c.Patch(deployment, "workers", func() {
-		deployment.Spec.Template.Spec.Version, deployment.Spec.Replicas = kubernetesVersion, new(int32(2))
+		deployment.Spec.Template.Spec.Version = kubernetesVersion
+		deployment.Spec.Replicas = new(int32(2))
 	})
 	c.available(2, kubernetesVersion)
 	c.Expect(c.all()).To(ContainElements(first))

@@ -151,12 +151,13 @@ func (c *cluster) createFromFile(name string) {
 	text := strings.NewReplacer("10.5.0.0/24", "127.0.0.0/8", "10.5.0.20", c.endpointHost()).Replace(string(content))
 	c.Expect(yaml.UnmarshalStrict([]byte(text), patch)).To(Succeed())
 
-	patch.Namespace, patch.Spec.ClusterName = c.Namespace, scenario.Cluster
+	patch.Namespace = c.Namespace
+	patch.Spec.ClusterName = scenario.Cluster
 	c.Expect(c.Client.Create(c.Ctx, patch)).To(Succeed())
 }
 
-// provoke creates a harmful patch. If a validation rule rejects the patch, provoke checks that the nodes are unchanged and then overrides
-// the rule.
+// provoke creates a harmful patch. If a validation rule rejects the patch, provoke checks that the nodes are unchanged
+// and then overrides the rule.
 func (c *cluster) provoke(patch harmfulPatch) {
 	for _, name := range c.all() {
 		c.Node(name).SetFaults(talossim.Faults{DeadServer: patch.deadServer})
@@ -175,7 +176,8 @@ func (c *cluster) provoke(patch harmfulPatch) {
 	c.Annotate(&bootstrapv1.TalosConfigPatch{}, patch.name, bootstrapv1.AllowAnnotation, patch.rule)
 }
 
-// takenBack waits until the failure is reported and all nodes serve with their previous config. Only then does it delete the patch.
+// takenBack waits until the failure is reported and all nodes serve with their previous config. Only then does it
+// delete the patch.
 func (c *cluster) takenBack(patch harmfulPatch, before map[string][]byte) {
 	c.t.Helper()
 	c.reports(controlplanev1.OperationFailedReason, patch.cause)

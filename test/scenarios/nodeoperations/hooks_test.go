@@ -19,8 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// The cluster has a real Job controller and garbage collector. No container runs, so the test ends the Pods as a kubelet would.
-// It restarts the manager, so it is not parallel.
+// The cluster has a real Job controller and garbage collector. No container runs, so the test ends the Pods as a
+// kubelet would. It restarts the manager, so it is not parallel.
 func TestHooksSurroundEveryReboot(t *testing.T) {
 	tier.OnlyReal(t)
 

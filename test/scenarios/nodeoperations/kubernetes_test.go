@@ -65,11 +65,13 @@ func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 	tier.AlsoReal(t)
 
 	c := parallel(t, shape{full: true})
-	node, tcp := c.Node(c.controlPlanes[0]), &controlplanev1.TalosControlPlane{}
+	node := c.Node(c.controlPlanes[0])
+	tcp := &controlplanev1.TalosControlPlane{}
 
 	node.SetFaults(talossim.Faults{ImageMissing: "kubelet:" + nextKubernetes})
 	c.Patch(tcp, "cp", func() {
-		tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = nextKubernetes, controlplanev1.InPlaceRollout
+		tcp.Spec.Version = nextKubernetes
+		tcp.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 	})
 	c.reports(controlplanev1.OperationPostponedReason, "failed to pull", "kubelet:"+nextKubernetes)
 	c.Expect(c.changes()).To(BeEmpty())
@@ -82,7 +84,8 @@ func TestKubernetesIsUpgradedInPlaceWithoutAReboot(t *testing.T) {
 }
 
 func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
-	created, replicas := suite.New(t), tier.Pick(2, 5)
+	created := suite.New(t)
+	replicas := tier.Pick(2, 5)
 
 	for _, object := range manifests(created, "templates/sim/clusterclass-ichor.yaml") {
 		switch object.GetKind() {
@@ -98,7 +101,8 @@ func TestKubernetesIsUpgradedInPlaceThroughAClusterClass(t *testing.T) {
 	// Without surge, Cluster API creates no extra Machine for an in-place update.
 	workers := clusterv1.MachineDeploymentTopology{Class: "worker", Name: "workers", Replicas: new(int32(replicas))}
 	workers.Rollout.Strategy.Type = clusterv1.RollingUpdateMachineDeploymentStrategyType
-	workers.Rollout.Strategy.RollingUpdate.MaxSurge, workers.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(0)), new(intstr.FromInt32(2))
+	workers.Rollout.Strategy.RollingUpdate.MaxSurge = new(intstr.FromInt32(0))
+	workers.Rollout.Strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(2))
 
 	created.Create(builder.Cluster(scenario.Cluster).Topology(clusterv1.Topology{
 		ClassRef: clusterv1.ClusterClassRef{Name: "ichor"}, Version: kubernetesVersion, ControlPlane: clusterv1.ControlPlaneTopology{Replicas: new(int32(3))},

@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/tier"
 )
 
-// patchRole creates a patch for a role and overrides Ichor's validation of component configs, to simulate an error that the validation
-// misses.
+// patchRole creates a patch for a role and overrides Ichor's validation of component configs, to simulate an error that
+// the validation misses.
 func (c *cluster) patchRole(role bootstrapv1.MachineRole, name, document string) {
 	c.Create(c.patch(name, document).Role(role).With(func(patch *bootstrapv1.TalosConfigPatch) {
 		metav1.SetMetaDataAnnotation(&patch.ObjectMeta, bootstrapv1.AllowAnnotation, "component-config")

@@ -48,7 +48,8 @@ documents:
 
 func (c *cluster) cniPatch(name, action string) *bootstrapv1.TalosConfigPatch {
 	patch := &bootstrapv1.TalosConfigPatch{}
-	patch.Name, patch.Spec.ClusterName = name, scenario.Cluster
+	patch.Name = name
+	patch.Spec.ClusterName = scenario.Cluster
 	c.Expect(yaml.UnmarshalStrict(fmt.Appendf(nil, cniPatch, name, action), &patch.Spec)).To(Succeed())
 
 	return patch

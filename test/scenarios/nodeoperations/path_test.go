@@ -33,7 +33,8 @@ const kubernetes136, kubernetes137 = "v1.36.3", "v1.37.0"
 // hopTimeout is longer than the suite's timeout, because a Kubernetes hop takes up to 17 operations in sequence.
 const hopTimeout = 10 * time.Minute
 
-// hopOf returns the version that a call gives a node, or the empty string. Only Talos 1.12 gets the legacy upgrade call, which reboots.
+// hopOf returns the version that a call gives a node, or the empty string. Only Talos 1.12 gets the legacy upgrade
+// call, which reboots.
 func hopOf(request any) string {
 	switch request := request.(type) {
 	case *machineapi.UpgradeRequest:
@@ -97,8 +98,8 @@ func (c *cluster) awaitExtension() {
 	})
 }
 
-// newPathCluster creates a control plane, the worker w1, and the MachineDeployment pool with one Machine and no surge. The manifests of a
-// Kubernetes upgrade need full fidelity.
+// newPathCluster creates a control plane, the worker w1, and the MachineDeployment pool with one Machine and no surge.
+// The manifests of a Kubernetes upgrade need full fidelity.
 func newPathCluster(t *testing.T, controlPlanes int) *cluster {
 	t.Helper()
 
@@ -109,7 +110,8 @@ func newPathCluster(t *testing.T, controlPlanes int) *cluster {
 	created.Create(builder.Workers(scenario.Cluster, "pool", 1).On(sim).With(func(d *clusterv1.MachineDeployment) {
 		strategy := &d.Spec.Rollout.Strategy
 		strategy.Type = clusterv1.RollingUpdateMachineDeploymentStrategyType
-		strategy.RollingUpdate.MaxSurge, strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(0)), new(intstr.FromInt32(1))
+		strategy.RollingUpdate.MaxSurge = new(intstr.FromInt32(0))
+		strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1))
 		d.Spec.Template.Spec.Version = kubernetesVersion
 	}))
 
@@ -119,10 +121,13 @@ func newPathCluster(t *testing.T, controlPlanes int) *cluster {
 }
 
 func (c *cluster) editAllVersions() {
-	tcp, standalone, pool := &controlplanev1.TalosControlPlane{}, &clusterv1.Machine{}, &clusterv1.MachineDeployment{}
+	tcp := &controlplanev1.TalosControlPlane{}
+	standalone := &clusterv1.Machine{}
+	pool := &clusterv1.MachineDeployment{}
 
 	c.Patch(tcp, "cp", func() {
-		tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = kubernetes137, controlplanev1.InPlaceRollout
+		tcp.Spec.Version = kubernetes137
+		tcp.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 		tcp.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
 	})
 	c.setVersion(talos114)

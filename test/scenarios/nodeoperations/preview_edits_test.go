@@ -30,7 +30,8 @@ const (
 	clusterWorkers = "/spec/topology/workers/machineDeployments/0"
 )
 
-// randomEdits each run at most once in a series. They edit the group in repository.onWorkers, unless they concern the whole cluster.
+// randomEdits each run at most once in a series. They edit the group in repository.onWorkers, unless they concern the
+// whole cluster.
 var randomEdits = map[string]func(*repository){
 	"Kubernetes upgrade":   func(r *repository) { r.setKubernetes(r.pick("v1.34.5", "v1.35.2")) },
 	"Kubernetes downgrade": func(r *repository) { r.setKubernetes("v1.33.1") },
@@ -89,10 +90,12 @@ type repository struct {
 func generateRepository(t *testing.T, s *scenario.Scenario, random *rand.Rand, withClass bool) repository {
 	t.Helper()
 
-	r, file := repository{Rand: random, s: s}, "cluster-template.yaml"
+	r := repository{Rand: random, s: s}
+	file := "cluster-template.yaml"
 
 	if withClass {
-		file, r.objects = "cluster-template-topology.yaml", manifests(s, "templates/sim/clusterclass-ichor.yaml")
+		file = "cluster-template-topology.yaml"
+		r.objects = manifests(s, "templates/sim/clusterclass-ichor.yaml")
 		slices.Reverse(r.objects) // The class needs its templates.
 
 		for _, object := range r.objects {
@@ -136,7 +139,8 @@ func (r *repository) add(format string, args ...any) {
 
 func (r *repository) clone() repository {
 	own := *r
-	own.objects, own.onWorkers = nil, r.IntN(2) == 0
+	own.objects = nil
+	own.onWorkers = r.IntN(2) == 0
 
 	for _, object := range r.objects {
 		own.objects = append(own.objects, object.DeepCopy())
@@ -254,7 +258,8 @@ func (r *repository) pickStrategies() {
 }
 
 func (r *repository) setStrategies(controlPlane, workers string) {
-	r.controlPlaneStrategy, r.workerStrategy = controlPlane, workers
+	r.controlPlaneStrategy = controlPlane
+	r.workerStrategy = workers
 	r.setOnWorkers("/rollout/strategy", workers)
 
 	if r.hasClass() {
@@ -283,8 +288,8 @@ func (r *repository) write(t *testing.T) string {
 	return path
 }
 
-// apply creates the new objects. Like Flux, it updates the others only if all pass a dry run. The Cluster goes before its class, so that
-// a rollout starts with the new strategy.
+// apply creates the new objects. Like Flux, it updates the others only if all pass a dry run. The Cluster goes before
+// its class, so that a rollout starts with the new strategy.
 func (r *repository) apply(applied repository) error {
 	known := min(len(applied.objects), len(r.objects))
 

@@ -55,7 +55,8 @@ func TestDiffPredictsWhatTheControllersDoAfterRandomEdits(t *testing.T) {
 			s := suite.New(t)
 			s.Watch.Allow(4) // Cluster API does not make workers wait for the control plane.
 
-			withClass, withExtension := seed%2 == 1, (seed+1)%4 >= 2
+			withClass := seed%2 == 1
+			withExtension := (seed+1)%4 >= 2
 			files := generateRepository(t, s, rand.New(rand.NewPCG(seed, 0)), withClass)
 			s.Expect(files.apply(repository{})).To(Succeed())
 
@@ -81,7 +82,8 @@ func TestDiffPredictsWhatTheControllersDoAfterRandomEdits(t *testing.T) {
 	}
 }
 
-// comparePreview returns the files that the nodes run afterwards. diff assumes that they run all of them, so a pending edit is reverted.
+// comparePreview returns the files that the nodes run afterwards. diff assumes that they run all of them, so a pending
+// edit is reverted.
 func (c *cluster) comparePreview(edit string, files, edited repository) repository {
 	predicted, text := c.predict(files, edited)
 	before := c.runningConfigs()
@@ -95,7 +97,8 @@ func (c *cluster) comparePreview(edit string, files, edited repository) reposito
 	}
 
 	blocked, pending := c.awaitRest()
-	after, observed := c.runningConfigs(), outcomes{}
+	after := c.runningConfigs()
+	observed := outcomes{}
 
 	for group := range before {
 		observed[group] = cmp.Or(blocked[group], outcomeOf(before[group], after[group]))
@@ -179,8 +182,10 @@ func outcomeOf(before, after map[string][]byte) string {
 func (c *cluster) awaitRest() (blocked outcomes, pending bool) {
 	c.Eventually(func(g Gomega) {
 		blocked = outcomes{}
-		tcp, workers := c.ControlPlane(), scenario.List(c, &clusterv1.MachineDeploymentList{}).Items[0]
-		machines, plan := scenario.List(c, &clusterv1.MachineList{}).Items, c.plan()
+		tcp := c.ControlPlane()
+		workers := scenario.List(c, &clusterv1.MachineDeploymentList{}).Items[0]
+		machines := scenario.List(c, &clusterv1.MachineList{}).Items
+		plan := c.plan()
 
 		g.Expect(tcp.Status.ObservedGeneration).To(Equal(tcp.Generation))
 		g.Expect(tcp.Status.Plan.Reason).To(BeElementOf(

@@ -27,7 +27,8 @@ const (
 	bootImage   = "ghcr.io/siderolabs/installer:" + bootVersion
 )
 
-// lifecycle has the steps that a cluster must complete on every provider. Its move restarts the managers, so it is never parallel.
+// lifecycle has the steps that a cluster must complete on every provider. Its move restarts the managers, so it is
+// never parallel.
 type lifecycle struct{ *cluster }
 
 func newLifecycle(t *testing.T) lifecycle {
@@ -38,7 +39,9 @@ func newLifecycle(t *testing.T) lifecycle {
 
 // create creates one control-plane Machine and an empty MachineDeployment.
 func (l lifecycle) create(machines infrav1.SimMachineSpec, settings bootstrapv1.TalosClusterConfigSpec) {
-	machines.Image, settings.ClusterName, settings.Talos.Version = bootImage, scenario.Cluster, bootVersion
+	machines.Image = bootImage
+	settings.ClusterName = scenario.Cluster
+	settings.Talos.Version = bootVersion
 	sim := builder.Sim{Fidelity: infrav1.FidelityFull, MachineSpec: machines}
 
 	l.Create(
@@ -55,7 +58,8 @@ func (l lifecycle) firstMachine() string {
 }
 
 func (l lifecycle) setReplicas(controlPlanes, workers int) {
-	tcp, md := &controlplanev1.TalosControlPlane{}, &clusterv1.MachineDeployment{}
+	tcp := &controlplanev1.TalosControlPlane{}
+	md := &clusterv1.MachineDeployment{}
 	l.Patch(tcp, "cp", func() { tcp.Spec.Replicas = new(int32(controlPlanes)) })
 	l.Patch(md, "md", func() { md.Spec.Replicas = new(int32(workers)) })
 }
@@ -65,7 +69,8 @@ func (l lifecycle) scale(controlPlanes, workers int) {
 	l.setReplicas(controlPlanes, workers)
 	l.Settled(controlPlanes)
 	l.eventually(func(g Gomega) {
-		l.controlPlanes, l.workers = nil, nil
+		l.controlPlanes = nil
+		l.workers = nil
 
 		for _, machine := range scenario.List(l, &clusterv1.MachineList{}).Items {
 			g.Expect(machine.Status.NodeRef.Name).To(Equal(machine.Name))
@@ -93,14 +98,17 @@ func (l lifecycle) untouched() {
 	}
 }
 
-// moveObjects does to the objects what clusterctl move does, which cannot run in virtual time. They return to the same API server, so that the
-// invariants still see them, and the managers restart, so that they remember nothing. Source: Cluster API, objectMover.move.
+// moveObjects does to the objects what clusterctl move does, which cannot run in virtual time. They return to the same
+// API server, so that the invariants still see them, and the managers restart, so that they remember nothing. Source:
+// Cluster API, objectMover.move.
 func (c *cluster) moveObjects() {
 	object := c.object()
 	c.Patch(object, scenario.Cluster, func() { object.Spec.Paused = new(true) })
 	c.Plans(controlplanev1.PlanPausedReason)
 
-	core, sim, bootstrap := clusterv1.GroupVersion.WithKind, infrav1.GroupVersion.WithKind, bootstrapv1.GroupVersion.WithKind
+	core := clusterv1.GroupVersion.WithKind
+	sim := infrav1.GroupVersion.WithKind
+	bootstrap := bootstrapv1.GroupVersion.WithKind
 	objects := c.Export(
 		core("Cluster"), sim("SimCluster"), sim("SimMachineTemplate"), bootstrap("TalosClusterConfig"), bootstrap("TalosConfigPatch"),
 		bootstrap("TalosConfigTemplate"), controlplanev1.GroupVersion.WithKind("TalosControlPlane"), core("MachineDeployment"), core("MachineSet"),
@@ -149,7 +157,8 @@ func (l lifecycle) upgrade() {
 
 // evacuate scales down to one Machine, while each node has the only replica of a volume.
 func (l lifecycle) evacuate() {
-	longhorn, before := l.StartLonghorn(nil, l.all()...), l.controlPlanes
+	longhorn := l.StartLonghorn(nil, l.all()...)
+	before := l.controlPlanes
 	defer func() { l.Expect(longhorn.Stop()).To(Succeed()) }()
 
 	for _, name := range l.all() {

@@ -76,7 +76,8 @@ func TestProviderWithACloudControllerAndNoAddressesAfterAMove(t *testing.T) {
 	l.Step("user data above the limit is reported, and a new Machine gets the corrected config", func() {
 		var settings bootstrapv1.TalosClusterConfigSpec
 
-		settings.Network.CNI.Type, settings.Talos.CloudProvider = bootstrapv1.CNINone, bootstrapv1.CloudProviderExternal
+		settings.Network.CNI.Type = bootstrapv1.CNINone
+		settings.Talos.CloudProvider = bootstrapv1.CloudProviderExternal
 		manifest := `{apiVersion: v1, kind: ConfigMap, metadata: {name: large, namespace: default}, data: {a: ` + strings.Repeat("x", 32<<10) + `}}`
 
 		l.Create(l.patch("large", `{kind: KubeInlineManifestConfig, kubeInlineManifestConfig: {name: large, manifest: "`+manifest+`"}}`))

@@ -26,12 +26,14 @@ func TestWorkerUpdateThatIsOnlyReportedWaitsAndCanBeReverted(t *testing.T) {
 	created.Create(builder.Workers(scenario.Cluster, "pool", 2).On(sim).With(func(d *clusterv1.MachineDeployment) {
 		strategy := &d.Spec.Rollout.Strategy
 		strategy.Type = clusterv1.RollingUpdateMachineDeploymentStrategyType
-		strategy.RollingUpdate.MaxSurge, strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(0)), new(intstr.FromInt32(1))
+		strategy.RollingUpdate.MaxSurge = new(intstr.FromInt32(0))
+		strategy.RollingUpdate.MaxUnavailable = new(intstr.FromInt32(1))
 		d.Spec.Template.Spec.Version = olderKubernetes
 	}))
 
 	s.workers = 2
-	c, pool := await(t, created, s), &clusterv1.MachineDeployment{}
+	c := await(t, created, s)
+	pool := &clusterv1.MachineDeployment{}
 	c.awaitExtension()
 
 	setVersion := func(version string) { c.Patch(pool, "pool", func() { pool.Spec.Template.Spec.Version = version }) }
@@ -58,7 +60,8 @@ func TestWorkerUpdateThatIsOnlyReportedWaitsAndCanBeReverted(t *testing.T) {
 	})
 	c.Step("it also waits under Report", func() {
 		c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.Mode, spec.ConfigChanges = "", controlplanev1.ReportConfigChanges
+			spec.Mode = ""
+			spec.ConfigChanges = controlplanev1.ReportConfigChanges
 		})
 		upgradeWaits()
 		c.Expect(c.changes()).To(BeEmpty())

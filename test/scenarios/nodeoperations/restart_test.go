@@ -37,7 +37,8 @@ var (
 
 // transition names the operation step that an API request records: "cp Drain", "worker kubelet Apply", "worker end" or "lease".
 func transition(request scenario.Request) string {
-	name, body := "worker ", request.Body
+	name := "worker "
+	body := request.Body
 	if strings.HasPrefix(request.Name, "cp-") {
 		name = "cp "
 	}
@@ -60,8 +61,8 @@ func transition(request scenario.Request) string {
 	}
 }
 
-// killAtEachStep kills the manager the first time that it records each operation step, before it sees the response. At the install step,
-// the kill happens while the installer runs. It returns the steps once done returns true.
+// killAtEachStep kills the manager the first time that it records each operation step, before it sees the response. At
+// the install step, the kill happens while the installer runs. It returns the steps once done returns true.
 func (c *cluster) killAtEachStep(start func(), done func() bool, restarted func()) []string {
 	var (
 		mu    sync.Mutex
@@ -174,8 +175,8 @@ func TestMoveDuringAnInstallDoesNotRepeatTheUpgrade(t *testing.T) {
 	moved.upgradedOnce(c.workers...)
 }
 
-// provideInClusterConfig points the manager's own kubeconfig at the workload cluster. This replaces the service account files, from which
-// the ClusterCache of a self-hosted manager takes the API server's host and CA.
+// provideInClusterConfig points the manager's own kubeconfig at the workload cluster. This replaces the service account
+// files, from which the ClusterCache of a self-hosted manager takes the API server's host and CA.
 func (c *cluster) provideInClusterConfig() {
 	config, err := stage.KubernetesConfig(c.Ctx, c.Client, c.Key(scenario.Cluster))
 	c.Expect(err).NotTo(HaveOccurred())

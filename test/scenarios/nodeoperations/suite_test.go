@@ -94,7 +94,8 @@ func newCluster(t *testing.T, s shape) *cluster {
 
 // create creates the objects of a cluster, and returns its description with the defaults filled in.
 func create(created *scenario.Scenario, s shape) shape {
-	s.controlPlanes, s.talos = max(s.controlPlanes, 1), cmp.Or(s.talos, talos113)
+	s.controlPlanes = max(s.controlPlanes, 1)
+	s.talos = cmp.Or(s.talos, talos113)
 	sim := builder.Sim{Fidelity: infrav1.FidelityInMemory, MachineSpec: infrav1.SimMachineSpec{Image: "ghcr.io/siderolabs/installer:" + s.talos}}
 
 	if s.full {
@@ -102,9 +103,13 @@ func create(created *scenario.Scenario, s shape) shape {
 	}
 
 	created.Create(builder.Cluster(scenario.Cluster).On(sim).
-		Config(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version, spec.Network = s.talos, s.network }).
+		Config(func(spec *bootstrapv1.TalosClusterConfigSpec) {
+			spec.Talos.Version = s.talos
+			spec.Network = s.network
+		}).
 		ControlPlane(builder.ControlPlane(scenario.Cluster, "cp", int32(s.controlPlanes)).On(sim).With(func(tcp *controlplanev1.TalosControlPlane) {
-			tcp.Spec.Version, tcp.Spec.NodeOperations.ReadyTimeoutSeconds = kubernetesVersion, 60
+			tcp.Spec.Version = kubernetesVersion
+			tcp.Spec.NodeOperations.ReadyTimeoutSeconds = 60
 		})))
 
 	// Ichor changes the newest Machine first, and breaks ties by name. Both rules must give the same order.
@@ -168,8 +173,8 @@ func (c *cluster) record(machine, method string, request any) {
 	*c.calls = append(*c.calls, machine+" "+method)
 }
 
-// changes returns the Talos calls that changed a node (apply, reboot, legacy upgrade and rollback) since the previous call to changes. Each
-// entry is a Machine name and a call, such as "w1 Reboot".
+// changes returns the Talos calls that changed a node (apply, reboot, legacy upgrade and rollback) since the previous
+// call to changes. Each entry is a Machine name and a call, such as "w1 Reboot".
 func (c *cluster) changes() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -180,8 +185,8 @@ func (c *cluster) changes() []string {
 	return calls
 }
 
-// installs counts how often the Talos installer was run on a machine through LifecycleService. Calls that only check for a running
-// installer are not counted.
+// installs counts how often the Talos installer was run on a machine through LifecycleService. Calls that only check
+// for a running installer are not counted.
 func (c *cluster) installs(machine string) int {
 	return len(slices.DeleteFunc(c.Node(machine).Calls(), func(call talossim.Call) bool {
 		return call.Method != "LifecycleService/Upgrade" || call.Code == "InvalidArgument" || call.Code == "FailedPrecondition"
@@ -273,7 +278,10 @@ func (c *cluster) setConfig(change func(*bootstrapv1.TalosClusterConfigSpec)) {
 }
 
 func (c *cluster) setVersion(version string) {
-	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) { spec.Talos.Version, spec.Talos.Pools = version, nil })
+	c.setConfig(func(spec *bootstrapv1.TalosClusterConfigSpec) {
+		spec.Talos.Version = version
+		spec.Talos.Pools = nil
+	})
 }
 
 // setTarget pins some workers to their own Talos version or schematic.
@@ -299,7 +307,8 @@ func (c *cluster) configure(change func(*controlplanev1.NodeOperationsSpec)) {
 // first makes the given worker the first to be upgraded.
 func (c *cluster) first(worker string) {
 	c.configure(func(spec *controlplanev1.NodeOperationsSpec) {
-		spec.Pools, spec.Order.Pools = []controlplanev1.NodeOperationsPool{{Name: "first", MachineSelector: named(worker)}}, []string{"first"}
+		spec.Pools = []controlplanev1.NodeOperationsPool{{Name: "first", MachineSelector: named(worker)}}
+		spec.Order.Pools = []string{"first"}
 	})
 }
 
@@ -325,7 +334,8 @@ func (c *cluster) run(args ...string) string {
 	return output
 }
 
-// each returns every combination of a Machine name and a Talos call, such as "w1 Reboot", for comparison with the result of changes.
+// each returns every combination of a Machine name and a Talos call, such as "w1 Reboot", for comparison with the
+// result of changes.
 func each(names []string, calls ...string) []string {
 	var all []string
 

@@ -53,15 +53,18 @@ func TestTalosIsUpgradedInPlaceAndADowngradeIsRefused(t *testing.T) {
 	})
 }
 
-// The test simulates a cluster created by an Ichor release that had no node operations. Such a cluster has neither the annotation that
-// activates them nor a record of its running configs.
+// The test simulates a cluster created by an Ichor release that had no node operations. Such a cluster has neither the
+// annotation that activates them nor a record of its running configs.
 func TestExistingClusterIsNotUpgradedUntilOperationsAreActivated(t *testing.T) {
 	c := parallel(t, shape{workers: 1})
 	tcp := &controlplanev1.TalosControlPlane{}
 
 	c.Patch(tcp, "cp", func() { delete(tcp.Annotations, controlplanev1.NodeOperationsAnnotation) })
 	c.reports(controlplanev1.PlanUpToDateReason, "not activated")
-	c.edit("w1", func(meta *metav1.ObjectMeta) { meta.Annotations, meta.Labels[controlplanev1.LockLabel] = nil, "" })
+	c.edit("w1", func(meta *metav1.ObjectMeta) {
+		meta.Annotations = nil
+		meta.Labels[controlplanev1.LockLabel] = ""
+	})
 	c.upgradeWorkers()
 	c.reports(controlplanev1.NodeOperationsDisabledReason, "upgrade Talos from v1.13.9 to v1.14.1 on Machine w1", "clusterctl ichor enable-operations")
 	c.Plans(controlplanev1.NodeOperationsDisabledReason)

@@ -74,7 +74,8 @@ func (f objectFunc[T]) Reconcile(ctx context.Context, object T) (ctrl.Result, er
 
 // issuedCA returns the CA from a Certificate's Secret.
 func issuedCA(ctx context.Context, c client.Client, key client.ObjectKey) ([]byte, error) {
-	certificate, secret := newObject(certificateGVK), &corev1.Secret{}
+	certificate := newObject(certificateGVK)
+	secret := &corev1.Secret{}
 	if err := c.Get(ctx, key, certificate); err != nil {
 		return nil, err
 	}

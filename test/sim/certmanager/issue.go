@@ -44,7 +44,9 @@ func (r issuer) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Resul
 		return ctrl.Result{}, err
 	}
 
-	secret.Namespace, secret.Name, secret.Data = request.Namespace, secretOf(certificate).Name, data
+	secret.Namespace = request.Namespace
+	secret.Name = secretOf(certificate).Name
+	secret.Data = data
 
 	return ctrl.Result{}, client.IgnoreAlreadyExists(r.Create(ctx, secret))
 }

@@ -23,7 +23,11 @@ func TestIssuedCertificateIsValidOnlyForTheRequestedNames(t *testing.T) {
 	roots.AppendCertsFromPEM(data[caKey])
 
 	for host, valid := range map[string]bool{"webhook.system.svc": true, "webhook.system.svc.cluster.local": true, "other.system.svc": false} {
-		_, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: host})
-		g.Expect(err == nil).To(Equal(valid), "%s: %v", host, err)
+		t.Run(host, func(t *testing.T) {
+			g := NewWithT(t)
+
+			_, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: host})
+			g.Expect(err == nil).To(Equal(valid), "%s: %v", host, err)
+		})
 	}
 }

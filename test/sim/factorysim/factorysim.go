@@ -38,7 +38,8 @@ type received struct {
 
 // Start serves a factory until the test ends. It offers the same extensions for every Talos version.
 func Start(t testing.TB, extensions ...string) *Factory {
-	f, mux := &Factory{schematics: map[string]bool{}}, http.NewServeMux()
+	f := &Factory{schematics: map[string]bool{}}
+	mux := http.NewServeMux()
 
 	mux.HandleFunc("POST /schematics", f.create)
 	mux.HandleFunc("GET /version/{version}/extensions/official", func(w http.ResponseWriter, _ *http.Request) {

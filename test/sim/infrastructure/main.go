@@ -23,8 +23,8 @@ import (
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
-// noDirectory is the --data-dir value that leaves the data directory unset. An empty string cannot be used, because the manifest's variable
-// for the flag needs a non-empty default.
+// noDirectory is the --data-dir value that leaves the data directory unset. An empty string cannot be used, because the
+// manifest's variable for the flag needs a non-empty default.
 const noDirectory = "none"
 
 var (

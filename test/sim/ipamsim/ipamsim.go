@@ -28,10 +28,11 @@ func Claim(spec *bootstrapv1.TalosConfigSpec) {
 	}}
 }
 
-// Allocate gives each claim of a namespace the lowest free address, and restores its status after a move. It returns the addresses by
-// claim. The garbage collector releases an address with its claim.
+// Allocate gives each claim of a namespace the lowest free address, and restores its status after a move. It returns
+// the addresses by claim. The garbage collector releases an address with its claim.
 func Allocate(ctx context.Context, c client.Client, namespace string) (map[string]string, error) {
-	claims, addresses := &ipamv1.IPAddressClaimList{}, &ipamv1.IPAddressList{}
+	claims := &ipamv1.IPAddressClaimList{}
+	addresses := &ipamv1.IPAddressList{}
 	if err := errors.Join(c.List(ctx, claims, client.InNamespace(namespace)), c.List(ctx, addresses, client.InNamespace(namespace))); err != nil {
 		return nil, err
 	}
@@ -48,7 +49,8 @@ func Allocate(ctx context.Context, c client.Client, namespace string) (map[strin
 				return nil, err
 			}
 
-			allocated[claim.Name], addresses.Items = address.Spec.Address, append(addresses.Items, *address)
+			allocated[claim.Name] = address.Spec.Address
+			addresses.Items = append(addresses.Items, *address)
 		}
 
 		if claim.Status.AddressRef.Name == "" {

@@ -38,7 +38,8 @@ const (
 	webhookTimeout = 10 * time.Second
 )
 
-// webhook is an admission webhook, or a validating admission policy. Its selectors are ignored, and one that names a Service is unreachable.
+// webhook is an admission webhook, or a validating admission policy. Its selectors are ignored, and one that names a
+// Service is unreachable.
 type webhook struct {
 	registrationv1.ValidatingWebhook
 
@@ -159,7 +160,8 @@ func (s *Server) admit(r *request, p phase, operation admissionv1.Operation, obj
 		case err != nil:
 		case !response.Allowed:
 			status := ptr.Deref(response.Result, metav1.Status{})
-			status.Status, status.Code = metav1.StatusFailure, max(status.Code, http.StatusBadRequest)
+			status.Status = metav1.StatusFailure
+			status.Code = max(status.Code, http.StatusBadRequest)
 			status.Message = fmt.Sprintf("admission webhook %q denied the request: %s", w.Name, cmp.Or(status.Message, string(status.Reason)))
 
 			return &apierrors.StatusError{ErrStatus: status}

@@ -19,7 +19,8 @@ type policyCheck struct {
 	message string
 }
 
-// readAdmissionPolicies returns the ValidatingAdmissionPolicies that have a binding. Every binding denies, and every denial is Forbidden.
+// readAdmissionPolicies returns the ValidatingAdmissionPolicies that have a binding. Every binding denies, and every
+// denial is Forbidden.
 func (s *Server) readAdmissionPolicies() []*webhook {
 	bound := map[string]bool{}
 	for _, object := range s.all("validatingadmissionpolicybindings.admissionregistration.k8s.io") {

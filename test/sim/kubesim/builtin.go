@@ -42,7 +42,8 @@ func (k *kind) normalizeBuiltin(object *unstructured.Unstructured) error {
 			typed.Data[key] = []byte(value)
 		}
 
-		typed.StringData, typed.Type = nil, cmp.Or(typed.Type, corev1.SecretTypeOpaque)
+		typed.StringData = nil
+		typed.Type = cmp.Or(typed.Type, corev1.SecretTypeOpaque)
 	case *appsv1.Deployment:
 		typed.Spec.Replicas = cmp.Or(typed.Spec.Replicas, new(int32(1)))
 	}

@@ -146,7 +146,8 @@ var cases = map[string]func(api){
 }
 
 func TestSimulatorBehavesLikeKubeAPIServer(t *testing.T) {
-	g, crd := NewWithT(t), &apiextensionsv1.CustomResourceDefinition{}
+	g := NewWithT(t)
+	crd := &apiextensionsv1.CustomResourceDefinition{}
 	g.Expect(yaml.UnmarshalStrict([]byte(widgetCRD), crd)).To(Succeed())
 
 	cluster, err := harness.StartManagementCluster(t.Context(), harness.Options{

@@ -28,7 +28,8 @@ const (
 	nodeMonitorGrace  = 50 * time.Second
 )
 
-// react updates what the server derives from its objects, and wakes the controllers if a write may concern them. The caller holds the lock.
+// react updates what the server derives from its objects, and wakes the controllers if a write may concern them. The
+// caller holds the lock.
 func (s *Server) react(old, written *stored, deleted bool) {
 	switch k := written.kind; {
 	case k.Kind == "CustomResourceDefinition":
@@ -42,7 +43,7 @@ func (s *Server) react(old, written *stored, deleted bool) {
 	changedOwners := old == nil || !reflect.DeepEqual(metadataOf(old.Unstructured)["ownerReferences"], metadataOf(written.Unstructured)["ownerReferences"])
 	controlled := slices.Contains([]string{"ClusterRole", "DaemonSet", "Deployment", "Pod", "PodDisruptionBudget"}, written.kind.Kind)
 
-	if controlled || changedOwners && written.kind.Kind != "Event" || written.GetDeletionTimestamp() != nil {
+	if controlled || (changedOwners && written.kind.Kind != "Event") || written.GetDeletionTimestamp() != nil {
 		s.wake()
 	}
 }
@@ -96,7 +97,7 @@ func (s *Server) put(resource string, old *stored, typed runtime.Object) error {
 		k.prepareForCreate(object)
 	}
 
-	if written, err := encode(k, object); err != nil || old != nil && bytes.Equal(written.json, old.json) {
+	if written, err := encode(k, object); err != nil || (old != nil && bytes.Equal(written.json, old.json)) {
 		return err
 	}
 
@@ -109,8 +110,8 @@ func (s *Server) update(old *stored, typed runtime.Object) {
 	s.retryLater(nil, s.put(old.kind.resource.String(), old, typed))
 }
 
-// monitorNodes sets the conditions of a Node whose kubelet is silent to Unknown, and deletes the pods of deleted Nodes. Source: Kubernetes,
-// pkg/controller/nodelifecycle and podgc.
+// monitorNodes sets the conditions of a Node whose kubelet is silent to Unknown, and deletes the pods of deleted Nodes.
+// Source: Kubernetes, pkg/controller/nodelifecycle and podgc.
 func (s *Server) monitorNodes() {
 	exists := map[string]bool{"": true}
 
@@ -121,7 +122,9 @@ func (s *Server) monitorNodes() {
 		for i := range node.Status.Conditions {
 			c := &node.Status.Conditions[i]
 			if c.Status != corev1.ConditionUnknown && time.Since(c.LastHeartbeatTime.Time) >= cmp.Or(s.options.NodeMonitorGrace, nodeMonitorGrace) {
-				c.Status, c.Reason, c.Message = corev1.ConditionUnknown, "NodeStatusUnknown", "Kubelet stopped posting node status."
+				c.Status = corev1.ConditionUnknown
+				c.Reason = "NodeStatusUnknown"
+				c.Message = "Kubelet stopped posting node status."
 				c.LastTransitionTime = metav1.Now()
 			}
 		}
@@ -136,7 +139,8 @@ func (s *Server) monitorNodes() {
 	}
 }
 
-// reportWorkloads updates the status of PodDisruptionBudgets, and reports DaemonSets and Deployments as rolled out. They get no pods.
+// reportWorkloads updates the status of PodDisruptionBudgets, and reports DaemonSets and Deployments as rolled out.
+// They get no pods.
 func (s *Server) reportWorkloads() {
 	for _, object := range s.all("poddisruptionbudgets.policy") {
 		budget := as[policyv1.PodDisruptionBudget](object.Unstructured)

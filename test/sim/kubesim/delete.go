@@ -62,7 +62,8 @@ func (s *Server) serveDelete(r *request) (*stored, error) {
 
 // delete removes an object, or marks it as deleted while it has finalizers or a grace period.
 func (s *Server) delete(old *stored, options *metav1.DeleteOptions) (*stored, error) {
-	object, grace := old.DeepCopy(), gracePeriod(old, options)
+	object := old.DeepCopy()
+	grace := gracePeriod(old, options)
 
 	if old.GetDeletionTimestamp() != nil && *old.GetDeletionGracePeriodSeconds() <= grace {
 		return old, nil
@@ -130,10 +131,12 @@ func (s *Server) evict(r *request) error {
 	return err
 }
 
-// collectGarbage deletes the objects whose owners are all gone, and completes foreground and orphaning deletions. A write that fails
-// because of a concurrent one is repeated in the next round. Source: Kubernetes, pkg/controller/garbagecollector.
+// collectGarbage deletes the objects whose owners are all gone, and completes foreground and orphaning deletions. A
+// write that fails because of a concurrent one is repeated in the next round. Source: Kubernetes,
+// pkg/controller/garbagecollector.
 func (s *Server) collectGarbage() {
-	objects, dependents := map[types.UID]*stored{}, map[types.UID]int{}
+	objects := map[types.UID]*stored{}
+	dependents := map[types.UID]int{}
 
 	s.mu.Lock()
 

@@ -145,7 +145,8 @@ func (s *Server) discover(path string) any {
 	return map[string]any{"/api": &metav1.APIVersions{Versions: []string{"v1"}}, "/apis": groups}[path]
 }
 
-// as converts a stored object to its Go type. That cannot fail, because built-in objects are stored only after the same conversion.
+// as converts a stored object to its Go type. That cannot fail, because built-in objects are stored only after the same
+// conversion.
 func as[T any](object *unstructured.Unstructured) *T {
 	typed := new(T)
 	utilruntime.Must(runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, typed))

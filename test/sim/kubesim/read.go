@@ -59,7 +59,7 @@ func (r *request) selector() (func(*stored) bool, error) {
 	byField, fieldErr := fields.ParseSelector(r.URL.Query().Get("fieldSelector"))
 
 	return func(object *stored) bool {
-		if object == nil || r.Namespace != "" && object.GetNamespace() != r.Namespace {
+		if object == nil || (r.Namespace != "" && object.GetNamespace() != r.Namespace) {
 			return false
 		}
 

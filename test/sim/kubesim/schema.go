@@ -48,7 +48,9 @@ const metadataSchema = `{"type": "object", "x-kubernetes-preserve-unknown-fields
 			"properties": {"uid": {"type": "string"}}}}}}`
 
 func compile(gvk schema.GroupVersionKind, external *apiextensionsv1.JSONSchemaProps) (_ *customSchema, err error) {
-	c, internal, metadata := &customSchema{}, &apiextensions.JSONSchemaProps{}, spec.Schema{}
+	c := &customSchema{}
+	internal := &apiextensions.JSONSchemaProps{}
+	metadata := spec.Schema{}
 
 	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(external, internal, nil); err != nil {
 		return nil, err

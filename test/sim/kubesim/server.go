@@ -26,8 +26,8 @@ import (
 	apirequest "k8s.io/apiserver/pkg/endpoints/request"
 )
 
-// latency delays each write and each watch event. In virtual time, caches would otherwise never be stale, and a controller that writes in
-// a loop would stop the clock.
+// latency delays each write and each watch event. In virtual time, caches would otherwise never be stale, and a
+// controller that writes in a loop would stop the clock.
 const latency = 10 * time.Millisecond
 
 // delay sleeps until the next multiple of a period. Each distinct instant makes the runtime visit all goroutines in virtual time.
@@ -40,7 +40,8 @@ type Options struct {
 	// Audit receives a line in the audit log format for each request to a resource. It may be nil.
 	Audit io.Writer
 
-	// NodeMonitorGrace is how long a kubelet may be silent before its Node's conditions become Unknown. Default: Kubernetes' 50 seconds.
+	// NodeMonitorGrace is how long a kubelet may be silent before its Node's conditions become Unknown. Default:
+	// Kubernetes' 50 seconds.
 	NodeMonitorGrace time.Duration
 }
 
@@ -231,11 +232,12 @@ func respond(w http.ResponseWriter, response any, err error) {
 }
 
 func (s *Server) audit(r *request, err error) {
-	if s.options.Audit == nil || r.user.Username == administrator && r.Method == http.MethodGet {
+	if s.options.Audit == nil || (r.user.Username == administrator && r.Method == http.MethodGet) {
 		return
 	}
 
-	now, status := metav1.NowMicro(), &metav1.Status{Code: http.StatusOK}
+	now := metav1.NowMicro()
+	status := &metav1.Status{Code: http.StatusOK}
 	if err != nil {
 		status.Code = statusOf(err).Code
 	}

@@ -80,7 +80,8 @@ func (s *Server) get(resource schema.GroupResource, key types.NamespacedName) *s
 // list returns a resource's objects in order, and the revision at which they were read.
 func (s *Server) list(resource schema.GroupResource, selected func(*stored) bool) ([]*stored, int64) {
 	s.mu.Lock()
-	all, revision := slices.Collect(maps.Values(s.table(resource).objects)), s.revision
+	all := slices.Collect(maps.Values(s.table(resource).objects))
+	revision := s.revision
 	s.mu.Unlock()
 
 	all = slices.DeleteFunc(all, func(o *stored) bool { return !selected(o) })
@@ -101,7 +102,8 @@ func (s *Server) commit(k *kind, old *stored, object *unstructured.Unstructured,
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	t, key := s.table(k.resource), types.NamespacedName{Namespace: object.GetNamespace(), Name: object.GetName()}
+	t := s.table(k.resource)
+	key := types.NamespacedName{Namespace: object.GetNamespace(), Name: object.GetName()}
 	if t.objects[key] != old {
 		return nil, errStale
 	}
@@ -119,7 +121,8 @@ func (s *Server) commit(k *kind, old *stored, object *unstructured.Unstructured,
 	}
 
 	if t.history = append(t.history, change{revision: s.revision, before: old, after: written, deleted: deleted}); len(t.history) > historySize {
-		t.compacted, t.history = t.history[0].revision, t.history[1:]
+		t.compacted = t.history[0].revision
+		t.history = t.history[1:]
 	}
 
 	t.notify()

@@ -42,7 +42,7 @@ func (r *request) dryRun() bool               { return r.URL.Query().Has("dryRun
 // write handles a create, update or patch in the order of k8s.io/apiserver's handlers and its generic registry.
 func (s *Server) write(r *request) (*stored, error) {
 	old, err := s.existing(r)
-	if mayCreate := r.Verb == "create" || r.applies() && r.Subresource == ""; err != nil && !mayCreate {
+	if mayCreate := r.Verb == "create" || (r.applies() && r.Subresource == ""); err != nil && !mayCreate {
 		return nil, err
 	}
 
@@ -56,9 +56,11 @@ func (s *Server) write(r *request) (*stored, error) {
 		return nil, apierrors.NewConflict(r.kind.resource, r.Name, errors.New("uid mismatch: no existing object was found"))
 	}
 
-	operation, before := admissionv1.Create, (*unstructured.Unstructured)(nil)
+	operation := admissionv1.Create
+	before := (*unstructured.Unstructured)(nil)
 	if old != nil {
-		operation, before = admissionv1.Update, old.Unstructured
+		operation = admissionv1.Update
+		before = old.Unstructured
 	}
 
 	if err := s.admit(r, mutating, operation, object, before); err != nil {

@@ -60,8 +60,8 @@ func (s *Sim) WipeDisk(ctx context.Context, node, at string) error {
 	return s.act(ctx, func() { s.reality.Wipe(node, at) })
 }
 
-// RefuseAsSyncing makes the webhook reject the given number of updates to Longhorn nodes, with Longhorn's retryable error that the node's
-// disks are still syncing.
+// RefuseAsSyncing makes the webhook reject the given number of updates to Longhorn nodes, with Longhorn's retryable
+// error that the node's disks are still syncing.
 func (s *Sim) RefuseAsSyncing(times int) {
 	s.hook.mu.Lock()
 	defer s.hook.mu.Unlock()
@@ -103,15 +103,16 @@ func (s *Sim) patch(ctx context.Context, object client.Object, change func()) er
 	return s.Settle(ctx)
 }
 
-// SetReady sets a Kubernetes Node's Ready condition, for tests without a kubelet. Unknown means that the node is down; False means that it
-// runs but is unhealthy.
+// SetReady sets a Kubernetes Node's Ready condition, for tests without a kubelet. Unknown means that the node is down;
+// False means that it runs but is unhealthy.
 func (s *Sim) SetReady(ctx context.Context, node string, ready corev1.ConditionStatus) error {
 	kube := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: node}}
 
 	return s.patch(ctx, kube, func() {
 		for i := range kube.Status.Conditions {
 			if condition := &kube.Status.Conditions[i]; condition.Type == corev1.NodeReady {
-				condition.Status, condition.LastTransitionTime = ready, metav1.Now()
+				condition.Status = ready
+				condition.LastTransitionTime = metav1.Now()
 			}
 		}
 	})
@@ -134,8 +135,8 @@ func (s *Sim) EvictPod(ctx context.Context, namespace, name string) error {
 	return s.Settle(ctx)
 }
 
-// UpgradeLonghorn simulates a Longhorn upgrade, after which the running engines and replicas stay in the instance managers of the previous
-// release.
+// UpgradeLonghorn simulates a Longhorn upgrade, after which the running engines and replicas stay in the instance
+// managers of the previous release.
 func (s *Sim) UpgradeLonghorn(ctx context.Context) error {
 	return s.change(ctx, func(state *model.State) error {
 		state.UpgradeLonghorn()
@@ -144,7 +145,8 @@ func (s *Sim) UpgradeLonghorn(ctx context.Context) error {
 	})
 }
 
-// NewNode returns a ready Kubernetes Node, for tests in which nothing else creates Nodes. A machine with another system UUID has other disks.
+// NewNode returns a ready Kubernetes Node, for tests in which nothing else creates Nodes. A machine with another system
+// UUID has other disks.
 func NewNode(name string) *corev1.Node {
 	return &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}},

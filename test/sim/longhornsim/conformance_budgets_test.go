@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim/model"
 )
 
-// cordoned sets Longhorn's node drain policy, creates the volumes and cordons the node "a". It reports whether that node's instance manager
-// still has a PodDisruptionBudget.
+// cordoned sets Longhorn's node drain policy, creates the volumes and cordons the node "a". It reports whether that
+// node's instance manager still has a PodDisruptionBudget.
 func cordoned(s *subject, policy string, volumes ...*longhornsim.VolumeBuilder) bool {
 	s.Expect(s.SetSetting(s.ctx, model.SettingNodeDrainPolicy, policy)).To(Succeed())
 	s.stallRebuilds(true)

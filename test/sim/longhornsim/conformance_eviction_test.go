@@ -134,7 +134,10 @@ var evictionClaims = []claim{
 			s.create(longhornsim.NewVolume("data").On("a", "b").AttachedTo("b"))
 			s.stallRebuilds(true)
 			s.evict("a")
-			s.Expect(s.PatchNode(s.ctx, "a", func(spec *lh.NodeSpec) { spec.AllowScheduling, spec.EvictionRequested = true, false })).To(Succeed())
+			s.Expect(s.PatchNode(s.ctx, "a", func(spec *lh.NodeSpec) {
+				spec.AllowScheduling = true
+				spec.EvictionRequested = false
+			})).To(Succeed())
 			s.Expect(s.replica("data", "a").Spec.EvictionRequested).To(BeFalse())
 		},
 	},

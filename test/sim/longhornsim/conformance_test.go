@@ -34,8 +34,8 @@ const wait = 5 * time.Minute
 
 // claim is a conformance case: a behavior of Longhorn and its source.
 type claim struct {
-	// behavior describes the behavior, and source cites Longhorn's code, documentation or issues. A case without a source sets unsourced
-	// instead, which states the assumption and its reason.
+	// behavior describes the behavior, and source cites Longhorn's code, documentation or issues. A case without a source
+	// sets unsourced instead, which states the assumption and its reason.
 	behavior, source, unsourced string
 
 	// nodes lists the names of the nodes, which get default disks. The default is "a b c d".
@@ -72,13 +72,15 @@ func TestMain(m *testing.M) {
 func start(t *testing.T, options longhornsim.Options) *longhornsim.Sim {
 	t.Helper()
 
-	g, api := NewWithT(t), kubesim.New(kubesim.Options{NodeMonitorGrace: time.Hour})
+	g := NewWithT(t)
+	api := kubesim.New(kubesim.Options{NodeMonitorGrace: time.Hour})
 	server := httptest.NewServer(api)
 
 	t.Cleanup(api.Close)
 	t.Cleanup(server.Close)
 
-	options.Config, options.Workloads = &rest.Config{Host: server.URL, QPS: -1}, true
+	options.Config = &rest.Config{Host: server.URL, QPS: -1}
+	options.Workloads = true
 	sim, err := longhornsim.Start(t.Context(), options)
 	g.Expect(err).NotTo(HaveOccurred())
 	t.Cleanup(func() { g.Expect(sim.Stop()).To(Succeed()) })
@@ -282,7 +284,10 @@ func (s *subject) addNodes(names string) {
 
 // requestEviction disables scheduling on a node and requests eviction, as Longhorn's documentation describes.
 func (s *subject) requestEviction(node string) error {
-	return s.PatchNode(s.ctx, node, func(spec *lh.NodeSpec) { spec.AllowScheduling, spec.EvictionRequested = false, true })
+	return s.PatchNode(s.ctx, node, func(spec *lh.NodeSpec) {
+		spec.AllowScheduling = false
+		spec.EvictionRequested = true
+	})
 }
 
 func (s *subject) evict(node string) { s.Expect(s.requestEviction(node)).To(Succeed()) }

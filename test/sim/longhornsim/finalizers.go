@@ -12,8 +12,8 @@ import (
 
 const finalizer = "longhorn.io"
 
-// syncFinalizers adds Longhorn's finalizer to the objects if linger is true, as with Faults.DeletionsLinger, and otherwise removes it. It
-// also drops terminating objects from the map, so that the model treats them as deleted.
+// syncFinalizers adds Longhorn's finalizer to the objects if linger is true, as with Faults.DeletionsLinger, and
+// otherwise removes it. It also drops terminating objects from the map, so that the model treats them as deleted.
 func syncFinalizers[T client.Object](ctx context.Context, c client.Client, objects map[string]T, linger bool) error {
 	for _, object := range objects {
 		added := linger && object.GetDeletionTimestamp().IsZero() && controllerutil.AddFinalizer(object, finalizer)

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// ticketPrefix starts the ID of each Longhorn attachment ticket that stands for a Kubernetes VolumeAttachment. The whole ID is the
-	// VolumeAttachment's name.
+	// ticketPrefix starts the ID of each Longhorn attachment ticket that stands for a Kubernetes VolumeAttachment. The
+	// whole ID is the VolumeAttachment's name.
 	ticketPrefix = "csi-"
 
 	attacherFinalizer = "external-attacher/driver-longhorn-io"
@@ -95,7 +95,8 @@ func (c *cluster) tickets(state *model.State) {
 	}
 }
 
-// writeKubernetes updates the VolumeAttachments, and simulates workloads if Options.Workloads is set. It reports whether it wrote anything.
+// writeKubernetes updates the VolumeAttachments, and simulates workloads if Options.Workloads is set. It reports
+// whether it wrote anything.
 func (s *Sim) writeKubernetes(ctx context.Context, state *model.State, c *cluster) (bool, error) {
 	done := false
 
@@ -182,7 +183,8 @@ func (s *Sim) playKubelet(ctx context.Context, state *model.State, pod *corev1.P
 	return true, client.IgnoreNotFound(s.client.Status().Update(ctx, pod))
 }
 
-// playAttachDetach simulates the attach-detach controller: it requests an attachment on each node that has a pod using the volume.
+// playAttachDetach simulates the attach-detach controller: it requests an attachment on each node that has a pod using
+// the volume.
 func (s *Sim) playAttachDetach(ctx context.Context, c *cluster) (bool, error) {
 	wanted := map[string]*storagev1.VolumeAttachment{}
 

@@ -26,8 +26,8 @@ func (s *Sim) mounted(node, at string) (id string, size int64, there bool) {
 	return s.options.Machines.Mounted(node, at)
 }
 
-// machinesChanged records the volumes that are unreadable right after a machine stops or starts, using the objects of the last reconcile.
-// The next reconcile could miss the outage, because the machine may be back by then.
+// machinesChanged records the volumes that are unreadable right after a machine stops or starts, using the objects of
+// the last reconcile. The next reconcile could miss the outage, because the machine may be back by then.
 func (s *Sim) machinesChanged() {
 	s.noting.Lock()
 	s.noteUnusable(s.options.Clock.Now())
@@ -59,7 +59,8 @@ func (s *Sim) noteUnusable(now time.Time) {
 	}
 }
 
-// Violations returns every problem seen in any reconcile: a volume without a readable healthy copy, or objects that contradict each other.
+// Violations returns every problem seen in any reconcile: a volume without a readable healthy copy, or objects that
+// contradict each other.
 func (s *Sim) Violations() []string {
 	s.noting.Lock()
 	defer s.noting.Unlock()

@@ -38,8 +38,8 @@ type objects struct {
 	kubeAttachments storagev1.VolumeAttachmentList
 }
 
-// read fetches all lists concurrently. Each consistent list waits up to 100 ms for the API server's cache, so sequential reads would be
-// much slower.
+// read fetches all lists concurrently. Each consistent list waits up to 100 ms for the API server's cache, so
+// sequential reads would be much slower.
 func (s *Sim) read(ctx context.Context) (*objects, error) {
 	o := &objects{}
 	group, ctx := errgroup.WithContext(ctx)

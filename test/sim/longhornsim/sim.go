@@ -48,15 +48,15 @@ type Options struct {
 	// Pace sets how long Longhorn's work takes. Default: rebuilds copy 100 MiB a second, and everything else is instant.
 	Pace model.Pace
 
-	// Machines backs the Nodes with machines, such as a talossim.World. Without it, a node runs until its Ready condition is Unknown, and
-	// has a disk of 100 GiB at every path.
+	// Machines backs the Nodes with machines, such as a talossim.World. Without it, a node runs until its Ready condition
+	// is Unknown, and has a disk of 100 GiB at every path.
 	Machines Machines
 
 	// Manual disables the watches, so that the Sim reconciles only in Settle and Advance.
 	Manual bool
 
-	// Workloads simulates the kubelet and the attach-detach controller for the pods on the Sim's nodes. Leave it off if something else runs
-	// them.
+	// Workloads simulates the kubelet and the attach-detach controller for the pods on the Sim's nodes. Leave it off if
+	// something else runs them.
 	Workloads bool
 
 	// Settings override Longhorn's defaults from the start, as Helm values do.
@@ -65,8 +65,8 @@ type Options struct {
 	// NoWebhook leaves out the webhook, whose socket would stop the clock of a testing/synctest bubble.
 	NoWebhook bool
 
-	// ExistingCRDs uses the Longhorn CRDs that are already installed in the cluster. A write by the simulator then fails if it has a field
-	// that those CRDs lack.
+	// ExistingCRDs uses the Longhorn CRDs that are already installed in the cluster. A write by the simulator then fails
+	// if it has a field that those CRDs lack.
 	ExistingCRDs bool
 }
 
@@ -81,8 +81,8 @@ type Sim struct {
 	reality *model.Reality
 	wake    time.Time
 
-	// noting is the mutex for violations. It is separate from the Sim's main lock, so that a stopping machine does not wait for a
-	// reconcile's API requests.
+	// noting is the mutex for violations. It is separate from the Sim's main lock, so that a stopping machine does not
+	// wait for a reconcile's API requests.
 	noting     sync.Mutex
 	violations []string
 	// settled is the immutable result of the last reconcile.

@@ -57,8 +57,8 @@ func withoutStatus(budgets map[string]*policyv1.PodDisruptionBudget) map[string]
 	return bare
 }
 
-// own sets owner references where the owners exist: a Longhorn node owns its instance managers, and an instance manager owns its pod. The
-// pods need owners because a drain checks for them.
+// own sets owner references where the owners exist: a Longhorn node owns its instance managers, and an instance manager
+// owns its pod. The pods need owners because a drain checks for them.
 func (s *Sim) own(state *model.State) {
 	for _, im := range state.InstanceManagers {
 		if n := state.Nodes[im.Spec.NodeID]; n != nil && n.UID != "" && len(im.OwnerReferences) == 0 {
@@ -148,7 +148,8 @@ func change[T client.Object](ctx context.Context, c client.Client, old, object T
 		return err
 	}
 
-	oldStatus, newStatus := oldContent["status"], newContent["status"]
+	oldStatus := oldContent["status"]
+	newStatus := newContent["status"]
 	delete(oldContent, "status")
 	delete(newContent, "status")
 

@@ -24,8 +24,8 @@ type VolumeBuilder struct {
 // claimName is the namespace and name of a PersistentVolumeClaim.
 type claimName struct{ namespace, name string }
 
-// NewVolume returns a builder for a 10 GiB volume with three replicas and 1 GiB used. Without On, its replicas are scheduled like a new
-// volume's and have no data until it is attached.
+// NewVolume returns a builder for a 10 GiB volume with three replicas and 1 GiB used. Without On, its replicas are
+// scheduled like a new volume's and have no data until it is attached.
 func NewVolume(name string) *VolumeBuilder {
 	return &VolumeBuilder{spec: model.VolumeSpec{
 		Name: name, Used: 1 << 30,
@@ -67,7 +67,8 @@ func (b *VolumeBuilder) NeverUsed() *VolumeBuilder {
 
 // Size sets the size and how much of it is used, in bytes.
 func (b *VolumeBuilder) Size(size, used int64) *VolumeBuilder {
-	b.spec.Spec.Size, b.spec.Used = size, used
+	b.spec.Spec.Size = size
+	b.spec.Used = used
 
 	return b
 }
@@ -135,7 +136,8 @@ func (b *VolumeBuilder) Shared() *VolumeBuilder {
 
 // Selects sets the tags that nodes and disks must have.
 func (b *VolumeBuilder) Selects(nodeTags, diskTags []string) *VolumeBuilder {
-	b.spec.Spec.NodeSelector, b.spec.Spec.DiskSelector = nodeTags, diskTags
+	b.spec.Spec.NodeSelector = nodeTags
+	b.spec.Spec.DiskSelector = diskTags
 
 	return b
 }
@@ -144,7 +146,9 @@ func (b *VolumeBuilder) Selects(nodeTags, diskTags []string) *VolumeBuilder {
 func (b *VolumeBuilder) MigratingTo(node string) *VolumeBuilder {
 	b.spec.MigratingTo = node
 
-	b.spec.Spec.Migratable, b.spec.Spec.AccessMode, b.spec.Spec.MigrationNodeID = true, lh.AccessReadWriteMany, node
+	b.spec.Spec.Migratable = true
+	b.spec.Spec.AccessMode = lh.AccessReadWriteMany
+	b.spec.Spec.MigrationNodeID = node
 
 	return b
 }

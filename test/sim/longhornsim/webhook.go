@@ -46,7 +46,8 @@ type webhook struct {
 	syncing int
 }
 
-// servingCertificate returns the certificate of all webhooks in the process, because key generation would dominate the startup time.
+// servingCertificate returns the certificate of all webhooks in the process, because key generation would dominate the
+// startup time.
 var servingCertificate = sync.OnceValues(func() (tls.Certificate, error) {
 	certificate, key, err := cert.GenerateSelfSignedCertKey("longhorn-admission-webhook", []net.IP{net.IPv4(127, 0, 0, 1)}, nil)
 	if err != nil {
@@ -56,8 +57,8 @@ var servingCertificate = sync.OnceValues(func() (tls.Certificate, error) {
 	return tls.X509KeyPair(certificate, key)
 })
 
-// startWebhook serves the webhook on a loopback address and registers it. Longhorn's own writes are exempt, because the model enforces the
-// rules itself.
+// startWebhook serves the webhook on a loopback address and registers it. Longhorn's own writes are exempt, because the
+// model enforces the rules itself.
 func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 	pair, err := servingCertificate()
 	if err != nil {
@@ -98,7 +99,8 @@ func (s *Sim) startWebhook(ctx context.Context) (*webhook, error) {
 	return w, w.awaited(ctx)
 }
 
-// awaited waits until the API server has started to call the webhook, which it detects by the rejection of an invalid Longhorn node.
+// awaited waits until the API server has started to call the webhook, which it detects by the rejection of an invalid
+// Longhorn node.
 func (w *webhook) awaited(ctx context.Context) error {
 	return wait.PollUntilContextTimeout(ctx, webhookInterval, webhookTimeout, true, func(ctx context.Context) (bool, error) {
 		node := &lh.Node{
@@ -121,7 +123,8 @@ func (w *webhook) configuration(url string, ca []byte) *admissionregistrationv1.
 	}
 
 	deletions := *rule.DeepCopy()
-	deletions.Operations, deletions.Resources = []admissionregistrationv1.OperationType{admissionregistrationv1.Delete}, []string{"nodes", "replicas", "settings"}
+	deletions.Operations = []admissionregistrationv1.OperationType{admissionregistrationv1.Delete}
+	deletions.Resources = []string{"nodes", "replicas", "settings"}
 
 	hook := admissionregistrationv1.ValidatingWebhook{
 		Rules:                   []admissionregistrationv1.RuleWithOperations{rule, deletions},

@@ -63,7 +63,8 @@ func (p *Providers) reconcileConfig(ctx context.Context, cluster *clusterv1.Clus
 		return err
 	}
 
-	ca, name := p.Generator.Bundle.Certs.K8s, machine.Name+"-bootstrap-data"
+	ca := p.Generator.Bundle.Certs.K8s
+	name := machine.Name + "-bootstrap-data"
 
 	return errors.Join(
 		p.createSecret(ctx, cluster.Name+"-ca", ofCluster, map[string][]byte{"tls.crt": ca.Crt, "tls.key": ca.Key}),
@@ -87,7 +88,8 @@ func (p *Providers) writeTalosconfig(ctx context.Context, spec *configSpec, owne
 		return err
 	}
 
-	name, data := p.Cluster.Name+"-talosconfig", map[string][]byte{"talosconfig": encoded}
+	name := p.Cluster.Name + "-talosconfig"
+	data := map[string][]byte{"talosconfig": encoded}
 
 	stored := &corev1.Secret{}
 	if p.Client.Get(ctx, client.ObjectKey{Namespace: p.Cluster.Namespace, Name: name}, stored) != nil {
@@ -99,7 +101,8 @@ func (p *Providers) writeTalosconfig(ctx context.Context, spec *configSpec, owne
 	return p.Client.Update(ctx, stored)
 }
 
-// generate chooses the form of the hostname by talosVersion. A HostnameConfig overrides the user's patches, and they override the legacy field.
+// generate chooses the form of the hostname by talosVersion. A HostnameConfig overrides the user's patches, and they
+// override the legacy field.
 func (p *Providers) generate(machine *clusterv1.Machine, spec *configSpec) ([]byte, error) {
 	patches := spec.StrategicPatches
 	if spec.ConfigPatches != nil {

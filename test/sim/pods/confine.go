@@ -12,8 +12,8 @@ import (
 // namespaces are the flags of unshare that let any user mount file systems.
 var namespaces = []string{"--map-root-user", "--mount"}
 
-// confinement runs a program in a read-only root that holds only the program and the Pod's directory. Container runtimes set
-// the same HOME for a user that the image does not know.
+// confinement runs a program in a read-only root that holds only the program and the Pod's directory. Container
+// runtimes set the same HOME for a user that the image does not know.
 const confinement = `
 dir=$1 program=$2 root=$1/root
 shift 2

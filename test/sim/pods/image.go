@@ -12,15 +12,15 @@ type Image struct {
 	// Program is the path of the manager.
 	Program string
 
-	// LeaseNamespaceFlag is the manager's flag, including the leading dashes, that sets the namespace of the leader election lease. It is
-	// empty if the manager has no such flag.
+	// LeaseNamespaceFlag is the manager's flag, including the leading dashes, that sets the namespace of the leader
+	// election lease. It is empty if the manager has no such flag.
 	LeaseNamespaceFlag string
 
 	// Confined hides the host's files from the manager, as an image that holds nothing else does, and makes its root read-only.
 	Confined bool
 
-	// ExclusivePorts are fixed ports that the manager always binds. The Pod waits until no other test process on this host uses them, as it
-	// would for host ports.
+	// ExclusivePorts are fixed ports that the manager always binds. The Pod waits until no other test process on this host
+	// uses them, as it would for host ports.
 	ExclusivePorts []int
 }
 

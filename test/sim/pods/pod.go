@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// quick is the probe interval while a Pod is starting. A kubelet would use the probe's period, which would dominate the startup time
-	// here.
+	// quick is the probe interval while a Pod is starting. A kubelet would use the probe's period, which would dominate
+	// the startup time here.
 	quick = 100 * time.Millisecond
 
 	// defaultPeriod and defaultFailures are the defaults for a probe.
@@ -168,7 +168,9 @@ func (p *pod) ended(message string) {
 	delay := min(time.Second<<min(p.state.restarts, 4), maxRestartDelay)
 	p.process = nil
 	p.retryAt = time.Now().Add(delay)
-	p.served, p.readiness, p.liveness = false, probeState{}, probeState{}
+	p.served = false
+	p.readiness = probeState{}
+	p.liveness = probeState{}
 	p.state = state{waiting: "CrashLoopBackOff", message: message, restarts: p.state.restarts + 1, last: message}
 }
 
@@ -190,8 +192,8 @@ func waitingFor(err error, before state) state {
 	return state{waiting: reason, message: err.Error(), restarts: before.restarts, last: before.last}
 }
 
-// probe runs the readiness and liveness probes, each with its own period and failure threshold. Liveness is not probed until the process
-// has been ready, because startup on a busy host can exceed the threshold.
+// probe runs the readiness and liveness probes, each with its own period and failure threshold. Liveness is not probed
+// until the process has been ready, because startup on a busy host can exceed the threshold.
 func (p *pod) probe(ctx context.Context, container *corev1.Container) {
 	switch probe := container.ReadinessProbe; {
 	case !p.state.ready:
@@ -307,7 +309,8 @@ func (p *pod) stop() error {
 		errs = append(errs, release())
 	}
 
-	p.process, p.release = nil, nil
+	p.process = nil
+	p.release = nil
 
 	return errors.Join(errs...)
 }

@@ -43,8 +43,8 @@ func sleeper(t *testing.T) *process.Process {
 	return p
 }
 
-// probed returns a container whose readiness and liveness probes query a test server. The server responds with the HTTP status stored in
-// readiness and liveness.
+// probed returns a container whose readiness and liveness probes query a test server. The server responds with the HTTP
+// status stored in readiness and liveness.
 func probed(t *testing.T, readiness, liveness *atomic.Int32) *corev1.Container {
 	t.Helper()
 

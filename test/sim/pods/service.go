@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Endpoint resolves a Service's cluster IP or DNS name, and a port, to the address of a ready Pod's process. An error explains what
-// the Service lacks.
+// Endpoint resolves a Service's cluster IP or DNS name, and a port, to the address of a ready Pod's process. An error
+// explains what the Service lacks.
 func (r *Runner) Endpoint(ctx context.Context, host string, port int) (string, error) {
 	services := &corev1.ServiceList{}
 	if err := r.List(ctx, services); err != nil {

@@ -176,8 +176,8 @@ func (p *pod) volume(name string) string { return filepath.Join(p.dir, "volumes"
 func (p *pod) writeSecrets(ctx context.Context, object *corev1.Pod) error {
 	for _, volume := range object.Spec.Volumes {
 		if volume.Secret == nil {
-			// Skip volumes that are not Secrets. They are either host paths, such as a container runtime's socket, or directories that are
-			// created on first write.
+			// Skip volumes that are not Secrets. They are either host paths, such as a container runtime's socket, or
+			// directories that are created on first write.
 			continue
 		}
 

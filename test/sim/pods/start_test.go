@@ -45,8 +45,12 @@ func TestExtraFlagsFollowTheContainerArguments(t *testing.T) {
 		"a lease with a flag":    {image: Image{LeaseNamespaceFlag: "--lease-in"}, want: append(moved[:6:6], "--lease-in=system")},
 		"a lease without a flag": {want: append(moved[:6:6], "--leader-elect=false")},
 		"nothing to move": {
-			change: func(c *corev1.Container) { c.Args, c.Ports, c.VolumeMounts = []string{"--x"}, nil, nil },
-			want:   []string{"--x"},
+			change: func(c *corev1.Container) {
+				c.Args = []string{"--x"}
+				c.Ports = nil
+				c.VolumeMounts = nil
+			},
+			want: []string{"--x"},
 		},
 	}
 
@@ -108,7 +112,9 @@ func TestImageNameDropsRegistryTagAndDigest(t *testing.T) {
 		"controller:latest":                        "controller",
 		manager().Spec.Containers[0].Image:         "b-manager",
 	} {
-		check.EqualIn(t, reference, want, imageName(reference))
+		t.Run(reference, func(t *testing.T) {
+			check.EqualIn(t, reference, want, imageName(reference))
+		})
 	}
 }
 
@@ -123,8 +129,10 @@ func TestImageLookupPrefersAMatchingTag(t *testing.T) {
 		"registry.example.com/b:v1":         "only",
 		"registry.example.com/b:v2":         "",
 	} {
-		if got, found := find(images, reference); got.Program != want || found != (want != "") {
-			t.Errorf("%s: %q, %t", reference, got.Program, found)
-		}
+		t.Run(reference, func(t *testing.T) {
+			if got, found := find(images, reference); got.Program != want || found != (want != "") {
+				t.Errorf("%s: %q, %t", reference, got.Program, found)
+			}
+		})
 	}
 }

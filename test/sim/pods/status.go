@@ -66,7 +66,8 @@ func setCondition(status *corev1.PodStatus, kind corev1.PodConditionType, is boo
 		}
 
 		if condition.Status != value {
-			condition.Status, condition.LastTransitionTime = value, metav1.Now()
+			condition.Status = value
+			condition.LastTransitionTime = metav1.Now()
 		}
 
 		return

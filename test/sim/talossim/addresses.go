@@ -4,7 +4,8 @@ package talossim
 
 import "github.com/siderolabs/talos/pkg/machinery/constants"
 
-// ports returns the ports that must be free on a machine's address: the Talos API's and, with Kubernetes, its components' default ports.
+// ports returns the ports that must be free on a machine's address: the Talos API's and, with Kubernetes, its
+// components' default ports.
 func (w *World) ports() []int {
 	ports := []int{constants.ApidPort}
 	if w.options.Full {

@@ -25,7 +25,8 @@ const tryTimeout = time.Minute
 
 // ApplyConfiguration applies a complete machine config.
 func (s *machineService) ApplyConfiguration(ctx context.Context, request *machine.ApplyConfigurationRequest) (*machine.ApplyConfigurationResponse, error) {
-	b, n := s.boot, s.boot.node
+	b := s.boot
+	n := s.boot.node
 	if !b.changing.TryLock() {
 		return nil, status.Error(codes.FailedPrecondition, "another apply configuration is already in progress")
 	}
@@ -61,10 +62,11 @@ func (s *machineService) ApplyConfiguration(ctx context.Context, request *machin
 	return &machine.ApplyConfigurationResponse{Messages: []*machine.ApplyConfiguration{{Warnings: warnings, Mode: request.GetMode()}}}, nil
 }
 
-// validateAgainstMachine validates a config against the node's hardware. An installed machine needs no install section on any platform.
+// validateAgainstMachine validates a config against the node's hardware. An installed machine needs no install section
+// on any platform.
 func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) error {
-	// Skip the validation for nodes older than Talos 1.14, because the linked machinery would apply the Kubernetes version rules of Talos
-	// 1.14 to them.
+	// Skip the validation for nodes older than Talos 1.14, because the linked machinery would apply the Kubernetes version
+	// rules of Talos 1.14 to them.
 	if !b.image.version.Contract().AtLeast(14) {
 		return nil
 	}
@@ -73,8 +75,8 @@ func (b *boot) validateAgainstMachine(ctx context.Context, config *nodeConfig) e
 	return err
 }
 
-// applyInMaintenance applies the first config to a node in maintenance mode. The node either continues booting with it, or installs Talos
-// and reboots.
+// applyInMaintenance applies the first config to a node in maintenance mode. The node either continues booting with it,
+// or installs Talos and reboots.
 func (b *boot) applyInMaintenance(request *machine.ApplyConfigurationRequest, config *nodeConfig) error {
 	if request.GetMode() != machine.ApplyConfigurationRequest_AUTO {
 		return notSimulated("mode " + request.GetMode().String() + " in maintenance mode")
@@ -89,7 +91,8 @@ func (b *boot) applyInMaintenance(request *machine.ApplyConfigurationRequest, co
 
 // apply changes the config of a configured node. It refuses the modes that may reboot it, which Ichor must not use.
 func (b *boot) apply(request *machine.ApplyConfigurationRequest, config *nodeConfig) error {
-	current, mode := b.config(), request.GetMode()
+	current := b.config()
+	mode := request.GetMode()
 
 	immediate := mode == machine.ApplyConfigurationRequest_NO_REBOOT || mode == machine.ApplyConfigurationRequest_TRY
 	if immediate && !b.image.version.Contract().AtLeast(14) && needsReboot(current, config) {
@@ -122,8 +125,8 @@ func (b *boot) apply(request *machine.ApplyConfigurationRequest, config *nodeCon
 	return nil
 }
 
-// use makes a config active. Changes take effect immediately, except etcd's arguments, which apply from the next boot. Source: Talos,
-// internal/app/machined/pkg/system/services/etcd.go, which nothing restarts.
+// use makes a config active. Changes take effect immediately, except etcd's arguments, which apply from the next boot.
+// Source: Talos, internal/app/machined/pkg/system/services/etcd.go, which nothing restarts.
 func (b *boot) use(config *nodeConfig) {
 	b.meetPrerequisites(config)
 	b.mu.Lock()
@@ -201,8 +204,8 @@ func (b *boot) tryOut(current, config *nodeConfig, timeout time.Duration) {
 	})
 }
 
-// needsReboot reports whether a Talos before 1.14 needs a reboot for a change. Only changes to the v1alpha1 document need one, except in
-// the fields that Talos' CanApplyImmediate lists.
+// needsReboot reports whether a Talos before 1.14 needs a reboot for a change. Only changes to the v1alpha1 document
+// need one, except in the fields that Talos' CanApplyImmediate lists.
 func needsReboot(current, next *nodeConfig) bool {
 	before, errBefore := rebootRelevant(current)
 	after, errAfter := rebootRelevant(next)
@@ -211,19 +214,36 @@ func needsReboot(current, next *nodeConfig) bool {
 
 func rebootRelevant(config *nodeConfig) ([]byte, error) {
 	stripped, err := config.PatchV1Alpha1(func(c *v1alpha1.Config) error {
-		c.ConfigDebug, c.ClusterConfig = nil, nil
+		c.ConfigDebug = nil
+		c.ClusterConfig = nil
 		m := c.MachineConfig
 		if m == nil {
 			return nil
 		}
-		m.MachineTime, m.MachineCertSANs, m.MachineInstall, m.MachineNetwork = nil, nil, nil, nil
-		m.MachineNodeLabels, m.MachineNodeAnnotations, m.MachineNodeTaints = nil, nil, nil
-		m.MachineSysctls, m.MachineSysfs, m.MachineLogging, m.MachineControlPlane = nil, nil, nil, nil
-		m.MachineKubelet, m.MachinePods, m.MachineKernel, m.MachineRegistries = nil, nil, nil, v1alpha1.RegistriesConfig{}
-		m.MachineCA, m.MachineAcceptedCAs, m.MachineSeccompProfiles = nil, nil, nil
+		m.MachineTime = nil
+		m.MachineCertSANs = nil
+		m.MachineInstall = nil
+		m.MachineNetwork = nil
+		m.MachineNodeLabels = nil
+		m.MachineNodeAnnotations = nil
+		m.MachineNodeTaints = nil
+		m.MachineSysctls = nil
+		m.MachineSysfs = nil
+		m.MachineLogging = nil
+		m.MachineControlPlane = nil
+		m.MachineKubelet = nil
+		m.MachinePods = nil
+		m.MachineKernel = nil
+		m.MachineRegistries = v1alpha1.RegistriesConfig{}
+		m.MachineCA = nil
+		m.MachineAcceptedCAs = nil
+		m.MachineSeccompProfiles = nil
 		if f := m.MachineFeatures; f != nil {
-			f.KubernetesTalosAPIAccessConfig, f.KubePrismSupport, f.HostDNSSupport = nil, nil, nil
-			f.ImageCacheSupport, f.FeatureNodeAddressSortAlgorithm = nil, ""
+			f.KubernetesTalosAPIAccessConfig = nil
+			f.KubePrismSupport = nil
+			f.HostDNSSupport = nil
+			f.ImageCacheSupport = nil
+			f.FeatureNodeAddressSortAlgorithm = ""
 		}
 		return nil
 	})

@@ -15,15 +15,17 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// added lists the component arguments whose configured values are appended to Talos' own; all others replace them. Source: Talos 1.14,
-// internal/app/machined/pkg/controllers/k8s, ControlPlaneAPIServerFinalController and similar; before, ControlPlaneStaticPodController.
+// added lists the component arguments whose configured values are appended to Talos' own; all others replace them.
+// Source: Talos 1.14, internal/app/machined/pkg/controllers/k8s, ControlPlaneAPIServerFinalController and similar;
+// before, ControlPlaneStaticPodController.
 var added = map[string][]string{
 	k8s.APIServerID:         {"authorization-mode", "enable-admission-plugins", "feature-gates"},
 	k8s.ControllerManagerID: {"controllers", "service-cluster-ip-range"},
 }
 
-// refused lists, by component, the extra arguments that Talos forbids. If a config sets one, Talos creates no pod for the component and
-// leaves a running pod unchanged. Source: as above; for etcd, internal/app/machined/pkg/system/services/etcd.go, argsForControlPlane.
+// refused lists, by component, the extra arguments that Talos forbids. If a config sets one, Talos creates no pod for
+// the component and leaves a running pod unchanged. Source: as above; for etcd,
+// internal/app/machined/pkg/system/services/etcd.go, argsForControlPlane.
 var refused = map[string][]string{
 	k8s.APIServerID: {
 		"authorization-config", "client-ca-file", "encryption-provider-config", "etcd-cafile", "etcd-certfile", "etcd-keyfile", "etcd-servers",
@@ -41,8 +43,8 @@ var refused = map[string][]string{
 	},
 }
 
-// refusedLater lists the component arguments that are also forbidden from Talos 1.14 on. Source: as above; siderolabs/talos pull request
-// 13193.
+// refusedLater lists the component arguments that are also forbidden from Talos 1.14 on. Source: as above;
+// siderolabs/talos pull request 13193.
 var refusedLater = map[string][]string{
 	k8s.APIServerID: {"tls-min-version"},
 	etcdService:     {"feature-gates", "listen-client-http-urls", "watch-progress-notify-interval"},
@@ -64,8 +66,9 @@ func refusal(talos version.Talos, component string, extra map[string][]string) e
 	return nil
 }
 
-// etcdFault returns why the node's etcd does not run, and its service state. Either Talos rejects the arguments, or etcd does and Talos
-// restarts it forever. The rejection is simulated, because the tests' etcd binary accepts more flags than the etcd of Talos 1.14.
+// etcdFault returns why the node's etcd does not run, and its service state. Either Talos rejects the arguments, or
+// etcd does and Talos restarts it forever. The rejection is simulated, because the tests' etcd binary accepts more
+// flags than the etcd of Talos 1.14.
 func (b *boot) etcdFault() (service machine.ServiceStateEvent_Action, fault error) {
 	etcd := b.config().Cluster().Etcd()
 	if err := refusal(b.image.version, etcdService, etcd.ExtraArgs()); err != nil {

@@ -23,8 +23,8 @@ const (
 	checkFailures = 2
 )
 
-// balancer forwards connections to servers and health-checks them. It prefers healthy servers, and closes connections to one that goes
-// down, so that callers fail over instead of waiting.
+// balancer forwards connections to servers and health-checks them. It prefers healthy servers, and closes connections
+// to one that goes down, so that callers fail over instead of waiting.
 type balancer struct {
 	listener net.Listener
 	port     string
@@ -124,8 +124,8 @@ func (b *balancer) cutRemoved() {
 	}
 }
 
-// inOrder returns the order in which to try the servers: healthy ones round-robin, then the others, which may have recovered since their
-// last check.
+// inOrder returns the order in which to try the servers: healthy ones round-robin, then the others, which may have
+// recovered since their last check.
 func (b *balancer) inOrder(turn int) []string {
 	servers := b.servers()
 	b.mu.Lock()
@@ -134,7 +134,7 @@ func (b *balancer) inOrder(turn int) []string {
 	for i := range servers {
 		server := servers[(turn+i)%len(servers)]
 		failures, asked := b.failures[server]
-		if b.check == nil || asked && failures < checkFailures {
+		if b.check == nil || (asked && failures < checkFailures) {
 			serving = append(serving, server)
 		} else {
 			others = append(others, server)

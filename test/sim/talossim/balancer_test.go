@@ -89,7 +89,8 @@ func balanced(t *testing.T, servers []*apiServer, port string) (url string, c *h
 	transport, ok := servers[0].Client().Transport.(*http.Transport)
 	g.Expect(ok).To(BeTrue())
 	transport = transport.Clone()
-	transport.DisableKeepAlives, transport.TLSClientConfig.InsecureSkipVerify = true, true
+	transport.DisableKeepAlives = true
+	transport.TLSClientConfig.InsecureSkipVerify = true
 	return "https://" + listener.Addr().String(), &http.Client{Transport: transport, Timeout: 10 * time.Second}
 }
 
@@ -129,8 +130,8 @@ func TestBalancerSkipsServersThatAreNotReady(t *testing.T) {
 		s.status.Store(http.StatusInternalServerError)
 	}
 
-	// Wait until each server has failed one more health check than it takes to be marked down. By then the balancer has closed its open
-	// connections, which would otherwise fail the requests below.
+	// Wait until each server has failed one more health check than it takes to be marked down. By then the balancer has
+	// closed its open connections, which would otherwise fail the requests below.
 	g.Eventually(func(g Gomega) {
 		for _, s := range servers {
 			g.Expect(s.failed.Load()).To(BeNumerically(">", checkFailures))

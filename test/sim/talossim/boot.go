@@ -26,8 +26,8 @@ type boot struct {
 	image osImage
 	// refused is the error with which the node rejected its config.
 	refused error
-	// initial is the machine config that the node booted with. stalled is set if the boot cannot proceed, because EPHEMERAL stays locked or
-	// machine.files cannot be written.
+	// initial is the machine config that the node booted with. stalled is set if the boot cannot proceed, because
+	// EPHEMERAL stays locked or machine.files cannot be written.
 	initial *nodeConfig
 	stalled bool
 	// ticket is the node's place in the election queue for the virtual IP, or zero.
@@ -66,8 +66,8 @@ type boot struct {
 	// destroyed counts the resources that were removed, and stored is the config on disk as it was last parsed.
 	destroyed atomic.Int64
 	stored    atomic.Pointer[storedConfig]
-	// confirmed is set once the node has been ready in this boot, which makes a preceding Talos upgrade permanent. An upgrade that is
-	// installed afterwards must be confirmed by the next boot.
+	// confirmed is set once the node has been ready in this boot, which makes a preceding Talos upgrade permanent. An
+	// upgrade that is installed afterwards must be confirmed by the next boot.
 	confirmed bool
 	// droppedFallback is set if that has removed a fallback.
 	droppedFallback atomic.Bool
@@ -112,8 +112,8 @@ type boot struct {
 	kubeletChanged signal
 }
 
-// bootFailures limits how often the simulator tries to boot a machine whose boots all fail. A real machine keeps trying, but further
-// attempts would show nothing new.
+// bootFailures limits how often the simulator tries to boot a machine whose boots all fail. A real machine keeps
+// trying, but further attempts would show nothing new.
 const bootFailures = 3
 
 // errBootFails is returned by PowerOn for a machine that never comes up.
@@ -135,7 +135,8 @@ func (n *Node) tryBoots(ctx context.Context) error {
 		n.mu.Lock()
 		n.boots++
 		n.detectDisks()
-		image, faults := n.chooseEntry(), n.faults
+		image := n.chooseEntry()
+		faults := n.faults
 		if imageMatches(image, faults.BootHangs) {
 			n.mu.Unlock()
 			n.note("does not boot %s", image.version)
@@ -153,18 +154,20 @@ func (n *Node) tryBoots(ctx context.Context) error {
 	return fmt.Errorf("node %s: image %s: %w", n.Name(), n.options.Image, errBootFails)
 }
 
-// revertUpgrade makes the previous image the default again if an upgrade is unconfirmed. Source: Talos, internal/app/machined/revert.go.
+// revertUpgrade makes the previous image the default again if an upgrade is unconfirmed. Source: Talos,
+// internal/app/machined/revert.go.
 func (n *Node) revertUpgrade() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.disk.fallback >= 0 {
-		n.disk.next, n.disk.fallback = n.disk.fallback, -1
+		n.disk.next = n.disk.fallback
+		n.disk.fallback = -1
 		n.note("goes back to the system before")
 	}
 }
 
-// restartAfterFailure reverts an unconfirmed upgrade and boots again, as machined does after any failed sequence. Source: Talos,
-// internal/app/machined/main.go.
+// restartAfterFailure reverts an unconfirmed upgrade and boots again, as machined does after any failed sequence.
+// Source: Talos, internal/app/machined/main.go.
 func (n *Node) restartAfterFailure(ctx context.Context) error {
 	n.revertUpgrade()
 	return n.start(ctx)
@@ -184,11 +187,14 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 	b.streams, b.endStreams = context.WithCancel(b.ctx)
 
 	n.mu.Lock()
-	config, load := n.disk.config, validate
+	config := n.disk.config
+	load := validate
 	if config == nil {
-		config, load = n.userData, n.world.load
+		config = n.userData
+		load = n.world.load
 	}
-	installed, fromDisk := n.disk.installed, n.disk.config != nil
+	installed := n.disk.installed
+	fromDisk := n.disk.config != nil
 	n.mu.Unlock()
 
 	if config != nil {
@@ -206,7 +212,9 @@ func (n *Node) run(ctx context.Context, image osImage, id string) error {
 			return n.start(ctx)
 		default:
 			ephemeralLocked := n.configureEncryption(loaded)
-			b.active, b.initial, b.stalled = loaded, loaded, ephemeralLocked || !loaded.filesWritable()
+			b.active = loaded
+			b.initial = loaded
+			b.stalled = ephemeralLocked || !loaded.filesWritable()
 			n.keep(config)
 			n.persisted.Store(!fromDisk)
 		}
@@ -228,7 +236,10 @@ func (n *Node) installFrom(config *nodeConfig) error {
 			return fmt.Errorf("install: image %s: not found", ref)
 		}
 	}
-	n.disk.slots, n.disk.next, n.disk.fallback, n.disk.installed = [2]osImage{image}, 0, -1, true
+	n.disk.slots = [2]osImage{image}
+	n.disk.next = 0
+	n.disk.fallback = -1
+	n.disk.installed = true
 	n.note("installs %s on its disk", image.version)
 	return nil
 }

@@ -17,7 +17,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// A node with NodeOptions.UKI has sd-boot, and any other has GRUB. Source: Talos, internal/app/machined/pkg/runtime/v1alpha1/bootloader.
+// A node with NodeOptions.UKI has sd-boot, and any other has GRUB. Source: Talos,
+// internal/app/machined/pkg/runtime/v1alpha1/bootloader.
 
 // bootPath is how a boot starts.
 type bootPath int
@@ -47,7 +48,8 @@ func (n *Node) setBootPath(path bootPath) {
 	n.nextPath = path
 }
 
-// BootOtherEntry power-cycles the node, and chooses the entry in the boot menu that is not the default. The default stays as it is.
+// BootOtherEntry power-cycles the node, and chooses the entry in the boot menu that is not the default. The default
+// stays as it is.
 func (n *Node) BootOtherEntry(ctx context.Context) error {
 	n.PowerOff()
 	n.setBootPath(byMenu)
@@ -57,7 +59,9 @@ func (n *Node) BootOtherEntry(ctx context.Context) error {
 
 // chooseEntry returns the image that boots now. The caller holds mu.
 func (n *Node) chooseEntry() osImage {
-	n.path, n.nextPath, n.entry = n.nextPath, byDefault, n.disk.next
+	n.path = n.nextPath
+	n.nextPath = byDefault
+	n.entry = n.disk.next
 	if other := 1 - n.entry; n.path == byMenu && n.disk.slots[other].ref != "" {
 		n.entry = other
 	}
@@ -145,7 +149,8 @@ func (n *Node) dropFallback() bool {
 	return had
 }
 
-// controllerLog returns the lines of Talos' controllers that concern the boot loader. Source: Talos, DropUpgradeFallbackController.
+// controllerLog returns the lines of Talos' controllers that concern the boot loader. Source: Talos,
+// DropUpgradeFallbackController.
 func (b *boot) controllerLog() string {
 	if !b.droppedFallback.Load() {
 		return ""

@@ -12,9 +12,9 @@ import (
 // bootstrapDelay is the time between the response to Bootstrap and etcd's start. A real node first pulls an image.
 const bootstrapDelay = 20 * time.Millisecond
 
-// bootstrapEtcd starts a new etcd cluster after a delay. Until then the data directory is empty, and repeated calls succeed without effect.
-// The request is only in memory, so a node that goes down first needs another call. Source: Talos,
-// internal/app/machined/internal/server/v1alpha1, Bootstrap; v1alpha1 sequencer, Bootstrap.
+// bootstrapEtcd starts a new etcd cluster after a delay. Until then the data directory is empty, and repeated calls
+// succeed without effect. The request is only in memory, so a node that goes down first needs another call. Source:
+// Talos, internal/app/machined/internal/server/v1alpha1, Bootstrap; v1alpha1 sequencer, Bootstrap.
 func (b *boot) bootstrapEtcd(etcd etcdMember, request *machine.BootstrapRequest) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -43,8 +43,9 @@ func (b *boot) bootstrapEtcd(etcd etcdMember, request *machine.BootstrapRequest)
 	})
 }
 
-// Bootstraps returns how many etcd clusters the machines have created, including destroyed machines. That can be fewer than the successful
-// Bootstrap calls: a node that goes down before etcd starts forgets the call, and a repeated call has no effect.
+// Bootstraps returns how many etcd clusters the machines have created, including destroyed machines. That can be fewer
+// than the successful Bootstrap calls: a node that goes down before etcd starts forgets the call, and a repeated call
+// has no effect.
 func (w *World) Bootstraps() int { return int(w.bootstraps.Load()) }
 
 // awaitBootstrap waits until the work started by Bootstrap is done.

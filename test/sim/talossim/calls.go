@@ -24,8 +24,8 @@ func rolesOf(ctx context.Context) role.Set {
 	return roles
 }
 
-// identify returns a caller's roles: reader in maintenance mode, otherwise those in the certificate. An impersonator, which every
-// control-plane node is, may forward another caller's roles. Source: Talos, pkg/grpc/middleware/authz.
+// identify returns a caller's roles: reader in maintenance mode, otherwise those in the certificate. An impersonator,
+// which every control-plane node is, may forward another caller's roles. Source: Talos, pkg/grpc/middleware/authz.
 func (b *boot) identify(ctx context.Context) (role.Set, error) {
 	if b.config() == nil {
 		return role.MakeSet(role.Reader), nil
@@ -75,9 +75,11 @@ func notSimulated(what string) error {
 	return status.Errorf(codes.Unimplemented, "the simulator does not implement %s", what)
 }
 
-// guard runs a Talos API call, triggers any one-time fault injected for it, such as by FailNext or CrashBefore, and records the call.
+// guard runs a Talos API call, triggers any one-time fault injected for it, such as by FailNext or CrashBefore, and
+// records the call.
 func (b *boot) guard(ctx context.Context, full string, roles role.Set, request any, call func(context.Context) error) (err error) {
-	name, notes := shortMethod(full), &remarks{}
+	name := shortMethod(full)
+	notes := &remarks{}
 	ctx = context.WithValue(ctx, remarksKey{}, notes)
 	defer func() {
 		code := status.Code(err).String()

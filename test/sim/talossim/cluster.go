@@ -25,8 +25,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Cluster generates machine configs and clients as talosctl would. It is meant for the simulator's own tests; tests of Ichor use the
-// configs that Ichor renders.
+// Cluster generates machine configs and clients as talosctl would. It is meant for the simulator's own tests; tests of
+// Ichor use the configs that Ichor renders.
 type Cluster struct {
 	name       string
 	endpoint   string
@@ -35,8 +35,8 @@ type Cluster struct {
 	bundle     *secrets.Bundle
 }
 
-// NewCluster generates a cluster's secrets. endpoint is the API server's URL, contract a config contract such as v1.14, and kubernetes a
-// version such as v1.36.1.
+// NewCluster generates a cluster's secrets. endpoint is the API server's URL, contract a config contract such as v1.14,
+// and kubernetes a version such as v1.36.1.
 func NewCluster(name, endpoint, contract, kubernetes string) (*Cluster, error) {
 	parsed, err := version.ParseContract(contract)
 	if err != nil {

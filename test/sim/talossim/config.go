@@ -39,8 +39,8 @@ func (c *nodeConfig) etcdCA() *x509.PEMEncodedCertificateAndKey {
 	return c.Cluster().Etcd().CA()
 }
 
-// hostname returns the configured hostname, or else the platform's. On bare metal there is none, and Talos derives one from the machine's
-// identity if configured to.
+// hostname returns the configured hostname, or else the platform's. On bare metal there is none, and Talos derives one
+// from the machine's identity if configured to.
 func (c *nodeConfig) hostname(n *Node) string {
 	if fault := n.Faults().Hostname; fault != "" {
 		return fault
@@ -94,8 +94,8 @@ func (m runtimeMode) String() string {
 func (m runtimeMode) RequiresInstall() bool { return m == metal }
 func (runtimeMode) InContainer() bool       { return false }
 
-// load checks a config as a node of that version does: strict decoding, validation and Kubernetes version support. Older versions use their
-// own machinery.
+// load checks a config as a node of that version does: strict decoding, validation and Kubernetes version support.
+// Older versions use their own machinery.
 func (w *World) load(ctx context.Context, image osImage, onMetal bool, raw []byte) (*nodeConfig, []string, error) {
 	loaded, warnings, err := validate(ctx, image, onMetal, raw)
 	if err != nil {
@@ -104,8 +104,8 @@ func (w *World) load(ctx context.Context, image osImage, onMetal bool, raw []byt
 	return loaded, warnings, checkKubernetes(image.version, loaded)
 }
 
-// validate runs those checks of load that Talos also runs in the installer and on a stored config. They include the Kubernetes version
-// check only from Talos 1.14 on.
+// validate runs those checks of load that Talos also runs in the installer and on a stored config. They include the
+// Kubernetes version check only from Talos 1.14 on.
 func validate(ctx context.Context, image osImage, onMetal bool, raw []byte) (*nodeConfig, []string, error) {
 	var warnings []string
 	var err error

@@ -284,7 +284,8 @@ var conformance = map[string][]claim{
 		{
 			behavior: "gives a new boot ID and keeps version and configuration", source: sourceUpgrade,
 			check: func(_ *testing.T, s *subject) {
-				before, config := s.node.BootID(), s.node.Config()
+				before := s.node.BootID()
+				config := s.node.Config()
 				s.Expect(s.as(role.Admin).Reboot(s.ctx, client.WithPowerCycle)).To(Succeed())
 				rebooted(s, before)
 				s.Expect(s.node.Version()).To(Equal("v1.14.1"))

@@ -240,7 +240,8 @@ var etcdClaims = []claim{
 		behavior: "a node that lost its data takes the place of the member with its name", source: sourceJoin, options: three,
 		check: func(_ *testing.T, s *subject) {
 			lost := s.nodes[2]
-			old, before := lost.EtcdMemberID(), lost.BootID()
+			old := lost.EtcdMemberID()
+			before := lost.BootID()
 			s.Expect(s.client(lost, role.Admin).ResetGeneric(s.ctx, &machine.ResetRequest{Reboot: true, SystemPartitionsToWipe: wiping("EPHEMERAL")})).To(Succeed())
 			s.Eventually(lost.BootID, wait, "5ms").ShouldNot(Or(Equal(before), BeEmpty()))
 			s.Eventually(func() bool { return s.voter(lost) }, wait, "5ms").Should(BeTrue())

@@ -66,7 +66,8 @@ var inputClaims = []claim{
 	{
 		behavior: "input that is not exactly one config is rejected and changes nothing", source: "machinery: configloader; " + sourceApply,
 		check: func(_ *testing.T, s *subject) {
-			good, before := s.config(machinetype.TypeControlPlane), s.node.Config()
+			good := s.config(machinetype.TypeControlPlane)
+			before := s.node.Config()
 			for name, bad := range map[string][]byte{
 				"nothing": nil, "blanks": []byte(" \n"), "a comment": []byte("# nothing\n"), "empty documents": []byte("---\n---\n"), "a list": []byte("[]"),
 				"an empty object": []byte("{}"), "no text": {0, 1, 2, 255}, "two": slices.Concat(good, []byte("\n---\n"), good),
@@ -89,12 +90,15 @@ var inputClaims = []claim{
 	{
 		behavior: "any call except another try ends try mode, even a rejected one, and the tried config stays until the next boot", source: sourceApply,
 		check: func(_ *testing.T, s *subject) {
-			disk, c := s.node.Config(), s.as(role.Admin)
-			tried, begun := 150*time.Millisecond, time.Time{}
-			// The calls in this loop must finish before Talos' try mode times out, or the result is inconclusive. If they took longer,
-			// repeat them with twice the timeout.
+			disk := s.node.Config()
+			c := s.as(role.Admin)
+			tried := 150 * time.Millisecond
+			begun := time.Time{}
+			// The calls in this loop must finish before Talos' try mode times out, or the result is inconclusive. If they took
+			// longer, repeat them with twice the timeout.
 			for begun.IsZero() || time.Since(begun) > tried {
-				tried, begun = 2*tried, time.Now()
+				tried = 2 * tried
+				begun = time.Now()
 				_, err := c.ApplyConfiguration(s.ctx, &machine.ApplyConfigurationRequest{
 					Data: s.config(machinetype.TypeControlPlane, hostnamePatch),
 					Mode: machine.ApplyConfigurationRequest_TRY, TryModeTimeout: durationpb.New(tried),
@@ -245,7 +249,8 @@ var etcdInputClaims = []claim{
 	},
 }
 
-// connectedOnce returns an admin client whose calls reach only the current boot. A normal client would retry against the next one.
+// connectedOnce returns an admin client whose calls reach only the current boot. A normal client would retry against
+// the next one.
 func (s *subject) connectedOnce() *client.Client {
 	config, err := s.cluster.Talosconfig(s.node.Address(), role.Admin)
 	s.Expect(err).NotTo(HaveOccurred())
@@ -267,7 +272,8 @@ var sequenceClaims = []claim{
 	{
 		behavior: "a reset does not interrupt a reboot, but still succeeds", source: sourceSequences, options: three,
 		check: func(_ *testing.T, s *subject) {
-			before, c := s.node.BootID(), s.connectedOnce()
+			before := s.node.BootID()
+			c := s.connectedOnce()
 			s.Expect(c.Reboot(s.ctx)).To(Succeed())
 			s.Expect(c.Reset(s.ctx, false, true)).To(Or(Succeed(), code(codes.Unavailable)))
 			rebooted(s, before)
@@ -280,7 +286,9 @@ var sequenceClaims = []claim{
 		behavior: "a reboot ends a reset that has not wiped anything", source: sourceSequences, options: three,
 		check: func(_ *testing.T, s *subject) {
 			s.node.SetFaults(talossim.Faults{RebootHangs: true})
-			before, c, id := s.node.BootID(), s.as(role.Admin), s.node.EtcdMemberID()
+			before := s.node.BootID()
+			c := s.as(role.Admin)
+			id := s.node.EtcdMemberID()
 			s.Expect(c.Reset(s.ctx, false, true)).To(Succeed())
 			s.Eventually(s.node.EtcdRuns, wait, "5ms").Should(BeFalse())
 			s.Expect(c.Reboot(s.ctx, client.WithForce)).To(Succeed())

@@ -24,8 +24,8 @@ const (
 		"portSelector: {ports: [50000], protocol: tcp}\ningress: [{subnet: 127.0.0.0/8}]\n"
 )
 
-// harmsAtNextBoot checks that a patch leaves the node ready, that the services do not start after a reboot, and that they do once
-// the patch is removed.
+// harmsAtNextBoot checks that a patch leaves the node ready, that the services do not start after a reboot, and that
+// they do once the patch is removed.
 func harmsAtNextBoot(patch string, services ...string) func(*testing.T, *subject) {
 	return func(_ *testing.T, s *subject) {
 		s.Expect(patchNow(s, patch)).To(Succeed())

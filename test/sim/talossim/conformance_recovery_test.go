@@ -24,13 +24,15 @@ func storageVersion(s *subject) string {
 	return response.GetMessages()[0].GetMemberStatus().GetStorageVersion()
 }
 
-// recoverOnNewNode replaces the control plane with one node, which rejects a corrupt copy of the snapshot and then restores the intact one.
+// recoverOnNewNode replaces the control plane with one node, which rejects a corrupt copy of the snapshot and then
+// restores the intact one.
 func recoverOnNewNode(s *subject, data string) {
 	for _, n := range s.nodes {
 		s.Expect(n.Destroy()).To(Succeed())
 	}
 	s.node = s.start(talossim.NodeOptions{Name: "recovered"}, s.config(machinetype.TypeControlPlane))
-	c, request := s.as(role.Admin), &machine.BootstrapRequest{RecoverEtcd: true}
+	c := s.as(role.Admin)
+	request := &machine.BootstrapRequest{RecoverEtcd: true}
 	s.Expect(c.EtcdRecover(s.ctx, strings.NewReader("x"+data[1:]))).NotTo(BeNil())
 	s.Expect(c.Bootstrap(s.ctx, request)).To(Succeed())
 	s.Eventually(func() string { return stateOf(s, "etcd") }, wait, "5ms").Should(Equal("Failed"))

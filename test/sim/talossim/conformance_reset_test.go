@@ -50,7 +50,8 @@ var resetClaims = []claim{
 	{
 		behavior: "resetting only the data keeps the config", source: sourceReset, options: workerBehind,
 		check: func(_ *testing.T, s *subject) {
-			before, data := s.node.BootID(), volumeStatus(s, "EPHEMERAL").PartitionUUID
+			before := s.node.BootID()
+			data := volumeStatus(s, "EPHEMERAL").PartitionUUID
 			s.Expect(reset(s, &machine.ResetRequest{Reboot: true, SystemPartitionsToWipe: wiping("EPHEMERAL")})).To(Succeed())
 			rebooted(s, before)
 			s.Expect(s.node.Config()).NotTo(BeNil())
@@ -61,7 +62,9 @@ var resetClaims = []claim{
 		behavior: "resetting only user disks keeps the system", source: sourceReset, options: subjectOptions{disks: twoDisks},
 		check: func(_ *testing.T, s *subject) {
 			s.Expect(patchNow(s, volumePatch)).To(Succeed())
-			before, system, user := s.node.BootID(), volumeStatus(s, "EPHEMERAL").PartitionUUID, volumeStatus(s, "u-longhorn").PartitionUUID
+			before := s.node.BootID()
+			system := volumeStatus(s, "EPHEMERAL").PartitionUUID
+			user := volumeStatus(s, "u-longhorn").PartitionUUID
 			s.Expect(reset(s, &machine.ResetRequest{Reboot: true, Mode: machine.ResetRequest_USER_DISKS, UserDisksToWipe: []string{"/dev/nvme0n1"}})).To(Succeed())
 			rebooted(s, before)
 			s.Expect(volumeStatus(s, "EPHEMERAL").PartitionUUID).To(Equal(system))

@@ -27,8 +27,8 @@ func apiServerVersions(s *subject) map[string]string {
 	return versions
 }
 
-// movesOnly returns a conformance case in which a patch changes only the given one of the three version annotations on the API server's
-// static pod.
+// movesOnly returns a conformance case in which a patch changes only the given one of the three version annotations on
+// the API server's static pod.
 func movesOnly(change, patch, annotation string) claim {
 	return claim{
 		behavior: change + " moves only " + annotation + " of the API server's pod",

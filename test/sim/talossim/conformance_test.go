@@ -22,8 +22,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// If these environment variables are set, the conformance cases that change nothing also run against a real node. It must be a Talos 1.14
-// control-plane node, with an admin talosconfig.
+// If these environment variables are set, the conformance cases that change nothing also run against a real node. It
+// must be a Talos 1.14 control-plane node, with an admin talosconfig.
 const (
 	realTalosconfig = "ICHOR_CONFORMANCE_TALOSCONFIG"
 	realNode        = "ICHOR_CONFORMANCE_NODE"
@@ -90,8 +90,8 @@ var clusters = struct {
 	byContract map[string]*talossim.Cluster
 }{byContract: map[string]*talossim.Cluster{}}
 
-// clusterOf returns the Cluster for a config contract. Its secrets are generated once and shared, because key generation dominates the test
-// time.
+// clusterOf returns the Cluster for a config contract. Its secrets are generated once and shared, because key
+// generation dominates the test time.
 func clusterOf(t *testing.T, contract string) *talossim.Cluster {
 	t.Helper()
 	clusters.Lock()

@@ -21,8 +21,9 @@ import (
 // lateCrash is how long after its start an API server exits if it has the flag in Faults.APIServerCrashesWith.
 const lateCrash = 20 * time.Second
 
-// fatalError returns the error with which a component exits after running for age, or "". Talos itself accepts the configs that cause these
-// errors. Source: Kubernetes, the validation of kube-apiserver's authorization config and of the PodSecurity admission config.
+// fatalError returns the error with which a component exits after running for age, or "". Talos itself accepts the
+// configs that cause these errors. Source: Kubernetes, the validation of kube-apiserver's authorization config and of
+// the PodSecurity admission config.
 func (b *boot) fatalError(one component, age time.Duration) string {
 	if b.node.isBroken(one.image) {
 		return "the image is broken"
@@ -90,7 +91,8 @@ func klogError(fatal string) string {
 	return fmt.Sprintf(`E%s       1 run.go:72] "command failed" err=%q`, time.Now().Format("0102 15:04:05.000000"), fatal)
 }
 
-// kubeletExits returns the events of a kubelet that Talos keeps restarting. Source: Talos, internal/app/machined/pkg/system/runner/restart.
+// kubeletExits returns the events of a kubelet that Talos keeps restarting. Source: Talos,
+// internal/app/machined/pkg/system/runner/restart.
 func (b *boot) kubeletExits(history []*machine.ServiceEvent) []*machine.ServiceEvent {
 	const kept = 16
 
@@ -99,7 +101,8 @@ func (b *boot) kubeletExits(history []*machine.ServiceEvent) []*machine.ServiceE
 		return nil
 	}
 
-	since, exits := b.begun, kept
+	since := b.begun
+	exits := kept
 	if len(history) > 0 {
 		since = history[len(history)-1].GetTs().AsTime()
 	}

@@ -20,8 +20,8 @@ const tpmKey = "tpm"
 
 var errLocked = errors.New("error opening encrypted volume: no handlers available to get encryption keys from")
 
-// slotsOf returns the configured keys, or nil without encryption. A TPM key's options are left out, because Talos unseals the key with the
-// options stored in the LUKS header. Source: Talos, internal/pkg/encryption/keys.
+// slotsOf returns the configured keys, or nil without encryption. A TPM key's options are left out, because Talos
+// unseals the key with the options stored in the LUKS header. Source: Talos, internal/pkg/encryption/keys.
 func slotsOf(encryption config.EncryptionConfig) keySlots {
 	if encryption == nil {
 		return nil
@@ -58,15 +58,16 @@ type opening struct {
 	failedSyncs []string
 }
 
-// unlock opens an encrypted partition with the first configured key that its slot holds. It then enrolls the other configured keys and
-// removes the rest. An open partition is left alone until the next boot. The caller holds the lock.
+// unlock opens an encrypted partition with the first configured key that its slot holds. It then enrolls the other
+// configured keys and removes the rest. An open partition is left alone until the next boot. The caller holds the lock.
 // Source: Talos, internal/pkg/encryption/encryption.go, Open and syncKeys.
 func (n *Node) unlock(id string, configured keySlots) error {
 	i := slices.IndexFunc(n.disk.partitions, func(p partition) bool { return p.volume == id })
 	if i < 0 || !n.disk.partitions[i].encrypted() || n.disk.partitions[i].opened.boot == n.boots {
 		return nil
 	}
-	p, slots := &n.disk.partitions[i], slices.Sorted(maps.Keys(configured))
+	p := &n.disk.partitions[i]
+	slots := slices.Sorted(maps.Keys(configured))
 	available := func(slot int) bool { return !n.faults.TPMFails || !strings.HasPrefix(configured[slot], tpmKey) }
 	first := slices.IndexFunc(slots, func(slot int) bool { return available(slot) && p.keys[slot] == configured[slot] })
 	if first < 0 {
@@ -96,8 +97,9 @@ func (n *Node) unlockState() error {
 	return n.unlock(constants.StatePartitionLabel, n.disk.stateKeys)
 }
 
-// configureEncryption opens the volumes of a config that has become active, and overwrites STATE's keys in META whether or not they are
-// enrolled. It reports whether EPHEMERAL stays locked. Source: Talos, controllers/block/volume_config.go, setupStateEncryption.
+// configureEncryption opens the volumes of a config that has become active, and overwrites STATE's keys in META whether
+// or not they are enrolled. It reports whether EPHEMERAL stays locked. Source: Talos,
+// controllers/block/volume_config.go, setupStateEncryption.
 func (n *Node) configureEncryption(c *nodeConfig) (ephemeralLocked bool) {
 	if !c.encrypts() {
 		return false // such volumes are provisioned when they are first queried

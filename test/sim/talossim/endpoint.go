@@ -27,7 +27,8 @@ func (w *World) NewEndpoint(port string) (*Endpoint, error) {
 	return w.listen(address, port)
 }
 
-// NewEndpointAt starts a load balancer at the given loopback address, such as a cluster's previous endpoint. The caller must close it.
+// NewEndpointAt starts a load balancer at the given loopback address, such as a cluster's previous endpoint. The caller
+// must close it.
 func (w *World) NewEndpointAt(address, port string) (*Endpoint, error) {
 	if ip := net.ParseIP(address); ip == nil || !ip.IsLoopback() {
 		return nil, fmt.Errorf("endpoint %s: is no loopback address, such as 127.1.2.3", address)

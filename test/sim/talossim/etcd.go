@@ -9,8 +9,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/api/machine"
 )
 
-// etcdMember is a node's etcd. It has two implementations: an in-process model shared by a cluster's nodes, and a real member. Errors are
-// those of etcd's client.
+// etcdMember is a node's etcd. It has two implementations: an in-process model shared by a cluster's nodes, and a real
+// member. Errors are those of etcd's client.
 type etcdMember interface {
 	// exists reports whether the data directory holds a member. A member that was added but never started has no data.
 	exists() bool
@@ -18,8 +18,8 @@ type etcdMember interface {
 	bootstrap(ctx context.Context) error
 	// start runs the member that the data directory holds.
 	start(ctx context.Context) error
-	// join adds a learner to the other nodes' cluster, starts it and has it promoted. It waits for a cluster to exist and accept it, until
-	// ctx is done.
+	// join adds a learner to the other nodes' cluster, starts it and has it promoted. It waits for a cluster to exist and
+	// accept it, until ctx is done.
 	join(ctx context.Context) error
 	// stop ends the member's process and keeps its data.
 	stop()
@@ -28,17 +28,17 @@ type etcdMember interface {
 
 	// running reports whether the member's process is running.
 	running() bool
-	// consents reports whether the etcd member can serve a linearizable read, which is Talos' health check for the etcd service. The read
-	// fails without quorum and on a learner. Source: Talos, internal/app/machined/pkg/system/services/etcd.go, HealthFunc;
-	// internal/pkg/etcd, ValidateQuorum.
+	// consents reports whether the etcd member can serve a linearizable read, which is Talos' health check for the etcd
+	// service. The read fails without quorum and on a learner. Source: Talos,
+	// internal/app/machined/pkg/system/services/etcd.go, HealthFunc; internal/pkg/etcd, ValidateQuorum.
 	consents() bool
 	// watch returns a channel that is closed when the result of the method running or consents may have changed.
 	watch() <-chan struct{}
 	// id returns the etcd member's ID, or zero if it has none.
 	id() uint64
 
-	// list returns the etcd members. As in Talos, list and remove use any reachable member, whereas all other methods use only this node's
-	// member. If local is true, list also uses only this node's member.
+	// list returns the etcd members. As in Talos, list and remove use any reachable member, whereas all other methods use
+	// only this node's member. If local is true, list also uses only this node's member.
 	list(ctx context.Context, local bool) ([]*machine.EtcdMember, error)
 	remove(ctx context.Context, id uint64) error
 

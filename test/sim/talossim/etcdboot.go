@@ -12,13 +12,14 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// prepareEtcd sets up a control-plane node's etcd member for a boot. The member's data on disk is kept as long as the config's etcd CA is
-// unchanged.
+// prepareEtcd sets up a control-plane node's etcd member for a boot. The member's data on disk is kept as long as the
+// config's etcd CA is unchanged.
 func (n *Node) prepareEtcd(config *nodeConfig) error {
 	if !config.controlPlane() {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.etcd, n.etcdKey = nil, ""
+		n.etcd = nil
+		n.etcdKey = ""
 		return nil
 	}
 	ca := config.etcdCA()
@@ -27,7 +28,8 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	}
 	key := fingerprint(ca.Crt)
 	n.mu.Lock()
-	known, same := n.etcd, n.etcd != nil && n.etcdKey == key
+	known := n.etcd
+	same := n.etcd != nil && n.etcdKey == key
 	n.mu.Unlock()
 	if same {
 		if existing, ok := known.(*realEtcd); ok {
@@ -49,11 +51,13 @@ func (n *Node) prepareEtcd(config *nodeConfig) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.etcd, n.etcdKey = etcd, key
+	n.etcd = etcd
+	n.etcdKey = key
 	return nil
 }
 
-// startEtcd runs the etcd member whose data is on disk, or waits for a cluster to join. A node without etcd finishes booting at once.
+// startEtcd runs the etcd member whose data is on disk, or waits for a cluster to join. A node without etcd finishes
+// booting at once.
 func (b *boot) startEtcd() {
 	etcd := b.node.member()
 	if b.stalled {
@@ -95,7 +99,8 @@ func (b *boot) startEtcd() {
 }
 
 // awaitEtcdPrerequisites waits until the node knows the time and has an address to advertise. Source: Talos,
-// internal/app/machined/pkg/system/services/etcd.go, Condition. A member that is cut off also waits here; a real one would run without joining the quorum.
+// internal/app/machined/pkg/system/services/etcd.go, Condition. A member that is cut off also waits here; a real one
+// would run without joining the quorum.
 func (b *boot) awaitEtcdPrerequisites() error {
 	return b.node.awaitNo(b.ctx, func(Faults) bool { return !b.timeSynced() || !b.met.etcdAddress.Load() || b.etcdCutOff() })
 }
@@ -115,8 +120,8 @@ func (n *Node) awaitNo(ctx context.Context, fault func(Faults) bool) error {
 	}
 }
 
-// etcdRefuses reports whether etcd's image, arguments or version keep it from running. If so, it publishes the error in the etcd service's
-// state. Source: Talos, internal/app/machined/pkg/system, services/etcd.go and runner/restart.
+// etcdRefuses reports whether etcd's image, arguments or version keep it from running. If so, it publishes the error in
+// the etcd service's state. Source: Talos, internal/app/machined/pkg/system, services/etcd.go and runner/restart.
 func (b *boot) etcdRefuses() bool {
 	const exits = 3
 	action, fault := b.etcdFault()
@@ -124,11 +129,14 @@ func (b *boot) etcdRefuses() bool {
 	pullErr := b.node.pull(systemImages, b.etcdImage(), b.initial)
 	switch faults := b.node.Faults(); {
 	case status.Code(pullErr) == codes.NotFound, imageMatches(b.image, faults.EtcdFails):
-		action, fault = machine.ServiceStateEvent_FAILED, fmt.Errorf("failed to run pre stage: failed to pull image %q", b.etcdImage())
+		action = machine.ServiceStateEvent_FAILED
+		fault = fmt.Errorf("failed to run pre stage: failed to pull image %q", b.etcdImage())
 	case imageMatches(b.image, faults.EtcdExits):
-		action, fault = machine.ServiceStateEvent_WAITING, errors.New("exec format error")
+		action = machine.ServiceStateEvent_WAITING
+		fault = errors.New("exec format error")
 	case versionErr != nil:
-		action, fault = machine.ServiceStateEvent_WAITING, versionErr
+		action = machine.ServiceStateEvent_WAITING
+		fault = versionErr
 	case fault == nil:
 		return false
 	}
@@ -152,7 +160,8 @@ func (b *boot) watchEtcd(etcd etcdMember) {
 	for {
 		changed := etcd.watch()
 		if runsNow, healthyNow := etcd.running(), etcd.consents(); runsNow != runs || healthyNow != healthy {
-			runs, healthy = runsNow, healthyNow
+			runs = runsNow
+			healthy = healthyNow
 			b.publish()
 			if b.control != nil {
 				b.control.changed.send()

@@ -61,8 +61,8 @@ func (s *machineService) etcdOf(api string) (etcdMember, error) {
 	return etcd, nil
 }
 
-// etcdError converts an etcd error to a gRPC status as a real node does: a missing member is NotFound, a timeout is DeadlineExceeded, and
-// anything else is Unknown.
+// etcdError converts an etcd error to a gRPC status as a real node does: a missing member is NotFound, a timeout is
+// DeadlineExceeded, and anything else is Unknown.
 func etcdError(err error) error {
 	switch {
 	case err == nil:
@@ -122,8 +122,8 @@ func (s *machineService) EtcdLeaveCluster(ctx context.Context, _ *machine.EtcdLe
 	return &machine.EtcdLeaveClusterResponse{Messages: []*machine.EtcdLeaveCluster{{}}}, nil
 }
 
-// leaveEtcd removes this node's member, stops it and wipes its data. The service stays down until the next boot, at which
-// the node joins again.
+// leaveEtcd removes this node's member, stops it and wipes its data. The service stays down until the next boot, at
+// which the node joins again.
 func (b *boot) leaveEtcd(ctx context.Context) error {
 	etcd := b.node.member()
 	if fault := b.node.Faults().LeaveFails; fault != "" {

@@ -12,9 +12,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 )
 
-// etcdCluster models an etcd cluster: its members, which are running, the leader, and the rules for accepting a change. It stores no keys.
-// The rules are those of etcd 3.6.16 with the default strict reconfiguration check (server/etcdserver: mayAddMember, mayPromoteMember,
-// mayRemoveMember). Earlier releases add a member only while every voter is connected.
+// etcdCluster models an etcd cluster: its members, which are running, the leader, and the rules for accepting a change.
+// It stores no keys. The rules are those of etcd 3.6.16 with the default strict reconfiguration check
+// (server/etcdserver: mayAddMember, mayPromoteMember, mayRemoveMember). Earlier releases add a member only while every
+// voter is connected.
 type etcdCluster struct {
 	mu      sync.Mutex
 	members []*modelMember
@@ -162,8 +163,8 @@ func (c *etcdCluster) reads(id uint64) error {
 	return nil
 }
 
-// leads returns the error, if any, that a member would give for a call for which Talos requires an etcd leader. It differs from serves in
-// that the call fails immediately if there is no leader.
+// leads returns the error, if any, that a member would give for a call for which Talos requires an etcd leader. It
+// differs from serves in that the call fails immediately if there is no leader.
 func (c *etcdCluster) leads(id uint64) error {
 	if m := c.find(id); m != nil && m.up && c.leader == 0 {
 		return rpctypes.ErrNoLeader
@@ -177,8 +178,8 @@ func (c *etcdCluster) addLearner(address string) (*modelMember, error) {
 	case !c.hasQuorum():
 		return nil, rpctypes.ErrTimeout
 	case len(voters) > 1 && count(voters, isUp) < quorum(len(voters)+1):
-		// etcd rejects the addition if the running voters would be no majority once the new, not yet running member is counted. A
-		// single-member cluster may always add a second member.
+		// etcd rejects the addition if the running voters would be no majority once the new, not yet running member is
+		// counted. A single-member cluster may always add a second member.
 		return nil, rpctypes.ErrUnhealthy
 	case count(c.members, func(m *modelMember) bool { return m.address == address }) > 0:
 		return nil, rpctypes.ErrPeerURLExist
@@ -223,8 +224,8 @@ func (c *etcdCluster) removeMember(asker, id uint64) error {
 		if count(rest, isStarted) < quorum(len(rest)) {
 			return rpctypes.ErrMemberNotEnoughStarted
 		}
-		// Reject the removal of a running voter if the other running voters would have no quorum. Removing a voter that is down cannot cost
-		// quorum.
+		// Reject the removal of a running voter if the other running voters would have no quorum. Removing a voter that is
+		// down cannot cost quorum.
 		if (m.up || id == asker) && count(c.voters(), isUp)-1 < quorum(len(rest)) {
 			return rpctypes.ErrUnhealthy
 		}
@@ -235,8 +236,8 @@ func (c *etcdCluster) removeMember(asker, id uint64) error {
 	return nil
 }
 
-// moveLeader transfers leadership to the first other member in the list. Talos does not check whether it is a running voter, and tries no
-// other. Source: Talos, internal/pkg/etcd, ForfeitLeadership; etcd, server/etcdserver, MoveLeader.
+// moveLeader transfers leadership to the first other member in the list. Talos does not check whether it is a running
+// voter, and tries no other. Source: Talos, internal/pkg/etcd, ForfeitLeadership; etcd, server/etcdserver, MoveLeader.
 func (c *etcdCluster) moveLeader(id uint64) (string, error) {
 	if c.leader != id {
 		return "", nil

@@ -17,13 +17,14 @@ const (
 	// These are the intervals of the health probes of an etcd member: short until the member responds, and longer afterwards.
 	etcdAsksSoon  = 250 * time.Millisecond
 	etcdAsksLater = 10 * time.Second
-	// etcdLost is how long a running etcd member may be unresponsive before its Talos service is unhealthy. Talos probes every 20 seconds
-	// with a 15-second timeout. With a shorter limit, every slow response on a busy host would restart an API server.
+	// etcdLost is how long a running etcd member may be unresponsive before its Talos service is unhealthy. Talos probes
+	// every 20 seconds with a 15-second timeout. With a shorter limit, every slow response on a busy host would restart an
+	// API server.
 	etcdLost = 35 * time.Second
 )
 
-// keep restarts the process whenever it exits, and probes the member with linearizable reads, until ctx is done. Source: Talos,
-// internal/app/machined/pkg/system/services/etcd.go, Runner.
+// keep restarts the process whenever it exits, and probes the member with linearizable reads, until ctx is done.
+// Source: Talos, internal/app/machined/pkg/system/services/etcd.go, Runner.
 func (e *realEtcd) keep(ctx context.Context, proc *process.Process) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -43,7 +44,8 @@ func (e *realEtcd) keep(ctx context.Context, proc *process.Process) {
 		case <-timer.C:
 			next := etcdAsksSoon
 			if e.asked(ctx, proc) == nil {
-				answered, next = time.Now(), etcdAsksLater
+				answered = time.Now()
+				next = etcdAsksLater
 			}
 			e.learn(proc, time.Since(answered) < etcdLost)
 			timer.Reset(next)
@@ -89,7 +91,8 @@ func (e *realEtcd) learn(proc *process.Process, agrees bool) {
 	if e.proc == proc && e.agrees == agrees {
 		return
 	}
-	e.proc, e.agrees = proc, agrees
+	e.proc = proc
+	e.agrees = agrees
 	if e.changed != nil {
 		close(e.changed)
 		e.changed = nil

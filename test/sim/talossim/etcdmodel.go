@@ -16,8 +16,8 @@ import (
 
 var (
 	errNotRunning = errors.New("etcd is not running on this node")
-	// errNoClient is the error for a call to the node's own member while it is not running. A real node returns it after five seconds.
-	// Source: Talos, internal/pkg/etcd, NewLocalClient.
+	// errNoClient is the error for a call to the node's own member while it is not running. A real node returns it after
+	// five seconds. Source: Talos, internal/pkg/etcd, NewLocalClient.
 	errNoClient = fmt.Errorf("failed to create etcd client: error building etcd client: %w", context.DeadlineExceeded)
 	// errTransfer is etcd's error for a failed leadership transfer.
 	errTransfer     = errors.New("etcdserver: request timed out, leader transfer took too long")
@@ -59,7 +59,8 @@ func (e *modelEtcd) member() *modelMember {
 func (e *modelEtcd) own(c *etcdCluster, m *modelMember) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.cluster, e.self = c, m
+	e.cluster = c
+	e.self = m
 }
 
 func (e *modelEtcd) exists() bool {
@@ -92,8 +93,8 @@ func (e *modelEtcd) watch() <-chan struct{} {
 	return c.watch()
 }
 
-// bootstrap creates a new cluster without looking for other members, like a real node. If any exist, the result is a second, separate
-// cluster.
+// bootstrap creates a new cluster without looking for other members, like a real node. If any exist, the result is a
+// second, separate cluster.
 func (e *modelEtcd) bootstrap(context.Context) error {
 	c := e.home
 	c.mu.Lock()
@@ -104,7 +105,10 @@ func (e *modelEtcd) bootstrap(context.Context) error {
 	}
 	defer c.mu.Unlock()
 	m := c.newMember(e.address, false)
-	m.name, m.started, m.up, m.caughtUp = e.name, true, true, true
+	m.name = e.name
+	m.started = true
+	m.up = true
+	m.caughtUp = true
 	e.own(c, m)
 	c.notify()
 	if c != e.home {
@@ -128,10 +132,11 @@ func (e *modelEtcd) start(context.Context) error {
 	return nil
 }
 
-// join adds the node's member to the etcd cluster, at most once per boot. If the member is removed before it has started, it stays down,
-// like a real etcd process.
+// join adds the node's member to the etcd cluster, at most once per boot. If the member is removed before it has
+// started, it stays down, like a real etcd process.
 func (e *modelEtcd) join(ctx context.Context) error {
-	c, added := e.home, e.exists()
+	c := e.home
+	added := e.exists()
 	for {
 		changed := c.watch()
 		if !added && !e.exists() {
@@ -148,8 +153,8 @@ func (e *modelEtcd) join(ctx context.Context) error {
 	}
 }
 
-// add adds a member for a node with an empty data directory. An existing member with its name has lost its data and is removed first. An
-// unstarted learner at its address is reused from an earlier attempt.
+// add adds a member for a node with an empty data directory. An existing member with its name has lost its data and is
+// removed first. An unstarted learner at its address is reused from an earlier attempt.
 func (e *modelEtcd) add() error {
 	c := e.home
 	c.mu.Lock()
@@ -167,7 +172,8 @@ func (e *modelEtcd) add() error {
 	m, err := c.addLearner(e.address)
 	if errors.Is(err, rpctypes.ErrPeerURLExist) {
 		if left := slices.IndexFunc(c.members, func(m *modelMember) bool { return m.address == e.address && m.learner && m.name == "" }); left >= 0 {
-			m, err = c.members[left], nil
+			m = c.members[left]
+			err = nil
 		}
 	}
 	if err == nil {
@@ -187,7 +193,9 @@ func (e *modelEtcd) advance(m *modelMember) (done bool) {
 		return false
 	}
 	if !m.up {
-		m.name, m.started, m.up = e.name, true, true
+		m.name = e.name
+		m.started = true
+		m.up = true
 		c.notify()
 	}
 	if m.caughtUp = !faults.EtcdNeverCatchesUp; !m.caughtUp {
@@ -226,8 +234,8 @@ func (e *modelEtcd) at(call func(c *etcdCluster, m *modelMember) error) error {
 	return call(c, m)
 }
 
-// asVoter runs a call at this member unless it is a learner, which does not serve it. Source: etcd, server/etcdserver/api/v3rpc,
-// isRPCSupportedForLearner.
+// asVoter runs a call at this member unless it is a learner, which does not serve it. Source: etcd,
+// server/etcdserver/api/v3rpc, isRPCSupportedForLearner.
 func (e *modelEtcd) asVoter(call func(c *etcdCluster, m *modelMember) error) error {
 	return e.at(func(c *etcdCluster, m *modelMember) error {
 		if m.learner {
@@ -313,7 +321,8 @@ func (e *modelEtcd) disarm(context.Context) (rows []*machine.EtcdMemberAlarm, er
 		if err := c.serves(m.id); err != nil {
 			return err
 		}
-		rows, c.alarms = c.alarms, nil
+		rows = c.alarms
+		c.alarms = nil
 		c.notify()
 		return nil
 	})
@@ -346,7 +355,8 @@ func (e *modelEtcd) leave(context.Context) error {
 func (e *modelEtcd) raise(_ context.Context, alarm machine.EtcdMemberAlarm_AlarmType) error {
 	return e.at(func(c *etcdCluster, m *modelMember) error {
 		if alarm == machine.EtcdMemberAlarm_NOSPACE && m.size == 0 {
-			m.size, m.inUse = defaultQuota, defaultQuota
+			m.size = defaultQuota
+			m.inUse = defaultQuota
 		}
 		raised := func(a *machine.EtcdMemberAlarm) bool { return a.GetMemberId() == m.id && a.GetAlarm() == alarm }
 		if !slices.ContainsFunc(c.alarms, raised) {

@@ -121,7 +121,9 @@ func (e *realEtcd) run(ctx context.Context, state, initialCluster string) error 
 	ctx, release := context.WithCancel(ctx)
 	kept := make(chan struct{})
 	e.mu.Lock()
-	e.proc, e.release, e.kept = proc, release, kept
+	e.proc = proc
+	e.release = release
+	e.kept = kept
 	e.mu.Unlock()
 	go func() {
 		defer close(kept)
@@ -183,7 +185,8 @@ func (e *realEtcd) start(ctx context.Context) error {
 	return e.run(ctx, "existing", e.alone())
 }
 
-// alone returns the --initial-cluster flag for a member with data. The data takes precedence, so the flag only has to be well formed.
+// alone returns the --initial-cluster flag for a member with data. The data takes precedence, so the flag only has to
+// be well formed.
 func (e *realEtcd) alone() string { return e.name + "=" + peerURL(e.address) }
 
 func (e *realEtcd) join(ctx context.Context) error {
@@ -206,15 +209,16 @@ func (e *realEtcd) join(ctx context.Context) error {
 	}
 }
 
-// bootstrapped reports whether the member has data. It waits for a start that is in progress, which creates the data before the member runs.
+// bootstrapped reports whether the member has data. It waits for a start that is in progress, which creates the data
+// before the member runs.
 func (e *realEtcd) bootstrapped() bool {
 	e.starting.Lock()
 	defer e.starting.Unlock()
 	return e.exists()
 }
 
-// tryJoin takes the next step toward making the etcd member a voter. It adds the member once per boot, and keeps the resulting member list
-// in rows for later calls.
+// tryJoin takes the next step toward making the etcd member a voter. It adds the member once per boot, and keeps the
+// resulting member list in rows for later calls.
 func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (done bool, err error) {
 	if e.started() {
 		if e.faults().EtcdNeverCatchesUp {
@@ -248,9 +252,9 @@ func (e *realEtcd) tryJoin(ctx context.Context, rows *[]*etcdserverpb.Member) (d
 	return false, e.run(ctx, "existing", strings.Join(initial, ","))
 }
 
-// add adds a member for a node with an empty data directory, and returns the list. An existing member with its name has lost its data and
-// is removed first. An unstarted learner at its address is reused from an earlier attempt. Source: Talos,
-// internal/app/machined/pkg/system/services/etcd.go, addMember.
+// add adds a member for a node with an empty data directory, and returns the list. An existing member with its name has
+// lost its data and is removed first. An unstarted learner at its address is reused from an earlier attempt. Source:
+// Talos, internal/app/machined/pkg/system/services/etcd.go, addMember.
 func (e *realEtcd) add(ctx context.Context) (rows []*etcdserverpb.Member, err error) {
 	err = e.with(ctx, e.peers(), func(ctx context.Context, c *clientv3.Client) error {
 		list, err := c.MemberList(ctx)

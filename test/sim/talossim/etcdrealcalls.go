@@ -143,7 +143,8 @@ func (e *realEtcd) forfeit(ctx context.Context) (leader string, err error) {
 	return leader, err
 }
 
-// leave removes this member through the other members, if there are any, because a member that removes itself may exit before it responds.
+// leave removes this member through the other members, if there are any, because a member that removes itself may exit
+// before it responds.
 func (e *realEtcd) leave(ctx context.Context) error {
 	if !e.running() {
 		return errNotRunning

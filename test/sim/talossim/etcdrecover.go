@@ -18,10 +18,12 @@ import (
 	"go.etcd.io/etcd/etcdutl/v3/snapshot"
 )
 
-// snapshotPageSize is the page size of an etcd snapshot, which consists of whole database pages followed by their SHA-256 checksum.
+// snapshotPageSize is the page size of an etcd snapshot, which consists of whole database pages followed by their
+// SHA-256 checksum.
 const snapshotPageSize = 4096
 
-// EtcdRecover stores a snapshot for a later Bootstrap without verifying it. Source: Talos, internal/app/machined/internal/server/v1alpha1.
+// EtcdRecover stores a snapshot for a later Bootstrap without verifying it. Source: Talos,
+// internal/app/machined/internal/server/v1alpha1.
 func (s *machineService) EtcdRecover(stream machine.MachineService_EtcdRecoverServer) error {
 	if err := s.boot.mustBeControlPlane("etcd recover"); err != nil {
 		return err
@@ -48,8 +50,9 @@ func (n *Node) setSnapshot(data []byte) {
 	n.snapshot = data
 }
 
-// recoverEtcd restores the uploaded snapshot if requested, and reports whether etcd can start. Bootstrap has already returned, so a failure
-// shows only in the service's state. Source: Talos, internal/app/machined/pkg/system/services/etcd.go, recoverFromSnapshot.
+// recoverEtcd restores the uploaded snapshot if requested, and reports whether etcd can start. Bootstrap has already
+// returned, so a failure shows only in the service's state. Source: Talos,
+// internal/app/machined/pkg/system/services/etcd.go, recoverFromSnapshot.
 func (b *boot) recoverEtcd(etcd etcdMember, request *machine.BootstrapRequest) bool {
 	if !request.GetRecoverEtcd() {
 		return true
@@ -88,7 +91,8 @@ func (e *realEtcd) restore(data []byte, skipHashCheck bool) error {
 	return os.Rename(config.OutputDataDir, e.dataDir())
 }
 
-// snapshot writes a fake snapshot with etcd's page size and checksum. The model stores no keys, so the only page holds a description.
+// snapshot writes a fake snapshot with etcd's page size and checksum. The model stores no keys, so the only page holds
+// a description.
 func (e *modelEtcd) snapshot(_ context.Context, to io.Writer) error {
 	return e.at(func(c *etcdCluster, _ *modelMember) error {
 		page := make([]byte, snapshotPageSize)
@@ -99,8 +103,8 @@ func (e *modelEtcd) snapshot(_ context.Context, to io.Writer) error {
 	})
 }
 
-// restore verifies a snapshot's checksum and clears the old cluster's members. If the old cluster still has quorum, it keeps its members
-// and runs beside the restored one.
+// restore verifies a snapshot's checksum and clears the old cluster's members. If the old cluster still has quorum, it
+// keeps its members and runs beside the restored one.
 func (e *modelEtcd) restore(data []byte, skipHashCheck bool) error {
 	size := len(data) - len(data)%snapshotPageSize
 	if sum := sha256.Sum256(data[:size]); !skipHashCheck && !bytes.Equal(sum[:], data[size:]) {
@@ -110,7 +114,8 @@ func (e *modelEtcd) restore(data []byte, skipHashCheck bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.hasQuorum() {
-		c.members, c.alarms = nil, nil
+		c.members = nil
+		c.alarms = nil
 	}
 	return nil
 }

@@ -50,7 +50,8 @@ func (n *Node) FillEtcd(size, inUse int64) error {
 	}
 
 	return model.at(func(_ *etcdCluster, m *modelMember) error {
-		m.size, m.inUse = size*defaultQuota/100, inUse*defaultQuota/100
+		m.size = size * defaultQuota / 100
+		m.inUse = inUse * defaultQuota / 100
 
 		return nil
 	})

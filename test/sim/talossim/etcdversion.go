@@ -19,8 +19,8 @@ func (b *boot) etcdImage() string {
 	return cmp.Or(b.initial.RawV1Alpha1().ClusterConfig.EtcdConfig.ContainerImage, b.image.defaults()[version.EtcdImage])
 }
 
-// etcdRelease returns the version that the member reports in this boot; a real member's binary does not change. It fails if that version
-// is older than the cluster's storage version. Source: etcd, server/etcdserver/version.
+// etcdRelease returns the version that the member reports in this boot; a real member's binary does not change. It
+// fails if that version is older than the cluster's storage version. Source: etcd, server/etcdserver/version.
 func (b *boot) etcdRelease() (semver.Version, error) {
 	image, _, _ := strings.Cut(b.etcdImage(), "@")
 	release, err := semver.ParseTolerant(image[strings.LastIndex(image, ":")+1:])
@@ -38,7 +38,8 @@ func (b *boot) openEtcdData() {
 	release, _ := b.etcdRelease() // etcdRefuses has checked it.
 	b.node.mu.Lock()
 	defer b.node.mu.Unlock()
-	b.node.etcdVersion, b.node.etcdOpened = release, time.Now()
+	b.node.etcdVersion = release
+	b.node.etcdOpened = time.Now()
 }
 
 // etcdModified returns when etcd's files were last written.
@@ -54,8 +55,8 @@ func (n *Node) etcdModified() time.Time {
 // EtcdStorageVersion returns the storage version of the node's etcd cluster, such as "3.7".
 func (n *Node) EtcdStorageVersion() string { return fmt.Sprint("3.", n.etcdStorageVersion()) }
 
-// etcdStorageVersion returns the minor storage version of the node's etcd cluster, or zero if no member has data. It rises once all members
-// run a newer release, and never falls.
+// etcdStorageVersion returns the minor storage version of the node's etcd cluster, or zero if no member has data. It
+// rises once all members run a newer release, and never falls.
 func (n *Node) etcdStorageVersion() uint64 {
 	var members []*Node
 	var running, stored []uint64
@@ -67,7 +68,9 @@ func (n *Node) etcdStorageVersion() uint64 {
 		hasData := member.exists()
 		peer.mu.Lock()
 		if hasData {
-			members, running, stored = append(members, peer), append(running, peer.etcdVersion.Minor), append(stored, peer.etcdStorage)
+			members = append(members, peer)
+			running = append(running, peer.etcdVersion.Minor)
+			stored = append(stored, peer.etcdStorage)
 		} else {
 			peer.etcdStorage = 0
 		}

@@ -20,8 +20,8 @@ type Faults struct {
 
 	// WrongCA makes the node present a certificate from an unknown CA, like another cluster's machine at the same address.
 	WrongCA bool
-	// ClockSkew is added to the node's clock, which affects the reported time, client certificate verification and the start of its own
-	// certificate.
+	// ClockSkew is added to the node's clock, which affects the reported time, client certificate verification and the
+	// start of its own certificate.
 	ClockSkew time.Duration
 	// Hostname overrides the configured hostname.
 	Hostname string
@@ -38,8 +38,9 @@ type Faults struct {
 	BootstrapWaits bool
 	// EtcdNeverStarts leaves the node's etcd member added but not started, as if the node died while joining.
 	EtcdNeverStarts bool
-	// EtcdFails names a Talos image on which etcd's service fails before it runs, so that Talos does not start it again in that boot.
-	// EtcdExits names one on which etcd exits before it opens its data. Both name the image as BootFails does, and apply from a boot on.
+	// EtcdFails names a Talos image on which etcd's service fails before it runs, so that Talos does not start it again in
+	// that boot. EtcdExits names one on which etcd exits before it opens its data. Both name the image as BootFails does,
+	// and apply from a boot on.
 	EtcdFails, EtcdExits string
 	// NTSBlocked closes the port of the NTS key exchange, which the default time server needs since Talos 1.14.
 	NTSBlocked bool
@@ -48,7 +49,8 @@ type Faults struct {
 
 	// NotMounted is the ID of a volume that is not mounted yet.
 	NotMounted string
-	// ResetStopsAfterState fails a reset once it has wiped STATE, whose empty partition stays. The node still boots into maintenance mode.
+	// ResetStopsAfterState fails a reset once it has wiped STATE, whose empty partition stays. The node still boots into
+	// maintenance mode.
 	ResetStopsAfterState bool
 	// DisksBusy makes BlockDeviceWipe fail.
 	DisksBusy bool
@@ -59,22 +61,23 @@ type Faults struct {
 	PullFails string
 	// ImageMissing fails pulls with NotFound if the reference contains it.
 	ImageMissing string
-	// RegistryServesBroken is a part of an image's reference. A copy that is pulled meanwhile exits at once, also after the fault has ended.
+	// RegistryServesBroken is a part of an image's reference. A copy that is pulled meanwhile exits at once, also after
+	// the fault has ended.
 	RegistryServesBroken string
 	// SnapshotBytes replaces etcd snapshots with this many random bytes and their checksum. They cannot be restored.
 	SnapshotBytes int64
 	// PodsLinger keeps deleted pods terminating. It needs full fidelity.
 	PodsLinger bool
-	// RebootHangs makes a reboot hang after the pods, the kubelet and etcd have stopped, as a stuck mount does. A forced reboot still
-	// works.
+	// RebootHangs makes a reboot hang after the pods, the kubelet and etcd have stopped, as a stuck mount does. A forced
+	// reboot still works.
 	RebootHangs bool
-	// BootHangs names a Talos image whose boot hangs before machined starts, so that nothing reverts to the previous image. It names the
-	// image as BootFails does.
+	// BootHangs names a Talos image whose boot hangs before machined starts, so that nothing reverts to the previous
+	// image. It names the image as BootFails does.
 	BootHangs string
 	// InstallHeld keeps the installer running until the fault is cleared.
 	InstallHeld bool
-	// FirstRebootPending shows a node with an UnattendedInstallConfig as it is between its first install and the reboot that follows: it
-	// has a system disk, and serves its API.
+	// FirstRebootPending shows a node with an UnattendedInstallConfig as it is between its first install and the reboot
+	// that follows: it has a system disk, and serves its API.
 	FirstRebootPending bool
 	// InstallTakes is how long the installer runs, during which the power can be cut.
 	InstallTakes time.Duration
@@ -82,17 +85,19 @@ type Faults struct {
 	InstallExitCode int32
 	// BootEntryFails fails the installer after it has made the new image the default.
 	BootEntryFails bool
-	// BootFails names the image that fails to boot, by reference suffix or schematic ID. After an upgrade, machined reverts to the previous
-	// image; otherwise it retries forever.
+	// BootFails names the image that fails to boot, by reference suffix or schematic ID. After an upgrade, machined
+	// reverts to the previous image; otherwise it retries forever.
 	BootFails string
 	// NeverReady names an image after whose boot the node never becomes ready. It matches images as BootFails does.
 	NeverReady string
-	// ServiceWaits names an extension whose service waits forever for missing hardware, such as qemu-guest-agent for its device. The boot
-	// does not finish while it waits.
+	// ServiceWaits names an extension whose service waits forever for missing hardware, such as qemu-guest-agent for its
+	// device. The boot does not finish while it waits.
 	ServiceWaits string
-	// KubeletCSRPending leaves the kubelet without a serving certificate, so Talos reports a diagnostic instead of static pod status.
+	// KubeletCSRPending leaves the kubelet without a serving certificate, so Talos reports a diagnostic instead of static
+	// pod status.
 	KubeletCSRPending bool
-	// PodStatusStale keeps Talos from refreshing the status of static pods, as while the kubelet cannot authorize it. It needs UseDelays.
+	// PodStatusStale keeps Talos from refreshing the status of static pods, as while the kubelet cannot authorize it. It
+	// needs UseDelays.
 	PodStatusStale bool
 	// APIServerCrashesWith is a flag with which kube-apiserver exits 20 seconds after each start.
 	APIServerCrashesWith string
@@ -139,12 +144,12 @@ type trap struct {
 	err    error // nil crashes the node
 }
 
-// CrashBefore cuts the node's power when the next call of this method arrives, before it has any effect. The node then reboots. Methods are
-// named as in Calls: EtcdLeaveCluster, LifecycleService/Upgrade.
+// CrashBefore cuts the node's power when the next call of this method arrives, before it has any effect. The node then
+// reboots. Methods are named as in Calls: EtcdLeaveCluster, LifecycleService/Upgrade.
 func (n *Node) CrashBefore(method string) { n.set(trap{method: method, when: before}) }
 
-// CrashAfter cuts the node's power after the next call of this method takes effect, before the response is sent. For Bootstrap, etcd has
-// started by then. To lose power sooner, call Crash once the call has returned.
+// CrashAfter cuts the node's power after the next call of this method takes effect, before the response is sent. For
+// Bootstrap, etcd has started by then. To lose power sooner, call Crash once the call has returned.
 func (n *Node) CrashAfter(method string) { n.set(trap{method: method, when: after}) }
 
 // FailNext fails the next call of this method with an error, without any effect.
@@ -171,9 +176,9 @@ func (n *Node) spring(method string, when moment) *trap {
 	return nil
 }
 
-// OnCall registers observer to run before each Talos API call that the node executes, for the machine's lifetime. The call waits for
-// observer, which therefore sees the node's state before the call. Methods are named as in Calls, and request is nil for a streaming call.
-// If observer cuts the power or destroys the node, the call is not executed.
+// OnCall registers observer to run before each Talos API call that the node executes, for the machine's lifetime. The
+// call waits for observer, which therefore sees the node's state before the call. Methods are named as in Calls, and
+// request is nil for a streaming call. If observer cuts the power or destroys the node, the call is not executed.
 func (n *Node) OnCall(observer func(ctx context.Context, method string, request any)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

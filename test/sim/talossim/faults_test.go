@@ -122,7 +122,8 @@ func TestInjectedFaultCrashesTheNodeOrFailsOneCall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newSubject(t, subjectOptions{controlPlanes: 3})
-			before, member := s.node.BootID(), s.node.EtcdMemberID()
+			before := s.node.BootID()
+			member := s.node.EtcdMemberID()
 			tt.set(s.node)
 			err := leave(s, s.node)
 			s.Expect(err != nil || tt.left).To(BeTrue(), "a call that did nothing must not succeed")

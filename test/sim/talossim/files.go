@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// directories returns the few directories that callers list: etcd's data directory and its parents. A directory on an unmounted volume
-// exists but is empty.
+// directories returns the few directories that callers list: etcd's data directory and its parents. A directory on an
+// unmounted volume exists but is empty.
 func (b *boot) directories() []string {
 	c := b.config()
 	if c == nil || !c.controlPlane() {
@@ -27,7 +27,7 @@ func (b *boot) directories() []string {
 	}
 	all := []string{"/var", "/var/lib", constants.EtcdDataPath}
 	hidden := b.node.Faults().NotMounted
-	if hidden == constants.EphemeralPartitionLabel || hidden == constants.EtcdDataVolumeID && c.dedicatedEtcd() {
+	if hidden == constants.EphemeralPartitionLabel || (hidden == constants.EtcdDataVolumeID && c.dedicatedEtcd()) {
 		return all
 	}
 	if etcd := b.node.member(); etcd != nil && etcd.exists() {
@@ -39,7 +39,8 @@ func (b *boot) directories() []string {
 // List streams a directory and its entries. A missing directory fails the call without a specific code. Source: Talos,
 // internal/app/machined/internal/server, List; pkg/archiver, Walker.
 func (s *machineService) List(request *machine.ListRequest, stream machine.MachineService_ListServer) error {
-	root, known := path.Clean("/"+request.GetRoot()), s.boot.directories()
+	root := path.Clean("/" + request.GetRoot())
+	known := s.boot.directories()
 	if log := s.boot.podLogIn(root); log != "" {
 		return stream.Send(&machine.FileInfo{Name: path.Join(root, log), RelativeName: log})
 	}
@@ -53,7 +54,8 @@ func (s *machineService) List(request *machine.ListRequest, stream machine.Machi
 	for _, directory := range known {
 		relative, below := strings.CutPrefix(directory, strings.TrimSuffix(root, "/")+"/")
 		if directory == root {
-			relative, below = ".", true
+			relative = "."
+			below = true
 		}
 		if !below || strings.Contains(relative, "/") {
 			continue
@@ -67,8 +69,9 @@ func (s *machineService) List(request *machine.ListRequest, stream machine.Machi
 	return nil
 }
 
-// filesWritable reports whether machine.files creates files only where Talos allows it, and edits only files that exist. A file in /var
-// counts as existing only if an earlier entry creates it. Source: Talos, v1alpha1 sequencer, WriteUserFiles.
+// filesWritable reports whether machine.files creates files only where Talos allows it, and edits only files that
+// exist. A file in /var counts as existing only if an earlier entry creates it. Source: Talos, v1alpha1 sequencer,
+// WriteUserFiles.
 func (c *nodeConfig) filesWritable() bool {
 	created := map[string]bool{}
 	for _, file := range c.RawV1Alpha1().MachineConfig.MachineFiles {
@@ -85,7 +88,8 @@ func (c *nodeConfig) filesWritable() bool {
 	return true
 }
 
-// Read serves the database of a real etcd, the files about the boot, kernel parameters, and machine.files, which Talos writes only at boot.
+// Read serves the database of a real etcd, the files about the boot, kernel parameters, and machine.files, which Talos
+// writes only at boot.
 func (s *machineService) Read(request *machine.ReadRequest, stream machine.MachineService_ReadServer) error {
 	b := s.boot
 	if member, isReal := b.node.member().(*realEtcd); isReal && request.GetPath() == constants.EtcdDataPath+"/member/snap/db" {

@@ -19,8 +19,8 @@ var clientAddress = netip.MustParseAddr("127.0.0.1")
 
 func (c *nodeConfig) allowsTalosAPI() bool { return c.allows(clientAddress, constants.ApidPort) }
 
-// allows evaluates the ingress firewall for a new TCP connection. Under the default action block, a rule accepts the sources that it
-// lists; under accept, it drops all others.
+// allows evaluates the ingress firewall for a new TCP connection. Under the default action block, a rule accepts the
+// sources that it lists; under accept, it drops all others.
 func (c *nodeConfig) allows(source netip.Addr, port uint16) bool {
 	coversPort := func(ports [2]uint16) bool { return ports[0] <= port && port <= ports[1] }
 	coversSource := func(subnet netip.Prefix) bool { return subnet.Contains(source) }
@@ -36,8 +36,9 @@ func (c *nodeConfig) allows(source netip.Addr, port uint16) bool {
 	return byDefault
 }
 
-// etcdCutOff reports whether firewalls block new etcd connections between this node and every other control-plane node. Two members can
-// still communicate if either one can connect to the other. Source: etcd, server/etcdserver/api/rafthttp, streams and pipelines.
+// etcdCutOff reports whether firewalls block new etcd connections between this node and every other control-plane node.
+// Two members can still communicate if either one can connect to the other. Source: etcd,
+// server/etcdserver/api/rafthttp, streams and pipelines.
 func (b *boot) etcdCutOff() bool {
 	peers := 0
 	for _, n := range b.node.world.Nodes() {
@@ -62,13 +63,18 @@ func (c *nodeConfig) firewallResources() []resource.Resource {
 		return nil
 	}
 	chain := network.NewNfTablesChain(network.NamespaceName, "ingress")
-	spec, accept, verdict := chain.TypedSpec(), new(nethelpers.VerdictAccept), nethelpers.VerdictDrop
-	spec.Type, spec.Hook, spec.Priority = nethelpers.ChainTypeFilter, nethelpers.ChainHookInput, nethelpers.ChainPriorityMangle+10
+	spec := chain.TypedSpec()
+	accept := new(nethelpers.VerdictAccept)
+	verdict := nethelpers.VerdictDrop
+	spec.Type = nethelpers.ChainTypeFilter
+	spec.Hook = nethelpers.ChainHookInput
+	spec.Priority = nethelpers.ChainPriorityMangle + 10
 	spec.Policy = nethelpers.VerdictAccept
 	trusted := []string{"lo", constants.SideroLinkName, constants.KubeSpanLinkName}
 	spec.Rules = []network.NfTablesRule{{MatchIIfName: &network.NfTablesIfNameMatch{InterfaceNames: trusted}, Verdict: accept}}
 	if blocks {
-		spec.Policy, verdict = nethelpers.VerdictDrop, nethelpers.VerdictAccept
+		spec.Policy = nethelpers.VerdictDrop
+		verdict = nethelpers.VerdictAccept
 		existing := []nethelpers.ConntrackState{nethelpers.ConntrackStateEstablished, nethelpers.ConntrackStateRelated}
 		pods := &network.NfTablesAddressMatch{IncludeSubnets: slices.Concat(c.K8sNetworkConfig().PodCIDRs(), c.K8sNetworkConfig().ServiceCIDRs())}
 		spec.Rules = append(spec.Rules,

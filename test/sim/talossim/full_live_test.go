@@ -115,8 +115,8 @@ func (l *liveCluster) checkLegacyUpgrade(n *talossim.Node) {
 	l.Expect(err).NotTo(HaveOccurred())
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: "managed", OwnerReferences: []metav1.OwnerReference{
-			// Give the pod a controller, because Talos' drain skips unmanaged pods. The Node serves as the controller, because it exists
-			// and creates no replacement pod.
+			// Give the pod a controller, because Talos' drain skips unmanaged pods. The Node serves as the controller, because
+			// it exists and creates no replacement pod.
 			{APIVersion: "v1", Kind: "Node", Name: node.Name, UID: node.UID, Controller: new(true)},
 		}},
 		Spec: corev1.PodSpec{NodeName: n.Name(), Containers: []corev1.Container{{Name: "c", Image: "example.com/c"}}},

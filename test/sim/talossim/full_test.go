@@ -21,8 +21,8 @@ import (
 // fullWait bounds a wait for real components, which share two cores with other tests.
 const fullWait = 3 * time.Minute
 
-// The cluster has two workers, and control-plane nodes with real etcd members and API servers. Only the long form has three of them. The
-// conformance cases check the same etcd operations on the model.
+// The cluster has two workers, and control-plane nodes with real etcd members and API servers. Only the long form has
+// three of them. The conformance cases check the same etcd operations on the model.
 func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing.T) {
 	const vip = "apiVersion: v1alpha1\nkind: Layer2VIPConfig\nlink: eth0\nname: 127.0.0.2\n"
 
@@ -42,8 +42,8 @@ func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing
 	s.Eventually(appsclient.NewForConfigOrDie(config).DaemonSets("kube-system").Get, fullWait, "200ms").
 		WithArguments(s.ctx, "kube-proxy", metav1.GetOptions{}).Should(HaveField("Status.NumberReady", BeEquivalentTo(len(s.world.Nodes()))))
 
-	// Wait for each node's own API server, because a control-plane Node can become ready through the other API servers before its own is
-	// running.
+	// Wait for each node's own API server, because a control-plane Node can become ready through the other API servers
+	// before its own is running.
 	for _, n := range s.nodes {
 		s.Eventually(func() string { return live.provenVersion(n) }, fullWait, "200ms").ShouldNot(BeEmpty())
 	}
@@ -66,8 +66,8 @@ func TestFullClusterComesUpFromMachineConfigsAndRecoversFromASnapshot(t *testing
 		WithArguments(s.ctx, storedName, metav1.GetOptions{}).ShouldNot(BeNil())
 }
 
-// checkForfeit makes the leader transfer leadership. Leadership may move while the test looks for the leader, and a non-leader returns no
-// name.
+// checkForfeit makes the leader transfer leadership. Leadership may move while the test looks for the leader, and a
+// non-leader returns no name.
 func (s *subject) checkForfeit() {
 	s.Eventually(func() string {
 		for _, n := range s.nodes {
@@ -80,8 +80,8 @@ func (s *subject) checkForfeit() {
 	}, fullWait, "100ms").Should(MatchRegexp("^cp[123]$"))
 }
 
-// checkAlarm raises an alarm on one member, checks that all list it, and disarms it through another. Each step needs a leader, which may be
-// changing.
+// checkAlarm raises an alarm on one member, checks that all list it, and disarms it through another. Each step needs a
+// leader, which may be changing.
 func (s *subject) checkAlarm() {
 	s.Eventually(func() error { return s.nodes[1].RaiseEtcdAlarm(machine.EtcdMemberAlarm_NOSPACE) }, fullWait, "100ms").Should(Succeed())
 	alarms := func() ([]*machine.EtcdMemberAlarm, error) {

@@ -9,8 +9,8 @@ import (
 	"sync"
 )
 
-// gate is a node's simulated network interface. It outlives boots, so that a fault can refuse connections or silently drop their traffic in
-// any state of the node.
+// gate is a node's simulated network interface. It outlives boots, so that a fault can refuse connections or silently
+// drop their traffic in any state of the node.
 type gate struct {
 	network Network
 	address string
@@ -24,8 +24,8 @@ type gate struct {
 	filtered  bool
 	// refused is the error with which listening on the address failed.
 	refused error
-	// open is a channel that connections wait on before they pass data. It is closed, so that they proceed, unless the BlackHole fault is
-	// set.
+	// open is a channel that connections wait on before they pass data. It is closed, so that they proceed, unless the
+	// BlackHole fault is set.
 	open chan struct{}
 	// changed is closed and replaced when the listener may have been reopened.
 	changed chan struct{}
@@ -129,7 +129,8 @@ func (l *bootListener) Accept() (net.Conn, error) {
 	g := l.gate
 	for {
 		g.mu.Lock()
-		listener, changed := g.listener, g.changed
+		listener := g.listener
+		changed := g.changed
 		g.mu.Unlock()
 		if listener != nil {
 			conn, err := listener.Accept()

@@ -21,8 +21,8 @@ const (
 	NodeWaiting NodeState = "waiting for a configuration"
 	// NodeUnready is booting or shutting down.
 	NodeUnready NodeState = "not ready"
-	// NodeUnhealthy is a running machine that lacks something it needs in order to serve. A node is also briefly unhealthy during an etcd
-	// leader election.
+	// NodeUnhealthy is a running machine that lacks something it needs in order to serve. A node is also briefly unhealthy
+	// during an etcd leader election.
 	NodeUnhealthy NodeState = "not healthy"
 	// NodeReady is running everything in its config.
 	NodeReady NodeState = "ready"
@@ -33,7 +33,9 @@ const (
 // State inspects the machine directly, without making or recording a call.
 func (n *Node) State() NodeState {
 	n.mu.Lock()
-	on, gone, b := n.on, n.gone, n.boot
+	on := n.on
+	gone := n.gone
+	b := n.boot
 	n.mu.Unlock()
 	switch {
 	case gone:

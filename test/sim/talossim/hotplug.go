@@ -31,7 +31,8 @@ func (n *Node) ReplaceDisk() {
 	n.refresh()
 }
 
-// detectDisks begins a boot. Of two partitions with one label, Talos then takes that on the first disk by name. The caller holds the lock.
+// detectDisks begins a boot. Of two partitions with one label, Talos then takes that on the first disk by name. The
+// caller holds the lock.
 func (n *Node) detectDisks() {
 	slices.SortStableFunc(n.disk.partitions, func(a, b partition) int { return cmp.Compare(a.disk, b.disk) })
 

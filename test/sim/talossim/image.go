@@ -21,8 +21,8 @@ type osImage struct {
 
 var schematicID = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// parseImage parses an installer image reference in the Image Factory's format: the tag is the version, and a path element of 64
-// hexadecimal digits is the schematic.
+// parseImage parses an installer image reference in the Image Factory's format: the tag is the version, and a path
+// element of 64 hexadecimal digits is the schematic.
 func parseImage(ref string) (osImage, error) {
 	name, _, _ := strings.Cut(ref, "@")
 	i := strings.LastIndex(name, ":")
@@ -64,13 +64,14 @@ type disk struct {
 	overwritten []string
 }
 
-// install writes an image to the non-default entry and makes it the default. A failed boot reverts to the previous default. A second
-// install before the reboot therefore overwrites the running entry.
+// install writes an image to the non-default entry and makes it the default. A failed boot reverts to the previous
+// default. A second install before the reboot therefore overwrites the running entry.
 func (d *disk) install(image osImage) {
 	old := d.next
 	d.next = 1 - old
 	d.slots[d.next] = image
-	d.fallback, d.staleDefault = old, ""
+	d.fallback = old
+	d.staleDefault = ""
 	d.installed = true
 }
 
@@ -93,10 +94,11 @@ func (d *disk) wipe(all bool, labels map[string]bool, system string) {
 		d.config = nil
 	}
 	if all || labels[constants.MetaPartitionLabel] {
-		d.stateKeys, d.fallback = nil, -1
+		d.stateKeys = nil
+		d.fallback = -1
 	}
 	if all {
 		d.installed = false
 	}
-	d.drop(func(p partition) bool { return labels[p.volume] || all && p.disk == system })
+	d.drop(func(p partition) bool { return labels[p.volume] || (all && p.disk == system) })
 }

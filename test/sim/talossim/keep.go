@@ -15,8 +15,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
-// machineFile stores a machine's identity and disk in the node's directory, next to its etcd data. It includes the machine config, and
-// therefore secrets.
+// machineFile stores a machine's identity and disk in the node's directory, next to its etcd data. It includes the
+// machine config, and therefore secrets.
 const machineFile = "machine.json"
 
 // kept is the stored state from which another process restores a machine.
@@ -48,8 +48,8 @@ type keptPartition struct {
 	UUID         string
 }
 
-// writeDown stores the machine's state if Options.Keep is set and it has changed. Closing the World acts as a power failure, and leaves the
-// stored state unchanged.
+// writeDown stores the machine's state if Options.Keep is set and it has changed. Closing the World acts as a power
+// failure, and leaves the stored state unchanged.
 func (n *Node) writeDown() {
 	w := n.world
 	w.mu.Lock()
@@ -103,8 +103,9 @@ func writeWhole(path string, content []byte) error {
 	return errors.Join(os.WriteFile(part, content, 0o600), os.Rename(part, path))
 }
 
-// Restore recreates the named machine that an earlier process left in Options.Dir, with its disk and address. If it was on, it boots as
-// after a power failure; if that fails, the machine is returned with an error. The result is nil if no machine has that provider ID.
+// Restore recreates the named machine that an earlier process left in Options.Dir, with its disk and address. If it was
+// on, it boots as after a power failure; if that fails, the machine is returned with an error. The result is nil if no
+// machine has that provider ID.
 func (w *World) Restore(ctx context.Context, name, providerID string) (*Node, error) {
 	content, err := os.ReadFile(filepath.Join(w.options.Dir, name, machineFile))
 	if errors.Is(err, os.ErrNotExist) {
@@ -142,7 +143,8 @@ func (w *World) restore(k kept) (*Node, error) {
 	}
 	n, err := newNode(w, host{k.Address, k.UUID}, k.Options)
 	if err == nil {
-		n.userData, n.boots = k.UserData, k.Boots
+		n.userData = k.UserData
+		n.boots = k.Boots
 		err = n.disk.restore(k.Disk)
 	}
 	if err != nil {

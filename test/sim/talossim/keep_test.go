@@ -38,7 +38,8 @@ func TestMachinesKeepTheirStateAcrossASimulatorRestart(t *testing.T) {
 	gone := s.start(talossim.NodeOptions{Name: "gone", ProviderID: "p://gone"}, config)
 	s.Expect(gone.Destroy()).To(Succeed())
 
-	boots, boot := on.Boots(), on.BootID()
+	boots := on.Boots()
+	boot := on.BootID()
 	s.Expect(s.world.Close()).To(Succeed())
 
 	after := talossim.ForTest(t, options)

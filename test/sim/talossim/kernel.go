@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// kubeletSysctls are the kernel parameters that the kubelet requires, with the values that they have by default on Talos.
-// Source: Kubernetes, pkg/kubelet/cm/container_manager_linux.go, setupKernelTunables.
+// kubeletSysctls are the kernel parameters that the kubelet requires, with the values that they have by default on
+// Talos. Source: Kubernetes, pkg/kubelet/cm/container_manager_linux.go, setupKernelTunables.
 var kubeletSysctls = map[string]string{
 	"vm/overcommit_memory": "1", "vm/panic_on_oom": "0", "kernel/panic": "10", "kernel/panic_on_oops": "1",
 	"kernel/keys/root_maxkeys": "1000000", "kernel/keys/root_maxbytes": "25000000",

@@ -29,14 +29,14 @@ import (
 const (
 	// kubeletTick is the default of Options.KubeletTick.
 	kubeletTick = 500 * time.Millisecond
-	// kubeletStatus is how often the fake kubelet updates its Node's status, and kubeletLease how often it renews its lease. A real kubelet
-	// renews only every 10 seconds, but the managers' timeouts are shortened in tests too.
+	// kubeletStatus is how often the fake kubelet updates its Node's status, and kubeletLease how often it renews its
+	// lease. A real kubelet renews only every 10 seconds, but the managers' timeouts are shortened in tests too.
 	kubeletStatus = 10 * time.Second
 	kubeletLease  = 3 * time.Second
 )
 
-// kubelet is a fake kubelet. It registers the Node with the configured settings that the API server allows, maintains its status and lease,
-// reports the node's pods as running, and terminates deleted ones. No container runs.
+// kubelet is a fake kubelet. It registers the Node with the configured settings that the API server allows, maintains
+// its status and lease, reports the node's pods as running, and terminates deleted ones. No container runs.
 type kubelet struct {
 	boot   *boot
 	config *nodeConfig
@@ -88,7 +88,8 @@ func (b *boot) runKubelet() {
 		case <-b.ctx.Done():
 			return
 		case <-b.kubeletChanged:
-			k, registered = nil, false
+			k = nil
+			registered = false
 		case <-ticker.C:
 		}
 	}
@@ -105,8 +106,8 @@ func (b *boot) newKubelet() (*kubelet, error) {
 		return nil, err
 	}
 	trusted := joinPEM(ca.AcceptedCAs())
-	// Prefer the node's own API server if it is serving, and otherwise use the cluster endpoint. This imitates KubePrism, which is on by
-	// default and lets the kubelet reach any API server.
+	// Prefer the node's own API server if it is serving, and otherwise use the cluster endpoint. This imitates KubePrism,
+	// which is on by default and lets the kubelet reach any API server.
 	server := c.K8sClusterConfig().ClusterEndpoint().String()
 	if b.runningPods()[k8s.APIServerID].serving {
 		server = "https://" + c.serverAddress(b.node.address)
@@ -121,7 +122,8 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	if err != nil {
 		return nil, err
 	}
-	k.admin, k.cloud = k.nodes, cloud.Nodes()
+	k.admin = k.nodes
+	k.cloud = cloud.Nodes()
 	if c.controlPlane() {
 		admin, _, err := b.node.world.kubernetesClients(authority, trusted, server, "talos", "system:masters")
 		if err != nil {
@@ -132,8 +134,9 @@ func (b *boot) newKubelet() (*kubelet, error) {
 	return k, nil
 }
 
-// kubeletIssuer returns the CA of the kubelet's client certificate. The kubelet keeps that certificate while its own node accepts the CA,
-// and only then requests another. Source: Talos, refreshKubeletCerts in internal/app/machined/pkg/controllers/k8s/kubelet_service.go.
+// kubeletIssuer returns the CA of the kubelet's client certificate. The kubelet keeps that certificate while its own
+// node accepts the CA, and only then requests another. Source: Talos, refreshKubeletCerts in
+// internal/app/machined/pkg/controllers/k8s/kubelet_service.go.
 func (b *boot) kubeletIssuer(accepted []*x509.PEMEncodedCertificate) (*x509.CertificateAuthority, error) {
 	if kept := b.node.kubeletCA.Load(); kept != nil && bytes.Contains(joinPEM(accepted), kept.CrtPEM) {
 		return kept, nil
@@ -201,7 +204,8 @@ func (b *boot) hasRegistered() bool {
 // uninitializedTaint is what the kubelet of a node with an external cloud provider registers with.
 const uninitializedTaint = "node.cloudprovider.kubernetes.io/uninitialized"
 
-// initialize acts as the cloud controller manager for a new Node: it sets the immutable provider ID and removes the uninitialized taint.
+// initialize acts as the cloud controller manager for a new Node: it sets the immutable provider ID and removes the
+// uninitialized taint.
 func (k *kubelet) initialize(ctx context.Context) error {
 	id := k.boot.node.options.ProviderID
 	if id == "" {
@@ -248,7 +252,8 @@ func (k *kubelet) wanted() *corev1.Node {
 		for _, key := range slices.Sorted(maps.Keys(taints)) {
 			value, effect, found := strings.Cut(taints[key], ":")
 			if !found {
-				value, effect = "", taints[key]
+				value = ""
+				effect = taints[key]
 			}
 			node.Spec.Taints = append(node.Spec.Taints, corev1.Taint{Key: key, Value: value, Effect: corev1.TaintEffect(effect)})
 		}
@@ -262,7 +267,8 @@ func (k *kubelet) updateStatus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b, now := k.boot, metav1.Now()
+	b := k.boot
+	now := metav1.Now()
 	node.Status.Addresses = []corev1.NodeAddress{
 		{Type: corev1.NodeInternalIP, Address: b.node.address},
 		{Type: corev1.NodeHostName, Address: k.config.hostname(b.node)},
@@ -296,8 +302,10 @@ func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []c
 	}
 	for i := range conditions {
 		c := &conditions[i]
-		c.Reason, c.Message = "Simulated", "no kubelet runs here"
-		c.LastHeartbeatTime, c.LastTransitionTime = now, now
+		c.Reason = "Simulated"
+		c.Message = "no kubelet runs here"
+		c.LastHeartbeatTime = now
+		c.LastTransitionTime = now
 		for _, old := range before {
 			if old.Type == c.Type && old.Status == c.Status {
 				c.LastTransitionTime = old.LastTransitionTime
@@ -313,8 +321,8 @@ func (k *kubelet) conditions(before []corev1.NodeCondition, now metav1.Time) []c
 	return conditions
 }
 
-// tick runs the fake kubelet's periodic work that is due, such as syncing pods and renewing its lease. Work that fails is retried at the
-// next tick.
+// tick runs the fake kubelet's periodic work that is due, such as syncing pods and renewing its lease. Work that fails
+// is retried at the next tick.
 func (k *kubelet) tick(ctx context.Context) {
 	k.syncPods(ctx)
 	if err := k.boot.node.LabelError(); err != nil && !apierrors.IsForbidden(err) {
@@ -376,7 +384,8 @@ func (k *kubelet) showRunning(ctx context.Context, pod *corev1.Pod) {
 	}
 	now := metav1.Now()
 	updated := pod.DeepCopy()
-	updated.Status.Phase, updated.Status.StartTime = corev1.PodRunning, &now
+	updated.Status.Phase = corev1.PodRunning
+	updated.Status.StartTime = &now
 	updated.Status.HostIP, updated.Status.PodIP = k.boot.node.address, k.boot.node.address
 	updated.Status.Conditions = slices.DeleteFunc(updated.Status.Conditions, func(c corev1.PodCondition) bool {
 		return c.Type == corev1.PodReady || c.Type == corev1.ContainersReady || c.Type == corev1.PodInitialized

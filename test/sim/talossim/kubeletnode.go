@@ -15,10 +15,10 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// own sets the configured labels and annotations on the Node, and removes those that it set earlier and are no longer configured. A
-// control-plane node uses admin credentials. A worker uses its kubelet's, with which the API server forbids some labels. Like Talos, the
-// fake kubelet continues after a rejection, and records it in LabelError. Source: Talos, internal/app/machined/pkg/controllers/k8s,
-// NodeApplyController.
+// own sets the configured labels and annotations on the Node, and removes those that it set earlier and are no longer
+// configured. A control-plane node uses admin credentials. A worker uses its kubelet's, with which the API server
+// forbids some labels. Like Talos, the fake kubelet continues after a rejection, and records it in LabelError. Source:
+// Talos, internal/app/machined/pkg/controllers/k8s, NodeApplyController.
 func (k *kubelet) own(ctx context.Context) {
 	n := k.boot.node
 	labels, annotations := k.boot.nodeLabels(k.config)
@@ -41,7 +41,8 @@ func (k *kubelet) apply(ctx context.Context, labels, annotations map[string]stri
 	if err != nil {
 		return err
 	}
-	setLabels, setAnnotations := withRemoved(labels, node, constants.AnnotationOwnedLabels), withRemoved(annotations, node, constants.AnnotationOwnedAnnotations)
+	setLabels := withRemoved(labels, node, constants.AnnotationOwnedLabels)
+	setAnnotations := withRemoved(annotations, node, constants.AnnotationOwnedAnnotations)
 	setAnnotations[constants.AnnotationOwnedLabels] = string(ownedLabels)
 	setAnnotations[constants.AnnotationOwnedAnnotations] = string(ownedAnnotations)
 	patch, err := json.Marshal(map[string]any{"metadata": map[string]any{"labels": setLabels, "annotations": setAnnotations}})
@@ -52,8 +53,8 @@ func (k *kubelet) apply(ctx context.Context, labels, annotations map[string]stri
 	return err
 }
 
-// withRemoved builds the labels or annotations for a merge patch: the wanted ones, plus a null that deletes each key that was set earlier
-// and is no longer wanted. The Node annotation named by listedIn lists the earlier keys.
+// withRemoved builds the labels or annotations for a merge patch: the wanted ones, plus a null that deletes each key
+// that was set earlier and is no longer wanted. The Node annotation named by listedIn lists the earlier keys.
 func withRemoved(wanted map[string]string, node *corev1.Node, listedIn string) map[string]any {
 	all := stringMap(wanted)
 	var before []string
@@ -132,7 +133,9 @@ func (k *kubelet) showReadiness(ctx context.Context, mirrored *corev1.Pod, p pod
 		}
 	}
 	updated := mirrored.DeepCopy()
-	updated.Status.Phase, updated.Status.HostIP, updated.Status.PodIP = corev1.PodRunning, k.boot.node.address, k.boot.node.address
+	updated.Status.Phase = corev1.PodRunning
+	updated.Status.HostIP = k.boot.node.address
+	updated.Status.PodIP = k.boot.node.address
 	updated.Status.Conditions = []corev1.PodCondition{condition}
 	updated.Status.ContainerStatuses = []corev1.ContainerStatus{container}
 	_, _ = k.pods(systemNamespace).UpdateStatus(ctx, updated, metav1.UpdateOptions{})

@@ -27,9 +27,9 @@ import (
 	"github.com/maesh-dev/ichor/test/tools"
 )
 
-// controlPlane is the Kubernetes control plane of one node, built only from the machine config. At full fidelity it is an API server, plus
-// a controller manager on one node of the cluster; otherwise it is an in-memory API server. The scheduler and the non-leading controller
-// managers exist only as pod objects.
+// controlPlane is the Kubernetes control plane of one node, built only from the machine config. At full fidelity it is
+// an API server, plus a controller manager on one node of the cluster; otherwise it is an in-memory API server. The
+// scheduler and the non-leading controller managers exist only as pod objects.
 type controlPlane struct {
 	node   *Node
 	config *nodeConfig
@@ -39,8 +39,8 @@ type controlPlane struct {
 	changed signal
 	leads   atomic.Bool
 
-	// fetched are the static pods that the kubelet last fetched, which were built from the config field. changeSeen is when the node got a
-	// different machine config.
+	// fetched are the static pods that the kubelet last fetched, which were built from the config field. changeSeen is
+	// when the node got a different machine config.
 	fetched    []component
 	changeSeen time.Time
 
@@ -210,7 +210,8 @@ func (p *controlPlane) writeAuditPolicy() error {
 
 func (p *controlPlane) writeEncryption(object map[string]any) error {
 	file := maps.Clone(object)
-	file["apiVersion"], file["kind"] = "apiserver.config.k8s.io/v1", "EncryptionConfiguration"
+	file["apiVersion"] = "apiserver.config.k8s.io/v1"
+	file["kind"] = "EncryptionConfiguration"
 	content, err := yaml.Marshal(file)
 	if err != nil {
 		return err
@@ -221,7 +222,9 @@ func (p *controlPlane) writeEncryption(object map[string]any) error {
 // writeAPIServerFiles writes certificates and keys.
 func (p *controlPlane) writeAPIServerFiles() error {
 	c := p.config
-	ca, aggregator, account := c.K8sAPIServerCAConfig(), c.K8sAggregatorCAConfig(), c.K8sServiceAccountConfig()
+	ca := c.K8sAPIServerCAConfig()
+	aggregator := c.K8sAggregatorCAConfig()
+	account := c.K8sServiceAccountConfig()
 	if ca == nil || ca.IssuingCA() == nil || aggregator == nil || aggregator.IssuingCA() == nil || account == nil || account.IssuingKey() == nil {
 		return errors.New("the configuration lacks a certificate authority or the service accounts' key")
 	}

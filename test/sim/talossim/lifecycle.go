@@ -18,11 +18,12 @@ type lifecycleService struct {
 	boot *boot
 }
 
-// Upgrade installs a pulled image into the non-default boot entry. The node keeps running: there is no drain, reboot or etcd check. The
-// installer finishes even if the caller disconnects, and its exit code is sent in the stream, not as an error. Source: Talos,
-// internal/app/lifecycle.
+// Upgrade installs a pulled image into the non-default boot entry. The node keeps running: there is no drain, reboot or
+// etcd check. The installer finishes even if the caller disconnects, and its exit code is sent in the stream, not as an
+// error. Source: Talos, internal/app/lifecycle.
 func (s *lifecycleService) Upgrade(request *machine.LifecycleServiceUpgradeRequest, stream machine.LifecycleService_UpgradeServer) error {
-	b, n := s.boot, s.boot.node
+	b := s.boot
+	n := s.boot.node
 	if !b.installing.TryLock() {
 		return status.Error(codes.FailedPrecondition, "another installation/upgrade is already in progress")
 	}

@@ -58,8 +58,8 @@ func (b *boot) mustBeConfigured(what string) error {
 	return nil
 }
 
-// mustBeControlPlane returns the error that a worker gives for a control-plane call. Source: Talos, internal/app/internal/machinehelper,
-// CheckControlplane.
+// mustBeControlPlane returns the error that a worker gives for a control-plane call. Source: Talos,
+// internal/app/internal/machinehelper, CheckControlplane.
 func (b *boot) mustBeControlPlane(api string) error {
 	switch c := b.config(); {
 	case c == nil:

@@ -21,8 +21,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// workloadManifest is Talos' template for a component, reduced to its identity, image and volumes. The arguments are kind, name,
-// label, image and volumes.
+// workloadManifest is Talos' template for a component, reduced to its identity, image and volumes. The arguments are
+// kind, name, label, image and volumes.
 const workloadManifest = `
 apiVersion: v1
 kind: ServiceAccount
@@ -58,7 +58,8 @@ data: {net-conf.json: '{"Backend": {"Type": %q, "Port": %d}}'}
 `
 )
 
-// manifests returns the bootstrap manifests of a control-plane node. Source: Talos, internal/app/machined/pkg/controllers/k8s/manifest.go.
+// manifests returns the bootstrap manifests of a control-plane node. Source: Talos,
+// internal/app/machined/pkg/controllers/k8s/manifest.go.
 func (c *nodeConfig) manifests(w *World) []*k8s.Manifest {
 	if !c.controlPlane() {
 		return nil
@@ -101,7 +102,8 @@ func (c *nodeConfig) manifests(w *World) []*k8s.Manifest {
 	return all
 }
 
-// Publish lets the nodes download an extra manifest. Any other URL yields no Manifest resource. Source: Talos' k8s.ExtraManifestController.
+// Publish lets the nodes download an extra manifest. Any other URL yields no Manifest resource. Source: Talos'
+// k8s.ExtraManifestController.
 func (w *World) Publish(url, manifest string) { w.published.Store(url, manifest) }
 
 // runManifests applies the manifests of each config once, and schedules their pods, on the node that runs the controller manager.
@@ -162,7 +164,8 @@ func createMissing(ctx context.Context, c client.Client, manifests []*k8s.Manife
 
 // scheduleSystemPods binds each pod of kube-proxy and CoreDNS to the first Node that fits. The next tick retries failures.
 func scheduleSystemPods(ctx context.Context, c client.Client) {
-	pods, nodes := &corev1.PodList{}, &corev1.NodeList{}
+	pods := &corev1.PodList{}
+	nodes := &corev1.NodeList{}
 	unplaced := client.MatchingFields{"spec.nodeName": ""}
 	if c.List(ctx, pods, client.InNamespace(systemNamespace), client.HasLabels{"k8s-app"}, unplaced) != nil || len(pods.Items) == 0 || c.List(ctx, nodes) != nil {
 		return

@@ -20,7 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/kubesim"
 )
 
-// memory holds the in-memory Kubernetes API of each cluster, which Options.Kubernetes enables. See package kubesim for its limits.
+// memory holds the in-memory Kubernetes API of each cluster, which Options.Kubernetes enables. See package kubesim for
+// its limits.
 type memory struct {
 	options kubesim.Options
 

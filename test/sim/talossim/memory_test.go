@@ -26,13 +26,15 @@ import (
 // memoryGrace is short for tests, but longer than two kubelet periods, so that a heartbeat can be late.
 const memoryGrace = 25 * time.Second
 
-// Nodes register, and become unknown when their machines lose power. The API serves clients with a cluster certificate while etcd has
-// quorum.
+// Nodes register, and become unknown when their machines lose power. The API serves clients with a cluster certificate
+// while etcd has quorum.
 func TestInMemoryKubernetesTracksNodesAndQuorum(t *testing.T) {
 	t.Parallel()
 
 	s, config := startKubernetes(t, talossim.Options{Kubernetes: true, NodeMonitorGrace: memoryGrace}, 3)
-	ctx, w1, kubernetes := s.ctx, s.startLabeledWorker("w1"), coreclient.NewForConfigOrDie(config)
+	ctx := s.ctx
+	w1 := s.startLabeledWorker("w1")
+	kubernetes := coreclient.NewForConfigOrDie(config)
 	s.awaitNodes(kubernetes.Nodes())
 
 	s.Eventually(func(g Gomega) {
@@ -78,8 +80,8 @@ func TestInMemoryKubernetesTracksNodesAndQuorum(t *testing.T) {
 	}, wait, "100ms").Should(MatchError(ContainSubstring("connection refused")))
 }
 
-// startKubernetes starts and bootstraps a cluster behind a load balancer, and returns its admin config. The patches apply to the
-// control-plane nodes.
+// startKubernetes starts and bootstraps a cluster behind a load balancer, and returns its admin config. The patches
+// apply to the control-plane nodes.
 func startKubernetes(t *testing.T, options talossim.Options, controlPlanes int, patches ...string) (*subject, *rest.Config) {
 	t.Helper()
 

@@ -40,8 +40,8 @@ type NodeOptions struct {
 	// a schematic's ID in it gives the system extensions. Default: DefaultImage.
 	Image string
 
-	// Blank makes the machine start with an empty disk and boot from a medium. Once it gets a config, it installs the configured image and
-	// reboots. If Blank is false, Talos is already on the disk.
+	// Blank makes the machine start with an empty disk and boot from a medium. Once it gets a config, it installs the
+	// configured image and reboots. If Blank is false, Talos is already on the disk.
 	Blank bool
 
 	// Metal is a bare-metal machine, whose config must have install settings. Otherwise it is a cloud machine.
@@ -53,8 +53,8 @@ type NodeOptions struct {
 	// UKI is a machine that boots a unified kernel image with systemd-boot. Without it, the boot loader is GRUB.
 	UKI bool
 
-	// ProviderID is the machine's ID on its platform. With Options.Full, a fake cloud controller manager writes it to a Node that
-	// registered without one. If ProviderID is empty, no cloud controller manager runs.
+	// ProviderID is the machine's ID on its platform. With Options.Full, a fake cloud controller manager writes it to a
+	// Node that registered without one. If ProviderID is empty, no cloud controller manager runs.
 	ProviderID string
 
 	// Disks lists the machine's disks, with the system disk first. Default: one of 20 GiB.
@@ -63,8 +63,8 @@ type NodeOptions struct {
 
 // Node is a simulated machine and the Talos node on it. It is safe for concurrent use.
 type Node struct {
-	// persisted is true once a config was stored during this boot. Only then does the persistent config resource exist. Source: Talos,
-	// internal/app/machined/pkg/controllers/config, AcquireController.
+	// persisted is true once a config was stored during this boot. Only then does the persistent config resource exist.
+	// Source: Talos, internal/app/machined/pkg/controllers/config, AcquireController.
 	persisted atomic.Bool
 
 	// speedup is the factor by which UseDelays shortens the delays of a real node. Zero means that the node has no delays.
@@ -162,13 +162,15 @@ func (n *Node) SetUserData(config []byte) {
 	n.userData = bytes.Clone(config)
 }
 
-// PowerOn boots the machine and returns once its API listens, in maintenance mode if it has no valid config. For a worker it also returns
-// while it waits for a control-plane node to sign its certificate. A running machine is left alone.
+// PowerOn boots the machine and returns once its API listens, in maintenance mode if it has no valid config. For a
+// worker it also returns while it waits for a control-plane node to sign its certificate. A running machine is left
+// alone.
 func (n *Node) PowerOn(ctx context.Context) error {
 	n.power.Lock()
 	defer n.power.Unlock()
 	n.mu.Lock()
-	already, gone := n.on, n.gone
+	already := n.on
+	gone := n.gone
 	n.on = !gone
 	n.mu.Unlock()
 	switch {
@@ -182,8 +184,8 @@ func (n *Node) PowerOn(ctx context.Context) error {
 	return n.start(ctx)
 }
 
-// Destroy permanently removes the machine, its disk and its address. Its cluster is not told, so an etcd member that was not removed stays
-// unreachable forever.
+// Destroy permanently removes the machine, its disk and its address. Its cluster is not told, so an etcd member that
+// was not removed stays unreachable forever.
 func (n *Node) Destroy() error {
 	n.mu.Lock()
 	n.gone = true
@@ -276,8 +278,8 @@ const (
 	drainBound = time.Second
 )
 
-// leaveFor ends the boot b gracefully, once the Talos API call that requested that has returned. It runs stage as the shutdown, and then
-// next, such as another boot. If the shutdown fails, the boot continues.
+// leaveFor ends the boot b gracefully, once the Talos API call that requested that has returned. It runs stage as the
+// shutdown, and then next, such as another boot. If the shutdown fails, the boot continues.
 func (n *Node) leaveFor(b *boot, stage func(*boot) error, next func(context.Context) error) {
 	n.background.Go(func() {
 		if stage(b) != nil {
@@ -411,8 +413,8 @@ func (n *Node) fail(err error) {
 	n.failure = err
 }
 
-// Failure returns why the Talos API could not listen or why a real etcd or Kubernetes component did not start. It returns nil if neither
-// happened.
+// Failure returns why the Talos API could not listen or why a real etcd or Kubernetes component did not start. It
+// returns nil if neither happened.
 func (n *Node) Failure() error {
 	if err := n.gate.failure(); err != nil {
 		return err
@@ -429,7 +431,8 @@ func (n *Node) LabelError() error {
 	return n.labelError
 }
 
-// imageMatches reports whether suffix, which comes from an injected fault, is a suffix of the image's reference or its schematic ID.
+// imageMatches reports whether suffix, which comes from an injected fault, is a suffix of the image's reference or its
+// schematic ID.
 func imageMatches(image osImage, suffix string) bool {
 	return suffix != "" && (strings.HasSuffix(image.ref, suffix) || image.schematic == suffix)
 }

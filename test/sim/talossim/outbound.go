@@ -13,8 +13,9 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 )
 
-// dial returns the error with which a node fails to reach a server outside the cluster, or nil. No traffic is sent: every server responds
-// except Faults.DeadServer, and every name exists outside the domain "invalid". The messages are those of Go's package net.
+// dial returns the error with which a node fails to reach a server outside the cluster, or nil. No traffic is sent:
+// every server responds except Faults.DeadServer, and every name exists outside the domain "invalid". The messages are
+// those of Go's package net.
 func (n *Node) dial(c *nodeConfig, host string) error {
 	dead := n.Faults().DeadServer
 	_, notAnAddress := netip.ParseAddr(host)

@@ -13,7 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// sequence is a Talos operation that ends a boot. Source of the names: Talos, internal/app/machined/pkg/runtime/v1alpha1, Sequencer.
+// sequence is a Talos operation that ends a boot. Source of the names: Talos,
+// internal/app/machined/pkg/runtime/v1alpha1, Sequencer.
 type sequence struct {
 	name  string
 	stage runtimeres.MachineStage
@@ -33,9 +34,10 @@ var (
 	installSequence  = sequence{name: "install", stage: runtimeres.MachineStageInstalling}
 )
 
-// leave runs a reboot, shutdown or reset sequence that ends the boot, after the requesting call has returned. A failure before the services
-// stop ends the sequence, and the node reboots. If another sequence is running that this one may not preempt, nothing happens, and the call
-// still succeeds. Source: Talos, v1alpha1 controller, Run, and its priority lock.
+// leave runs a reboot, shutdown or reset sequence that ends the boot, after the requesting call has returned. A failure
+// before the services stop ends the sequence, and the node reboots. If another sequence is running that this one may
+// not preempt, nothing happens, and the call still succeeds. Source: Talos, v1alpha1 controller, Run, and its priority
+// lock.
 func (b *boot) leave(s sequence, first, next func(context.Context) error) {
 	ctx, free := b.takeOver(s)
 	if !free {
@@ -68,8 +70,9 @@ func (b *boot) leave(s sequence, first, next func(context.Context) error) {
 	}, func(ctx context.Context) error { return next(ctx) })
 }
 
-// takeOver makes a reboot, shutdown or reset the node's running sequence, preempting another one if Talos allows that, and reports whether
-// it succeeded. The returned context is canceled when the boot ends or this sequence is preempted in turn.
+// takeOver makes a reboot, shutdown or reset the node's running sequence, preempting another one if Talos allows that,
+// and reports whether it succeeded. The returned context is canceled when the boot ends or this sequence is preempted
+// in turn.
 func (b *boot) takeOver(s sequence) (ctx context.Context, free bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -93,7 +96,8 @@ type leaving struct {
 // takenOver maps each sequence to those that it may preempt. Source: Talos, internal/app/machined/pkg/runtime, CanTakeOver.
 var takenOver = map[string][]string{rebootSequence.name: {rebootSequence.name, resetSequence.name}}
 
-// stopWorkloads stops pods, the kubelet and etcd. The Talos API stays up. Source: Talos, v1alpha1 sequencer, StopServicesEphemeral.
+// stopWorkloads stops pods, the kubelet and etcd. The Talos API stays up. Source: Talos, v1alpha1 sequencer,
+// StopServicesEphemeral.
 func (b *boot) stopWorkloads() {
 	b.endPods()
 	b.setStopped("kubelet", true)

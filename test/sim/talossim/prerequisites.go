@@ -13,9 +13,9 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 )
 
-// prerequisites are what etcd and the kubelet need in order to start. A prerequisite that was met stays met until the node reboots, so a
-// config that breaks it does no harm before then. Source: Talos, internal/app/machined/pkg/controllers, time/sync.go, k8s/nodeip.go and
-// etcd/spec.go.
+// prerequisites are what etcd and the kubelet need in order to start. A prerequisite that was met stays met until the
+// node reboots, so a config that breaks it does no harm before then. Source: Talos,
+// internal/app/machined/pkg/controllers, time/sync.go, k8s/nodeip.go and etcd/spec.go.
 type prerequisites struct {
 	time, nodeIP, etcdAddress atomic.Bool
 
@@ -69,7 +69,8 @@ func (c *nodeConfig) settingResources() []resource.Resource {
 
 	if settings := c.K8sKubePrismConfig(); settings != nil {
 		prism := k8s.NewKubePrismConfig(k8s.NamespaceName, k8s.KubePrismConfigID)
-		prism.TypedSpec().Host, prism.TypedSpec().Port = "127.0.0.1", settings.Port()
+		prism.TypedSpec().Host = "127.0.0.1"
+		prism.TypedSpec().Port = settings.Port()
 		all = append(all, prism)
 	}
 

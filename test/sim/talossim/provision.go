@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// This file finds, creates and grows volumes. Its errors are Talos' own. Source: Talos, controllers/block/volume_manager.go and
-// controllers/block/internal/volumes.
+// This file finds, creates and grows volumes. Its errors are Talos' own. Source: Talos,
+// controllers/block/volume_manager.go and controllers/block/internal/volumes.
 
 var errNoMatch = errors.New("no disks matched selector for volume")
 
@@ -169,8 +169,9 @@ func (n *Node) countsMatches() bool {
 	return n.boot == nil || n.boot.image.version.Compare(first) >= 0
 }
 
-// locateDisk takes the only selected disk, and formats it unless Talos recognizes something on it. The selector gets no system_disk. After
-// a failure on that disk, Talos evaluates the selector again only at the next boot, or for a volume that was removed in between.
+// locateDisk takes the only selected disk, and formats it unless Talos recognizes something on it. The selector gets no
+// system_disk. After a failure on that disk, Talos evaluates the selector again only at the next boot, or for a volume
+// that was removed in between.
 func (n *Node) locateDisk(r request) (foundOn string, _ error) {
 	var (
 		paths []string
@@ -180,13 +181,15 @@ func (n *Node) locateDisk(r request) (foundOn string, _ error) {
 	for _, disk := range n.disksByName() {
 		selected, err := disk.selected(r, map[string]any{})
 		if held != "" {
-			selected, err = disk.Name == held, nil
+			selected = disk.Name == held
+			err = nil
 		}
 		if err != nil {
 			return "", err
 		}
 		if selected && (len(paths) == 0 || n.countsMatches()) {
-			paths, only = append(paths, "/dev/"+disk.Name), disk
+			paths = append(paths, "/dev/"+disk.Name)
+			only = disk
 		}
 	}
 	wanted := partition{volume: r.id, disk: only.Name, size: only.Size, filesystem: r.filesystem, keys: r.keys}

@@ -36,8 +36,8 @@ const (
 	passedOnKey = "proxyfrom"
 )
 
-// route returns the node to proxy a call to, or "" for a local call. Only a control-plane node proxies, because only it has an
-// impersonator certificate. It dials itself like any other node. Source: Talos, internal/app/apid/pkg/director.
+// route returns the node to proxy a call to, or "" for a local call. Only a control-plane node proxies, because only it
+// has an impersonator certificate. It dials itself like any other node. Source: Talos, internal/app/apid/pkg/director.
 func (b *boot) route(ctx context.Context) (string, error) {
 	sent, _ := metadata.FromIncomingContext(ctx)
 
@@ -71,8 +71,9 @@ type connections struct {
 	closed bool
 }
 
-// connect returns the connection to a node, by its address or name. Connections are cached by the target as the caller wrote it, and
-// brackets around it are dropped only for dialing. Source: Talos, internal/app/apid/pkg/backend, APIDFactory.Get and APID.GetConnection.
+// connect returns the connection to a node, by its address or name. Connections are cached by the target as the caller
+// wrote it, and brackets around it are dropped only for dialing. Source: Talos, internal/app/apid/pkg/backend,
+// APIDFactory.Get and APID.GetConnection.
 func (b *boot) connect(target string) (*grpc.ClientConn, error) {
 	c := &b.peers
 	c.mu.Lock()
@@ -141,7 +142,7 @@ func (c *connections) close() {
 func (w *World) resolve(target string) string {
 	for _, n := range w.Nodes() {
 		b := n.current()
-		if n.Name() == target || b != nil && b.config() != nil && b.config().hostname(n) == target {
+		if n.Name() == target || (b != nil && b.config() != nil && b.config().hostname(n) == target) {
 			return n.address
 		}
 	}

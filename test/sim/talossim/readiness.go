@@ -10,9 +10,9 @@ import (
 	runtimeres "github.com/siderolabs/talos/pkg/machinery/resources/runtime"
 )
 
-// booted lets the boot sequence end once all services are up, unless another sequence has begun. A control-plane node keeps booting until
-// its etcd is bootstrapped. Any node keeps booting while an extension's service waits or its kubelet is unhealthy. Source:
-// Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
+// booted lets the boot sequence end once all services are up, unless another sequence has begun. A control-plane node
+// keeps booting until its etcd is bootstrapped. Any node keeps booting while an extension's service waits or its
+// kubelet is unhealthy. Source: Talos, v1alpha1 sequencer, StartAllServices; its issue 14373.
 func (b *boot) booted() {
 	b.mu.Lock()
 	b.started = true
@@ -70,8 +70,8 @@ func (b *boot) unmet() []runtimeres.UnmetCondition {
 	return unmet
 }
 
-// unreadyPods returns an unmet condition for each static pod that Talos reports as not ready. Unless UseDelays is in effect, a pod without
-// a status also counts as not ready.
+// unreadyPods returns an unmet condition for each static pod that Talos reports as not ready. Unless UseDelays is in
+// effect, a pod without a status also counts as not ready.
 func (b *boot) unreadyPods(config *nodeConfig) []runtimeres.UnmetCondition {
 	var unmet []runtimeres.UnmetCondition
 	pods := b.reportedPods()

@@ -99,8 +99,8 @@ func (n *Node) isBroken(ref string) bool {
 // sandboxSetting matches the pause image in containerd's config.
 var sandboxSetting = regexp.MustCompile(`sandbox = "(.+)"`)
 
-// pullForPod pulls the pause image and an image through the CRI, which before Talos 1.14 reads registry settings only at boot.
-// Source: Talos, v1alpha1 runtime, CanApplyImmediate; internal/app/machined/pkg/controllers/cri/service.go.
+// pullForPod pulls the pause image and an image through the CRI, which before Talos 1.14 reads registry settings only
+// at boot. Source: Talos, v1alpha1 runtime, CanApplyImmediate; internal/app/machined/pkg/controllers/cri/service.go.
 func (b *boot) pullForPod(ref string) error {
 	config := b.initial
 	if b.image.version.Contract().AtLeast(14) {
@@ -175,7 +175,8 @@ func (s *imageService) Remove(_ context.Context, request *machine.ImageServiceRe
 	if err != nil {
 		return nil, err
 	}
-	n, key := s.boot.node, imageKey{store, request.GetImageRef()}
+	n := s.boot.node
+	key := imageKey{store, request.GetImageRef()}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.images[key] == "" {

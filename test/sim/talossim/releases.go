@@ -29,7 +29,8 @@ const (
 	NextEtcd = "registry.k8s.io/etcd:v3.8.0"
 )
 
-// defaults returns the images that are compiled into the release. An unknown patch release has those of the last good one of its minor.
+// defaults returns the images that are compiled into the release. An unknown patch release has those of the last good
+// one of its minor.
 func (i osImage) defaults() version.Images {
 	talos := i.version
 	nearest := version.Recommended(talos.Minor())
@@ -46,8 +47,8 @@ func (i osImage) defaults() version.Images {
 	return own.Or(version.ImagesOf(version.DefaultTalos().String()))
 }
 
-// imageResources returns the resources that name the images of a control-plane node. Source: Talos, the controllers etcd.SpecController and
-// k8s.ControlPlaneBootstrapManifestsController.
+// imageResources returns the resources that name the images of a control-plane node. Source: Talos, the controllers
+// etcd.SpecController and k8s.ControlPlaneBootstrapManifestsController.
 func (b *boot) imageResources(c *nodeConfig) []resource.Resource {
 	if !c.controlPlane() || c.RawV1Alpha1().ClusterConfig.EtcdConfig == nil {
 		return nil
@@ -60,7 +61,8 @@ func (b *boot) imageResources(c *nodeConfig) []resource.Resource {
 
 	manifests := k8s.NewBootstrapManifestsConfig()
 	spec := manifests.TypedSpec()
-	spec.CoreDNSImage, spec.FlannelImage = defaults[version.CoreDNSImage], defaults[version.FlannelImage]
+	spec.CoreDNSImage = defaults[version.CoreDNSImage]
+	spec.FlannelImage = defaults[version.FlannelImage]
 	spec.FlannelKubeNetworkPoliciesImage = defaults[version.NetworkPoliciesImage]
 
 	return []resource.Resource{etcd, manifests}

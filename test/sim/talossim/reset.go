@@ -15,10 +15,11 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
-// Reset wipes the requested targets, then powers off or reboots. Source: Talos, internal/app/machined/internal/server/v1alpha1, Reset, and
-// the sequence of the same name.
+// Reset wipes the requested targets, then powers off or reboots. Source: Talos,
+// internal/app/machined/internal/server/v1alpha1, Reset, and the sequence of the same name.
 func (s *machineService) Reset(ctx context.Context, request *machine.ResetRequest) (*machine.ResetResponse, error) {
-	b, n := s.boot, s.boot.node
+	b := s.boot
+	n := s.boot.node
 	if err := b.mustBeConfigured("reset"); err != nil {
 		return nil, err
 	}
@@ -105,7 +106,9 @@ func (n *Node) wipe(config *nodeConfig, mode machine.ResetRequest_WipeMode, labe
 	defer n.mu.Unlock()
 	if n.faults.ResetStopsAfterState {
 		state := n.disk.edit(constants.StatePartitionLabel)
-		n.disk.config, state.filesystem, state.keys = nil, block.FilesystemTypeNone, nil
+		n.disk.config = nil
+		state.filesystem = block.FilesystemTypeNone
+		state.keys = nil
 		return
 	}
 	for name := range disks {

@@ -25,7 +25,8 @@ func (b *boot) resources(stage runtime.MachineStage, unmet []runtime.UnmetCondit
 	machineStatus.TypedSpec().Status.Ready = len(unmet) == 0
 
 	version := runtime.NewVersion()
-	version.TypedSpec().Name, version.TypedSpec().Version = "Talos", b.image.version.String()
+	version.TypedSpec().Name = "Talos"
+	version.TypedSpec().Version = b.image.version.String()
 
 	all := []resource.Resource{machineStatus, version}
 	if b.image.version.Contract().AtLeast(14) {
@@ -48,9 +49,11 @@ func (b *boot) resources(stage runtime.MachineStage, unmet []runtime.UnmetCondit
 func (b *boot) hardware() []resource.Resource {
 	n := b.node
 	system := hardware.NewSystemInformation(hardware.SystemInformationID)
-	system.TypedSpec().UUID, system.TypedSpec().Manufacturer = n.uuid, "simulated"
+	system.TypedSpec().UUID = n.uuid
+	system.TypedSpec().Manufacturer = "simulated"
 	platform := runtime.NewPlatformMetadataSpec(runtime.NamespaceName, runtime.PlatformMetadataID)
-	platform.TypedSpec().Platform, platform.TypedSpec().Hostname = n.platform(), n.Name()
+	platform.TypedSpec().Platform = n.platform()
+	platform.TypedSpec().Hostname = n.Name()
 	security := runtime.NewSecurityStateSpec(runtime.NamespaceName)
 	security.TypedSpec().BootedWithUKI = n.options.UKI
 	return []resource.Resource{system, platform, security}
@@ -62,7 +65,8 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	machineType := config.NewMachineType()
 	machineType.SetMachineType(c.Machine().Type())
 	clock := time.NewStatus()
-	clock.TypedSpec().Synced, clock.TypedSpec().SyncDisabled = b.timeSynced(), c.timeSyncDisabled()
+	clock.TypedSpec().Synced = b.timeSynced()
+	clock.TypedSpec().SyncDisabled = c.timeSyncDisabled()
 
 	all := []resource.Resource{machineType, clock, config.NewMachineConfig(c.Provider)}
 	if stored, err := b.parseStored(n.Config()); err == nil && n.persisted.Load() {
@@ -80,7 +84,8 @@ func (b *boot) configured(c *nodeConfig) []resource.Resource {
 	}
 	if unattended := c.UnattendedInstallConfig(); unattended != nil && b.image.version.Contract().AtLeast(14) {
 		install := runtime.NewUnattendedInstallStatus()
-		install.TypedSpec().Image, install.TypedSpec().Phase = unattended.InstallerImage(), runtime.UnattendedInstallPhaseInstalled
+		install.TypedSpec().Image = unattended.InstallerImage()
+		install.TypedSpec().Phase = runtime.UnattendedInstallPhaseInstalled
 		if n.Faults().FirstRebootPending {
 			install.TypedSpec().Phase = runtime.UnattendedInstallPhaseWaitingForReboot
 		}
@@ -103,7 +108,8 @@ func (b *boot) extensions() []resource.Resource {
 	}
 	for i, layer := range layers {
 		r := runtime.NewExtensionStatus(runtime.NamespaceName, fmt.Sprint(i))
-		r.TypedSpec().Image, r.TypedSpec().Metadata = fmt.Sprintf("%d.sqsh", i), layer
+		r.TypedSpec().Image = fmt.Sprintf("%d.sqsh", i)
+		r.TypedSpec().Metadata = layer
 		all = append(all, r)
 	}
 	return all

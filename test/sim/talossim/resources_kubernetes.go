@@ -65,8 +65,9 @@ func (c *nodeConfig) components(b *boot) []component {
 	return all
 }
 
-// countConfigVersions raises the version of each component whose settings have changed. From 1.14 on, rejected arguments do not count.
-// Source: Talos, internal/app/machined/pkg/controllers/k8s, ControlPlaneAPIServerFinalController and ControlPlaneStaticPodController.
+// countConfigVersions raises the version of each component whose settings have changed. From 1.14 on, rejected
+// arguments do not count. Source: Talos, internal/app/machined/pkg/controllers/k8s,
+// ControlPlaneAPIServerFinalController and ControlPlaneStaticPodController.
 func (b *boot) countConfigVersions(c *nodeConfig) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -93,8 +94,8 @@ func (b *boot) configVersion(one component) string {
 }
 
 // wantedPods returns Talos' desired static pods, with their versions. Talos creates them once etcd is healthy, because
-// the API server uses the local member. From 1.14 on it removes them when etcd becomes unhealthy; before, when the service ends. Source:
-// Talos, internal/app/machined/pkg/controllers/k8s, ControlPlaneStaticPodController.
+// the API server uses the local member. From 1.14 on it removes them when etcd becomes unhealthy; before, when the
+// service ends. Source: Talos, internal/app/machined/pkg/controllers/k8s, ControlPlaneStaticPodController.
 func (b *boot) wantedPods(c *nodeConfig) []component {
 	member := b.node.member()
 	switch {
@@ -109,7 +110,9 @@ func (b *boot) wantedPods(c *nodeConfig) []component {
 	files, secrets := b.sharedVersions(c)
 	for _, one := range c.components(b) {
 		if one.refused == nil {
-			one.version, one.filesVersion, one.secretsVersion = b.configVersion(one), files, secrets
+			one.version = b.configVersion(one)
+			one.filesVersion = files
+			one.secretsVersion = secrets
 			all = append(all, one)
 		}
 	}
@@ -174,8 +177,8 @@ func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 func (p pod) containerURL() string { return "containerd://" + p.containerID }
 
-// podResources returns the Talos resources for the desired static pods and for the status of the running ones. Without a real API server,
-// the running pods always match the desired ones.
+// podResources returns the Talos resources for the desired static pods and for the status of the running ones. Without
+// a real API server, the running pods always match the desired ones.
 func (b *boot) podResources(c *nodeConfig) []resource.Resource {
 	if !c.controlPlane() {
 		return nil
@@ -269,7 +272,8 @@ func (b *boot) runningPods() map[string]pod {
 	defer b.mu.Unlock()
 	pods := maps.Clone(b.pods)
 	if server, runs := pods[k8s.APIServerID]; runs && !serves {
-		server.ready, server.serving = false, false
+		server.ready = false
+		server.serving = false
 		pods[k8s.APIServerID] = server
 	}
 	return pods
@@ -305,8 +309,10 @@ func (b *boot) nodeResources(c *nodeConfig) []resource.Resource {
 		return all
 	}
 	spec := k8s.NewKubeletSpec(k8s.NamespaceName, k8s.KubeletID)
-	spec.TypedSpec().Image, spec.TypedSpec().ExpectedNodename = kubelet.Image(), c.nodename(n)
-	spec.TypedSpec().Args, spec.TypedSpec().Config = flags(kubelet.ExtraArgs()), merged(map[string]any{"protectKernelDefaults": true}, kubelet.ExtraConfig())
+	spec.TypedSpec().Image = kubelet.Image()
+	spec.TypedSpec().ExpectedNodename = c.nodename(n)
+	spec.TypedSpec().Args = flags(kubelet.ExtraArgs())
+	spec.TypedSpec().Config = merged(map[string]any{"protectKernelDefaults": true}, kubelet.ExtraConfig())
 	spec.TypedSpec().ExtraMounts = kubelet.ExtraMounts()
 
 	return append(all, spec)
@@ -314,7 +320,8 @@ func (b *boot) nodeResources(c *nodeConfig) []resource.Resource {
 
 // nodeLabels returns the labels and annotations that Talos sets on the Node.
 func (b *boot) nodeLabels(c *nodeConfig) (labels, annotations map[string]string) {
-	labels, annotations = map[string]string{}, map[string]string{}
+	labels = map[string]string{}
+	annotations = map[string]string{}
 	if settings := c.K8sNodeConfig(); settings != nil {
 		maps.Copy(labels, settings.Labels())
 		maps.Copy(annotations, settings.Annotations())

@@ -23,15 +23,21 @@ func (b *boot) networkResources() []resource.Resource {
 		hostname.TypedSpec().Hostname = c.hostname(n)
 	}
 	link := network.NewLinkStatus(network.NamespaceName, linkName)
-	link.TypedSpec().Index, link.TypedSpec().Type, link.TypedSpec().MTU = 2, nethelpers.LinkEther, 1500
-	link.TypedSpec().LinkState, link.TypedSpec().OperationalState = true, nethelpers.OperStateUp
-	link.TypedSpec().HardwareAddr, link.TypedSpec().PermanentAddr = n.hardwareAddress(), n.hardwareAddress()
+	link.TypedSpec().Index = 2
+	link.TypedSpec().Type = nethelpers.LinkEther
+	link.TypedSpec().MTU = 1500
+	link.TypedSpec().LinkState = true
+	link.TypedSpec().OperationalState = nethelpers.OperStateUp
+	link.TypedSpec().HardwareAddr = n.hardwareAddress()
+	link.TypedSpec().PermanentAddr = n.hardwareAddress()
 	all := []resource.Resource{hostname, link}
 
 	prefix := netip.PrefixFrom(n.ip(), 8)
 	address := network.NewAddressStatus(network.NamespaceName, linkName+"/"+prefix.String())
-	address.TypedSpec().Address, address.TypedSpec().LinkName = prefix, linkName
-	address.TypedSpec().LinkIndex, address.TypedSpec().Family = 2, nethelpers.FamilyInet4
+	address.TypedSpec().Address = prefix
+	address.TypedSpec().LinkName = linkName
+	address.TypedSpec().LinkIndex = 2
+	address.TypedSpec().Family = nethelpers.FamilyInet4
 	all = append(all, address)
 	outsideKubernetes := network.FilteredNodeAddressID(network.NodeAddressRoutedID, k8s.NodeAddressFilterNoK8s)
 	for _, id := range []string{network.NodeAddressDefaultID, network.NodeAddressCurrentID, network.NodeAddressRoutedID, outsideKubernetes} {

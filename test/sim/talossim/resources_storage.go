@@ -29,9 +29,14 @@ func (b *boot) storageResources() []resource.Resource {
 		spec := r.TypedSpec()
 		spec.DevPath = "/dev/" + disk.Name
 		spec.SetSize(disk.Size)
-		spec.IOSize, spec.SectorSize = sectorSize, sectorSize
-		spec.Model, spec.Serial, spec.Transport, spec.Rotational = disk.Model, disk.Serial, disk.Transport, disk.Rotational
-		spec.BusPath, spec.Symlinks = disk.BusPath, disk.links()
+		spec.IOSize = sectorSize
+		spec.SectorSize = sectorSize
+		spec.Model = disk.Model
+		spec.Serial = disk.Serial
+		spec.Transport = disk.Transport
+		spec.Rotational = disk.Rotational
+		spec.BusPath = disk.BusPath
+		spec.Symlinks = disk.links()
 		all = append(all, r, discoveredDisk(disk, &stored), kernelDevice(disk.Name, ""))
 		if stored.hasMBR(disk) {
 			all = append(all, kernelDevice(disk.Name+"1", disk.Name))
@@ -39,7 +44,8 @@ func (b *boot) storageResources() []resource.Resource {
 	}
 	if stored.installed {
 		system := block.NewSystemDisk(block.NamespaceName, block.SystemDiskID)
-		system.TypedSpec().DiskID, system.TypedSpec().DevPath = n.disks()[0].Name, "/dev/"+n.disks()[0].Name
+		system.TypedSpec().DiskID = n.disks()[0].Name
+		system.TypedSpec().DevPath = "/dev/" + n.disks()[0].Name
 		all = append(all, system)
 	}
 	for _, p := range stored.partitions {
@@ -59,7 +65,8 @@ func (b *boot) storageResources() []resource.Resource {
 // kernelDevice returns a disk, or a partition of parent. Source: Talos, internal/app/machined/pkg/controllers/block/devices.go.
 func kernelDevice(name, parent string) resource.Resource {
 	r := block.NewDevice(block.NamespaceName, name)
-	r.TypedSpec().Type, r.TypedSpec().Parent = block.DeviceTypeDisk, parent
+	r.TypedSpec().Type = block.DeviceTypeDisk
+	r.TypedSpec().Parent = parent
 	if parent != "" {
 		r.TypedSpec().Type = block.DeviceTypePartition
 	}
@@ -70,9 +77,12 @@ func discoveredDisk(of Disk, stored *disk) resource.Resource {
 	format := stored.format(of)
 	r := block.NewDiscoveredVolume(block.NamespaceName, of.Name)
 	spec := r.TypedSpec()
-	spec.DevPath, spec.Type = "/dev/"+of.Name, "disk"
+	spec.DevPath = "/dev/" + of.Name
+	spec.Type = "disk"
 	spec.SetSize(of.Size)
-	spec.Name, spec.SectorSize, spec.IOSize = format, sectorSize, sectorSize
+	spec.Name = format
+	spec.SectorSize = sectorSize
+	spec.IOSize = sectorSize
 	for _, p := range stored.partitions {
 		if p.disk == of.Name && p.index == 0 {
 			spec.UUID = p.uuid
@@ -85,16 +95,23 @@ func discoveredDisk(of Disk, stored *disk) resource.Resource {
 	return r
 }
 
-// discovered lacks the offset in the boot that formats the partition, as on a real node whose last probe of it was without its table.
+// discovered lacks the offset in the boot that formats the partition, as on a real node whose last probe of it was
+// without its table.
 func (p partition) discovered(boot int) resource.Resource {
 	r := block.NewDiscoveredVolume(block.NamespaceName, p.device())
 	spec := r.TypedSpec()
-	spec.DevPath, spec.Type = "/dev/"+p.device(), "partition"
+	spec.DevPath = "/dev/" + p.device()
+	spec.Type = "partition"
 	spec.SetSize(p.size)
-	spec.Parent, spec.ParentDevPath = p.disk, "/dev/"+p.disk
-	spec.PartitionLabel, spec.PartitionIndex, spec.PartitionUUID = p.volume, uint(p.index), p.uuid
-	spec.SectorSize, spec.IOSize = sectorSize, sectorSize
-	spec.Name, spec.Offset = p.format(), p.offset
+	spec.Parent = p.disk
+	spec.ParentDevPath = "/dev/" + p.disk
+	spec.PartitionLabel = p.volume
+	spec.PartitionIndex = uint(p.index)
+	spec.PartitionUUID = p.uuid
+	spec.SectorSize = sectorSize
+	spec.IOSize = sectorSize
+	spec.Name = p.format()
+	spec.Offset = p.offset
 	if p.created == boot {
 		spec.Offset = 0
 	}
@@ -123,13 +140,17 @@ func (p partition) mountDevice() string {
 func (v volume) status() resource.Resource {
 	r := block.NewVolumeStatus(block.NamespaceName, v.id)
 	spec := r.TypedSpec()
-	spec.Type, spec.Phase = v.kind, block.VolumePhaseReady
+	spec.Type = v.kind
+	spec.Phase = block.VolumePhaseReady
 	spec.MountSpec.TargetPath = v.target
 	if v.failed != nil {
-		spec.Phase, spec.PreFailPhase, spec.ErrorMessage = block.VolumePhaseFailed, block.VolumePhaseWaiting, v.failed.Error()
+		spec.Phase = block.VolumePhaseFailed
+		spec.PreFailPhase = block.VolumePhaseWaiting
+		spec.ErrorMessage = v.failed.Error()
 	}
 	if v.foundOn != "" {
-		spec.Location, spec.PreFailPhase = "/dev/"+v.foundOn, block.VolumePhasePrepared
+		spec.Location = "/dev/" + v.foundOn
+		spec.PreFailPhase = block.VolumePhasePrepared
 	}
 	if v.waiting {
 		spec.Phase = block.VolumePhaseWaiting
@@ -137,15 +158,20 @@ func (v volume) status() resource.Resource {
 	if v.on == nil {
 		return r
 	}
-	spec.Location, spec.MountLocation = "/dev/"+v.on.device(), v.on.mountDevice()
+	spec.Location = "/dev/" + v.on.device()
+	spec.MountLocation = v.on.mountDevice()
 	if v.on.index > 0 {
-		spec.ParentLocation, spec.PartitionUUID = "/dev/"+v.on.disk, v.on.uuid
+		spec.ParentLocation = "/dev/" + v.on.disk
+		spec.PartitionUUID = v.on.uuid
 	}
-	spec.PartitionIndex, spec.UUID = v.on.index, v.on.uuid
+	spec.PartitionIndex = v.on.index
+	spec.UUID = v.on.uuid
 	spec.SetSize(v.on.size)
-	spec.Filesystem, spec.EncryptionProvider = v.on.filesystem, v.on.encryption()
+	spec.Filesystem = v.on.filesystem
+	spec.EncryptionProvider = v.on.encryption()
 	if v.on.encrypted() {
-		spec.EncryptionSlot, spec.EncryptionFailedSyncs = &v.on.opened.slot, v.on.opened.failedSyncs
+		spec.EncryptionSlot = &v.on.opened.slot
+		spec.EncryptionFailedSyncs = v.on.opened.failedSyncs
 	}
 	return r
 }
@@ -153,9 +179,12 @@ func (v volume) status() resource.Resource {
 func (v volume) mounted() resource.Resource {
 	r := block.NewMountStatus(block.NamespaceName, v.id)
 	spec := r.TypedSpec()
-	spec.Spec.VolumeID, spec.Target = v.id, v.target
+	spec.Spec.VolumeID = v.id
+	spec.Target = v.target
 	if v.on != nil {
-		spec.Source, spec.Filesystem, spec.EncryptionProvider = v.on.mountDevice(), v.on.filesystem, v.on.encryption()
+		spec.Source = v.on.mountDevice()
+		spec.Filesystem = v.on.filesystem
+		spec.EncryptionProvider = v.on.encryption()
 	}
 	return r
 }

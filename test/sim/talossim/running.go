@@ -11,8 +11,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
 )
 
-// Running returns an ID for the boot in which a Node's pods run: from the kubelet's registration until shutdown or power loss. It is empty
-// at other times. Kubernetes learns of these changes later, or never.
+// Running returns an ID for the boot in which a Node's pods run: from the kubelet's registration until shutdown or
+// power loss. It is empty at other times. Kubernetes learns of these changes later, or never.
 func (w *World) Running(node string) string {
 	if b := w.bootOf(node); b != nil && b.podsRun() {
 		return b.id
@@ -20,7 +20,8 @@ func (w *World) Running(node string) string {
 	return ""
 }
 
-// Mounted returns the UUID and size of the partition at a path on a Node's machine. A raw volume's device is identified by its label.
+// Mounted returns the UUID and size of the partition at a path on a Node's machine. A raw volume's device is identified
+// by its label.
 func (w *World) Mounted(node, at string) (id string, size int64, there bool) {
 	b := w.bootOf(node)
 	if b == nil {
@@ -31,7 +32,7 @@ func (w *World) Mounted(node, at string) (id string, size int64, there bool) {
 		if v.kind == block.VolumeTypeDirectory {
 			continue // it is on the parent volume
 		}
-		holds := v.target != "" && strings.HasPrefix(at+"/", v.target+"/") || at == "/dev/disk/by-partlabel/"+v.id
+		holds := (v.target != "" && strings.HasPrefix(at+"/", v.target+"/")) || at == "/dev/disk/by-partlabel/"+v.id
 		if holds && len(v.target) >= len(found.target) {
 			found = v
 		}
@@ -42,8 +43,8 @@ func (w *World) Mounted(node, at string) (id string, size int64, there bool) {
 	return found.on.uuid, int64(found.on.size), true
 }
 
-// OnRunning calls observer whenever pods start running on a machine or stop with it. The machine waits until observer returns. The returned
-// function unregisters it.
+// OnRunning calls observer whenever pods start running on a machine or stop with it. The machine waits until observer
+// returns. The returned function unregisters it.
 func (w *World) OnRunning(observer func()) (stop func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -83,7 +84,8 @@ func (b *boot) podsRun() bool {
 	return b.ctx.Err() == nil && !b.podsEnded && (b.registered || !b.node.world.kubernetes())
 }
 
-// endPods stops all pods, as every sequence that ends a boot does after the drain. Source: Talos, v1alpha1 sequencer, StopAllPods.
+// endPods stops all pods, as every sequence that ends a boot does after the drain. Source: Talos, v1alpha1 sequencer,
+// StopAllPods.
 func (b *boot) endPods() {
 	b.mu.Lock()
 	b.podsEnded = true

@@ -69,8 +69,8 @@ func (b *boot) serveMaintenance() error {
 	return nil
 }
 
-// serveConfigured opens the API once it has a certificate from the cluster's CA. A control-plane node signs its own; a worker requests one
-// from a control-plane node.
+// serveConfigured opens the API once it has a certificate from the cluster's CA. A control-plane node signs its own; a
+// worker requests one from a control-plane node.
 func (b *boot) serveConfigured() error {
 	obtained, err := b.obtainCertificate()
 	if err != nil {
@@ -92,7 +92,8 @@ func (b *boot) serveConfigured() error {
 		}
 		from := apiSecrets{ca: ca, accepted: known}
 		if signer := b.node.world.trustd(known); signer != nil {
-			from.ca, from.accepted = signer.ca, signer.accepted
+			from.ca = signer.ca
+			from.accepted = signer.accepted
 		}
 		if err := b.issue(from); err != nil {
 			return err
@@ -123,7 +124,8 @@ func (c *nodeConfig) acceptedCAs() [][]byte {
 
 func (b *boot) sign(ca *x509.CertificateAuthority) (*x509.KeyPair, error) {
 	now := b.now()
-	names, ips := []string{b.node.Name()}, []net.IP{net.ParseIP(b.node.address)}
+	names := []string{b.node.Name()}
+	ips := []net.IP{net.ParseIP(b.node.address)}
 	if c := b.config(); c != nil {
 		names = append(names, c.hostname(b.node))
 		for _, san := range c.Machine().Security().CertSANs() {

@@ -28,8 +28,8 @@ func (b *boot) show() {
 	b.showing.Lock()
 	defer b.showing.Unlock()
 	if b.shown.Load() {
-		// Wait for any publish that is in progress, so that a caller that has seen some of its resource updates sees all of them in this
-		// query.
+		// Wait for any publish that is in progress, so that a caller that has seen some of its resource updates sees all of
+		// them in this query.
 		b.publishing.Lock()
 		defer b.publishing.Unlock()
 

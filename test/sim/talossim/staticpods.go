@@ -121,10 +121,11 @@ func (b *boot) reportedPods() map[string]pod {
 	return maps.Clone(b.podStatus)
 }
 
-// fetchPods updates the kubelet's copy of the static pods. It delays a config change by a full podFetchPeriod, the worst case on a real
-// node.
+// fetchPods updates the kubelet's copy of the static pods. It delays a config change by a full podFetchPeriod, the
+// worst case on a real node.
 func (b *boot) fetchPods() {
-	p, config := b.control, b.config()
+	p := b.control
+	config := b.config()
 	if config == p.config {
 		p.changeSeen = time.Time{}
 	} else if p.changeSeen.IsZero() {
@@ -132,7 +133,8 @@ func (b *boot) fetchPods() {
 	}
 
 	if config == p.config || p.config == nil || time.Since(p.changeSeen) >= b.node.delay(podFetchPeriod) {
-		p.config, p.fetched = config, b.wantedPods(config)
+		p.config = config
+		p.fetched = b.wantedPods(config)
 	}
 }
 
@@ -204,7 +206,9 @@ func (b *boot) crashBackoff(exits int) time.Duration {
 // startContainer starts a pod's container. Without probes, the pod is ready as soon as the process runs.
 func (b *boot) startContainer(one component, r *run) {
 	r.starts++
-	r.started, r.exited, r.up = time.Now(), time.Time{}, false
+	r.started = time.Now()
+	r.exited = time.Time{}
+	r.up = false
 
 	if b.node.hasDelays() {
 		started := b.podOf(one, r)
@@ -215,7 +219,8 @@ func (b *boot) startContainer(one component, r *run) {
 
 // advanceContainer lets a running container finish starting, or exit.
 func (b *boot) advanceContainer(one component, r *run) {
-	p, age := b.control, time.Since(r.started)
+	p := b.control
+	age := time.Since(r.started)
 	stillStarting := one.id == k8s.APIServerID && age < b.node.delay(apiServerStartTime)
 
 	switch proc, fatal := p.processes[one.id], b.fatalError(one, age); {
@@ -236,17 +241,20 @@ func (b *boot) advanceContainer(one component, r *run) {
 		r.up = true
 
 		serving := b.podOf(one, r)
-		serving.ready, serving.serving = true, true
+		serving.ready = true
+		serving.serving = true
 		b.setPod(serving)
 		b.kubeletChanged.send()
 	}
 }
 
 func (b *boot) exitContainer(one component, r *run, fatal string) {
-	r.exited, r.up = time.Now(), false
+	r.exited = time.Now()
+	r.up = false
 
 	crashed := b.podOf(one, r)
-	crashed.crashes, crashed.log = true, klogError(fatal)
+	crashed.crashes = true
+	crashed.log = klogError(fatal)
 	b.setPod(crashed)
 	b.control.end(one.id)
 	b.kubeletChanged.send()
@@ -261,9 +269,10 @@ func (p *controlPlane) print(one component) string {
 	return fmt.Sprint(one.id, one.annotations(), one.id == k8s.ControllerManagerID && p.leads.Load())
 }
 
-// sharedVersions returns the versions of the config files and of the secrets that Talos renders for all static pods. Before v1.14.0, a change to the
-// scheduler's config raises the files' version, and so also restarts the API server. Source: Talos,
-// internal/app/machined/pkg/controllers/k8s, RenderConfigsStaticPodController and RenderSecretsStaticPodController.
+// sharedVersions returns the versions of the config files and of the secrets that Talos renders for all static pods.
+// Before v1.14.0, a change to the scheduler's config raises the files' version, and so also restarts the API server.
+// Source: Talos, internal/app/machined/pkg/controllers/k8s, RenderConfigsStaticPodController and
+// RenderSecretsStaticPodController.
 func (b *boot) sharedVersions(c *nodeConfig) (files, secrets string) {
 	var fileInputs, secretInputs []any
 

@@ -106,7 +106,8 @@ func (n *Node) disks() []Disk {
 	return n.options.Disks
 }
 
-// provision finds or creates the configured volumes. An existing volume stays in place until it is wiped, regardless of later configs.
+// provision finds or creates the configured volumes. An existing volume stays in place until it is wiped, regardless of
+// later configs.
 func (n *Node) provision(c *nodeConfig) []volume {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -123,7 +124,8 @@ func (n *Node) provision(c *nodeConfig) []volume {
 			n.disk.add(fixed)
 		case found.format() == "" && fixed.format() != "":
 			empty := n.disk.edit(fixed.volume)
-			empty.filesystem, empty.keys = fixed.filesystem, fixed.keys
+			empty.filesystem = fixed.filesystem
+			empty.keys = fixed.keys
 		default:
 			continue
 		}
@@ -143,16 +145,21 @@ func (n *Node) provision(c *nodeConfig) []volume {
 		etcd, _ := c.Volumes().ByName(constants.EtcdDataVolumeID)
 		asked := request{id: constants.EtcdDataVolumeID, target: constants.EtcdDataPath, kind: block.VolumeTypeDirectory}
 		if c.dedicatedEtcd() {
-			asked.kind, asked.filesystem, asked.system = block.VolumeTypePartition, block.FilesystemTypeXFS, true
-			asked.provisioning, asked.keys = etcd.Provisioning(), slotsOf(etcd.Encryption())
+			asked.kind = block.VolumeTypePartition
+			asked.filesystem = block.FilesystemTypeXFS
+			asked.system = true
+			asked.provisioning = etcd.Provisioning()
+			asked.keys = slotsOf(etcd.Encryption())
 		}
 		all = append(all, n.place(asked))
 	}
-	blocked, failedOn := false, map[attempt]string{}
+	blocked := false
+	failedOn := map[attempt]string{}
 	for _, r := range c.dataVolumes() {
 		r.blocked = blocked
 		v := n.place(r)
-		all, blocked = append(all, v), blocked || v.failed != nil
+		all = append(all, v)
+		blocked = blocked || v.failed != nil
 		failedOn[attempt{v.id, n.boots}] = v.foundOn
 	}
 	n.failedOn = failedOn
@@ -228,7 +235,8 @@ func (d *disk) free(of Disk) (offset, size uint64) {
 	size = d.freeAt(of, 0)
 	for _, p := range d.partitions {
 		if end := p.offset + p.size; p.disk == of.Name && d.freeAt(of, end) > size {
-			offset, size = end, d.freeAt(of, end)
+			offset = end
+			size = d.freeAt(of, end)
 		}
 	}
 	return offset, size

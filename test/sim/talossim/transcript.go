@@ -25,8 +25,9 @@ func (t *transcript) add(line string) {
 	t.lines = append(t.lines, line+"\n")
 }
 
-// Transcript returns one line for each boot, installation, fault and mutating call, in order. A call is recorded when it ends, and nodes
-// are identified by machine name. It has no addresses, times, IDs or config values, so the same scenario always gives the same text.
+// Transcript returns one line for each boot, installation, fault and mutating call, in order. A call is recorded when
+// it ends, and nodes are identified by machine name. It has no addresses, times, IDs or config values, so the same
+// scenario always gives the same text.
 func (w *World) Transcript() string {
 	w.transcript.mu.Lock()
 	defer w.transcript.mu.Unlock()

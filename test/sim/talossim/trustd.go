@@ -11,9 +11,9 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/secrets"
 )
 
-// apiSecrets are what a node's API works with. A control-plane node derives them from its config. A worker gets them from trustd on a
-// control-plane node, whose accepted CAs replace its own. Source: Talos, internal/app/machined/pkg/controllers/secrets/api.go and
-// internal/app/trustd/internal/reg.
+// apiSecrets are what a node's API works with. A control-plane node derives them from its config. A worker gets them
+// from trustd on a control-plane node, whose accepted CAs replace its own. Source: Talos,
+// internal/app/machined/pkg/controllers/secrets/api.go and internal/app/trustd/internal/reg.
 type apiSecrets struct {
 	ca       *x509.CertificateAuthority
 	server   *x509.KeyPair
@@ -57,8 +57,8 @@ func (b *boot) obtainCertificate() (bool, error) {
 	return true, nil
 }
 
-// renewCertificate follows a change of the config's CAs. Until it succeeds, the node keeps its certificate and its accepted CAs. apid then
-// closes its connections to other nodes. Source: Talos, internal/app/apid/service.go.
+// renewCertificate follows a change of the config's CAs. Until it succeeds, the node keeps its certificate and its
+// accepted CAs. apid then closes its connections to other nodes. Source: Talos, internal/app/apid/service.go.
 func (b *boot) renewCertificate() {
 	changed := b.node.world.nextChange()
 	if obtained, err := b.obtainCertificate(); obtained || err != nil {
@@ -82,8 +82,8 @@ func (w *World) nextChange() <-chan struct{} {
 	return w.changed
 }
 
-// trustd returns the secrets of a running control-plane node whose certificate is from a trusted CA, or nil. A real worker may reach any
-// of them. This one reaches the oldest.
+// trustd returns the secrets of a running control-plane node whose certificate is from a trusted CA, or nil. A real
+// worker may reach any of them. This one reaches the oldest.
 func (w *World) trustd(trusted [][]byte) *apiSecrets {
 	for _, n := range w.Nodes() {
 		b := n.current()

@@ -30,10 +30,11 @@ const drainTimeout = 5 * time.Minute
 // drainInterval is the retry interval for an eviction that a disruption budget blocks.
 const drainInterval = 100 * time.Millisecond
 
-// Upgrade implements the legacy MachineService call, which validates and then performs the whole Talos upgrade. The node's data is always
-// kept. The request's Preserve flag only skips the etcd health check, as Force does.
+// Upgrade implements the legacy MachineService call, which validates and then performs the whole Talos upgrade. The
+// node's data is always kept. The request's Preserve flag only skips the etcd health check, as Force does.
 func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRequest) (*machine.UpgradeResponse, error) {
-	b, n := s.boot, s.boot.node
+	b := s.boot
+	n := s.boot.node
 	remark(ctx).say("image=%s", request.GetImage())
 	if request.GetStage() {
 		return nil, notSimulated("a staged upgrade")
@@ -69,8 +70,8 @@ func (s *machineService) Upgrade(ctx context.Context, request *machine.UpgradeRe
 	return &machine.UpgradeResponse{Messages: []*machine.Upgrade{{Ack: "Upgrade request received"}}}, nil
 }
 
-// preflight runs the installer's checks before it touches the disk: the upgrade path from the running Talos, and the active config.
-// Source: Talos, cmd/installer/pkg/install, PreflightChecks.
+// preflight runs the installer's checks before it touches the disk: the upgrade path from the running Talos, and the
+// active config. Source: Talos, cmd/installer/pkg/install, PreflightChecks.
 func (n *Node) preflight(ctx context.Context, image osImage, from *boot) error {
 	if err := checkUpgradePath(from.image.version, image.version); err != nil {
 		return err
@@ -82,7 +83,8 @@ func (n *Node) preflight(ctx context.Context, image osImage, from *boot) error {
 	return err
 }
 
-// checkUpgradePath uses machinery's tables. For a newer release, it follows Talos 1.15, which upgrades from two minor versions before.
+// checkUpgradePath uses machinery's tables. For a newer release, it follows Talos 1.15, which upgrades from two minor
+// versions before.
 func checkUpgradePath(from, to version.Talos) error {
 	if to.Minor() > version.Newest().Talos().Minor() {
 		if from.Minor()+2 < to.Minor() {
@@ -110,7 +112,8 @@ func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (c
 	if n.options.UKI && image.version.Since("v1.14.0") {
 		n.disk.next = n.entry // sd-boot's installer keeps the booted entry instead of the default.
 	}
-	n.disk.slots[1-n.disk.next], n.disk.fallback = osImage{}, -1
+	n.disk.slots[1-n.disk.next] = osImage{}
+	n.disk.fallback = -1
 	n.mu.Unlock()
 	select {
 	case <-time.After(n.Faults().InstallTakes):
@@ -138,8 +141,9 @@ func (n *Node) installUpgrade(ctx context.Context, image osImage, from *boot) (c
 	return 0, nil
 }
 
-// validateEtcdForUpgrade is the legacy upgrade's etcd check: all members must be started and healthy, and there must not be exactly two.
-// Source: Talos, internal/app/machined/internal/server, Upgrade; internal/pkg/etcd, ValidateForUpgrade.
+// validateEtcdForUpgrade is the legacy upgrade's etcd check: all members must be started and healthy, and there must
+// not be exactly two. Source: Talos, internal/app/machined/internal/server, Upgrade; internal/pkg/etcd,
+// ValidateForUpgrade.
 func (b *boot) validateEtcdForUpgrade(ctx context.Context) error {
 	etcd := b.node.member()
 	if etcd == nil {
@@ -163,8 +167,9 @@ func (b *boot) validateEtcdForUpgrade(ctx context.Context) error {
 	return nil
 }
 
-// cordonAndDrain is the first step of a legacy upgrade or a shutdown. It cordons the Node, with an annotation that lets the next boot
-// uncordon it, and evicts its pods except mirror, DaemonSet and unmanaged ones. Source: Talos, pkg/kubernetes, CordonAndDrain.
+// cordonAndDrain is the first step of a legacy upgrade or a shutdown. It cordons the Node, with an annotation that lets
+// the next boot uncordon it, and evicts its pods except mirror, DaemonSet and unmanaged ones. Source: Talos,
+// pkg/kubernetes, CordonAndDrain.
 func (b *boot) cordonAndDrain(ctx context.Context) error {
 	if !b.hasRegistered() {
 		return nil

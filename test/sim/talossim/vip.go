@@ -11,8 +11,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/resources/network"
 )
 
-// campaign moves the node to the end of the election queue for the virtual IP. It is called when etcd starts, and when the node gives up
-// the virtual IP. Source: Talos, internal/app/machined/pkg/controllers/network/operator/vip.go.
+// campaign moves the node to the end of the election queue for the virtual IP. It is called when etcd starts, and when
+// the node gives up the virtual IP. Source: Talos, internal/app/machined/pkg/controllers/network/operator/vip.go.
 func (b *boot) campaign() {
 	if len(b.config().NetworkVirtualIPConfigs()) > 0 && b.node.EtcdRuns() {
 		b.ticket.Store(b.node.world.tickets.Add(1))
@@ -20,8 +20,8 @@ func (b *boot) campaign() {
 	}
 }
 
-// forgetPodStatus clears the static pods' status, as Talos does when the kubelet stops. If that removes the API server's status, a node
-// that holds the virtual IP gives it up.
+// forgetPodStatus clears the static pods' status, as Talos does when the kubelet stops. If that removes the API
+// server's status, a node that holds the virtual IP gives it up.
 func (b *boot) forgetPodStatus() {
 	_, hadStatus := b.reportedPods()[k8s.APIServerID]
 	b.mu.Lock()
@@ -40,8 +40,8 @@ func (w *World) publishVIP() {
 	}
 }
 
-// VIPHolder returns the node that holds the virtual IP, or nil. A holder that has left etcd cannot resign from the election, so no other
-// node gets the virtual IP until the holder goes down.
+// VIPHolder returns the node that holds the virtual IP, or nil. A holder that has left etcd cannot resign from the
+// election, so no other node gets the virtual IP until the holder goes down.
 func (w *World) VIPHolder() *Node {
 	var first *boot
 	for _, n := range w.Nodes() {

@@ -50,11 +50,12 @@ func (n *Node) wipeDevice(name string, dropPartition bool) error {
 	}
 	p := &n.disk.partitions[i]
 	etcdOnEphemeral := n.disk.partition(constants.EtcdDataVolumeID) == nil
-	holdsEtcd := p.volume == constants.EtcdDataVolumeID || p.volume == constants.EphemeralPartitionLabel && etcdOnEphemeral
+	holdsEtcd := p.volume == constants.EtcdDataVolumeID || (p.volume == constants.EphemeralPartitionLabel && etcdOnEphemeral)
 	if holdsEtcd && n.etcd != nil {
 		_ = n.etcd.wipe() // if files are left, the next start fails on them
 	}
-	p.filesystem, p.keys = block.FilesystemTypeNone, nil
+	p.filesystem = block.FilesystemTypeNone
+	p.keys = nil
 	if dropPartition {
 		n.disk.partitions = slices.Delete(n.disk.partitions, i, i+1)
 	}

@@ -26,41 +26,42 @@ import (
 
 // Options are the settings shared by a world's nodes. The zero value suits most tests.
 type Options struct {
-	// Schematics maps Image Factory schematic IDs to their system extensions, such as siderolabs/iscsi-tools. An unlisted schematic has
-	// none.
+	// Schematics maps Image Factory schematic IDs to their system extensions, such as siderolabs/iscsi-tools. An unlisted
+	// schematic has none.
 	Schematics map[string][]string
 
 	// MissingImages are references that no registry has: pulling one fails with NotFound.
 	MissingImages []string
 
-	// Full gives control-plane nodes a real etcd member and API server, clusters a controller manager, and all nodes a fake kubelet.
-	// Without it, etcd is a model and there is no Kubernetes. In virtual time, where no other process can run, it stands for Kubernetes.
+	// Full gives control-plane nodes a real etcd member and API server, clusters a controller manager, and all nodes a
+	// fake kubelet. Without it, etcd is a model and there is no Kubernetes. In virtual time, where no other process can
+	// run, it stands for Kubernetes.
 	Full bool
 
-	// Kubernetes gives clusters without Full the in-memory API of package kubesim. Each control-plane node serves it while its etcd has
-	// quorum, and each node has a fake kubelet.
+	// Kubernetes gives clusters without Full the in-memory API of package kubesim. Each control-plane node serves it while
+	// its etcd has quorum, and each node has a fake kubelet.
 	Kubernetes bool
 
-	// NodeMonitorGrace is how long the in-memory Kubernetes waits for a kubelet's heartbeat before it sets the Node's conditions to
-	// Unknown. Default: Kubernetes' 50 seconds.
+	// NodeMonitorGrace is how long the in-memory Kubernetes waits for a kubelet's heartbeat before it sets the Node's
+	// conditions to Unknown. Default: Kubernetes' 50 seconds.
 	NodeMonitorGrace time.Duration
 
 	// DrainTimeout is how long a full-fidelity node waits for the pods that it evicts. Default: Talos' five minutes.
 	DrainTimeout time.Duration
 
-	// Dir holds the data and logs of full-fidelity components, in one directory per node. Default: a temporary directory that Close
-	// removes.
+	// Dir holds the data and logs of full-fidelity components, in one directory per node. Default: a temporary directory
+	// that Close removes.
 	Dir string
 
 	// Hosts limits the number of machines. A new machine reuses the address and system UUID of a destroyed one. Zero means no limit.
 	Hosts int
 
-	// Keep stores each machine in Dir, so that Restore can recreate it in a later process. The data of a real etcd member survives too, but
-	// the state of the in-process etcd model does not.
+	// Keep stores each machine in Dir, so that Restore can recreate it in a later process. The data of a real etcd member
+	// survives too, but the state of the in-process etcd model does not.
 	Keep bool
 
-	// Network replaces sockets, which would stop the clock of a testing/synctest bubble. The nodes then have the addresses 127.1.0.1,
-	// 127.1.0.2 and so on. It works neither with Full nor with NewEndpoint.
+	// Network replaces sockets, which would stop the clock of a testing/synctest bubble. The nodes then have the addresses
+	// 127.1.0.1, 127.1.0.2 and so on. It works neither with Full nor with NewEndpoint.
 	Network Network
 
 	// WrapAPI changes how the in-memory API server of a node responds. It may be nil.
@@ -96,8 +97,8 @@ type World struct {
 	numbered int
 	// clusters holds the etcd clusters, by etcd CA.
 	clusters map[string]*etcdCluster
-	// authorities holds the Talos CAs whose key a running control-plane node has, by certificate. A worker gets its certificate from such a
-	// node, so it has no API until one exists.
+	// authorities holds the Talos CAs whose key a running control-plane node has, by certificate. A worker gets its
+	// certificate from such a node, so it has no API until one exists.
 	authorities map[string]*x509.CertificateAuthority
 	// managers holds the boot that runs each cluster's controller manager, by cluster CA.
 	managers map[string]*boot
@@ -131,7 +132,8 @@ func New(options Options) (*World, error) {
 	}
 	inMemory := kubesim.Options{NodeMonitorGrace: options.NodeMonitorGrace}
 	if options.Full && tier.Virtual {
-		w.options.Full, w.options.Kubernetes = false, true
+		w.options.Full = false
+		w.options.Kubernetes = true
 		if err := os.MkdirAll(w.auditDir(), 0o700); err != nil {
 			return nil, fmt.Errorf("simulated nodes: %w", err)
 		}
@@ -201,7 +203,8 @@ func (w *World) Nodes() []*Node {
 	return slices.Clone(w.nodes)
 }
 
-// AuditLogs returns the audit log files of the full-fidelity API servers. Those of destroyed machines are kept, as if shipped elsewhere.
+// AuditLogs returns the audit log files of the full-fidelity API servers. Those of destroyed machines are kept, as if
+// shipped elsewhere.
 func (w *World) AuditLogs() ([]string, error) {
 	if w.options.Dir == "" {
 		return nil, nil
@@ -209,8 +212,8 @@ func (w *World) AuditLogs() ([]string, error) {
 	return filepath.Glob(filepath.Join(w.auditDir(), "*.log"))
 }
 
-// auditDir returns the directory for the API servers' audit logs. Its name is not a valid node name, so it cannot collide with a node's
-// directory.
+// auditDir returns the directory for the API servers' audit logs. Its name is not a valid node name, so it cannot
+// collide with a node's directory.
 func (w *World) auditDir() string { return filepath.Join(w.options.Dir, ".audit") }
 
 func (w *World) auditLog(n *Node) string { return filepath.Join(w.auditDir(), n.Name()+".log") }
@@ -248,7 +251,8 @@ func (w *World) claimManager(ctx context.Context, key string, b *boot) bool {
 		if w.managers[key] == nil {
 			w.managers[key] = b
 		}
-		mine, changed := w.managers[key] == b, w.changed
+		mine := w.managers[key] == b
+		changed := w.changed
 		w.mu.Unlock()
 		if mine {
 			return true
@@ -297,7 +301,8 @@ func (w *World) wake() {
 	}
 }
 
-// announce makes a Talos CA's key available for signing workers' certificates, which simulates trustd starting on a control-plane node.
+// announce makes a Talos CA's key available for signing workers' certificates, which simulates trustd starting on a
+// control-plane node.
 func (w *World) announce(ca *x509.CertificateAuthority) {
 	w.mu.Lock()
 	w.authorities[fingerprint(ca.CrtPEM)] = ca
@@ -316,7 +321,8 @@ func (w *World) knows(certificate []byte) bool {
 func (w *World) authority(ctx context.Context, certificate []byte) (*x509.CertificateAuthority, error) {
 	for {
 		w.mu.Lock()
-		ca, changed := w.authorities[fingerprint(certificate)], w.changed
+		ca := w.authorities[fingerprint(certificate)]
+		changed := w.changed
 		w.mu.Unlock()
 		if ca != nil {
 			return ca, nil

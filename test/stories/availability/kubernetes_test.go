@@ -17,7 +17,8 @@ import (
 
 func upgradeInPlace(c *bubble.Cluster, version string) {
 	c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
-		tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = version, controlplanev1.InPlaceRollout
+		tcp.Spec.Version = version
+		tcp.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 	})
 }
 

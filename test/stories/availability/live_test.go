@@ -70,8 +70,10 @@ type availability struct {
 }
 
 func availabilityDuring(c *bubble.Cluster, change func()) availability {
-	nodes, stopped := c.Nodes("cp"), map[*talossim.Node]bool{}
-	result, results := availability{fewestServing: len(nodes)}, make(chan availability, 1)
+	nodes := c.Nodes("cp")
+	stopped := map[*talossim.Node]bool{}
+	result := availability{fewestServing: len(nodes)}
+	results := make(chan availability, 1)
 
 	ctx, stop := context.WithCancel(c.Ctx)
 	defer stop()
@@ -82,7 +84,8 @@ func availabilityDuring(c *bubble.Cluster, change func()) availability {
 
 			for _, node := range nodes {
 				if !node.ServesAPI() {
-					stopped[node], result.vipOutage = true, result.vipOutage || node.HoldsVIP()
+					stopped[node] = true
+					result.vipOutage = result.vipOutage || node.HoldsVIP()
 				}
 			}
 		}

@@ -11,8 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/bubble"
 )
 
-// A volume has its only replica on w1, so each reboot of w1 evicts it first. The bubble requires that it stays readable, and that a locked
-// node is never rebooted. In the end, both workers must be up to date and accept replicas.
+// A volume has its only replica on w1, so each reboot of w1 evicts it first. The bubble requires that it stays
+// readable, and that a locked node is never rebooted. In the end, both workers must be up to date and accept replicas.
 func TestRandomSequencesOfAbortsLocksAndEvictionsConverge(t *testing.T) {
 	shape := bubble.EvictsReplicas
 	shape.Workers = 2

@@ -46,7 +46,8 @@ func TestKubernetesUpgradeWaitsForItsImagesAndNeedsNoReboot(t *testing.T) {
 
 		c.Node("cp1").SetFaults(talossim.Faults{ImageMissing: kubelet})
 		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
-			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = bubble.KubernetesNext, controlplanev1.InPlaceRollout
+			tcp.Spec.Version = bubble.KubernetesNext
+			tcp.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 		})
 		c.Reports(bubble.Postponed, "failed to pull", kubelet)
 		c.Expect(c.Node("cp1").CallCount("ApplyConfiguration")).To(BeZero())

@@ -83,7 +83,9 @@ func TestForeignCAIsDetectedAndCanBeImported(t *testing.T) {
 		bundle, _, err := secrets.FromSecret(foreign, clock.RealClock{})
 		bubble.Must(err)
 
-		from, to, encode := bubble.Bundle().Certs.OS, bundle.Certs.OS, base64.StdEncoding.EncodeToString
+		from := bubble.Bundle().Certs.OS
+		to := bundle.Certs.OS
+		encode := base64.StdEncoding.EncodeToString
 		replaceCA := strings.NewReplacer(encode(from.Crt), encode(to.Crt), encode(from.Key), encode(to.Key))
 
 		for _, name := range []string{"w1", "cp1"} {

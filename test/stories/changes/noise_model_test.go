@@ -179,7 +179,8 @@ func (c *noisyCluster) schedule() {
 	byName := map[string]*noisyNode{}
 
 	for i, n := range c.nodes {
-		input.Machines[i], byName[n.Name] = n.Machine, n
+		input.Machines[i] = n.Machine
+		byName[n.Name] = n
 	}
 
 	c.verdict = rolloutwatch.Watch(input.Cluster, c.verdict.Symptoms)
@@ -205,10 +206,14 @@ func (c *noisyCluster) assess(n *noisyNode, takeBack bool) nodeops.Assessment {
 
 	switch {
 	case n.active == "old":
-		a.Work, a.TakenBack = c.work, takeBack
+		a.Work = c.work
+		a.TakenBack = takeBack
 	case takeBack:
 		a.Work = c.work
-		a.Work.Key, a.Work.Signature, a.Work.Purpose, a.Work.ConfigHash = "old", "old", nodeops.PurposeTakeBack, nodeops.Hash([]byte("old"))
+		a.Work.Key = "old"
+		a.Work.Signature = "old"
+		a.Work.Purpose = nodeops.PurposeTakeBack
+		a.Work.ConfigHash = nodeops.Hash([]byte("old"))
 	}
 
 	return a
@@ -224,7 +229,8 @@ func (c *noisyCluster) observe(n *noisyNode) steps.Operation {
 	o.Assessment = c.assess(n, o.TakesBack())
 
 	if c.past(n.reclaimAt) {
-		o.Node, o.Unreachable = nodeops.Node{}, n.Unhealthy
+		o.Node = nodeops.Node{}
+		o.Unreachable = n.Unhealthy
 	}
 
 	switch reads := o.Reads(); {
@@ -243,7 +249,10 @@ func (c *noisyCluster) operate(n *noisyNode) {
 
 	switch try, tries := d.Action.(steps.Try); {
 	case tries:
-		o.State, n.active, n.undoAt, n.harmAt = d.State, string(d.State.Record.Work.Key), c.now.Add(try.Timeout), c.after(0, o.Timing.Settle)
+		o.State = d.State
+		n.active = string(d.State.Record.Work.Key)
+		n.undoAt = c.now.Add(try.Timeout)
+		n.harmAt = c.after(0, o.Timing.Settle)
 
 		if c.harm == nodeNotReady {
 			n.harmAt = c.after(0, 2*time.Minute)
@@ -251,7 +260,8 @@ func (c *noisyCluster) operate(n *noisyNode) {
 	case d.Action == steps.Confirm{}:
 		n.persistent = n.active
 	case d.Action == steps.Undo{}, d.Action == steps.Revert{}:
-		n.active, n.persistent = "old", "old"
+		n.active = "old"
+		n.persistent = "old"
 	}
 
 	if d.Action != nil {
@@ -278,8 +288,10 @@ func (c *noisyCluster) availability(n *noisyNode) workload.Availability {
 
 func (c *noisyCluster) replicaSet(name string) *appsv1.ReplicaSet {
 	set := &appsv1.ReplicaSet{ObjectMeta: bubble.InDefault(name)}
-	set.Generation, set.Status.Replicas = 1+c.edits[name], int32(len(c.nodes))
-	set.Spec.Replicas, set.Spec.Selector = &set.Status.Replicas, &metav1.LabelSelector{MatchLabels: set.Labels}
+	set.Generation = 1 + c.edits[name]
+	set.Status.Replicas = int32(len(c.nodes))
+	set.Spec.Replicas = &set.Status.Replicas
+	set.Spec.Selector = &metav1.LabelSelector{MatchLabels: set.Labels}
 
 	for _, n := range c.nodes {
 		if !c.now.Before(n.downUntil[name]) {
@@ -296,13 +308,15 @@ func (c *noisyCluster) pods(selector fields.Selector) *corev1.PodList {
 
 	for _, n := range c.nodes {
 		for _, app := range applications {
-			node, condition := n.Name, corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionFalse}
+			node := n.Name
+			condition := corev1.PodCondition{Type: corev1.PodReady, Status: corev1.ConditionFalse}
 
 			switch {
 			case !c.now.Before(n.downUntil[app.name]):
 				condition.Status = corev1.ConditionTrue
 			case app.pending, app.name == victim && c.harm == podDoesNotFit:
-				node, condition.Type = "", corev1.PodScheduled
+				node = ""
+				condition.Type = corev1.PodScheduled
 			}
 
 			if onlyWanted && node != wanted {
@@ -311,7 +325,8 @@ func (c *noisyCluster) pods(selector fields.Selector) *corev1.PodList {
 
 			pod := corev1.Pod{ObjectMeta: bubble.InDefault(app.name)}
 			pod.OwnerReferences = []metav1.OwnerReference{{APIVersion: "apps/v1", Kind: nodeops.KindReplicaSet, Name: app.name, Controller: new(true)}}
-			pod.Spec.NodeName, pod.Status.Conditions = node, []corev1.PodCondition{condition}
+			pod.Spec.NodeName = node
+			pod.Status.Conditions = []corev1.PodCondition{condition}
 			list.Items = append(list.Items, pod)
 		}
 	}

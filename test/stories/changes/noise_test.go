@@ -49,7 +49,8 @@ func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
 
 	for seed := range tier.Pick[uint64](800, 8000) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		work, effect := bubble.Pick(random, label, sysctl, sysctl, link, kubelet, kubelet), noHarm
+		work := bubble.Pick(random, label, sysctl, sysctl, link, kubelet, kubelet)
+		effect := noHarm
 
 		if !work.Contained && random.IntN(4) == 0 {
 			effect = bubble.Pick(random, podNotReady, podDoesNotFit, podNeverReturns, nodeNotReady)
@@ -60,7 +61,8 @@ func TestHarmIsTakenBackAndNoiseStopsFewChanges(t *testing.T) {
 			t.Fatalf("seed %d: the rollout never ends", seed)
 		}
 
-		failure, changed := c.failure, c.changed()
+		failure := c.failure
+		changed := c.changed()
 
 		switch {
 		case effect != noHarm && (failure == "" || changed > 0):

@@ -24,7 +24,8 @@ func TestLostQuorumReturnsWhenThePatchIsDeleted(t *testing.T) {
 		bubble.Must(errors.Join(c.Node("cp1").Crash(c.Ctx), c.Node("cp2").Crash(c.Ctx)))
 		c.Reports(controlplanev1.EndpointDownReason)
 
-		// All three nodes go back at once. Without delays, the first one would start an API server between the check and the call of another.
+		// All three nodes go back at once. Without delays, the first one would start an API server between the check and the
+		// call of another.
 		for _, node := range c.Nodes("cp") {
 			node.UseDelays(2)
 		}
@@ -203,9 +204,11 @@ func TestRandomSequencesRestoreQuorumOnceAHarmfulPatchIsDeleted(t *testing.T) {
 	})
 }
 
-// survives restarts nodes and the manager while a patch named harm exists. Once it is deleted, each node must return to its config and keep it.
+// survives restarts nodes and the manager while a patch named harm exists. Once it is deleted, each node must return to
+// its config and keep it.
 func survives(c *bubble.Cluster, random *rand.Rand, harm func()) {
-	before, returned := map[*talossim.Node][]byte{}, map[*talossim.Node]bool{}
+	before := map[*talossim.Node][]byte{}
+	returned := map[*talossim.Node]bool{}
 	for _, node := range c.Nodes("") {
 		before[node] = node.Config()
 	}

@@ -17,7 +17,8 @@ func runManagerOn(c *bubble.Cluster, node string) {
 	pod := c.AddPod("manager", node)
 
 	c.RestartManagerWith(func(r *nodeoperations.Reconciler) {
-		r.Pod, r.LeaderLease = corev1.ObjectReference{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}, "system/leader"
+		r.Pod = corev1.ObjectReference{Namespace: pod.Namespace, Name: pod.Name, UID: pod.UID}
+		r.LeaderLease = "system/leader"
 	})
 	c.RunUntil("the plan names the manager's Lease", func() bool { return c.Plan().Leader == "system/leader" })
 }

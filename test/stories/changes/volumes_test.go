@@ -29,7 +29,9 @@ var dataDisks = []talossim.Disk{
 
 func createStorage(c *bubble.Cluster, machines, selector string) {
 	object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: "longhorn", Generation: 1}}
-	object.Spec.ClusterName, object.Spec.MachineSelector, object.Spec.Preset = bubble.ClusterName, c.Selector(machines), bootstrapv1.StoragePresetLonghornV1
+	object.Spec.ClusterName = bubble.ClusterName
+	object.Spec.MachineSelector = c.Selector(machines)
+	object.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
 	object.Spec.Volume = bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: selector, MaxSize: "40GB"}
 	c.Create(object)
 }
@@ -64,7 +66,8 @@ var volumeStories = map[string]bubble.Story{
 		c.Converge()
 
 		editStorage(c, func(spec *bootstrapv1.TalosStorageSpec) {
-			spec.Volume.Grow, spec.Volume.MaxSize = bootstrapv1.Enabled, "80GB"
+			spec.Volume.Grow = bootstrapv1.Enabled
+			spec.Volume.MaxSize = "80GB"
 		})
 		c.Converge()
 

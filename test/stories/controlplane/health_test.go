@@ -119,7 +119,8 @@ func loseStatus(p *bubble.ControlPlane) {
 	p.KillManager()
 	p.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) { tcp.Status = controlplanev1.TalosControlPlaneStatus{} })
 	p.EditMachines("", func(m *clusterv1.Machine) {
-		m.Status.Conditions, m.Status.NodeRef = nil, clusterv1.MachineNodeReference{}
+		m.Status.Conditions = nil
+		m.Status.NodeRef = clusterv1.MachineNodeReference{}
 	})
 }
 

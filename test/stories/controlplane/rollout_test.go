@@ -52,11 +52,13 @@ func TestControlPlaneScalesToFiveAndBackToOne(t *testing.T) {
 
 func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
-		old, most := p.Names(), 4
+		old := p.Names()
+		most := 4
 		p.EachTick(func() { p.Expect(len(p.Machines())).To(BeNumerically("<=", most)) })
 
 		setVersion(p, bubble.KubernetesNext)
-		old, most = replaced(p, old), 3
+		old = replaced(p, old)
+		most = 3
 		p.Expect(p.Machines()).To(HaveEach(HaveField("Spec.Version", bubble.KubernetesNext)))
 
 		p.Change(withoutSurge)
@@ -69,7 +71,8 @@ func TestRolloutReplacesMachinesOneByOne(t *testing.T) {
 func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
 	bubble.RunControlPlane(t, 1, func(p *bubble.ControlPlane) {
 		p.Change(func(s *spec) {
-			s.Rollout.Strategy.Type, s.Version = controlplanev1.OnDeleteRollout, bubble.KubernetesNext
+			s.Rollout.Strategy.Type = controlplanev1.OnDeleteRollout
+			s.Version = bubble.KubernetesNext
 		})
 		p.Plans(controlplanev1.PlanOnDeleteReason, "cp1")
 		p.Holds("cp1")
@@ -83,7 +86,8 @@ func TestOnDeleteKeepsOutdatedMachinesUntilDeleted(t *testing.T) {
 		p.Expect(p.Watch.Left("cp1")).To(BeTrue())
 
 		p.Change(func(s *spec) {
-			s.Rollout.Strategy.Type, s.Rollout.After = controlplanev1.RollingUpdateRollout, metav1.NewTime(time.Now().Add(2*time.Minute))
+			s.Rollout.Strategy.Type = controlplanev1.RollingUpdateRollout
+			s.Rollout.After = metav1.NewTime(time.Now().Add(2 * time.Minute))
 		})
 		p.Holds(second)
 		p.Gone(second)
@@ -115,7 +119,8 @@ func TestFailedUpgradeCanBeReverted(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
-				old, version := p.Names(), p.Object().Spec.Version
+				old := p.Names()
+				version := p.Object().Spec.Version
 
 				p.UseTemplate(bubble.FirstTemplate, faulty(test.faults))
 				setVersion(p, bubble.KubernetesNext)
@@ -169,7 +174,8 @@ func TestControlPlaneScalesUpWithoutANetworkPlugin(t *testing.T) {
 	})
 }
 
-// An extension's service waits for a missing device. On a node that has booted, that blocks nothing. A new one never finishes booting.
+// An extension's service waits for a missing device. On a node that has booted, that blocks nothing. A new one never
+// finishes booting.
 //
 // contract: a Talos problem stops a rollout at its first machine, but does not block the correction.
 func TestExtensionServiceThatBlocksBootStopsTheRolloutUntilFixed(t *testing.T) {

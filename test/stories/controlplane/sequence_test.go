@@ -12,8 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// The user scales, rolls out and deletes, while the manager restarts and nodes are unreachable for a while. At most one Machine is deleted
-// by hand, because a second one would be a second disruption.
+// The user scales, rolls out and deletes, while the manager restarts and nodes are unreachable for a while. At most one
+// Machine is deleted by hand, because a second one would be a second disruption.
 func TestRandomSequencesKeepQuorumAndSettle(t *testing.T) {
 	bubble.EachSeed(t, func(t *testing.T, random *rand.Rand) {
 		bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {

@@ -106,7 +106,8 @@ var situations = map[string]situation{
 	},
 }
 
-// addThird scales a control plane of one to three, and returns the name of the last Machine, which alone has the template's faults.
+// addThird scales a control plane of one to three, and returns the name of the last Machine, which alone has the
+// template's faults.
 func addThird(p *bubble.ControlPlane, template bubble.Template) string {
 	p.UseTemplate(bubble.FirstTemplate, bubble.Template{SharedAddress: template.SharedAddress})
 	p.Scale(3)
@@ -146,7 +147,8 @@ func healthReport(p *bubble.ControlPlane) string {
 	var pairs []string
 
 	for i, machine := range p.Names() {
-		name, node := []string{"first", "second", "odd"}[i], p.Node(machine)
+		name := []string{"first", "second", "odd"}[i]
+		node := p.Node(machine)
 		pairs = append(pairs, machine, name, node.Address()+":50000", "ADDRESS-"+name, node.Address(), "ADDRESS-"+name)
 
 		for _, member := range p.Etcd().Members {

@@ -48,7 +48,8 @@ func TestCanaryStopsARolloutForHarmThatOnlyANewPodShows(t *testing.T) {
 			}
 
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-				spec.MaxUnavailableWorkers, spec.CanaryPod.TimeoutSeconds = new(intstr.FromString("100%")), 20
+				spec.MaxUnavailableWorkers = new(intstr.FromString("100%"))
+				spec.CanaryPod.TimeoutSeconds = 20
 			})
 			c.SetTalos("w", bubble.TalosNext)
 			c.Stops("Machine w1", "cannot attach and write a volume of StorageClass longhorn")

@@ -28,7 +28,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// useGate adds a gate that reads a ConfigMap, and returns the function that opens or closes it. The ConfigMap does not exist before that.
+// useGate adds a gate that reads a ConfigMap, and returns the function that opens or closes it. The ConfigMap does not
+// exist before that.
 func useGate(c *bubble.Cluster) (setOpen func(bool)) {
 	c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
 		spec.Gates = []controlplanev1.Gate{{
@@ -45,7 +46,8 @@ func useGate(c *bubble.Cluster) (setOpen func(bool)) {
 
 const gateClosed = controlplanev1.GateClosedReason
 
-// "w" selects all workers. Each story must also end with all nodes up to date, and match the steps and calls in testdata/NAME.golden.
+// "w" selects all workers. Each story must also end with all nodes up to date, and match the steps and calls in
+// testdata/NAME.golden.
 func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"window-closes-during-an-operation": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
@@ -67,7 +69,8 @@ func TestWindowsGatesAndPausesHoldTheNextDisruption(t *testing.T) {
 			c.Reports(gateClosed, "unreadable") // its ConfigMap does not exist yet
 
 			c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-				spec.Gates[0].Object.Name, spec.Gates[0].Object.Selector = "", &metav1.LabelSelector{MatchLabels: bubble.InDefault("ceph").Labels} // by label, not by name
+				spec.Gates[0].Object.Name = ""
+				spec.Gates[0].Object.Selector = &metav1.LabelSelector{MatchLabels: bubble.InDefault("ceph").Labels} // by label, not by name
 			})
 			setOpen(false)
 			c.Reports(gateClosed, "Ceph is degraded")
@@ -169,7 +172,8 @@ func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 		c.RestartManagerWith(func(r *nodeoperations.Reconciler) { r.SnapshotRoot = directory })
 
 		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
-			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = bubble.KubernetesNext, controlplanev1.InPlaceRollout
+			tcp.Spec.Version = bubble.KubernetesNext
+			tcp.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 			tcp.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
 			tcp.Spec.NodeOperations.EtcdSnapshot = controlplanev1.EtcdSnapshotSpec{Mode: controlplanev1.SnapshotBeforeUpgrade, Directory: "/elsewhere"} // outside SnapshotRoot
 		})
@@ -218,7 +222,8 @@ func TestScheduledSnapshotsAreTakenWhenTheyAreDue(t *testing.T) {
 
 func TestTalosCAIsRotatedInThreePhases(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
-		keeper, oldCA := c.Keeper(), base64.StdEncoding.EncodeToString(bubble.Bundle().Certs.OS.Crt)
+		keeper := c.Keeper()
+		oldCA := base64.StdEncoding.EncodeToString(bubble.Bundle().Certs.OS.Crt)
 		c.EachTick(func() { nodeopstest.Must(keeper.Keep(c.Ctx, bubble.Get(c, bubble.ClusterName, &clusterv1.Cluster{}))) })
 		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
 			tcp.Annotations[controlplanev1.RotateTalosCAAnnotation] = "first"

@@ -52,7 +52,8 @@ func TestRequestedChangeReachesEachNodeInASafeOrder(t *testing.T) {
 	})
 }
 
-// Repair ends the injected faults. Each story must also end with all nodes up to date, and match the steps and calls in testdata/NAME.golden.
+// Repair ends the injected faults. Each story must also end with all nodes up to date, and match the steps and calls in
+// testdata/NAME.golden.
 func TestInterruptedOrRejectedOperationFinishesOnceItsObstacleIsGone(t *testing.T) {
 	bubble.Tell(t, map[string]bubble.Story{
 		"upgrade-with-the-legacy-call": bubble.Shape{Workers: 1, Talos: "v1.12.11"}.Story(func(c *bubble.Cluster) {

@@ -72,14 +72,16 @@ func addWebPod(c *bubble.Cluster, node string) {
 	container.ReadinessProbe.HTTPGet = &corev1.HTTPGetAction{Scheme: corev1.URISchemeHTTP, Port: intstr.FromInt32(80)}
 
 	pod := &corev1.Pod{Spec: corev1.PodSpec{NodeName: node, Containers: []corev1.Container{container}}}
-	pod.Namespace, pod.Name = metav1.NamespaceSystem, "web"
+	pod.Namespace = metav1.NamespaceSystem
+	pod.Name = "web"
 	bubble.Must(c.Kubernetes.Create(c.Ctx, pod))
 	c.RunFor(2 * bubble.Tick)
 }
 
 func TestChangeThatFailsAProbeOnAWorkerIsUndoneAndReportedWithItsCause(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
-		allowTalosAPI, allowKubeletAndTalosAPI := bubble.AllowPorts("tcp", "50000"), bubble.AllowPorts("tcp", "10250, 50000")
+		allowTalosAPI := bubble.AllowPorts("tcp", "50000")
+		allowKubeletAndTalosAPI := bubble.AllowPorts("tcp", "10250, 50000")
 		allowFlannel := bubble.AllowPorts("udp", "4789")
 
 		addWebPod(c, "w1")

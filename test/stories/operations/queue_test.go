@@ -95,7 +95,8 @@ func (l *lists) beforeGrant(machine string) any {
 
 // within returns a channel with the number of lists from now until a time has passed.
 func (l *lists) within(duration time.Duration) <-chan int64 {
-	before, counted := l.count.Load(), make(chan int64, 1)
+	before := l.count.Load()
+	counted := make(chan int64, 1)
 	time.AfterFunc(duration, func() { counted <- l.count.Load() - before })
 
 	return counted
@@ -130,11 +131,13 @@ func restartCountingLists(c *bubble.Cluster) *lists {
 	return l
 }
 
-// Each patch is a light change, which interrupts nothing. One worker gets it first, the next ones fill all slots, and w9 waits for one.
+// Each patch is a light change, which interrupts nothing. One worker gets it first, the next ones fill all slots, and
+// w9 waits for one.
 func TestQueuedWorkerGetsAFreeSlotUnlessAnythingElseHasChanged(t *testing.T) {
 	bubble.Shape{Workers: queueWorkers}.Run(t, func(c *bubble.Cluster) {
 		listed := restartCountingLists(c)
-		tried, setOpen := countTries(c), useGate(c)
+		tried := countTries(c)
+		setOpen := useGate(c)
 		patch := func(name string) {
 			c.Patch(name, "w", fmt.Sprintf(`{kind: SysctlConfig, sysctlConfig: {params: {vm.%s: "1"}}}`, name))
 		}

@@ -24,7 +24,8 @@ func TestKubernetesUpgradeInPlaceWaitsWhileClientsMayUseARemovedAPI(t *testing.T
 			return map[string]int{"/metrics": http.StatusForbidden}[r.URL.Path]
 		})
 		c.EditControlPlane(func(tcp *controlplanev1.TalosControlPlane) {
-			tcp.Spec.Version, tcp.Spec.Rollout.Strategy.Type = bubble.KubernetesNext, controlplanev1.InPlaceRollout
+			tcp.Spec.Version = bubble.KubernetesNext
+			tcp.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 			tcp.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
 		})
 		c.Reports(bubble.Postponed, "cannot check whether clients use APIs")

@@ -26,8 +26,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// Each seed takes one kind of disruption and one API. At each step, the API stalls from a random request on, for longer than a verdict lasts.
-// Another member or storage node fails meanwhile.
+// Each seed takes one kind of disruption and one API. At each step, the API stalls from a random request on, for longer
+// than a verdict lasts. Another member or storage node fails meanwhile.
 func TestNoDisruptionBeginsOnExpiredFacts(t *testing.T) {
 	var sequences []func(*testing.T, *rand.Rand)
 
@@ -142,10 +142,12 @@ func (s *staller) wait(ctx context.Context, called api) {
 	}
 }
 
-// stall plans a stall, and lets it pass. Unless the node has been disrupted by then, it fails another one during the stall, and repairs it later.
+// stall plans a stall, and lets it pass. Unless the node has been disrupted by then, it fails another one during the
+// stall, and repairs it later.
 func (s *staller) stall(disrupted func() bool, fail func() (repair func())) {
 	s.mu.Lock()
-	s.passing, s.began = s.random.IntN(s.stalled.requests), time.Time{}
+	s.passing = s.random.IntN(s.stalled.requests)
+	s.began = time.Time{}
 	s.mu.Unlock()
 
 	s.c.RunUntil("the stall has outlasted a verdict", func() bool {
@@ -202,9 +204,11 @@ func failStorageNode(c *bubble.Cluster, sim bubble.LonghornSim, name string) (re
 func stallOperations(t *testing.T, stalled api, random *rand.Rand, start func(c *bubble.Cluster, machine string, round int), steps ...nodeops.Step) {
 	t.Helper()
 
-	shape, machine := bubble.ThreeControlPlanes, "cp1"
+	shape := bubble.ThreeControlPlanes
+	machine := "cp1"
 	if random.IntN(2) == 0 {
-		shape, machine = bubble.TwoWorkers, "w1"
+		shape = bubble.TwoWorkers
+		machine = "w1"
 	}
 
 	shape.Run(t, func(c *bubble.Cluster) {
@@ -215,7 +219,8 @@ func stallOperations(t *testing.T, stalled api, random *rand.Rand, start func(c 
 			fail = func() func() { return failStorageNode(c, sim, "w2") }
 		}
 
-		s, node := newStaller(c, stalled, random), c.Node(machine)
+		s := newStaller(c, stalled, random)
+		node := c.Node(machine)
 		s.watch(node)
 
 		for round, step := range steps {
@@ -245,7 +250,8 @@ func stallUpgrades(t *testing.T, stalled api, random *rand.Rand) {
 		nodeops.StepPull, nodeops.StepPrepare, nodeops.StepDrain, nodeops.StepStopStorage, nodeops.StepInstall, nodeops.StepRecheck)
 }
 
-// stallEtcdRemovals deletes two control-plane Machines. The stalls begin during the drain of the first, and at the deletion hook of the second.
+// stallEtcdRemovals deletes two control-plane Machines. The stalls begin during the drain of the first, and at the
+// deletion hook of the second.
 func stallEtcdRemovals(t *testing.T, stalled api, random *rand.Rand) {
 	t.Helper()
 
@@ -266,12 +272,14 @@ func stallEtcdRemovals(t *testing.T, stalled api, random *rand.Rand) {
 	})
 }
 
-// stallEvacuations deletes two workers with a replica. The stalls begin before the eviction of the first, and at the end of the second's.
+// stallEvacuations deletes two workers with a replica. The stalls begin before the eviction of the first, and at the
+// end of the second's.
 func stallEvacuations(t *testing.T, stalled api, random *rand.Rand) {
 	t.Helper()
 
 	bubble.Shape{Workers: 3}.Run(t, func(c *bubble.Cluster) {
-		sim, s := c.InstallLonghorn("cp1", []string{"cp1", "w1"}), newStaller(c, stalled, random)
+		sim := c.InstallLonghorn("cp1", []string{"cp1", "w1"})
+		s := newStaller(c, stalled, random)
 
 		hooks := func(m *clusterv1.Machine) (count int) {
 			for _, hook := range []string{controlplanev1.StoragePreDrainHookAnnotation, controlplanev1.StoragePreTerminateHookAnnotation} {
@@ -290,7 +298,8 @@ func stallEvacuations(t *testing.T, stalled api, random *rand.Rand) {
 					return api.Patch(ctx, object, patch, options...)
 				}
 
-				before, read := hooks(machine), s.storageRead.Load()
+				before := hooks(machine)
+				read := s.storageRead.Load()
 				err := api.Patch(ctx, object, patch, options...)
 				c.Audit.Never(err == nil && hooks(machine) < before && time.Since(*read) > expiry.Limit, "a hook of %s is removed on expired facts", machine.Name)
 

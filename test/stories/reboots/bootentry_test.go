@@ -97,7 +97,8 @@ func TestTalosOwnFallbackLeavesTheDefaultEntryAlone(t *testing.T) {
 func TestTalosCannotFallBackOnceEtcdHasConvertedItsData(t *testing.T) {
 	t.Parallel()
 
-	// The release candidate lets a client remove the fallback. A stable release denies that, and is installed over the previous image.
+	// The release candidate lets a client remove the fallback. A stable release denies that, and is installed over the
+	// previous image.
 	for release, otherEntry := range map[string]string{"v1.14.0-rc.1": previousMinor, "v1.14.7": "v1.14.7"} {
 		t.Run(release, func(t *testing.T) {
 			bubble.Shape{Talos: previousMinor}.Run(t, func(c *bubble.Cluster) {

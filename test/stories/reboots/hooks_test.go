@@ -68,7 +68,8 @@ func (h *hooks) jobs() []batchv1.Job {
 
 func (h *hooks) run() {
 	for _, job := range h.jobs() {
-		hook, node := nodeops.Hook(job.Labels[controlplanev1.HookLabel]), job.Spec.Template.Spec.Containers[0].Env[0].Value
+		hook := nodeops.Hook(job.Labels[controlplanev1.HookLabel])
+		node := job.Spec.Template.Spec.Containers[0].Env[0].Value
 
 		if !h.seen[job.UID] {
 			h.seen[job.UID] = true
@@ -101,7 +102,8 @@ func (h *hooks) checkNewJob(hook nodeops.Hook, node string) {
 
 // repair ends the faults, and deletes the failed Jobs as the plan advises.
 func (h *hooks) repair() {
-	h.fail, h.hang = false, false
+	h.fail = false
+	h.hang = false
 	h.createCronJobs()
 
 	for _, job := range h.jobs() {

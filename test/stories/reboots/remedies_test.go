@@ -38,7 +38,8 @@ type upgradeFailure struct {
 	// reports is a part of the plan once Ichor can get no further by itself.
 	reports string
 
-	// undisturbed is true if the node is neither drained nor rebooted until then, and rolledBack if it serves again on its previous Talos.
+	// undisturbed is true if the node is neither drained nor rebooted until then, and rolledBack if it serves again on its
+	// previous Talos.
 	undisturbed, rolledBack bool
 
 	// evicts is true if the cluster moves replicas before a reboot.
@@ -241,7 +242,7 @@ func followRemedies(c *bubble.Cluster) {
 			})
 		}
 
-		c.RunUntil("the remedy has an effect", func() bool { return !needsUser(c) || c.Plan().Reason != bubble.Stuck && c.Plan().Message != message })
+		c.RunUntil("the remedy has an effect", func() bool { return !needsUser(c) || (c.Plan().Reason != bubble.Stuck && c.Plan().Message != message) })
 		c.RunUntil("the rollout ends or needs the user again", func() bool { return needsUser(c) || c.Plan().Reason == controlplanev1.PlanUpToDateReason })
 
 		if !needsUser(c) {

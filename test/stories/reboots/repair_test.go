@@ -16,7 +16,8 @@ import (
 
 var soleMember = bubble.Shape{Workers: 1, Talos: previousMinor}
 
-// staysDown upgrades the only etcd member. Its new etcd runs once, so it cannot go back, and the faults then keep it from starting.
+// staysDown upgrades the only etcd member. Its new etcd runs once, so it cannot go back, and the faults then keep it
+// from starting.
 func staysDown(c *bubble.Cluster, faults talossim.Faults) {
 	at(c, nodeops.StepVerify)
 	c.RunFor(2 * bubble.Tick)

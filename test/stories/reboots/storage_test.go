@@ -158,7 +158,8 @@ func TestLegacyUpgradeKeepsVolumesReadable(t *testing.T) {
 func TestDrainSkipsAnInstanceManagerThatLonghornNeverReleases(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("")
-		skipped, selector := mountVolume(c, sim, "w1", "cp1", "w1"), metav1.LabelSelector{MatchLabels: map[string]string{"app": "skipped"}}
+		skipped := mountVolume(c, sim, "w1", "cp1", "w1")
+		selector := metav1.LabelSelector{MatchLabels: map[string]string{"app": "skipped"}}
 		bubble.Must(c.Kubernetes.Patch(c.Ctx, skipped, client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"labels":{"app":"skipped"}}}`))))
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
 			spec.Drain.SkipSelectors = []metav1.LabelSelector{selector}

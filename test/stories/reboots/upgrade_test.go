@@ -117,7 +117,8 @@ var upgradeStories = map[string]bubble.Story{
 	}),
 	"first-node-of-a-pool-is-not-ready": bubble.TwoWorkers.Story(func(c *bubble.Cluster) {
 		c.Configure(func(spec *controlplanev1.NodeOperationsSpec) {
-			spec.Order.Canary, spec.MaxUnavailableWorkers = controlplanev1.CanaryPerPool, new(intstr.FromString("100%"))
+			spec.Order.Canary = controlplanev1.CanaryPerPool
+			spec.MaxUnavailableWorkers = new(intstr.FromString("100%"))
 		})
 		c.Node("w1").SetFaults(bubble.NeverReady)
 		c.SetTalos("w", bubble.TalosNext)

@@ -31,8 +31,11 @@ func twoEqualDisks(maxSize string) bubble.Shape {
 		volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: `disk.transport == "nvme"`, MinSize: "100GiB", MaxSize: maxSize}
 
 		object := &bootstrapv1.TalosStorage{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: "longhorn", Generation: 1}}
-		object.Spec.ClusterName, object.Spec.MachineSelector, object.Spec.Preset = bubble.ClusterName, c.Selector("w"), bootstrapv1.StoragePresetLonghornV1
-		object.Spec.Volume, object.Spec.AdditionalDisks = volume, []bootstrapv1.StorageDisk{{Name: "b", Volume: volume}}
+		object.Spec.ClusterName = bubble.ClusterName
+		object.Spec.MachineSelector = c.Selector("w")
+		object.Spec.Preset = bootstrapv1.StoragePresetLonghornV1
+		object.Spec.Volume = volume
+		object.Spec.AdditionalDisks = []bootstrapv1.StorageDisk{{Name: "b", Volume: volume}}
 		c.Create(object)
 	}}
 }

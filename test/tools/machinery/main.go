@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command machinery-validate loads and validates machine configs as strictly as a Talos node does, with the machinery of the Talos minor
-// that it is built against. It shows whether a node of that minor would accept a config that newer machinery wrote.
+// Command machinery-validate loads and validates machine configs as strictly as a Talos node does, with the machinery
+// of the Talos minor that it is built against. It shows whether a node of that minor would accept a config that newer
+// machinery wrote.
 //
 // It lies in a module of its own because one program can hold one version of machinery only. The module has one go.mod
 // file for each minor: go.mod for the newest, talos-<minor>.mod for the others.
@@ -93,8 +94,8 @@ func read(file string, stdin io.Reader) ([]byte, error) {
 	return os.ReadFile(file)
 }
 
-// validate returns a panic as a validation error, because some of machinery's checks dereference pointers that a damaged document leaves
-// nil.
+// validate returns a panic as a validation error, because some of machinery's checks dereference pointers that a
+// damaged document leaves nil.
 func validate(content []byte, m mode) (v verdict) {
 	defer func() {
 		if p := recover(); p != nil {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodeaddress selects the addresses at which the Talos API of a Machine's node is reached. It is pure, and separate from
-// package talos so that the bootstrap manager does not link the Talos client.
+// Package nodeaddress selects the addresses at which the Talos API of a Machine's node is reached. It is pure, and
+// separate from package talos so that the bootstrap manager does not link the Talos client.
 package nodeaddress
 
 import (
@@ -161,8 +161,8 @@ func joined(types []clusterv1.MachineAddressType) string {
 	return strings.Join(names, ", ")
 }
 
-// Preferred returns the preferred address of each machine, sorted. It omits shared addresses and the control-plane endpoint,
-// and last known addresses, which the caller could not verify.
+// Preferred returns the preferred address of each machine, sorted. It omits shared addresses and the control-plane
+// endpoint, and last known addresses, which the caller could not verify.
 func (s Selector) Preferred(machines []clusterv1.Machine) []string {
 	shared := Owners{}
 	for i := range machines {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package restconfig is the only loader of workload clusters' kubeconfigs. Anyone who can write a Secret in a cluster's namespace controls
-// its kubeconfig, so it must not make a manager or the CLI run a command, or send a local file to a server.
+// Package restconfig is the only loader of workload clusters' kubeconfigs. Anyone who can write a Secret in a cluster's
+// namespace controls its kubeconfig, so it must not make a manager or the CLI run a command, or send a local file to a
+// server.
 package restconfig
 
 import (

@@ -30,7 +30,8 @@ clusters: [{name: c, cluster: {server: "https://127.0.0.1:1", %s}}], users: [{na
 }
 
 func TestKubeconfigWithEmbeddedCredentialsIsAccepted(t *testing.T) {
-	g, reader := NewWithT(t), management("", "token: embedded")
+	g := NewWithT(t)
+	reader := management("", "token: embedded")
 
 	g.Expect(restconfig.Read(t.Context(), reader, cluster)).To(HaveField("BearerToken", "embedded"))
 	g.Expect(kubeconfig.FromSecret(t.Context(), restconfig.Secrets{Reader: reader}, cluster)).NotTo(BeEmpty())
@@ -49,10 +50,12 @@ func TestKubeconfigWithFilesOrCommandsIsRejected(t *testing.T) {
 		"auth-provider is not allowed":         management("", "auth-provider: {name: oidc}"),
 		"it cannot be read":                    management("", "token: ["+file+"]"),
 	} {
-		g := NewWithT(t)
-		rejected := And(MatchError(restconfig.ErrInvalid), MatchError(And(ContainSubstring("c-kubeconfig"), ContainSubstring(want), Not(ContainSubstring(file)))))
+		t.Run(want, func(t *testing.T) {
+			g := NewWithT(t)
+			rejected := And(MatchError(restconfig.ErrInvalid), MatchError(And(ContainSubstring("c-kubeconfig"), ContainSubstring(want), Not(ContainSubstring(file)))))
 
-		g.Expect(restconfig.Read(t.Context(), reader, cluster)).Error().To(rejected)
-		g.Expect(kubeconfig.FromSecret(t.Context(), restconfig.Secrets{Reader: reader}, cluster)).Error().To(rejected)
+			g.Expect(restconfig.Read(t.Context(), reader, cluster)).Error().To(rejected)
+			g.Expect(kubeconfig.FromSecret(t.Context(), restconfig.Secrets{Reader: reader}, cluster)).Error().To(rejected)
+		})
 	}
 }

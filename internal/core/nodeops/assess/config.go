@@ -224,7 +224,7 @@ func (a *assessor) changedManifests(config []byte) []string {
 	running, _ := configchange.Parse(a.Node.Active) // both configs have been compared, so they parse
 	next, _ := configchange.Parse(config)
 
-	return xslices.Map(configchange.ChangedManifests(running, next, a.running), func(m configchange.Manifest) string { return m.ID })
+	return xslices.Map(configchange.ChangedManifests(running, next, a.running), func(m configchange.ManifestChange) string { return m.ID })
 }
 
 func impactOf(effect configchange.Effect) nodeops.Impact {

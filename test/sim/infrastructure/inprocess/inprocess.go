@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package inprocess installs the sim infrastructure provider in a test management cluster, and runs its manager in this process with only
-// its installed RBAC permissions. It is not pure, and only packages under test/ may import it.
+// Package inprocess installs the sim infrastructure provider in a test management cluster, and runs its manager in this
+// process with only its installed RBAC permissions. It is not pure, and only packages under test/ may import it.
 package inprocess
 
 import (
@@ -27,8 +27,8 @@ func Read(ctx context.Context, root string) (installation.Components, error) {
 	return installation.Read(ctx, root, "test/sim/infrastructure/config")
 }
 
-// Start installs the components, starts an in-process manager, and waits until it is running. The machines in the farm outlive the manager,
-// so the caller closes the farm.
+// Start installs the components, starts an in-process manager, and waits until it is running. The machines in the farm
+// outlive the manager, so the caller closes the farm.
 func Start(ctx context.Context, components installation.Components, cluster *harness.ManagementCluster, farm *machines.Farm) (stop func() error, err error) {
 	for _, object := range components.Others {
 		// Apply a copy, because the API server's response overwrites the object.

@@ -26,16 +26,16 @@ const DefaultPort = 6443
 
 // Options are the settings shared by all machines of a provider.
 type Options struct {
-	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options. Cluster.Fidelity
-	// overrides this default for one cluster. Without either, the machines run no Kubernetes.
+	// Full gives control-plane machines a real etcd member and API server, and all machines a Node; see talossim.Options.
+	// Cluster.Fidelity overrides this default for one cluster. Without either, the machines run no Kubernetes.
 	Full bool
 
-	// Dir holds the data and logs of full-fidelity machines, in NAMESPACE/CLUSTER/MACHINE. A cluster's files from an earlier run are
-	// removed when its first machine is created. The default is a temporary directory per cluster.
+	// Dir holds the data and logs of full-fidelity machines, in NAMESPACE/CLUSTER/MACHINE. A cluster's files from an
+	// earlier run are removed when its first machine is created. The default is a temporary directory per cluster.
 	Dir string
 
-	// Keep preserves the files of machines with real etcd and API servers when the process exits, so that a later process with the same Dir
-	// can bring them back with Restore.
+	// Keep preserves the files of machines with real etcd and API servers when the process exits, so that a later process
+	// with the same Dir can bring them back with Restore.
 	Keep bool
 
 	// NodeMonitorGrace, Schematics and WrapAPI are passed to talossim.Options.
@@ -137,7 +137,7 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 		return c, nil
 	}
 
-	full := of.Fidelity == infrav1.FidelityFull || of.Fidelity == "" && f.options.Full
+	full := of.Fidelity == infrav1.FidelityFull || (of.Fidelity == "" && f.options.Full)
 
 	c := &cluster{}
 	if full && f.options.Dir != "" {
@@ -168,8 +168,8 @@ func (f *Farm) cluster(of Cluster) (*cluster, error) {
 	return c, nil
 }
 
-// Balance starts the load balancer for a cluster's API servers if necessary, and returns its address. An empty host selects a free loopback
-// address, and port zero selects DefaultPort.
+// Balance starts the load balancer for a cluster's API servers if necessary, and returns its address. An empty host
+// selects a free loopback address, and port zero selects DefaultPort.
 func (f *Farm) Balance(of Cluster, host string, port int32) (string, int32, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -195,7 +195,7 @@ func (f *Farm) Balance(of Cluster, host string, port int32) (string, int32, erro
 	}
 
 	at, text := c.endpoint.Address()
-	if host != "" && host != at || text != strconv.Itoa(int(port)) {
+	if (host != "" && host != at) || text != strconv.Itoa(int(port)) {
 		return "", 0, fmt.Errorf("the load balancer listens at %s:%s already", at, text)
 	}
 
@@ -279,8 +279,8 @@ func (f *Farm) Make(of Cluster, providerID string, options talossim.NodeOptions)
 	return machine, nil
 }
 
-// Recreate boots a machine's config on a fresh disk at a new address, as when a VM's pod is recreated. The provider then reports that
-// address. Source: cluster-api-provider-kubevirt, KubevirtMachineReconciler.reconcileNormal.
+// Recreate boots a machine's config on a fresh disk at a new address, as when a VM's pod is recreated. The provider
+// then reports that address. Source: cluster-api-provider-kubevirt, KubevirtMachineReconciler.reconcileNormal.
 func (f *Farm) Recreate(ctx context.Context, providerID, image string) error {
 	old := f.Machine(providerID)
 
@@ -299,8 +299,8 @@ func (f *Farm) Recreate(ctx context.Context, providerID, image string) error {
 	return errors.Join(old.Node.Destroy(), node.PowerOn(ctx))
 }
 
-// Restore boots a machine that an earlier process kept, with its disk intact, as after a power failure. It returns nil if no machine has
-// that name and provider ID.
+// Restore boots a machine that an earlier process kept, with its disk intact, as after a power failure. It returns nil
+// if no machine has that name and provider ID.
 func (f *Farm) Restore(ctx context.Context, of Cluster, name, providerID string) (*Machine, error) {
 	if !f.options.Keep {
 		return nil, nil //nolint:nilnil // there is none

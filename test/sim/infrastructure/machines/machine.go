@@ -17,8 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
-// ErrRefused is returned by Provision if the node rejects the config. It omits the node's message, which may quote the config.
-// Node.Maintenance returns that message if the config was passed as user data.
+// ErrRefused is returned by Provision if the node rejects the config. It omits the node's message, which may quote the
+// config. Node.Maintenance returns that message if the config was passed as user data.
 var ErrRefused = errors.New("the node refuses the machine config")
 
 // Machine is a simulated machine in a Farm.
@@ -44,7 +44,8 @@ func (m *Machine) Uptime() time.Duration {
 	defer m.mu.Unlock()
 
 	if id := m.Node.BootID(); id == "" || id != m.bootID {
-		m.bootID, m.booted = id, time.Now()
+		m.bootID = id
+		m.booted = time.Now()
 
 		return 0
 	}
@@ -71,8 +72,9 @@ func (m *Machine) SetFaults(faults talossim.Faults) {
 	}
 }
 
-// Provision gives the machine its config, once. The config is passed as user data before boot or, if maintenance is true, applied through
-// the Talos API in maintenance mode. Like talossim's PowerOn, Provision returns when the machine has booted.
+// Provision gives the machine its config, once. The config is passed as user data before boot or, if maintenance is
+// true, applied through the Talos API in maintenance mode. Like talossim's PowerOn, Provision returns when the machine
+// has booted.
 func (m *Machine) Provision(ctx context.Context, config []byte, maintenance bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

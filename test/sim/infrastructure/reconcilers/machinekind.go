@@ -30,7 +30,8 @@ import (
 // pollInterval is the poll interval for machines, because changes such as a shutdown cause no watch event.
 const pollInterval = 2 * time.Second
 
-// machineKind reconciles a kind that stands for simulated machines: SimMachine or SimMachinePool. Owner is Cluster API's matching kind.
+// machineKind reconciles a kind that stands for simulated machines: SimMachine or SimMachinePool. Owner is Cluster
+// API's matching kind.
 type machineKind[T paused.ConditionSetter, Owner any] struct {
 	*provider
 
@@ -106,8 +107,9 @@ type missingData struct {
 	reason, message string
 }
 
-// bootstrapData reads the bootstrap Secret of a Machine or MachinePool. If the Secret is absent or unusable, the returned missingData explains why. If
-// no watch event would trigger another reconcile, it also returns an error, so that the caller retries.
+// bootstrapData reads the bootstrap Secret of a Machine or MachinePool. If the Secret is absent or unusable, the
+// returned missingData explains why. If no watch event would trigger another reconcile, it also returns an error, so
+// that the caller retries.
 func (p *provider) bootstrapData(ctx context.Context, cluster *clusterv1.Cluster, namespace string, bootstrap clusterv1.Bootstrap) ([]byte, missingData, error) {
 	if !ptr.Deref(cluster.Status.Initialization.InfrastructureProvisioned, false) {
 		return nil, missingData{reason: infrav1.WaitingForClusterInfrastructureReason}, nil

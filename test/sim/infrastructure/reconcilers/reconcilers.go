@@ -37,8 +37,8 @@ func Add(ctx context.Context, mgr ctrl.Manager, farm *machines.Farm) error {
 	return errors.Join(simClusters{p}.addTo(ctx, mgr), simMachinePools{p}.addTo(ctx, mgr), simMachines{p}.addTo(mgr), simRemediations{p}.addTo(mgr))
 }
 
-// write writes an object's changes since helper was created. It ignores NotFound for an object that is being deleted, because the cache
-// still shows such an object briefly after its last finalizer is removed.
+// write writes an object's changes since helper was created. It ignores NotFound for an object that is being deleted,
+// because the cache still shows such an object briefly after its last finalizer is removed.
 func write(ctx context.Context, helper *patch.Helper, object client.Object) error {
 	err := helper.Patch(ctx, object, patch.WithOwnedConditions{Conditions: []string{infrav1.ReadyCondition, clusterv1.PausedCondition}})
 	if err == nil || object.GetDeletionTimestamp().IsZero() {
@@ -52,8 +52,8 @@ func write(ctx context.Context, helper *patch.Helper, object client.Object) erro
 	return kerrors.FilterOut(err, apierrors.IsNotFound)
 }
 
-// reconcileWith calls maintain, or remove if the object is being deleted, and then writes the object's changes. It calls neither while the
-// object is paused or still lacks its finalizer.
+// reconcileWith calls maintain, or remove if the object is being deleted, and then writes the object's changes. It
+// calls neither while the object is paused or still lacks its finalizer.
 func (p *provider) reconcileWith(
 	ctx context.Context, cluster *clusterv1.Cluster, object paused.ConditionSetter, finalizer string, maintain, remove func() (ctrl.Result, error),
 ) (ctrl.Result, error) {

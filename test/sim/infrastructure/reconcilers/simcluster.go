@@ -46,8 +46,8 @@ func (r simClusters) addTo(ctx context.Context, mgr ctrl.Manager) error {
 		Complete(reconcile.AsReconciler[*infrav1.SimCluster](r.client, r))
 }
 
-// ofMachine maps a machine or pool that is being deleted to its SimCluster, whose own deletion may be waiting for it after the Cluster is
-// gone.
+// ofMachine maps a machine or pool that is being deleted to its SimCluster, whose own deletion may be waiting for it
+// after the Cluster is gone.
 func (r simClusters) ofMachine(ctx context.Context, machine client.Object) []ctrl.Request {
 	name := machine.GetLabels()[clusterv1.ClusterNameLabel]
 	if machine.GetDeletionTimestamp() == nil || name == "" {
@@ -70,7 +70,8 @@ func (r simClusters) ofMachine(ctx context.Context, machine client.Object) []ctr
 	return requests
 }
 
-// retry is the requeue delay for a SimCluster whose Cluster is missing or whose machines still exist. No watch event covers those cases.
+// retry is the requeue delay for a SimCluster whose Cluster is missing or whose machines still exist. No watch event
+// covers those cases.
 const retry = time.Second
 
 // Reconcile starts or stops the load balancer.
@@ -86,7 +87,7 @@ func (r simClusters) Reconcile(ctx context.Context, object *infrav1.SimCluster) 
 	}
 
 	// No Cluster owns the SimCluster yet, or it is externally managed. Deletion proceeds regardless.
-	if cluster == nil && object.DeletionTimestamp.IsZero() || annotations.IsExternallyManaged(object) {
+	if (cluster == nil && object.DeletionTimestamp.IsZero()) || annotations.IsExternallyManaged(object) {
 		return ctrl.Result{}, nil
 	}
 
@@ -114,8 +115,8 @@ func (r simClusters) balance(cluster *clusterv1.Cluster, object *infrav1.SimClus
 	return nil
 }
 
-// delete stops the load balancer after the last machine is gone. The Cluster may already be gone. It polls, because a SimMachine that never
-// had a Machine has no finalizer and disappears without a deletion event.
+// delete stops the load balancer after the last machine is gone. The Cluster may already be gone. It polls, because a
+// SimMachine that never had a Machine has no finalizer and disappears without a deletion event.
 func (r simClusters) delete(ctx context.Context, object *infrav1.SimCluster) (ctrl.Result, error) {
 	key, known := clusterKey(object)
 	if !known || moved(object) {
@@ -181,8 +182,8 @@ func (p *provider) findSettings(ctx context.Context, cluster *clusterv1.Cluster)
 	return settingsOf(cluster, object), nil
 }
 
-// moved reports whether clusterctl move is deleting the object from the source. Its machines must keep running, even if the paused
-// Cluster has already left the cache.
+// moved reports whether clusterctl move is deleting the object from the source. Its machines must keep running, even if
+// the paused Cluster has already left the cache.
 func moved(object client.Object) bool {
 	_, moved := object.GetAnnotations()[clusterctlv1.DeleteForMoveAnnotation]
 

@@ -29,7 +29,8 @@ import (
 // concurrentMachines is how many SimMachines are reconciled at once.
 const concurrentMachines = 20
 
-// simMachines creates the simulated machine of each SimMachine, boots it with its Machine's bootstrap data, and reports its state.
+// simMachines creates the simulated machine of each SimMachine, boots it with its Machine's bootstrap data, and reports
+// its state.
 type simMachines struct{ *provider }
 
 func (r simMachines) addTo(mgr ctrl.Manager) error {
@@ -64,8 +65,8 @@ func (r simMachines) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 			return ctrl.Result{}, err
 		}
 
-		// Restore the machine if an earlier process kept it. Report an error here only if no machine was returned: a restored machine that
-		// fails to boot still exists, and reports that failure itself.
+		// Restore the machine if an earlier process kept it. Report an error here only if no machine was returned: a restored
+		// machine that fails to boot still exists, and reports that failure itself.
 		if machine, err = r.farm.Restore(ctx, of, object.Name, idOf(object)); machine == nil && err != nil {
 			setReady(object, metav1.ConditionFalse, infrav1.BootFailedReason, err.Error())
 
@@ -73,8 +74,8 @@ func (r simMachines) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 		}
 	}
 
-	// The provider ID is written once the machine has booted. A lost machine is never recreated: its disk would be empty, and controllers
-	// that rely on its etcd member or volumes must learn of the loss.
+	// The provider ID is written once the machine has booted. A lost machine is never recreated: its disk would be empty,
+	// and controllers that rely on its etcd member or volumes must learn of the loss.
 	if machine == nil && object.Spec.ProviderID != "" {
 		setReady(object, metav1.ConditionFalse, infrav1.MachineLostReason,
 			"the machine and all that it held are gone, as when a provider that keeps its machines in memory (no --data-dir) has been restarted; "+
@@ -180,8 +181,8 @@ func (r simMachines) observe(ctx context.Context, cluster *clusterv1.Cluster, ow
 	}
 }
 
-// refused returns the condition message for a node that rejected its machine config. It omits the node's own message, which may quote the
-// config.
+// refused returns the condition message for a node that rejected its machine config. It omits the node's own message,
+// which may quote the config.
 func refused(owner *clusterv1.Machine) string {
 	return fmt.Sprintf("the node stays in maintenance mode: it refuses the machine config in Secret %s", ptr.Deref(owner.Spec.Bootstrap.DataSecretName, ""))
 }

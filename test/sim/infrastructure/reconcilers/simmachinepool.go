@@ -26,7 +26,8 @@ import (
 // +kubebuilder:rbac:groups=infrastructure.ichor.maesh.dev,resources=simmachinepools/status,verbs=patch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinepools,verbs=list;watch
 
-// simMachinePools creates or deletes simulated machines to match each MachinePool's replicas, and boots them with its bootstrap data.
+// simMachinePools creates or deletes simulated machines to match each MachinePool's replicas, and boots them with its
+// bootstrap data.
 type simMachinePools struct{ *provider }
 
 func (r simMachinePools) addTo(ctx context.Context, mgr ctrl.Manager) error {
@@ -40,8 +41,8 @@ func (r simMachinePools) addTo(ctx context.Context, mgr ctrl.Manager) error {
 		Watches(&clusterv1.MachinePool{}, handler.EnqueueRequestsFromMapFunc(ofPool)))
 }
 
-// below returns the common prefix of a pool's provider IDs. It prefers the prefix in spec.providerIDList, because the default contains the
-// pool's UID, which clusterctl move changes.
+// below returns the common prefix of a pool's provider IDs. It prefers the prefix in spec.providerIDList, because the
+// default contains the pool's UID, which clusterctl move changes.
 func below(object *infrav1.SimMachinePool) string {
 	if listed := object.Spec.ProviderIDList; len(listed) > 0 {
 		prefix, _ := path.Split(listed[0])
@@ -52,8 +53,8 @@ func below(object *infrav1.SimMachinePool) string {
 	return fmt.Sprintf("sim:///%s/%s/%s/", object.Namespace, object.Name, object.UID)
 }
 
-// providerIDs returns the sorted IDs of the pool's existing machines. It reads them from the Farm, so it includes machines that the
-// SimMachinePool does not list yet, and omits listed ones that no longer exist.
+// providerIDs returns the sorted IDs of the pool's existing machines. It reads them from the Farm, so it includes
+// machines that the SimMachinePool does not list yet, and omits listed ones that no longer exist.
 func (r simMachinePools) providerIDs(object *infrav1.SimMachinePool) []string {
 	return slices.Sorted(maps.Keys(r.farm.Below(below(object))))
 }

@@ -21,8 +21,9 @@ import (
 // powerCycle is how long a remediated machine stays off.
 const powerCycle = 20 * time.Second
 
-// simRemediations cuts an unhealthy machine's power, and taints its Node as out of service until it boots again. It never retries, and
-// does not wait for pods. Source: cluster-api-provider-metal3, Metal3RemediationReconciler.remediateRebootStrategy.
+// simRemediations cuts an unhealthy machine's power, and taints its Node as out of service until it boots again. It
+// never retries, and does not wait for pods. Source: cluster-api-provider-metal3,
+// Metal3RemediationReconciler.remediateRebootStrategy.
 type simRemediations struct{ *provider }
 
 func (r simRemediations) addTo(mgr ctrl.Manager) error {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package setup builds the sim infrastructure provider's manager, for its main package and for tests that run it in-process. It is not pure.
+// Package setup builds the sim infrastructure provider's manager, for its main package and for tests that run it
+// in-process. It is not pure.
 package setup
 
 import (

@@ -61,7 +61,8 @@ func (s *State) AddVolume(spec VolumeSpec) error {
 		v.Status.CurrentMigrationNodeID = spec.MigratingTo
 		second := e.DeepCopy()
 		second.Name = v.Name + "-e-1"
-		second.Spec.Active, second.Spec.NodeID = false, spec.MigratingTo
+		second.Spec.Active = false
+		second.Spec.NodeID = spec.MigratingTo
 		s.Engines[second.Name] = second
 	}
 
@@ -81,8 +82,10 @@ func (s *State) addReplicaAt(v *lh.Volume, e *lh.Engine, spec VolumeSpec, i int,
 	}
 
 	r := newReplica(v, e, "")
-	r.Name, r.Namespace = v.Name+"-r-"+digest(v.Name, fmt.Sprint(i))[:8], s.Namespace
-	r.Spec.NodeID, r.Spec.DiskID = node, uuid
+	r.Name = v.Name + "-r-" + digest(v.Name, fmt.Sprint(i))[:8]
+	r.Namespace = s.Namespace
+	r.Spec.NodeID = node
+	r.Spec.DiskID = uuid
 	setLabels(r)
 
 	if !spec.NeverUsed {

@@ -11,8 +11,8 @@ import (
 
 // RefusalError is a rejection by Longhorn's webhook.
 type RefusalError struct {
-	// Later is true if the rejected request may succeed when retried. The webhook responds with Forbidden if it is true, and with Invalid
-	// if it is false.
+	// Later is true if the rejected request may succeed when retried. The webhook responds with Forbidden if it is true,
+	// and with Invalid if it is false.
 	Later   bool
 	Message string
 }

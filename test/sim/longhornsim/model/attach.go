@@ -9,8 +9,8 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// salvageWindow is Longhorn's AutoSalvageTimeLimit. When all replicas of a volume have failed, only those that failed within this time of
-// the last failure are recovered.
+// salvageWindow is Longhorn's AutoSalvageTimeLimit. When all replicas of a volume have failed, only those that failed
+// within this time of the last failure are recovered.
 const salvageWindow = time.Minute
 
 // syncState moves a volume between detached and attached. Source: reconcileAttachDetachStateMachine.
@@ -19,7 +19,8 @@ func (s *State) syncState(v *lh.Volume, e *lh.Engine) {
 	case v.Status.State == lh.VolumeCreating:
 		v.Status.State = lh.VolumeDetached
 	case v.Spec.NodeID != "" && v.Status.State == lh.VolumeDetached && v.Status.Robustness != lh.RobustnessFaulted:
-		v.Status.State, v.Status.CurrentNodeID = lh.VolumeAttaching, v.Spec.NodeID
+		v.Status.State = lh.VolumeAttaching
+		v.Status.CurrentNodeID = v.Spec.NodeID
 		s.Reality.attaching[v.Name] = s.Now
 	case v.Status.State == lh.VolumeAttaching && v.Spec.NodeID == v.Status.CurrentNodeID:
 		s.open(v, e)
@@ -35,8 +36,8 @@ func (s *State) syncState(v *lh.Volume, e *lh.Engine) {
 	}
 }
 
-// stillAttached reports whether an attached volume should stay attached. An engine in an unknown state is left alone; a dead one is
-// restarted after a detach.
+// stillAttached reports whether an attached volume should stay attached. An engine in an unknown state is left alone; a
+// dead one is restarted after a detach.
 func (s *State) stillAttached(v *lh.Volume, e *lh.Engine) bool {
 	if v.Spec.NodeID != v.Status.CurrentNodeID {
 		return false
@@ -45,8 +46,8 @@ func (s *State) stillAttached(v *lh.Volume, e *lh.Engine) bool {
 	return s.runs(e.Name) || !s.Alive(v.Status.CurrentNodeID)
 }
 
-// open performs the attachment of a volume: it starts the replicas that can start, marks the others as failed, and starts the engine once
-// the replicas run.
+// open performs the attachment of a volume: it starts the replicas that can start, marks the others as failed, and
+// starts the engine once the replicas run.
 func (s *State) open(v *lh.Volume, e *lh.Engine) {
 	if !s.Alive(v.Spec.NodeID) || !s.instanceManagerReady(v.Spec.NodeID, v.Spec.DataEngine) {
 		return
@@ -68,8 +69,10 @@ func (s *State) open(v *lh.Volume, e *lh.Engine) {
 		return
 	}
 
-	e.Spec.NodeID, e.Spec.DesireState = v.Spec.NodeID, lh.InstanceRunning
-	e.Status.InstanceManagerName, e.Status.OwnerID = InstanceManagerName(v.Spec.NodeID, v.Spec.DataEngine), v.Spec.NodeID
+	e.Spec.NodeID = v.Spec.NodeID
+	e.Spec.DesireState = lh.InstanceRunning
+	e.Status.InstanceManagerName = InstanceManagerName(v.Spec.NodeID, v.Spec.DataEngine)
+	e.Status.OwnerID = v.Spec.NodeID
 	e.Status.CurrentState = lh.InstanceRunning
 	s.Reality.unpolled[e.Name] = s.Now.Add(s.Reality.Pace.EnginePoll)
 	s.Reality.processes[e.Name] = process{node: v.Spec.NodeID, engine: v.Spec.DataEngine}
@@ -95,7 +98,8 @@ func (s *State) initialModes(replicas []*lh.Replica) map[string]lh.ReplicaMode {
 	return modes
 }
 
-// startReplicas starts the replicas that can run, and fails those whose node or disk is not ready. Source: openVolumeDependentResources.
+// startReplicas starts the replicas that can run, and fails those whose node or disk is not ready. Source:
+// openVolumeDependentResources.
 func (s *State) startReplicas(v *lh.Volume, replicas []*lh.Replica) {
 	for _, r := range replicas {
 		if r.Spec.NodeID == "" || r.Spec.FailedAt != "" || s.runs(r.Name) {
@@ -129,8 +133,8 @@ func (s *State) hangs(r *lh.Replica) bool {
 	return n == nil && s.nodeLaunches(r)
 }
 
-// awaitsManager reports whether a replica's disk is not ready only because its node is not. Such a replica is neither started nor failed.
-// Source: controller/volume_controller.go, canInstanceManagerLaunchReplica.
+// awaitsManager reports whether a replica's disk is not ready only because its node is not. Such a replica is neither
+// started nor failed. Source: controller/volume_controller.go, canInstanceManagerLaunchReplica.
 func (s *State) awaitsManager(r *lh.Replica) bool {
 	n, name := s.disk(r.Spec.DiskID)
 
@@ -140,9 +144,12 @@ func (s *State) awaitsManager(r *lh.Replica) bool {
 // close stops a volume's engine, and then its replicas. Source: closeVolumeDependentResources.
 func (s *State) close(v *lh.Volume, e *lh.Engine) {
 	s.Reality.Kill(e.Name)
-	e.Spec.NodeID, e.Spec.DesireState = "", lh.InstanceStopped
-	e.Status.CurrentState, e.Status.InstanceManagerName = lh.InstanceStopped, ""
-	e.Status.ReplicaModeMap, e.Status.RebuildStatus = nil, nil
+	e.Spec.NodeID = ""
+	e.Spec.DesireState = lh.InstanceStopped
+	e.Status.CurrentState = lh.InstanceStopped
+	e.Status.InstanceManagerName = ""
+	e.Status.ReplicaModeMap = nil
+	e.Status.RebuildStatus = nil
 
 	replicas := s.replicasOf(v.Name)
 
@@ -159,15 +166,16 @@ func (s *State) close(v *lh.Volume, e *lh.Engine) {
 
 	delete(s.Reality.attaching, v.Name)
 	delete(s.Reality.unpolled, e.Name)
-	v.Status.State, v.Status.CurrentNodeID = lh.VolumeDetached, ""
+	v.Status.State = lh.VolumeDetached
+	v.Status.CurrentNodeID = ""
 
 	if v.Status.Robustness != lh.RobustnessFaulted {
 		v.Status.Robustness = lh.RobustnessUnknown
 	}
 }
 
-// salvage recovers a volume whose replicas have all failed, from those that failed last, once their nodes and disks are back. Source:
-// ReconcileVolumeState, isAutoSalvageNeeded.
+// salvage recovers a volume whose replicas have all failed, from those that failed last, once their nodes and disks are
+// back. Source: ReconcileVolumeState, isAutoSalvageNeeded.
 func (s *State) salvage(v *lh.Volume, e *lh.Engine) {
 	replicas := s.replicasOf(v.Name)
 	failed := slices.ContainsFunc(replicas, func(r *lh.Replica) bool { return r.Spec.FailedAt != "" })

@@ -33,8 +33,8 @@ func (s *State) syncBudgets() {
 	}
 }
 
-// mayDeleteBudget reports whether an instance manager's pod may be evicted: no engine runs on the node, and the replicas satisfy the drain
-// policy. Source: canDeleteInstanceManagerPDB.
+// mayDeleteBudget reports whether an instance manager's pod may be evicted: no engine runs on the node, and the
+// replicas satisfy the drain policy. Source: canDeleteInstanceManagerPDB.
 func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 	node := im.Spec.NodeID
 
@@ -65,8 +65,8 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 			continue
 		}
 
-		// If looking up the volume's other replicas fails, Longhorn keeps the instance manager's PodDisruptionBudget, even if the replica
-		// on this node is unused.
+		// If looking up the volume's other replicas fails, Longhorn keeps the instance manager's PodDisruptionBudget, even if
+		// the replica on this node is unused.
 		if elsewhere, known := s.protectedElsewhere(r.Spec.VolumeName, node); !known || (!elsewhere && !unused) {
 			return false
 		}
@@ -75,9 +75,10 @@ func (s *State) mayDeleteBudget(im *lh.InstanceManager) bool {
 	return true
 }
 
-// protectedElsewhere reports whether a volume has a healthy replica on another uncordoned node whose instance manager runs and has a
-// disruption budget. The result is unknown if a healthy replica's Kubernetes Node is missing: Longhorn then returns an error, and the
-// caller stops (longhorn#10833). Source: datastore/longhorn.go, ListVolumePDBProtectedHealthyReplicasRO.
+// protectedElsewhere reports whether a volume has a healthy replica on another uncordoned node whose instance manager
+// runs and has a disruption budget. The result is unknown if a healthy replica's Kubernetes Node is missing: Longhorn
+// then returns an error, and the caller stops (longhorn#10833). Source: datastore/longhorn.go,
+// ListVolumePDBProtectedHealthyReplicasRO.
 func (s *State) protectedElsewhere(volume, node string) (elsewhere, known bool) {
 	for _, r := range s.replicasOf(volume) {
 		if r.Spec.HealthyAt == "" || r.Spec.FailedAt != "" {

@@ -59,13 +59,17 @@ func (s *State) syncDisk(n *lh.Node, name string, status *lh.DiskStatus) {
 		s.setDisk(status, lh.ConditionReady, lh.ConditionFalse, lh.ReasonDiskFilesystemChanged,
 			fmt.Sprintf("Disk %s(%s) on node %s is not ready: record diskUUID doesn't match the one on the disk", name, spec.Path, n.Name))
 	default:
-		status.DiskUUID, status.Type, status.StorageMaximum = uuid, spec.Type, size
+		status.DiskUUID = uuid
+		status.Type = spec.Type
+		status.StorageMaximum = size
 		status.StorageAvailable = max(0, size-s.stored(uuid)) / roundAvailable * roundAvailable
 		s.setDisk(status, lh.ConditionReady, lh.ConditionTrue, "", fmt.Sprintf("Disk %s(%s) on node %s is ready", name, spec.Path, n.Name))
 	}
 
 	if !isTrue(status.Conditions, lh.ConditionReady) {
-		status.StorageScheduled, status.ScheduledReplica, status.ScheduledBackingImage = 0, nil, nil
+		status.StorageScheduled = 0
+		status.ScheduledReplica = nil
+		status.ScheduledBackingImage = nil
 		s.setDisk(status, lh.ConditionSchedulable, lh.ConditionFalse, lh.ReasonDiskNotReady,
 			fmt.Sprintf("Disk %s (%s) on the node %s is not ready", name, spec.Path, n.Name))
 
@@ -91,9 +95,9 @@ func engineFor(disk lh.DiskSpec) lh.DataEngine {
 	return lh.DataEngineV1
 }
 
-// openBlockDisk reports whether the node's V2 instance manager has the disk open. It is asked for the recorded UUID, so it fails on any
-// other disk, and it does not try again until it restarts. Source: controller/monitor/disk_monitor.go, collectDiskData;
-// longhorn-spdk-engine, Server.DiskCreate and addBlockDevice.
+// openBlockDisk reports whether the node's V2 instance manager has the disk open. It is asked for the recorded UUID, so
+// it fails on any other disk, and it does not try again until it restarts. Source: controller/monitor/disk_monitor.go,
+// collectDiskData; longhorn-spdk-engine, Server.DiskCreate and addBlockDevice.
 func (s *State) openBlockDisk(node, path string, matches bool) bool {
 	key := diskKey{node: node, path: path}
 
@@ -110,10 +114,12 @@ func (s *State) openBlockDisk(node, path string, matches bool) bool {
 	return !s.Reality.unopened[key]
 }
 
-// account records in a disk's status the replicas scheduled to it and their total size. Replicas are matched by the disk's UUID, regardless
-// of which node has the disk.
+// account records in a disk's status the replicas scheduled to it and their total size. Replicas are matched by the
+// disk's UUID, regardless of which node has the disk.
 func (s *State) account(n *lh.Node, status *lh.DiskStatus) {
-	status.StorageScheduled, status.ScheduledReplica, status.ScheduledBackingImage = 0, nil, nil
+	status.StorageScheduled = 0
+	status.ScheduledReplica = nil
+	status.ScheduledBackingImage = nil
 
 	for _, r := range sorted(s.Replicas) {
 		if r.Spec.DiskID != status.DiskUUID {
@@ -191,8 +197,8 @@ func (s *State) space(spec lh.DiskSpec, status *lh.DiskStatus) space {
 	}
 }
 
-// refuses returns why a replica with the given size and usage does not fit, or nothing if it does. Source: scheduler/replica_scheduler.go,
-// IsSchedulableToDisk.
+// refuses returns why a replica with the given size and usage does not fit, or nothing if it does. Source:
+// scheduler/replica_scheduler.go, IsSchedulableToDisk.
 func (d space) refuses(size, used int64) string {
 	switch left, minimum := d.available-used, d.maximum*d.minimalAvailable/100; {
 	case d.maximum <= 0:

@@ -9,8 +9,8 @@ import (
 )
 
 // syncEvictionRequests propagates eviction requests from nodes to replicas and backing image files. Each node's
-// own manager does that, so nothing changes on a node that is down. Source: controller/node_controller.go, syncReplicaEvictionRequested and
-// syncBackingImageEvictionRequested.
+// own manager does that, so nothing changes on a node that is down. Source: controller/node_controller.go,
+// syncReplicaEvictionRequested and syncBackingImageEvictionRequested.
 func (s *State) syncEvictionRequests() {
 	for _, n := range sorted(s.Nodes) {
 		if !s.managerUp(n.Name) {
@@ -31,7 +31,8 @@ func (s *State) syncEvictionRequests() {
 	}
 }
 
-// drainEvicts reports whether the drain policy moves a replica off its node. Source: controller/node_controller.go, shouldEvictReplica.
+// drainEvicts reports whether the drain policy moves a replica off its node. Source: controller/node_controller.go,
+// shouldEvictReplica.
 func (s *State) drainEvicts(r *lh.Replica) bool {
 	if !s.cordoned(r.Spec.NodeID) {
 		return false
@@ -74,8 +75,8 @@ func (s *State) requestFileEviction(uuid string, requested bool) {
 	}
 }
 
-// syncEvictionTicket attaches a volume that has replicas to evict, if there is a target disk. Otherwise the volume silently stays as it is,
-// which can be attached. Source: controller/volume_eviction_controller.go, reconcile.
+// syncEvictionTicket attaches a volume that has replicas to evict, if there is a target disk. Otherwise the volume
+// silently stays as it is, which can be attached. Source: controller/volume_eviction_controller.go, reconcile.
 func (s *State) syncEvictionTicket(v *lh.Volume) {
 	replicas := s.replicasOf(v.Name)
 
@@ -112,8 +113,8 @@ func (s *State) evict(v *lh.Volume, e *lh.Engine, replicas []*lh.Replica, health
 	}
 
 	if healthy < v.Spec.NumberOfReplicas {
-		// For a strict-local volume, Longhorn pins the replacement replica to the node being evicted, so the replacement is never
-		// scheduled.
+		// For a strict-local volume, Longhorn pins the replacement replica to the node being evicted, so the replacement is
+		// never scheduled.
 		affinity := ""
 		if evictionIsUseless(v) {
 			affinity = v.Spec.NodeID

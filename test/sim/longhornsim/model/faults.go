@@ -13,8 +13,8 @@ type Faults struct {
 	ManagerDown map[string]bool
 	// ManagerMissing has the nodes without a longhorn-manager pod.
 	ManagerMissing map[string]bool
-	// NoISCSI has the nodes that lack iscsi-tools, or "*" for all. longhorn-manager checks for it only at startup, so a running manager
-	// is unaffected until its node reboots.
+	// NoISCSI has the nodes that lack iscsi-tools, or "*" for all. longhorn-manager checks for it only at startup, so a
+	// running manager is unaffected until its node reboots.
 	NoISCSI map[string]bool
 
 	// StatusLags pauses Longhorn's controllers, so that their objects keep a stale status, as they do just after a reboot.

@@ -59,7 +59,9 @@ func (s *State) copyTime(bytes int64) time.Duration {
 
 // evictFiles deletes files from evicted disks, once there are enough other copies .
 func (s *State) evictFiles(image *lh.BackingImage) {
-	staying, ready, evicting := 0, 0, ""
+	staying := 0
+	ready := 0
+	evicting := ""
 
 	for _, uuid := range sortedKeys(image.Spec.DiskFileSpecMap) {
 		if image.Spec.DiskFileSpecMap[uuid].EvictionRequested {

@@ -47,7 +47,8 @@ func instanceManagerLabels(node, image string, engine lh.DataEngine) map[string]
 }
 
 // syncInstanceManagers keeps an instance manager, with its pod, for each node and data engine. Source:
-// controller/node_controller.go, syncInstanceManagers; controller/instance_manager_controller.go, syncStatusWithPod and handlePod.
+// controller/node_controller.go, syncInstanceManagers; controller/instance_manager_controller.go, syncStatusWithPod and
+// handlePod.
 func (s *State) syncInstanceManagers() {
 	engines := []lh.DataEngine{lh.DataEngineV1}
 	if s.on(SettingV2DataEngine) {
@@ -106,8 +107,8 @@ func (s *State) syncInstanceManager(im *lh.InstanceManager) {
 			return
 		}
 
-		// Do not create an instance-manager pod on a cordoned node. The pod has a nodeName, so it would start despite the cordon, and a
-		// drain would never finish.
+		// Do not create an instance-manager pod on a cordoned node. The pod has a nodeName, so it would start despite the
+		// cordon, and a drain would never finish.
 		if !s.cordoned(im.Spec.NodeID) && s.managerUp(im.Spec.NodeID) {
 			s.Pods[im.Name] = s.newPod(im.Name, im.Spec.NodeID, instanceManagerImage, instanceManagerLabels(im.Spec.NodeID, instanceManagerImage, im.Spec.DataEngine))
 			im.Status.CurrentState = lh.ManagerStarting
@@ -205,20 +206,22 @@ func (s *State) syncReplicaProcess(r *lh.Replica) {
 		r.Status.CurrentState = lh.InstanceRunning
 	}
 
-	r.Status.OwnerID, r.Status.InstanceManagerName = r.Spec.NodeID, ""
+	r.Status.OwnerID = r.Spec.NodeID
+	r.Status.InstanceManagerName = ""
 	if s.runs(r.Name) {
 		r.Status.InstanceManagerName = s.Reality.processes[r.Name].manager()
 	}
 }
 
-// listInstances records in an instance manager's status the engines and replicas that run in it. It changes nothing if the instance
-// manager's state is unknown or its node is down.
+// listInstances records in an instance manager's status the engines and replicas that run in it. It changes nothing if
+// the instance manager's state is unknown or its node is down.
 func (s *State) listInstances(im *lh.InstanceManager) {
 	if im.Status.CurrentState == lh.ManagerUnknown || !s.Alive(im.Spec.NodeID) {
 		return
 	}
 
-	im.Status.InstanceEngines, im.Status.InstanceReplicas = map[string]lh.InstanceProcess{}, map[string]lh.InstanceProcess{}
+	im.Status.InstanceEngines = map[string]lh.InstanceProcess{}
+	im.Status.InstanceReplicas = map[string]lh.InstanceProcess{}
 
 	for name, p := range s.Reality.processes {
 		if p.manager() != im.Name {

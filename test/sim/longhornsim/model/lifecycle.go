@@ -4,8 +4,8 @@ package model
 
 import lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 
-// labelImage is the label that distinguishes the pods and PodDisruptionBudgets of a node's old and new instance managers after a Longhorn
-// upgrade.
+// labelImage is the label that distinguishes the pods and PodDisruptionBudgets of a node's old and new instance
+// managers after a Longhorn upgrade.
 const labelImage = "longhorn.io/instance-manager-image"
 
 // OldInstanceManagerName returns the name of the instance manager that UpgradeLonghorn leaves on a node.
@@ -24,8 +24,8 @@ func (p process) manager() string {
 	return InstanceManagerName(p.node, p.engine)
 }
 
-// UpgradeLonghorn leaves the running processes in instance managers of the previous release. Each has its own pod and budget until
-// its last process ends. Source: controller/node_controller.go, syncInstanceManagers.
+// UpgradeLonghorn leaves the running processes in instance managers of the previous release. Each has its own pod and
+// budget until its last process ends. Source: controller/node_controller.go, syncInstanceManagers.
 func (s *State) UpgradeLonghorn() {
 	const image = "longhornio/longhorn-instance-manager:v1.12.0"
 
@@ -62,8 +62,8 @@ func (s *State) crash(im *lh.InstanceManager) {
 	}
 }
 
-// WebhookServed reports whether any longhorn-manager runs. The managers serve the webhook (webhook/server/server.go). Before the first
-// node registers, the simulator serves it so that tests can change settings.
+// WebhookServed reports whether any longhorn-manager runs. The managers serve the webhook (webhook/server/server.go).
+// Before the first node registers, the simulator serves it so that tests can change settings.
 func (s *State) WebhookServed() bool {
 	for name := range s.Nodes {
 		if runs, _ := s.Reality.sinceThen(name); runs && s.managerUp(name) {

@@ -15,18 +15,20 @@ const (
 	// ManagerApp is the name of longhorn-manager's DaemonSet, and the value of its pods' label app.
 	ManagerApp = "longhorn-manager"
 
-	// managerAge is how long a manager's pod claims to have been ready when it starts. Simulated controllers catch up at once, so a
-	// reader need not wait for them.
+	// managerAge is how long a manager's pod claims to have been ready when it starts. Simulated controllers catch up at
+	// once, so a reader need not wait for them.
 	managerAge = time.Hour
 )
 
-// ManagerPodName returns the name of a node's longhorn-manager pod. The suffix is longer than a DaemonSet's, because a collision is not retried.
+// ManagerPodName returns the name of a node's longhorn-manager pod. The suffix is longer than a DaemonSet's, because a
+// collision is not retried.
 func ManagerPodName(node string) string { return ManagerApp + "-" + digest(ManagerApp, node)[:12] }
 
 // IsManagerPod reports whether a pod is a longhorn-manager.
 func IsManagerPod(pod *corev1.Pod) bool { return pod.Labels["app"] == ManagerApp }
 
-// syncManagerPods acts as the DaemonSet of longhorn-manager and as its kubelet. Nothing updates the pod of a machine that is down.
+// syncManagerPods acts as the DaemonSet of longhorn-manager and as its kubelet. Nothing updates the pod of a machine
+// that is down.
 func (s *State) syncManagerPods() {
 	for name, pod := range s.Pods {
 		node := pod.Spec.NodeName
@@ -62,7 +64,8 @@ func (s *State) syncManagerPod(node string) {
 	})
 
 	if !upToDate {
-		status.Phase, status.Conditions = corev1.PodRunning, []corev1.PodCondition{want}
+		status.Phase = corev1.PodRunning
+		status.Conditions = []corev1.PodCondition{want}
 	}
 }
 
@@ -76,8 +79,8 @@ func (s *State) managerUp(node string) bool {
 // anyManagerUp reports whether anything updates Longhorn's objects.
 func (s *State) anyManagerUp() bool { return slices.ContainsFunc(sortedKeys(s.KubeNodes), s.managerUp) }
 
-// managerCrashLoops reports whether a node has a manager pod that does not work. Its objects get no other owner. Source:
-// datastore/longhorn.go, IsNodeDownOrDeletedOrMissingManager.
+// managerCrashLoops reports whether a node has a manager pod that does not work. Its objects get no other owner.
+// Source: datastore/longhorn.go, IsNodeDownOrDeletedOrMissingManager.
 func (s *State) managerCrashLoops(node string) bool {
 	return s.Reality.Faults.ManagerDown[node] && !s.Reality.Faults.ManagerMissing[node] && !s.downOrDeleted(node)
 }

@@ -26,8 +26,8 @@ const (
 // ignoreKubeletNotReadyTime).
 const notReadyGrace = 10 * time.Second
 
-// syncNodes keeps a Longhorn node for each Kubernetes Node that Longhorn runs on. Source: controller/node_controller.go,
-// syncNode, and controller/kubernetes_node_controller.go.
+// syncNodes keeps a Longhorn node for each Kubernetes Node that Longhorn runs on. Source:
+// controller/node_controller.go, syncNode, and controller/kubernetes_node_controller.go.
 func (s *State) syncNodes() {
 	for _, kube := range sorted(s.KubeNodes) {
 		if s.Nodes[kube.Name] == nil && s.managerUp(kube.Name) {
@@ -99,8 +99,8 @@ func (s *State) defaultDisk(node string) map[string]lh.DiskSpec {
 	}}
 }
 
-// defaultReservation returns the bytes to reserve on a default disk, or on an annotated disk whose storageReserved is 0. Source:
-// types/types.go, CreateDefaultDisk and CreateDisksFromAnnotation.
+// defaultReservation returns the bytes to reserve on a default disk, or on an annotated disk whose storageReserved
+// is 0. Source: types/types.go, CreateDefaultDisk and CreateDisksFromAnnotation.
 func (s *State) defaultReservation(size int64) int64 {
 	return size * s.number(SettingReservedPercentage) / 100
 }
@@ -120,8 +120,8 @@ func (s *State) syncDefaults(n *lh.Node, kube *corev1.Node) {
 // devSize is that of /dev, which has half of a small machine's memory.
 const devSize = 2 << 30
 
-// annotatedDisks parses the annotation. If one disk is invalid, Longhorn ignores the whole annotation and only logs that. Source:
-// types/types.go, CreateDisksFromAnnotation.
+// annotatedDisks parses the annotation. If one disk is invalid, Longhorn ignores the whole annotation and only logs
+// that. Source: types/types.go, CreateDisksFromAnnotation.
 func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 	var listed []struct {
 		Name string `json:"name"`
@@ -149,7 +149,8 @@ func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 		// Longhorn examines the file system that contains the path.
 		fileSystem := path.Clean(entry.Path)
 		if entry.Type != lh.DiskFilesystem {
-			fileSystem, size = "/dev", devSize
+			fileSystem = "/dev"
+			size = devSize
 		}
 
 		_, twice := disks[name]
@@ -166,17 +167,21 @@ func (s *State) annotatedDisks(node, annotation string) map[string]lh.DiskSpec {
 }
 
 func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
-	ready, reason, message := lh.ConditionTrue, "", fmt.Sprintf("Node %s is ready", n.Name)
+	ready := lh.ConditionTrue
+	reason := ""
+	message := fmt.Sprintf("Node %s is ready", n.Name)
 
 	starting := s.Alive(n.Name) && !s.Reality.machines[n.Name].managerStarted
 	if starting || s.Reality.Faults.ManagerDown[n.Name] {
-		ready, reason, message = lh.ConditionFalse, lh.ReasonManagerPodDown,
-			fmt.Sprintf("Node %s is down: manager pod is not running", n.Name)
+		ready = lh.ConditionFalse
+		reason = lh.ReasonManagerPodDown
+		message = fmt.Sprintf("Node %s is down: manager pod is not running", n.Name)
 	}
 
 	if s.Reality.Faults.ManagerMissing[n.Name] {
-		ready, reason, message = lh.ConditionFalse, lh.ReasonManagerPodMissing,
-			fmt.Sprintf("Manager pod is missing: node %s has no manager pod running on it", n.Name)
+		ready = lh.ConditionFalse
+		reason = lh.ReasonManagerPodMissing
+		message = fmt.Sprintf("Manager pod is missing: node %s has no manager pod running on it", n.Name)
 	}
 
 	for _, condition := range kube.Status.Conditions {
@@ -186,12 +191,14 @@ func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 				continue
 			}
 
-			ready, reason, message = lh.ConditionFalse, lh.ReasonKubernetesNodeNotReady,
-				fmt.Sprintf("Kubernetes node %s not ready: %s", n.Name, condition.Reason)
+			ready = lh.ConditionFalse
+			reason = lh.ReasonKubernetesNodeNotReady
+			message = fmt.Sprintf("Kubernetes node %s not ready: %s", n.Name, condition.Reason)
 		case corev1.NodeDiskPressure, corev1.NodePIDPressure, corev1.NodeMemoryPressure, corev1.NodeNetworkUnavailable:
 			if condition.Status == corev1.ConditionTrue {
-				ready, reason, message = lh.ConditionFalse, lh.ReasonKubernetesNodePressure,
-					fmt.Sprintf("Kubernetes node %s has pressure: %s", n.Name, condition.Type)
+				ready = lh.ConditionFalse
+				reason = lh.ReasonKubernetesNodePressure
+				message = fmt.Sprintf("Kubernetes node %s has pressure: %s", n.Name, condition.Type)
 			}
 		}
 	}
@@ -205,8 +212,8 @@ func (s *State) syncConditions(n *lh.Node, kube *corev1.Node) {
 	}
 }
 
-// notReadyForgiven reports whether Longhorn still treats a node as ready because its kubelet reported NotReady less than notReadyGrace ago.
-// An unresponsive kubelet gets no such grace period.
+// notReadyForgiven reports whether Longhorn still treats a node as ready because its kubelet reported NotReady less
+// than notReadyGrace ago. An unresponsive kubelet gets no such grace period.
 func (s *State) notReadyForgiven(node string, status corev1.ConditionStatus) bool {
 	since := s.Reality.machines[node].notReady
 	if status != corev1.ConditionFalse || since.IsZero() {

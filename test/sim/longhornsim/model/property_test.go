@@ -124,13 +124,20 @@ func (w *world) pass(d time.Duration, check func()) {
 
 // gentle performs a random routine operation, which must never lose a replica.
 func (w *world) gentle() (string, func()) {
-	node, volume := w.anyNode(), w.anyVolume()
+	node := w.anyNode()
+	volume := w.anyVolume()
 
 	switch w.random.IntN(7) {
 	case 0:
-		return "evict " + node, func() { w.Nodes[node].Spec.AllowScheduling, w.Nodes[node].Spec.EvictionRequested = false, true }
+		return "evict " + node, func() {
+			w.Nodes[node].Spec.AllowScheduling = false
+			w.Nodes[node].Spec.EvictionRequested = true
+		}
 	case 1:
-		return "cancel " + node, func() { w.Nodes[node].Spec.AllowScheduling, w.Nodes[node].Spec.EvictionRequested = true, false }
+		return "cancel " + node, func() {
+			w.Nodes[node].Spec.AllowScheduling = true
+			w.Nodes[node].Spec.EvictionRequested = false
+		}
 	case 2:
 		return "cordon " + node, func() { w.KubeNodes[node].Spec.Unschedulable = true }
 	case 3:
@@ -228,8 +235,8 @@ func TestRoutineOperationsNeverLeaveAVolumeWithTooFewReplicas(t *testing.T) {
 	}
 }
 
-// With machine failures, the model always settles and stays consistent. After the repairs, every volume with a surviving copy is
-// healthy.
+// With machine failures, the model always settles and stays consistent. After the repairs, every volume with a
+// surviving copy is healthy.
 func TestModelStaysConsistentAndRecoversFromFailures(t *testing.T) {
 	t.Parallel()
 
@@ -280,8 +287,10 @@ func TestModelStaysConsistentAndRecoversFromFailures(t *testing.T) {
 // fix clears all injected failures.
 func (w *world) fix() {
 	for name, kube := range w.KubeNodes {
-		kube.Spec.Unschedulable, kube.Status.Conditions[0].Status = false, corev1.ConditionTrue
-		w.Nodes[name].Spec.AllowScheduling, w.Nodes[name].Spec.EvictionRequested = true, false
+		kube.Spec.Unschedulable = false
+		kube.Status.Conditions[0].Status = corev1.ConditionTrue
+		w.Nodes[name].Spec.AllowScheduling = true
+		w.Nodes[name].Spec.EvictionRequested = false
 	}
 
 	w.settle()

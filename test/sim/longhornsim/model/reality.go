@@ -32,11 +32,11 @@ type Reality struct {
 	Pace   Pace
 	Faults Faults
 
-	// Mounted returns the disk at a path on a node: an ID that changes when it is wiped, its size, and whether it exists. With an empty ID,
-	// the disk lasts as long as the machine.
+	// Mounted returns the disk at a path on a node: an ID that changes when it is wiped, its size, and whether it exists.
+	// With an empty ID, the disk lasts as long as the machine.
 	Mounted func(node, path string) (id string, size int64, there bool)
-	// Running returns an ID for the boot in which a node's pods are running, or an empty string if they are not. If it is nil, the
-	// Kubernetes Node is used instead.
+	// Running returns an ID for the boot in which a node's pods are running, or an empty string if they are not. If it is
+	// nil, the Kubernetes Node is used instead.
 	Running func(node string) string
 
 	machines  map[string]machine
@@ -106,16 +106,24 @@ func NewReality(pace Pace, mounted func(node, path string) (string, int64, bool)
 func (r *Reality) clone() *Reality {
 	c := *r
 	c.Faults = r.Faults.clone()
-	c.machines, c.wipes, c.processes = maps.Clone(r.machines), maps.Clone(r.wipes), maps.Clone(r.processes)
-	c.rebuilds, c.attaching, c.moves = maps.Clone(r.rebuilds), maps.Clone(r.attaching), maps.Clone(r.moves)
-	c.backoffs, c.unpolled, c.evictions = maps.Clone(r.backoffs), maps.Clone(r.unpolled), maps.Clone(r.evictions)
-	c.endedPods, c.tasks, c.unopened = maps.Clone(r.endedPods), maps.Clone(r.tasks), maps.Clone(r.unopened)
+	c.machines = maps.Clone(r.machines)
+	c.wipes = maps.Clone(r.wipes)
+	c.processes = maps.Clone(r.processes)
+	c.rebuilds = maps.Clone(r.rebuilds)
+	c.attaching = maps.Clone(r.attaching)
+	c.moves = maps.Clone(r.moves)
+	c.backoffs = maps.Clone(r.backoffs)
+	c.unpolled = maps.Clone(r.unpolled)
+	c.evictions = maps.Clone(r.evictions)
+	c.endedPods = maps.Clone(r.endedPods)
+	c.tasks = maps.Clone(r.tasks)
+	c.unopened = maps.Clone(r.unopened)
 
 	return &c
 }
 
-// changing returns a summary of the machines, processes and rebuilds, which is compared before and after a simulation step to detect
-// whether the step changed anything.
+// changing returns a summary of the machines, processes and rebuilds, which is compared before and after a simulation
+// step to detect whether the step changed anything.
 func (r *Reality) changing() map[string]any {
 	return map[string]any{
 		"machines": len(r.machines), "processes": keys(r.processes), "rebuilds": keys(r.rebuilds),
@@ -132,7 +140,8 @@ func keys[T any](all map[string]T) map[string]bool {
 	return set
 }
 
-// unique returns a name suffix that no other object has. It is deterministic: the same sequence of calls yields the same suffixes.
+// unique returns a name suffix that no other object has. It is deterministic: the same sequence of calls yields the
+// same suffixes.
 func (r *Reality) unique(parts ...string) string {
 	r.names++
 
@@ -230,11 +239,13 @@ func (s *State) followMachine(name string, kube *corev1.Node) {
 		m.notReady = s.Now
 	}
 
-	// Without Reality.Running, treat an unresponsive kubelet (Ready is Unknown) as a machine that is down. An unhealthy kubelet reports
-	// NotReady instead.
-	runs, run := ready != corev1.ConditionUnknown, ""
+	// Without Reality.Running, treat an unresponsive kubelet (Ready is Unknown) as a machine that is down. An unhealthy
+	// kubelet reports NotReady instead.
+	runs := ready != corev1.ConditionUnknown
+	run := ""
 	if kube != nil {
-		m.id, run = kube.Status.NodeInfo.SystemUUID, kube.Status.NodeInfo.BootID
+		m.id = kube.Status.NodeInfo.SystemUUID
+		run = kube.Status.NodeInfo.BootID
 	}
 
 	if r.Running != nil {
@@ -267,8 +278,8 @@ func (s *State) followMachine(name string, kube *corev1.Node) {
 	s.startManager(name)
 }
 
-// startManager starts the longhorn-manager of a running machine. It exits before it registers the node if its environment check fails,
-// and the kubelet restarts it. Source: app/daemon.go, startManager and environmentCheck.
+// startManager starts the longhorn-manager of a running machine. It exits before it registers the node if its
+// environment check fails, and the kubelet restarts it. Source: app/daemon.go, startManager and environmentCheck.
 func (s *State) startManager(node string) {
 	r := s.Reality
 
@@ -281,8 +292,8 @@ func (s *State) startManager(node string) {
 	r.machines[node] = m
 }
 
-// endProcesses ends the engines and replicas of a node that stopped or rebooted. It also deletes Longhorn's pods on the node, so that they
-// are replaced instead of restarted.
+// endProcesses ends the engines and replicas of a node that stopped or rebooted. It also deletes Longhorn's pods on the
+// node, so that they are replaced instead of restarted.
 func (s *State) endProcesses(node string) {
 	for name, p := range s.Reality.processes {
 		if p.node == node {
@@ -305,8 +316,8 @@ func (s *State) endProcesses(node string) {
 	}
 }
 
-// sinceThen reports whether a machine is running, and whether it is in the same boot as at the last simulation step, in which case its
-// processes survive.
+// sinceThen reports whether a machine is running, and whether it is in the same boot as at the last simulation step, in
+// which case its processes survive.
 func (r *Reality) sinceThen(node string) (runs, same bool) {
 	if r.Running == nil {
 		return true, true

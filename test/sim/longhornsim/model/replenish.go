@@ -18,7 +18,8 @@ func (s *State) replenish(v *lh.Volume, e *lh.Engine, affinity string) {
 	}
 
 	if r := s.reuse(v, affinity); r != nil && s.retry(r.Name) {
-		r.Spec.FailedAt, r.Spec.HealthyAt = "", ""
+		r.Spec.FailedAt = ""
+		r.Spec.HealthyAt = ""
 		r.Spec.RebuildRetryCount++
 
 		return
@@ -160,6 +161,7 @@ func setLabels(r *lh.Replica) {
 	r.Labels[labelVolume] = r.Spec.VolumeName
 
 	if r.Spec.NodeID != "" {
-		r.Labels[labelNode], r.Labels[labelDisk] = r.Spec.NodeID, r.Spec.DiskID
+		r.Labels[labelNode] = r.Spec.NodeID
+		r.Labels[labelDisk] = r.Spec.DiskID
 	}
 }

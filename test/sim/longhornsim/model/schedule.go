@@ -19,8 +19,9 @@ type place struct {
 	room       int64
 }
 
-// candidates returns the disks for a volume's new replica, best first. It applies Longhorn's default anti-affinity, which allows one replica
-// on each node. Source: scheduler/replica_scheduler.go, FindDiskCandidates and getDiskCandidates.
+// candidates returns the disks for a volume's new replica, best first. It applies Longhorn's default anti-affinity,
+// which allows one replica on each node. Source: scheduler/replica_scheduler.go, FindDiskCandidates and
+// getDiskCandidates.
 func (s *State) candidates(v *lh.Volume, affinity string) []place {
 	used := s.usedNodes(v, s.replenishing(v))
 
@@ -29,8 +30,8 @@ func (s *State) candidates(v *lh.Volume, affinity string) []place {
 	})
 }
 
-// places returns the disks of working nodes that have space for a size and its used part, best first. Source: ListSchedulableNodes,
-// getNodeCandidates, filterNodeDisksForReplica.
+// places returns the disks of working nodes that have space for a size and its used part, best first. Source:
+// ListSchedulableNodes, getNodeCandidates, filterNodeDisksForReplica.
 func (s *State) places(engine lh.DataEngine, size, used int64) []place {
 	var places []place
 
@@ -40,7 +41,8 @@ func (s *State) places(engine lh.DataEngine, size, used int64) []place {
 		}
 
 		for _, name := range sortedKeys(n.Status.DiskStatus) {
-			spec, status := n.Spec.Disks[name], n.Status.DiskStatus[name]
+			spec := n.Spec.Disks[name]
+			status := n.Status.DiskStatus[name]
 			accepts := engineFor(spec) == engine && spec.AllowScheduling && isTrue(status.Conditions, lh.ConditionSchedulable)
 
 			if accepts && s.space(spec, &status).refuses(size, used) == "" {
@@ -55,8 +57,8 @@ func (s *State) places(engine lh.DataEngine, size, used int64) []place {
 	return places
 }
 
-// usedNodes returns the nodes that hold a replica of a volume. Unless ignoreFailed is true, a failed replica counts as long as it can still
-// be reused. Source: getCurrentNodesAndZones.
+// usedNodes returns the nodes that hold a replica of a volume. Unless ignoreFailed is true, a failed replica counts as
+// long as it can still be reused. Source: getCurrentNodesAndZones.
 func (s *State) usedNodes(v *lh.Volume, ignoreFailed bool) map[string]bool {
 	used := map[string]bool{}
 
@@ -81,13 +83,15 @@ func (s *State) schedule(r *lh.Replica, v *lh.Volume) bool {
 		best = places[local]
 	}
 
-	r.Spec.NodeID, r.Spec.DiskID = best.node, best.uuid
+	r.Spec.NodeID = best.node
+	r.Spec.DiskID = best.uuid
 	setLabels(r)
 
 	return true
 }
 
-// reuse returns the most recently failed replica that can be reused, or nil. Source: CheckAndReuseFailedReplica, isFailedReplicaReusable.
+// reuse returns the most recently failed replica that can be reused, or nil. Source: CheckAndReuseFailedReplica,
+// isFailedReplicaReusable.
 func (s *State) reuse(v *lh.Volume, affinity string) *lh.Replica {
 	var best *lh.Replica
 
@@ -112,10 +116,12 @@ func (s *State) reusableNow(r *lh.Replica, affinity string) bool {
 		return false
 	}
 
-	spec, status := n.Spec.Disks[name], n.Status.DiskStatus[name]
+	spec := n.Spec.Disks[name]
+	status := n.Status.DiskStatus[name]
 	schedulable := lh.FindCondition(status.Conditions, lh.ConditionSchedulable)
 
-	// A failed replica can be reused on an unschedulable disk only if the disk is merely overcommitted and still has enough free space.
+	// A failed replica can be reused on an unschedulable disk only if the disk is merely overcommitted and still has
+	// enough free space.
 	if schedulable.Status != lh.ConditionTrue &&
 		(schedulable.Reason != lh.ReasonDiskPressure || status.StorageAvailable <= status.StorageMaximum*s.number(SettingMinimalAvailable)/100) {
 		return false
@@ -145,7 +151,8 @@ func (s *State) replenishIn(v *lh.Volume) time.Duration {
 	return s.seconds(SettingReplenishmentWait) - s.since(v.Status.LastDegradedAt)
 }
 
-// mayAdd reports whether a new replica may be created now. A degraded volume first waits for a reusable replica. Source: RequireNewReplica.
+// mayAdd reports whether a new replica may be created now. A degraded volume first waits for a reusable replica.
+// Source: RequireNewReplica.
 func (s *State) mayAdd(v *lh.Volume, affinity string) bool {
 	if v.Status.Robustness != lh.RobustnessDegraded || affinity != "" ||
 		!slices.ContainsFunc(s.replicasOf(v.Name), reusable) {

@@ -38,8 +38,8 @@ const (
 	DrainBlockIfLastReplica = "block-if-contains-last-replica"
 )
 
-// DefaultSettings holds the default of each setting that the simulation knows. Source: Longhorn 1.12 documentation, references/settings,
-// and longhorn-manager types/setting.go.
+// DefaultSettings holds the default of each setting that the simulation knows. Source: Longhorn 1.12 documentation,
+// references/settings, and longhorn-manager types/setting.go.
 var DefaultSettings = map[string]string{
 	SettingAutoSalvage:              "true",
 	SettingClusterAutoscaler:        "false",

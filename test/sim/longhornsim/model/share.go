@@ -10,14 +10,14 @@ import (
 
 func shareManagerPod(volume string) string { return "share-manager-" + volume }
 
-// served reports whether workloads reach a volume through a share manager's NFS server, as they do for a ReadWriteMany volume that is not
-// migratable.
+// served reports whether workloads reach a volume through a share manager's NFS server, as they do for a ReadWriteMany
+// volume that is not migratable.
 func served(v *lh.Volume) bool {
 	return v.Spec.AccessMode == lh.AccessReadWriteMany && !v.Spec.Migratable
 }
 
-// syncShareManagers runs an NFS server for each ReadWriteMany volume in use. If its pod is evicted, it moves to another node with the
-// volume. Source: controller/share_manager_controller.go.
+// syncShareManagers runs an NFS server for each ReadWriteMany volume in use. If its pod is evicted, it moves to another
+// node with the volume. Source: controller/share_manager_controller.go.
 func (s *State) syncShareManagers() {
 	for _, v := range sorted(s.Volumes) {
 		if !served(v) || s.VolumeAttachments[v.Name] == nil {
@@ -57,8 +57,10 @@ func (s *State) syncShareManager(v *lh.Volume, sm *lh.ShareManager) {
 	pod := s.Pods[shareManagerPod(v.Name)]
 
 	if !used {
-		sm.Status.State, sm.Status.Endpoint = lh.ManagerStopped, ""
-		v.Status.ShareState, v.Status.ShareEndpoint = string(sm.Status.State), ""
+		sm.Status.State = lh.ManagerStopped
+		sm.Status.Endpoint = ""
+		v.Status.ShareState = string(sm.Status.State)
+		v.Status.ShareEndpoint = ""
 
 		delete(va.Spec.AttachmentTickets, id)
 		delete(s.Pods, shareManagerPod(v.Name))
@@ -99,8 +101,10 @@ func (s *State) syncShareManager(v *lh.Volume, sm *lh.ShareManager) {
 	}
 
 	if pod.DeletionTimestamp.IsZero() {
-		sm.Status.State, sm.Status.Endpoint = lh.ManagerRunning, "nfs://"+shareManagerPod(v.Name)+"/"+v.Name
-		v.Status.ShareState, v.Status.ShareEndpoint = string(sm.Status.State), sm.Status.Endpoint
+		sm.Status.State = lh.ManagerRunning
+		sm.Status.Endpoint = "nfs://" + shareManagerPod(v.Name) + "/" + v.Name
+		v.Status.ShareState = string(sm.Status.State)
+		v.Status.ShareEndpoint = sm.Status.Endpoint
 	}
 }
 

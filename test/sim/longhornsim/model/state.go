@@ -70,12 +70,12 @@ func NewState(namespace string, reality *Reality, now time.Time) *State {
 	}
 }
 
-// maxSteps bounds Settle. Each step advances every object, so real chains of consequences are far shorter. Reaching the limit means that
-// two rules undo each other.
+// maxSteps bounds Settle. Each step advances every object, so real chains of consequences are far shorter. Reaching the
+// limit means that two rules undo each other.
 const maxSteps = 200
 
-// Settle runs the simulated controllers repeatedly until nothing changes, and reports whether that happened within maxSteps. Afterwards,
-// s.Wake is the time of the next timed event.
+// Settle runs the simulated controllers repeatedly until nothing changes, and reports whether that happened within
+// maxSteps. Afterwards, s.Wake is the time of the next timed event.
 func (s *State) Settle() bool {
 	for range maxSteps {
 		before := s.Clone()
@@ -234,8 +234,12 @@ func (s *State) same(o *State) bool {
 func (s *State) Clone() *State {
 	c := *s
 	c.BackingImages, c.Engines = copied(s.BackingImages), copied(s.Engines)
-	c.InstanceManagers, c.Nodes, c.Replicas = copied(s.InstanceManagers), copied(s.Nodes), copied(s.Replicas)
-	c.Shards, c.ShardGroups, c.ShareManagers = copied(s.Shards), copied(s.ShardGroups), copied(s.ShareManagers)
+	c.InstanceManagers = copied(s.InstanceManagers)
+	c.Nodes = copied(s.Nodes)
+	c.Replicas = copied(s.Replicas)
+	c.Shards = copied(s.Shards)
+	c.ShardGroups = copied(s.ShardGroups)
+	c.ShareManagers = copied(s.ShareManagers)
 	c.Volumes, c.VolumeAttachments = copied(s.Volumes), copied(s.VolumeAttachments)
 	c.Pods, c.Budgets = copied(s.Pods), copied(s.Budgets)
 	c.Reality = s.Reality.clone()

@@ -44,9 +44,9 @@ func (s *State) Runs(volume string, task Task) bool {
 	return !s.Reality.tasks[taskKey{volume, task}].ends.IsZero()
 }
 
-// syncTasks keeps the status and the tickets of a volume's tasks. Source: the reconcile of volume_restore_controller.go,
-// volume_expansion_controller.go and volume_clone_controller.go, and the handleAttachmentTicketCreation of backup_controller.go and
-// snapshot_controller.go.
+// syncTasks keeps the status and the tickets of a volume's tasks. Source: the reconcile of
+// volume_restore_controller.go, volume_expansion_controller.go and volume_clone_controller.go, and the
+// handleAttachmentTicketCreation of backup_controller.go and snapshot_controller.go.
 func (s *State) syncTasks(v *lh.Volume) {
 	e := s.engineOf(v.Name)
 	if e == nil {

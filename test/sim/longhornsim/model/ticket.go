@@ -36,9 +36,11 @@ func setTicket(va *lh.VolumeAttachment, ticket lh.AttachmentTicket) {
 	va.Spec.AttachmentTickets[ticket.ID] = ticket
 }
 
-// ownTicket adds or removes the ticket of one of Longhorn's controllers. Those attach a volume to its owner, even if that is cordoned.
+// ownTicket adds or removes the ticket of one of Longhorn's controllers. Those attach a volume to its owner, even if
+// that is cordoned.
 func (s *State) ownTicket(v *lh.Volume, attacher string, wanted bool) {
-	va, id := s.VolumeAttachments[v.Name], attacher+"-"+v.Name
+	va := s.VolumeAttachments[v.Name]
+	id := attacher + "-" + v.Name
 
 	if wanted {
 		setTicket(va, lh.AttachmentTicket{ID: id, Type: attacher, NodeID: v.Status.OwnerID})
@@ -62,7 +64,8 @@ func (s *State) syncTickets() {
 
 // wantsOfflineRebuild follows controller/volume_rebuilding_controller.go, reconcile.
 func (s *State) wantsOfflineRebuild(v *lh.Volume) bool {
-	tickets, e := s.VolumeAttachments[v.Name].Spec.AttachmentTickets, s.engineOf(v.Name)
+	tickets := s.VolumeAttachments[v.Name].Spec.AttachmentTickets
+	e := s.engineOf(v.Name)
 	_, hasTicket := tickets[lh.AttacherRebuilding+"-"+v.Name]
 
 	enabled := v.Spec.OfflineRebuilding == lh.Enabled || (v.Spec.OfflineRebuilding != lh.Disabled && s.on(SettingOfflineRebuilding))
@@ -72,7 +75,7 @@ func (s *State) wantsOfflineRebuild(v *lh.Volume) bool {
 	case !enabled, outranked, e == nil, v.Status.Robustness == lh.RobustnessFaulted:
 		return false
 	case v.Status.State == lh.VolumeDetached:
-		return hasTicket || s.lacksReplicas(v) && (s.reuse(v, "") != nil || len(s.candidates(v, "")) > 0)
+		return hasTicket || (s.lacksReplicas(v) && (s.reuse(v, "") != nil || len(s.candidates(v, "")) > 0))
 	case len(e.Status.ReplicaModeMap) == 0:
 		return hasTicket
 	}

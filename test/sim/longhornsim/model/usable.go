@@ -9,8 +9,8 @@ import (
 	lh "github.com/maesh-dev/ichor/test/sim/longhornsim/api/v1beta2"
 )
 
-// UsableCopies returns the nodes with a complete, currently readable copy of a volume: the machine runs, the disk is present, and it holds
-// the data. It uses the physical state, not the objects.
+// UsableCopies returns the nodes with a complete, currently readable copy of a volume: the machine runs, the disk is
+// present, and it holds the data. It uses the physical state, not the objects.
 func (s *State) UsableCopies(volume string) []string {
 	var nodes []string
 

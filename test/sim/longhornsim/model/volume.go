@@ -79,7 +79,8 @@ func (s *State) removeVolume(v *lh.Volume) {
 
 // newVolume creates the engine and all replicas.
 func (s *State) newVolume(v *lh.Volume) *lh.Engine {
-	v.Status.State, v.Status.Robustness = lh.VolumeCreating, lh.RobustnessUnknown
+	v.Status.State = lh.VolumeCreating
+	v.Status.Robustness = lh.RobustnessUnknown
 	e := s.newVolumeEngine(v)
 
 	for range v.Spec.NumberOfReplicas {
@@ -108,7 +109,8 @@ func (s *State) newVolumeEngine(v *lh.Volume) *lh.Engine {
 // addReplica creates an unscheduled replica.
 func (s *State) addReplica(v *lh.Volume, e *lh.Engine, affinity string) *lh.Replica {
 	r := newReplica(v, e, affinity)
-	r.Name, r.Namespace = v.Name+"-r-"+s.Reality.unique("replica", v.Name), s.Namespace
+	r.Name = v.Name + "-r-" + s.Reality.unique("replica", v.Name)
+	r.Namespace = s.Namespace
 	setLabels(r)
 	s.Replicas[r.Name] = r
 
@@ -127,8 +129,8 @@ func newReplica(v *lh.Volume, e *lh.Engine, affinity string) *lh.Replica {
 	}
 }
 
-// scheduleReplicas assigns a disk to each unscheduled replica of a volume, and records in the volume's Scheduled condition whether all have
-// one.
+// scheduleReplicas assigns a disk to each unscheduled replica of a volume, and records in the volume's Scheduled
+// condition whether all have one.
 func (s *State) scheduleReplicas(v *lh.Volume) {
 	missing := 0
 	replicas := s.replicasOf(v.Name)
@@ -163,7 +165,8 @@ func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 	if v.Status.State == lh.VolumeAttached && !s.Alive(v.Status.CurrentNodeID) {
 		// If the volume's node is down, change nothing until Kubernetes has noticed the outage.
 		if s.downOrDeleted(v.Status.CurrentNodeID) {
-			e.Status.CurrentState, v.Status.Robustness = lh.InstanceUnknown, lh.RobustnessUnknown
+			e.Status.CurrentState = lh.InstanceUnknown
+			v.Status.Robustness = lh.RobustnessUnknown
 		}
 
 		return
@@ -199,7 +202,8 @@ func (s *State) syncAttached(v *lh.Volume, e *lh.Engine) {
 			delete(e.Status.ReplicaModeMap, r.Name)
 		case lh.ModeRW:
 			if r.Spec.HealthyAt == "" {
-				r.Spec.HealthyAt, r.Spec.RebuildRetryCount = s.stamp(), 0
+				r.Spec.HealthyAt = s.stamp()
+				r.Spec.RebuildRetryCount = 0
 				delete(s.Reality.backoffs, r.Name)
 			}
 
@@ -228,7 +232,8 @@ func (s *State) setRobustness(v *lh.Volume, e *lh.Engine, healthy int) {
 		s.Reality.Kill(e.Name)
 		v.Status.Robustness = lh.RobustnessFaulted
 	case healthy >= v.Spec.NumberOfReplicas:
-		v.Status.Robustness, v.Status.LastDegradedAt = lh.RobustnessHealthy, ""
+		v.Status.Robustness = lh.RobustnessHealthy
+		v.Status.LastDegradedAt = ""
 
 		if !migrating(v) {
 			s.evict(v, e, s.replicasOf(v.Name), healthy)
@@ -236,7 +241,8 @@ func (s *State) setRobustness(v *lh.Volume, e *lh.Engine, healthy int) {
 		}
 	default:
 		if v.Status.Robustness != lh.RobustnessDegraded {
-			v.Status.Robustness, v.Status.LastDegradedAt = lh.RobustnessDegraded, s.stamp()
+			v.Status.Robustness = lh.RobustnessDegraded
+			v.Status.LastDegradedAt = s.stamp()
 		}
 
 		if !migrating(v) {
@@ -247,7 +253,8 @@ func (s *State) setRobustness(v *lh.Volume, e *lh.Engine, healthy int) {
 
 // failBeforeRunning marks replicas that fail during attachment, before an engine can report it.
 func (s *State) failBeforeRunning(v *lh.Volume, e *lh.Engine) {
-	e.Status.ReplicaModeMap, e.Status.RebuildStatus = nil, nil
+	e.Status.ReplicaModeMap = nil
+	e.Status.RebuildStatus = nil
 
 	for _, r := range s.replicasOf(v.Name) {
 		died := r.Status.CurrentState == lh.InstanceRunning && !s.runs(r.Name) && s.Alive(r.Spec.NodeID)
@@ -276,8 +283,8 @@ func (s *State) deleteReplica(r *lh.Replica) {
 	}
 }
 
-// syncModes updates the engine's view of its replicas. A closed connection fails a replica immediately; an unreachable machine fails it
-// after engine-replica-timeout.
+// syncModes updates the engine's view of its replicas. A closed connection fails a replica immediately; an unreachable
+// machine fails it after engine-replica-timeout.
 func (s *State) syncModes(e *lh.Engine, replicas []*lh.Replica) {
 	if e.Status.ReplicaModeMap == nil {
 		e.Status.ReplicaModeMap = map[string]lh.ReplicaMode{}

@@ -4,8 +4,8 @@ package v1alpha1
 
 import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-// ReadyCondition reports whether the simulated infrastructure exists and works. Cluster API mirrors it to the Cluster or the Machine as
-// InfrastructureReady.
+// ReadyCondition reports whether the simulated infrastructure exists and works. Cluster API mirrors it to the Cluster
+// or the Machine as InfrastructureReady.
 const ReadyCondition = clusterv1.ReadyCondition
 
 // Reasons for a SimCluster's Ready condition.

@@ -18,7 +18,8 @@ const (
 	// FidelityFull gives control-plane machines a real etcd member and a real API server, and all machines a Node.
 	FidelityFull Fidelity = "Full"
 
-	// FidelityInMemory models etcd, and gives each cluster a Kubernetes API in memory, and all machines a Node. They start in milliseconds.
+	// FidelityInMemory models etcd, and gives each cluster a Kubernetes API in memory, and all machines a Node. They start
+	// in milliseconds.
 	FidelityInMemory Fidelity = "InMemory"
 
 	// FidelityLight models etcd, and has no Kubernetes on the machines. They start in milliseconds.
@@ -27,18 +28,19 @@ const (
 
 // SimClusterSpec holds the settings that a cluster's machines share.
 type SimClusterSpec struct {
-	// controlPlaneEndpoint is the loopback address of the provider's load balancer for the API servers. By default the provider picks an
-	// address and uses port 6443. It is immutable once set.
+	// controlPlaneEndpoint is the loopback address of the provider's load balancer for the API servers. By default the
+	// provider picks an address and uses port 6443. It is immutable once set.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="(!has(oldSelf.host) || (has(self.host) && self.host == oldSelf.host)) && (!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port))",message="the endpoint of a cluster cannot be changed"
 	ControlPlaneEndpoint APIEndpoint `json:"controlPlaneEndpoint,omitempty,omitzero"`
 
-	// fidelity selects how much of the cluster's machines is real. It defaults to the provider's flag, and is read when the first machine
-	// is created.
+	// fidelity selects how much of the cluster's machines is real. It defaults to the provider's flag, and is read when
+	// the first machine is created.
 	// +optional
 	Fidelity Fidelity `json:"fidelity,omitempty"`
 
-	// hosts is the number of physical hosts. A machine waits for a free one and inherits its address and system UUID. Unset: no limit.
+	// hosts is the number of physical hosts. A machine waits for a free one and inherits its address and system UUID.
+	// Unset: no limit.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="hosts is immutable"

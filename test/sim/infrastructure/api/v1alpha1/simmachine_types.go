@@ -43,7 +43,8 @@ const (
 	// ProvisionedWhenBooted is the behavior of most providers.
 	ProvisionedWhenBooted ProvisionedWhen = "Booted"
 
-	// ProvisionedWhenNodeRegistered waits for the Node, as Metal3 does. Until then only the SimMachine has addresses, not the Machine.
+	// ProvisionedWhenNodeRegistered waits for the Node, as Metal3 does. Until then only the SimMachine has addresses, not
+	// the Machine.
 	ProvisionedWhenNodeRegistered ProvisionedWhen = "NodeRegistered"
 )
 
@@ -52,8 +53,9 @@ const (
 type AddressSource string
 
 const (
-	// AddressSourceGuestAgent reports the machine's name and, from a while after each boot, what is on its link, including a virtual IP.
-	// The machine is not provisioned before that. Source: cluster-api-provider-vsphere, GetNetworkStatus and both reconcileNetwork.
+	// AddressSourceGuestAgent reports the machine's name and, from a while after each boot, what is on its link, including
+	// a virtual IP. The machine is not provisioned before that. Source: cluster-api-provider-vsphere, GetNetworkStatus and
+	// both reconcileNetwork.
 	AddressSourceGuestAgent AddressSource = "GuestAgent"
 
 	// AddressSourceCreation writes the addresses only while it provisions the machine, so a move loses them for good.
@@ -66,12 +68,13 @@ const (
 type ProviderIDSource string
 
 const (
-	// ProviderIDSourcePlaceholder replaces PROVIDER_ID in the bootstrap data with tinkerbell://NAMESPACE/ID. No cloud controller runs.
-	// Source: cluster-api-provider-tinkerbell, ensureHardware and ensureHardwareUserData.
+	// ProviderIDSourcePlaceholder replaces PROVIDER_ID in the bootstrap data with tinkerbell://NAMESPACE/ID. No cloud
+	// controller runs. Source: cluster-api-provider-tinkerbell, ensureHardware and ensureHardwareUserData.
 	ProviderIDSourcePlaceholder ProviderIDSource = "Placeholder"
 
-	// ProviderIDSourceDeployment is a cloud controller that needs the pod network. Until Flannel's ConfigMap exists, the Node is not ready
-	// and has no provider ID. Source: talos-cloud-controller-manager, docs/deploy/cloud-controller-manager.yml, which has no hostNetwork.
+	// ProviderIDSourceDeployment is a cloud controller that needs the pod network. Until Flannel's ConfigMap exists, the
+	// Node is not ready and has no provider ID. Source: talos-cloud-controller-manager,
+	// docs/deploy/cloud-controller-manager.yml, which has no hostNetwork.
 	ProviderIDSourceDeployment ProviderIDSource = "Deployment"
 )
 
@@ -110,8 +113,8 @@ type SimMachineSpec struct {
 	// +kubebuilder:validation:MaxLength=512
 	ProviderID string `json:"providerID,omitempty"`
 
-	// image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a schematic ID in it
-	// selects the extensions. Default: ghcr.io/siderolabs/installer:v1.14.1.
+	// image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a
+	// schematic ID in it selects the extensions. Default: ghcr.io/siderolabs/installer:v1.14.1.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
@@ -141,8 +144,8 @@ type SimMachineSpec struct {
 	// +optional
 	ProviderIDSource ProviderIDSource `json:"providerIDSource,omitempty"`
 
-	// maxUserDataBytes is the most bootstrap data with which a machine is created. Source: cluster-api-provider-hetzner, createServer,
-	// which passes the data to an API that accepts 32 KiB.
+	// maxUserDataBytes is the most bootstrap data with which a machine is created. Source: cluster-api-provider-hetzner,
+	// createServer, which passes the data to an API that accepts 32 KiB.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	MaxUserDataBytes int32 `json:"maxUserDataBytes,omitempty"`
@@ -153,8 +156,8 @@ type SimMachineSpec struct {
 	// +kubebuilder:validation:MaxLength=63
 	Hypervisor string `json:"hypervisor,omitempty"`
 
-	// power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its disk. If it is
-	// unset, the machine is powered on once, and stays off after a shutdown.
+	// power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its
+	// disk. If it is unset, the machine is powered on once, and stays off after a shutdown.
 	// +optional
 	Power Power `json:"power,omitempty"`
 
@@ -198,8 +201,8 @@ type Faults struct {
 	// +optional
 	NoAddress bool `json:"noAddress,omitempty"`
 
-	// virtualAddress is reported before the machine's own address. Several machines may share it, and any or none of them may respond at
-	// it.
+	// virtualAddress is reported before the machine's own address. Several machines may share it, and any or none of them
+	// may respond at it.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
