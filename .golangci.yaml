@@ -29,6 +29,7 @@ linters:
     - importas
     - ineffassign
     - kubeapilinter
+    - lll
     - makezero
     - misspell
     - modernize
@@ -54,7 +55,7 @@ linters:
           files: ["$all"]
           deny:
             - {pkg: "github.com/pkg/errors", desc: "use the standard errors package and %w"}
-            - {pkg: "github.com/stretchr/testify", desc: "use go-cmp in pure packages, gomega elsewhere"}
+            - {pkg: "github.com/stretchr/testify", desc: "use Gomega"}
             - {pkg: "github.com/golang/mock", desc: "test adapters against the simulated node, not against mocks"}
             - {pkg: "go.uber.org/mock", desc: "test adapters against the simulated node, not against mocks"}
             - {pkg: "golang.org/x/exp", desc: "use the standard library"}
@@ -269,6 +270,10 @@ linters:
       statements: -1
       ignore-comments: true
 
+    # Only for comments (see exclusions). Wrap them at 120 columns.
+    lll:
+      line-length: 130
+
     gocyclo:
       min-complexity: 16
 
@@ -416,6 +421,9 @@ linters:
       - path-except: ^internal/core/
         linters: [forbidigo]
         text: "pure:"
+      # Code, markers and indented examples may be longer than comments.
+      - linters: [lll]
+        source: '^\s*([^/\s]|//(\t|\w| \+))'
       # Comments on grouped constants and getters need not start with the name.
       - linters: [revive]
         text: "comment on exported .* should be of the form"

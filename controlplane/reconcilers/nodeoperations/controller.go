@@ -12,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/events"
-	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
@@ -21,7 +20,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
@@ -105,13 +103,8 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 	reader := inputs.NewReader(r.Client, r.APIReader, r.Metadata)
 	tasks := scope.NewTasks()
 
-	options := func() controller.Options {
-		fair := fairqueue.Options(concurrency)
-		fair.ReconciliationTimeout = reconcileTimeout
-		fair.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](retry.ConflictDelay, r.PollInterval)
-
-		return fair
-	}
+	options := retry.Within(r.PollInterval, mgr, fairqueue.Options(concurrency))
+	options.ReconciliationTimeout = reconcileTimeout
 	machineChanged := builder.WithPredicates(predicate.Funcs{UpdateFunc: machineChanged})
 	specChanged := builder.WithPredicates(objects.Edited)
 	ownCluster := handler.EnqueueRequestsFromMapFunc(objects.LabeledCluster)
@@ -119,7 +112,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		return shared.Memories.NoteInputs(object.GetNamespace(), func(*scope.Connection) bool { return true })
 	})
 
-	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options()).
+	schedulerErr := ctrl.NewControllerManagedBy(mgr).Named(schedulerName).WithOptions(options).
 		For(&clusterv1.Cluster{}, specChanged).
 		Watches(&controlplanev1.TalosControlPlane{}, ownCluster).
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(shared.Memories.NoteMachine), machineChanged).
@@ -136,7 +129,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 			Inputs: reader, Metadata: r.Metadata, Secrets: r.Secrets, Pool: r.Talos, Tasks: tasks, LeaderLease: r.LeaderLease, SnapshotRoot: r.SnapshotRoot,
 		}))
 
-	executorErr := ctrl.NewControllerManagedBy(mgr).Named(executorName).WithOptions(options()).
+	executorErr := ctrl.NewControllerManagedBy(mgr).Named(executorName).WithOptions(options).
 		For(&clusterv1.Machine{}, machineChanged).
 		Owns(&bootstrapv1.TalosConfig{}).
 		Watches(&corev1.ConfigMap{}, handler.Funcs{
@@ -172,7 +165,8 @@ func machineChanged(e event.UpdateEvent) bool {
 	before, beforeOK := e.ObjectOld.(*clusterv1.Machine)
 	after, afterOK := e.ObjectNew.(*clusterv1.Machine)
 
-	return !beforeOK || !afterOK || !sameSpecAndMetadata(before, after) || !sameNode(before, after) || scheduler.DeletionBlocker(before) != scheduler.DeletionBlocker(after)
+	return !beforeOK || !afterOK || !sameSpecAndMetadata(before, after) || !sameNode(before, after) ||
+		scheduler.DeletionBlocker(before) != scheduler.DeletionBlocker(after)
 }
 
 func sameSpecAndMetadata(a, b *clusterv1.Machine) bool {

@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/feature"
 	"sigs.k8s.io/cluster-api/util/flags"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 )
 
@@ -148,6 +149,18 @@ func (o *Options) addWebhookFlags(set *pflag.FlagSet) {
 		"File name of a CA in --webhook-cert-dir. If it is set, clients need a certificate from that CA.")
 }
 
+// keepCacheGatesOn overrides --feature-gates for the two gates with which Cluster API's controllers wait for their own
+// writes. Without them, a stale cache could have a Machine created twice.
+func keepCacheGatesOn() error {
+	if feature.Gates.Enabled(feature.ReconcilerRateLimiting) && feature.Gates.Enabled(feature.PriorityQueue) {
+		return nil
+	}
+
+	ctrl.Log.Info("Keeping the feature gates ReconcilerRateLimiting and PriorityQueue on, because the controllers need them")
+
+	return feature.MutableGates.Set("ReconcilerRateLimiting=true,PriorityQueue=true")
+}
+
 // Validate reports invalid settings by flag name.
 func (o *Options) Validate() error {
 	errs := append(checkVerbosities(o.logs), AtLeast("concurrency", o.Concurrency, 1), AtLeast("sync-period", o.SyncPeriod, time.Second))
@@ -158,12 +171,6 @@ func (o *Options) Validate() error {
 
 	if o.KubeAPIQPS > 0 {
 		errs = append(errs, AtLeast("kube-api-burst", o.KubeAPIBurst, 1))
-	}
-
-	// Cluster API's controllers wait for their own writes only with both gates. Without that, a Machine could be created twice.
-	if !feature.Gates.Enabled(feature.ReconcilerRateLimiting) || !feature.Gates.Enabled(feature.PriorityQueue) {
-		errs = append(errs, errors.New("--feature-gates turns off ReconcilerRateLimiting or PriorityQueue: "+
-			"leave both on, because they keep the controllers from acting on a stale cache"))
 	}
 
 	if o.LeaderElect && (o.LeaseDuration <= o.RenewDeadline || o.RenewDeadline <= o.Retry) {

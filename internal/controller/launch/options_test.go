@@ -14,12 +14,12 @@ func TestFeatureGatesThatPreventStaleReadsCannotBeTurnedOff(t *testing.T) {
 	for _, gate := range []featuregate.Feature{feature.ReconcilerRateLimiting, feature.PriorityQueue} {
 		t.Run(string(gate), func(t *testing.T) {
 			g := NewWithT(t)
-			g.Expect(NewOptions("Machines").Validate()).To(Succeed())
-
 			g.Expect(feature.MutableGates.Set(string(gate) + "=false")).To(Succeed())
 			t.Cleanup(func() { g.Expect(feature.MutableGates.Set(string(gate) + "=true")).To(Succeed()) })
 
-			g.Expect(NewOptions("Machines").Validate()).To(MatchError(ContainSubstring("leave both on")))
+			g.Expect(NewOptions("Machines").Validate()).To(Succeed(), "a manager with this flag must still start")
+			g.Expect(keepCacheGatesOn()).To(Succeed())
+			g.Expect(feature.Gates.Enabled(gate)).To(BeTrue())
 		})
 	}
 }

@@ -106,6 +106,10 @@ func (p Program) Run(ctx context.Context, version string, args []string, out io.
 
 	ctrl.SetLogger(klog.Background())
 
+	if err := keepCacheGatesOn(); err != nil {
+		return err
+	}
+
 	restConfig, err := ctrl.GetConfig()
 	if err != nil {
 		return fmt.Errorf("configuration of the management cluster: %w", err)

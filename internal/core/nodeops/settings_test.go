@@ -90,22 +90,24 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 		Drain: controlplanev1.DrainSpec{WorkloadsTimeoutSeconds: new(int32(0))},
 	}}
 
-	for _, test := range []struct {
+	for name, test := range map[string]struct {
 		labels map[string]string
 		want   nodeops.Settings
 	}{
-		{labels: nil, want: nodeops.Settings{ // outside the pool: the cluster's windows, the defaults, and the last rank
+		"outside the pool": {want: nodeops.Settings{ // the cluster's windows, the defaults, and the last rank
 			PoolRank: 1, Windows: night, DrainTimeout: 30 * time.Minute, WorkloadsTimeout: 5 * time.Minute, ReadyTimeout: 20 * time.Minute, Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
 		}},
-		{labels: inPool, want: nodeops.Settings{
+		"in the pool": {labels: inPool, want: nodeops.Settings{
 			Pool: "own", Windows: weekend, DrainTimeout: 30 * time.Minute, ReadyTimeout: time.Minute, Replace: true, ReportConfig: true, PowerCycle: true,
 			Canary: nodeops.CanarySettingsOf(controlplanev1.CanaryPodSpec{}),
 		}},
 	} {
-		got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})
-		got.Hold = nodeops.Blocker{} // not compared
+		t.Run(name, func(t *testing.T) {
+			got := nodeops.SettingsFor(tcp, &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Labels: test.labels}})
+			got.Hold = nodeops.Blocker{} // not compared
 
-		check.Equal(t, test.want, got)
+			check.Equal(t, test.want, got)
+		})
 	}
 }
 

@@ -106,8 +106,8 @@ spec:
                 minLength: 1
                 type: string
               clusterSelector:
-                description: clusterSelector selects the Clusters this applies to
-                  by their labels. An empty selector selects every Cluster of the
+                description: |-
+                  clusterSelector selects the Clusters this applies to by their labels. An empty selector selects every Cluster of the
                   namespace.
                 properties:
                   matchExpressions:
@@ -160,8 +160,8 @@ spec:
                 properties:
                   endpoint:
                     description: |-
-                      endpoint is the URL of the Cluster's control-plane endpoint, which is also the issuer of service account tokens. It must have that
-                      endpoint's host and port. Defaults to https://HOST:PORT.
+                      endpoint is the URL of the Cluster's control-plane endpoint, which is also the issuer of service account tokens. It
+                      must have that endpoint's host and port. Defaults to https://HOST:PORT.
                     maxLength: 512
                     minLength: 9
                     pattern: ^https://[^/@?#]+/?$
@@ -176,8 +176,9 @@ spec:
               keyDocumentsSecretRef:
                 description: |-
                   keyDocumentsSecretRef names a Secret in this namespace whose key "documents" holds a KubeEtcdEncryptionConfig, a
-                  KubeServiceAccountConfig or both. They replace what control-plane machines get from the secrets bundle, and must contain its keys.
-                  It keeps the further encryption keys and token issuers of a cluster that was created with another tool.
+                  KubeServiceAccountConfig or both. They replace what control-plane machines get from the secrets bundle, and must
+                  contain its keys. It keeps the further encryption keys and token issuers of a cluster that was created with another
+                  tool.
                 properties:
                   name:
                     default: ""
@@ -280,8 +281,8 @@ spec:
                             type: boolean
                           url:
                             description: |-
-                              url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". It must not contain credentials:
-                              use authSecretRef in the mirror host's own entry.
+                              url of the mirror, with scheme, for example "https://mirror.example.com/v2/docker.io". It must not contain
+                              credentials: use authSecretRef in the mirror host's own entry.
                             maxLength: 1024
                             minLength: 8
                             pattern: ^https?://[^@\s]+$
@@ -409,32 +410,32 @@ spec:
                     x-kubernetes-list-type: set
                   allowDowngradeTo:
                     description: |-
-                      allowDowngradeTo lets nodes go back to this earlier patch release of their minor version, if it is also their version here
-                      or in a pool. Any other downgrade is only reported.
+                      allowDowngradeTo lets nodes go back to this earlier patch release of their minor version, if it is also their
+                      version here or in a pool. Any other downgrade is only reported.
                     maxLength: 10
                     minLength: 6
                     pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}$
                     type: string
                   allowUnknownMinor:
                     description: |-
-                      allowUnknownMinor lets nodes run this minor version, for example "v1.16", if it is the one after the newest that Ichor knows.
-                      Ichor has no facts about it, and reports what it cannot check.
+                      allowUnknownMinor lets nodes run this minor version, for example "v1.16", if it is the one after the newest that
+                      Ichor knows. Ichor has no facts about it, and reports what it cannot check.
                     maxLength: 6
                     minLength: 4
                     pattern: ^v1\.[0-9]{1,3}$
                     type: string
                   bootVersion:
                     description: |-
-                      bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap data is
-                      validated for it, and they are upgraded after they join. Defaults to version.
+                      bootVersion is the Talos version of the image that new Machines boot, if it is older than version. Their bootstrap
+                      data is validated for it, and they are upgraded after they join. Defaults to version.
                     maxLength: 64
                     minLength: 6
                     pattern: ^v1\.[0-9]{1,3}\.[0-9]{1,3}(-[0-9A-Za-z.-]+)?$
                     type: string
                   cloudProvider:
                     description: |-
-                      cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller manager
-                      to set the Node's provider ID. Defaults to None.
+                      cloudProvider External turns on Talos' external cloud provider setting: the kubelet waits for a cloud controller
+                      manager to set the Node's provider ID. Defaults to None.
                     enum:
                     - None
                     - External
@@ -449,8 +450,8 @@ spec:
                     type: string
                   configDocuments:
                     description: |-
-                      configDocuments makes machines of an older config contract use the documents of this one, on running nodes too. They keep
-                      their contract's defaults, and each legacy section that a patch sets. Nodes need at least this Talos version.
+                      configDocuments makes machines of an older config contract use the documents of this one, on running nodes too. They
+                      keep their contract's defaults, and each legacy section that a patch sets. Nodes need at least this Talos version.
                     enum:
                     - v1.14
                     type: string
@@ -461,8 +462,8 @@ spec:
                     properties:
                       registration:
                         description: |-
-                          registration specifies whether the bootstrap manager sends each schematic to the factory, which serves no images for an unknown
-                          one. Disable it if the installer images are already in a mirror. Defaults to Enabled.
+                          registration specifies whether the bootstrap manager sends each schematic to the factory, which serves no images for
+                          an unknown one. Disable it if the installer images are already in a mirror. Defaults to Enabled.
                         enum:
                         - Enabled
                         - Disabled
@@ -680,8 +681,8 @@ spec:
                     x-kubernetes-list-type: map
                   schematic:
                     description: |-
-                      schematic lists the system extensions and other contents of the nodes' image, as an alternative to schematicID. Any change,
-                      including one of order, upgrades the nodes.
+                      schematic lists the system extensions and other contents of the nodes' image, as an alternative to schematicID. Any
+                      change, including one of order, upgrades the nodes.
                     minProperties: 1
                     properties:
                       extensions:
@@ -819,9 +820,9 @@ spec:
             minProperties: 1
             properties:
               conditions:
-                description: 'conditions of the TalosClusterConfig: Ready, RegistriesResolved,
-                  SecretsBundleAvailable, SchematicsRegistered, RolledOut, Movable,
-                  Paused.'
+                description: |-
+                  conditions of the TalosClusterConfig: Ready, RegistriesResolved, SecretsBundleAvailable, SchematicsRegistered,
+                  RolledOut, Movable, Paused.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

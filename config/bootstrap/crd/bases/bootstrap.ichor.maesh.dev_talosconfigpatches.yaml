@@ -70,8 +70,8 @@ spec:
                 minLength: 1
                 type: string
               clusterSelector:
-                description: clusterSelector selects the Clusters this applies to
-                  by their labels. An empty selector selects every Cluster of the
+                description: |-
+                  clusterSelector selects the Clusters this applies to by their labels. An empty selector selects every Cluster of the
                   namespace.
                 properties:
                   matchExpressions:
@@ -11446,8 +11446,9 @@ spec:
                 - Worker
                 type: string
               values:
-                description: values is Enabled to replace placeholders such as $(host.address)
-                  in the documents' strings for each machine. Defaults to Disabled.
+                description: |-
+                  values is Enabled to replace placeholders such as $(host.address) in the documents' strings for each machine.
+                  Defaults to Disabled.
                 enum:
                 - Enabled
                 - Disabled

@@ -82,16 +82,16 @@ spec:
                     properties:
                       addressClaims:
                         description: |-
-                          addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with the Machine.
-                          Changing them needs a new Machine, and a MachinePool cannot have any.
+                          addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with
+                          the Machine. Changing them needs a new Machine, and a MachinePool cannot have any.
                         items:
                           description: AddressClaim requests one IP address for a
                             Machine.
                           properties:
                             name:
                               description: |-
-                                name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The IPAddressClaim is
-                                named MACHINE-NAME.
+                                name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The
+                                IPAddressClaim is named MACHINE-NAME.
                               maxLength: 16
                               minLength: 1
                               pattern: ^[a-z][a-z0-9]*$
@@ -133,9 +133,9 @@ spec:
                         x-kubernetes-list-type: map
                       configContract:
                         description: |-
-                          configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
-                          Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its first
-                          render; in a MachinePool, a change applies to new instances.
+                          configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it
+                          boots. Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its
+                          first render; in a MachinePool, a change applies to new instances.
                         maxLength: 6
                         minLength: 4
                         pattern: ^v1\.[0-9]{1,3}$
@@ -225,8 +225,9 @@ spec:
                         x-kubernetes-list-type: map
                       platform:
                         description: |-
-                          platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal disk image,
-                          otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to a patch that selects the host.
+                          platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal
+                          disk image, otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to
+                          a patch that selects the host.
                         enum:
                         - Metal
                         - Cloud

@@ -39,8 +39,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are disrupted.
-          Where several match a machine, the first by name governs it.
+          TalosStorage prepares the nodes that it targets for a storage system, and keeps its data safe while they are
+          disrupted. Where several match a machine, the first by name governs it.
         properties:
           apiVersion:
             description: |-
@@ -64,8 +64,8 @@ spec:
             properties:
               additionalDisks:
                 description: |-
-                  additionalDisks are further Longhorn disks on each node, each on its own Talos volume. On a node that Longhorn already knows,
-                  the condition DisksReady gives the command that adds one.
+                  additionalDisks are further Longhorn disks on each node, each on its own Talos volume. On a node that Longhorn
+                  already knows, the condition DisksReady gives the command that adds one.
                 items:
                   description: StorageDisk is a Longhorn disk with the Talos volume
                     under it.
@@ -102,8 +102,8 @@ spec:
                       properties:
                         diskSelector:
                           description: |-
-                            diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`. With
-                            type Disk, it must match exactly one disk, and cannot use system_disk.
+                            diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`.
+                            With type Disk, it must match exactly one disk, and cannot use system_disk.
                           maxLength: 2048
                           minLength: 1
                           type: string
@@ -163,17 +163,17 @@ spec:
                           type: string
                         grow:
                           description: |-
-                            grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it, or then raising
-                            maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset or not a percentage. Defaults to
-                            Disabled.
+                            grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it,
+                            or then raising maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset
+                            or not a percentage. Defaults to Disabled.
                           enum:
                           - Enabled
                           - Disabled
                           type: string
                         maxSize:
                           description: |-
-                            maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example "80%".
-                            Defaults to all of it.
+                            maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example
+                            "80%". Defaults to all of it.
                           maxLength: 32
                           minLength: 1
                           pattern: ^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$
@@ -225,8 +225,8 @@ spec:
                 minLength: 1
                 type: string
               clusterSelector:
-                description: clusterSelector selects the Clusters this applies to
-                  by their labels. An empty selector selects every Cluster of the
+                description: |-
+                  clusterSelector selects the Clusters this applies to by their labels. An empty selector selects every Cluster of the
                   namespace.
                 properties:
                   matchExpressions:
@@ -398,10 +398,10 @@ spec:
                     - type: integer
                     - type: string
                     description: |-
-                      minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to Auto,
-                      which is one less than the volume's replica count, but at least one, at most two, and no more than there are other
-                      storage nodes, including prepared Nodes that Longhorn has yet to register. Replicas that share a node count once. It also
-                      applies to delete strategy WaitHealthy, with a minimum of one.
+                      minHealthyElsewhere is how many healthy replicas a volume must have on other nodes: Auto, or a number. Defaults to
+                      Auto, which is one less than the volume's replica count, but at least one, at most two, and no more than there are
+                      other storage nodes, including prepared Nodes that Longhorn has yet to register. Replicas that share a node count
+                      once. It also applies to delete strategy WaitHealthy, with a minimum of one.
                     x-kubernetes-int-or-string: true
                     x-kubernetes-validations:
                     - message: minHealthyElsewhere must be Auto or a number from 0
@@ -447,8 +447,8 @@ spec:
                 properties:
                   diskSelector:
                     description: |-
-                      diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`. With
-                      type Disk, it must match exactly one disk, and cannot use system_disk.
+                      diskSelector is a CEL expression over Talos' disk object, for example `disk.transport == "nvme" && !system_disk`.
+                      With type Disk, it must match exactly one disk, and cannot use system_disk.
                     maxLength: 2048
                     minLength: 1
                     type: string
@@ -508,17 +508,17 @@ spec:
                     type: string
                   grow:
                     description: |-
-                      grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it, or then raising
-                      maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset or not a percentage. Defaults to
-                      Disabled.
+                      grow makes each boot extend the partition up to maxSize, into the free space that directly follows it. Enabling it,
+                      or then raising maxSize, reboots the nodes. It needs type Partition, preset longhorn-v1, and a maxSize that is unset
+                      or not a percentage. Defaults to Disabled.
                     enum:
                     - Enabled
                     - Disabled
                     type: string
                   maxSize:
                     description: |-
-                      maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example "80%".
-                      Defaults to all of it.
+                      maxSize is the maximum partition size, for example "500GiB", or a percentage of the disk's free space, for example
+                      "80%". Defaults to all of it.
                     maxLength: 32
                     minLength: 1
                     pattern: ^[0-9]+(\.[0-9]+)? ?(%|([kKMGTPE]i?)?B?)$

@@ -87,9 +87,9 @@ spec:
                         properties:
                           template:
                             description: |-
-                              template is a Go template with the variables .cluster.name, .talosControlPlane.name and .random (five random characters,
-                              required). Defaults to "{{ .talosControlPlane.name }}-{{ .random }}". Names longer than 63 characters are truncated to
-                              58 and get five random characters.
+                              template is a Go template with the variables .cluster.name, .talosControlPlane.name and .random (five random
+                              characters, required). Defaults to "{{ .talosControlPlane.name }}-{{ .random }}". Names longer than 63 characters
+                              are truncated to 58 and get five random characters.
                             maxLength: 256
                             minLength: 1
                             type: string
@@ -137,8 +137,8 @@ spec:
                                 properties:
                                   nodeDeletionTimeoutSeconds:
                                     description: |-
-                                      nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Defaults to Cluster API's default for
-                                      Machines.
+                                      nodeDeletionTimeoutSeconds bounds the attempts to delete the Node. 0: no limit. Defaults to Cluster API's default
+                                      for Machines.
                                     format: int32
                                     minimum: 0
                                     type: integer
@@ -221,16 +221,17 @@ spec:
                         properties:
                           acceptRemovedAPIsOf:
                             description: |-
-                              acceptRemovedAPIsOf lets the control plane go to this Kubernetes minor version, for example "v1.38", although it removes APIs
-                              that clients have used.
+                              acceptRemovedAPIsOf lets the control plane go to this Kubernetes minor version, for example "v1.38", although it
+                              removes APIs that clients have used.
                             maxLength: 6
                             minLength: 4
                             pattern: ^v1\.[0-9]{1,3}$
                             type: string
                           allowDowntime:
                             description: |-
-                              allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a cluster
-                              with its sole replicas. It also permits defragmenting an etcd that needs every member. It never covers the reboot of two-member etcd, or a deletion. Defaults to false.
+                              allowDowntime permits rebooting the only etcd member, the only node that can run the manager, or the only node of a
+                              cluster with its sole replicas. It also permits defragmenting an etcd that needs every member. It never covers the
+                              reboot of two-member etcd, or a deletion. Defaults to false.
                             type: boolean
                           canaryPod:
                             description: canaryPod configures the pod that tests the
@@ -260,8 +261,8 @@ spec:
                                 type: string
                               storageClassName:
                                 description: |-
-                                  storageClassName names the CSI StorageClass of the volume that tests a Talos upgrade. Its reclaimPolicy must be Delete. Defaults to
-                                  such a class of Longhorn, if there is one.
+                                  storageClassName names the CSI StorageClass of the volume that tests a Talos upgrade. Its reclaimPolicy must be
+                                  Delete. Defaults to such a class of Longhorn, if there is one.
                                 maxLength: 253
                                 minLength: 1
                                 type: string
@@ -345,23 +346,23 @@ spec:
                                 x-kubernetes-list-type: atomic
                               timeoutSeconds:
                                 description: |-
-                                  timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
-                                  never forced. Defaults to 1800.
+                                  timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported.
+                                  Eviction is never forced. Defaults to 1800.
                                 format: int32
                                 minimum: 1
                                 type: integer
                               workloadsTimeoutSeconds:
                                 description: |-
-                                  workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its operation.
-                                  The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
+                                  workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its
+                                  operation. The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
                                 format: int32
                                 minimum: 0
                                 type: integer
                             type: object
                           etcdDefragmentation:
                             description: |-
-                              etcdDefragmentation is Automatic (default), which defragments etcd's members when their databases near the quota or have reached it,
-                              or Off.
+                              etcdDefragmentation is Automatic (default), which defragments etcd's members when their databases near the quota or
+                              have reached it, or Off.
                             enum:
                             - Automatic
                             - "Off"
@@ -382,8 +383,8 @@ spec:
                                   rule: self.startsWith('/') && !self.contains('..')
                               mode:
                                 description: |-
-                                  mode BeforeUpgrade takes one before control-plane nodes are upgraded or replaced by a rollout; neither begins without it. Scheduled takes
-                                  only those of schedule. Off takes none.
+                                  mode BeforeUpgrade takes one before control-plane nodes are upgraded or replaced by a rollout; neither begins
+                                  without it. Scheduled takes only those of schedule. Off takes none.
                                 enum:
                                 - BeforeUpgrade
                                 - Scheduled
@@ -639,9 +640,9 @@ spec:
                                 - namespace
                                 type: object
                               timeoutSeconds:
-                                description: timeoutSeconds is how long each Job may
-                                  take before the operation is reported as stuck.
-                                  It never skips a hook. Defaults to 600.
+                                description: |-
+                                  timeoutSeconds is how long each Job may take before the operation is reported as stuck. It never skips a hook.
+                                  Defaults to 600.
                                 format: int32
                                 minimum: 1
                                 type: integer
@@ -654,8 +655,8 @@ spec:
                             - type: integer
                             - type: string
                             description: |-
-                              maxUnavailableWorkers limits how many workers may be unavailable at once, for any reason: a number, or a percentage of
-                              all workers (rounded down, at least 1). Defaults to 1. Control-plane nodes are always handled one at a time.
+                              maxUnavailableWorkers limits how many workers may be unavailable at once, for any reason: a number, or a percentage
+                              of all workers (rounded down, at least 1). Defaults to 1. Control-plane nodes are always handled one at a time.
                             maxLength: 4
                             x-kubernetes-int-or-string: true
                             x-kubernetes-validations:
@@ -770,15 +771,15 @@ spec:
                                       x-kubernetes-list-type: atomic
                                     timeoutSeconds:
                                       description: |-
-                                        timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported. Eviction is
-                                        never forced. Defaults to 1800.
+                                        timeoutSeconds limits the drain. On timeout the node returns to service and the remaining pods are reported.
+                                        Eviction is never forced. Defaults to 1800.
                                       format: int32
                                       minimum: 1
                                       type: integer
                                     workloadsTimeoutSeconds:
                                       description: |-
-                                        workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its operation.
-                                        The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
+                                        workloadsTimeoutSeconds is how long the next node waits until a node's workloads are as available as before its
+                                        operation. The rollout then stops, unless they fail only on other nodes. 0 does not wait. Defaults to 300.
                                       format: int32
                                       minimum: 0
                                       type: integer
@@ -836,8 +837,8 @@ spec:
                                   - type: integer
                                   - type: string
                                   description: |-
-                                    maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of the
-                                    pool (rounded down, at least 1). The cluster-wide limit always applies too.
+                                    maxUnavailableWorkers limits how many of the pool's workers may be unavailable at once: a number, or a percentage of
+                                    the pool (rounded down, at least 1). The cluster-wide limit always applies too.
                                   maxLength: 4
                                   pattern: ^([1-9]|[1-9][0-9]|100)%$
                                   x-kubernetes-int-or-string: true
@@ -936,13 +937,13 @@ spec:
                             x-kubernetes-list-type: map
                           pruneManifests:
                             description: |-
-                              pruneManifests deletes the objects that a config change removes from inline and extra manifests. Namespaces, CRDs, volumes and
-                              objects that another tool has taken over always stay. Defaults to false.
+                              pruneManifests deletes the objects that a config change removes from inline and extra manifests. Namespaces, CRDs,
+                              volumes and objects that another tool has taken over always stay. Defaults to false.
                             type: boolean
                           readyTimeoutSeconds:
                             description: |-
-                              readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as failed.
-                              Defaults to 1200.
+                              readyTimeoutSeconds is how long a node may take to become ready after a reboot before the operation counts as
+                              failed. Defaults to 1200.
                             format: int32
                             minimum: 60
                             type: integer
@@ -961,8 +962,8 @@ spec:
                             properties:
                               ceph:
                                 description: |-
-                                  ceph is Enforce (default), which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node, Warn, which
-                                  only names the claims in the plan, or Ignore.
+                                  ceph is Enforce (default), which blocks reboots, deletions and resets until Rook's Ceph clusters can spare the node,
+                                  Warn, which only names the claims in the plan, or Ignore.
                                 enum:
                                 - Enforce
                                 - Warn
@@ -981,8 +982,8 @@ spec:
                                 x-kubernetes-list-type: set
                               localVolumes:
                                 description: |-
-                                  localVolumes is Enforce (default), which blocks deleting or resetting a node that may store a PersistentVolume, Warn, which
-                                  only names the claims in the plan, or Ignore.
+                                  localVolumes is Enforce (default), which blocks deleting or resetting a node that may store a PersistentVolume,
+                                  Warn, which only names the claims in the plan, or Ignore.
                                 enum:
                                 - Enforce
                                 - Warn
@@ -990,8 +991,8 @@ spec:
                                 type: string
                               pooledReboots:
                                 description: |-
-                                  pooledReboots applies to storage whose replicas Ichor cannot see, such as Mayastor and LINSTOR. It is Block (default), which
-                                  holds reboots until a gate or a hook is set, or Allow.
+                                  pooledReboots applies to storage whose replicas Ichor cannot see, such as Mayastor and LINSTOR. It is Block
+                                  (default), which holds reboots until a gate or a hook is set, or Allow.
                                 enum:
                                 - Block
                                 - Allow
@@ -1110,8 +1111,8 @@ spec:
                             type: integer
                           minHealthyPeriodSeconds:
                             description: |-
-                              minHealthyPeriodSeconds is the time after a remediation at which a new failure counts as unrelated and resets the retry
-                              count. Defaults to 3600.
+                              minHealthyPeriodSeconds is the time after a remediation at which a new failure counts as unrelated and resets the
+                              retry count. Defaults to 3600.
                             format: int32
                             minimum: 0
                             type: integer
@@ -1144,8 +1145,8 @@ spec:
                                 properties:
                                   fallback:
                                     description: |-
-                                      fallback handles changes that cannot be applied in place. None (default) reports them and waits. Replace replaces the
-                                      machine, like RollingUpdate with maxSurge 1.
+                                      fallback handles changes that cannot be applied in place. None (default) reports them and waits. Replace replaces
+                                      the machine, like RollingUpdate with maxSurge 1.
                                     enum:
                                     - None
                                     - Replace
@@ -1157,8 +1158,8 @@ spec:
                                 properties:
                                   maxSurge:
                                     description: |-
-                                      maxSurge is the number of machines allowed above replicas. 1 (default) creates the new machine first. 0 deletes the old
-                                      one first and requires at least 3 replicas.
+                                      maxSurge is the number of machines allowed above replicas. 1 (default) creates the new machine first. 0 deletes the
+                                      old one first and requires at least 3 replicas.
                                     format: int32
                                     maximum: 1
                                     minimum: 0
@@ -1187,16 +1188,16 @@ spec:
                         properties:
                           addressClaims:
                             description: |-
-                              addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with the Machine.
-                              Changing them needs a new Machine, and a MachinePool cannot have any.
+                              addressClaims request IP addresses from Cluster API IPAM pools, for patches to use as values. Each is released with
+                              the Machine. Changing them needs a new Machine, and a MachinePool cannot have any.
                             items:
                               description: AddressClaim requests one IP address for
                                 a Machine.
                               properties:
                                 name:
                                   description: |-
-                                    name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The IPAddressClaim is
-                                    named MACHINE-NAME.
+                                    name identifies the address in the values $(ipam.NAME.address), $(ipam.NAME.prefix) and $(ipam.NAME.gateway). The
+                                    IPAddressClaim is named MACHINE-NAME.
                                   maxLength: 16
                                   minLength: 1
                                   pattern: ^[a-z][a-z0-9]*$
@@ -1239,9 +1240,9 @@ spec:
                             x-kubernetes-list-type: map
                           configContract:
                             description: |-
-                              configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it boots.
-                              Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its first
-                              render; in a MachinePool, a change applies to new instances.
+                              configContract is this machine's config format, for example "v1.13": the minor version of the Talos image that it
+                              boots. Defaults to the cluster's pinned contract. It never triggers an upgrade. A Machine keeps the contract of its
+                              first render; in a MachinePool, a change applies to new instances.
                             maxLength: 6
                             minLength: 4
                             pattern: ^v1\.[0-9]{1,3}$
@@ -1334,8 +1335,9 @@ spec:
                             x-kubernetes-list-type: map
                           platform:
                             description: |-
-                              platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal disk image,
-                              otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to a patch that selects the host.
+                              platform selects how the config is validated. Defaults to Metal if install is set or a new machine boots a metal
+                              disk image, otherwise Cloud. On a TalosHost, Metal without install sets the installer image, and leaves the disk to
+                              a patch that selects the host.
                             enum:
                             - Metal
                             - Cloud

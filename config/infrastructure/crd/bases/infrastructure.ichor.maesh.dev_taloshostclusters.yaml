@@ -22,8 +22,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          TalosHostCluster is the infrastructure of a Cluster on TalosHosts, which Cluster API requires before it reports the Cluster as Available.
-          It has no settings. The provider creates it, and sets the Cluster's spec.infrastructureRef.
+          TalosHostCluster is the infrastructure of a Cluster on TalosHosts, which Cluster API requires before it reports the
+          Cluster as Available. It has no settings. The provider creates it, and sets the Cluster's spec.infrastructureRef.
         properties:
           apiVersion:
             description: |-

@@ -21,8 +21,9 @@ spec:
   - name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: TalosHostClusterTemplate is the infrastructure template of a
-          ClusterClass on TalosHosts. Like a TalosHostCluster, it has no settings.
+        description: |-
+          TalosHostClusterTemplate is the infrastructure template of a ClusterClass on TalosHosts. Like a TalosHostCluster, it
+          has no settings.
         properties:
           apiVersion:
             description: |-

@@ -120,8 +120,8 @@ spec:
                 x-kubernetes-map-type: atomic
               mode:
                 description: |-
-                  mode is Provision or Adopt. An adopted host already runs as a node of the cluster, receives no config from this provider, and is
-                  retained on release unless its release policy is Reset. Defaults to Provision.
+                  mode is Provision or Adopt. An adopted host already runs as a node of the cluster, receives no config from this
+                  provider, and is retained on release unless its release policy is Reset. Defaults to Provision.
                 enum:
                 - Provision
                 - Adopt

@@ -86,9 +86,9 @@ spec:
                   rule: isIP(self) && ip.isCanonical(self)
               certificateFingerprint:
                 description: |-
-                  certificateFingerprint is the fingerprint that the host prints on its console in maintenance mode. If it is set, no other server
-                  receives the host's config. It changes at every boot, every 12 hours, and with the host's time or address, so set it shortly before
-                  the host is claimed.
+                  certificateFingerprint is the fingerprint that the host prints on its console in maintenance mode. If it is set, no
+                  other server receives the host's config. It changes at every boot, every 12 hours, and with the host's time or
+                  address, so set it shortly before the host is claimed.
                 maxLength: 44
                 minLength: 44
                 pattern: ^[A-Za-z0-9+/]{43}=$
@@ -115,8 +115,8 @@ spec:
                 minProperties: 1
                 properties:
                   policy:
-                    description: policy is Reset or Retain. By default a host is reset,
-                      unless it was adopted, or its whole Cluster or control plane
+                    description: |-
+                      policy is Reset or Retain. By default a host is reset, unless it was adopted, or its whole Cluster or control plane
                       is being deleted.
                     enum:
                     - Reset
@@ -124,8 +124,8 @@ spec:
                     type: string
                   wipeDisks:
                     description: |-
-                      wipeDisks are disks other than the system disk that a reset also wipes, each as a device path or a link below /dev/disk. Prefer
-                      a link in /dev/disk/by-id, because device paths can change at boot.
+                      wipeDisks are disks other than the system disk that a reset also wipes, each as a device path or a link below
+                      /dev/disk. Prefer a link in /dev/disk/by-id, because device paths can change at boot.
                     items:
                       maxLength: 256
                       minLength: 6
@@ -142,8 +142,8 @@ spec:
                     != ''Retain'''
               systemUUID:
                 description: |-
-                  systemUUID is the SMBIOS UUID that the host must report to receive a config or a reset. Defaults to the first UUID that was seen
-                  at the address.
+                  systemUUID is the SMBIOS UUID that the host must report to receive a config or a reset. Defaults to the first UUID
+                  that was seen at the address.
                 maxLength: 36
                 minLength: 36
                 pattern: ^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$
@@ -151,9 +151,9 @@ spec:
               values:
                 additionalProperties:
                   type: string
-                description: values are settings of this host, such as a MAC address
-                  or a disk, that patches use as $(host.values.KEY). They are not
-                  secret.
+                description: |-
+                  values are settings of this host, such as a MAC address or a disk, that patches use as $(host.values.KEY). They are
+                  not secret.
                 maxProperties: 64
                 minProperties: 1
                 type: object

@@ -123,13 +123,17 @@ func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
 	withDisk(s, volumes.Disk{UnknownTable: true, Description: "/dev/nvme0n1, 500 GB"})
 
 	for consent, starts := range map[string]bool{"": false, "true": false, "S2": false, "S1": true, "S2, S1": true} {
-		s.Annotations = map[string]string{controlplanev1.OverwriteDisksAnnotation: consent}
+		t.Run(consent, func(t *testing.T) {
+			g := NewWithT(t)
+			s.Annotations = map[string]string{controlplanev1.OverwriteDisksAnnotation: consent}
 
-		got := assess.Assess(*s)
-		g.Expect(got.Work.Pending()).To(Equal(starts), consent)
-		g.Expect(got.Problem.Reason == controlplanev1.DiskHoldsDataReason).To(Equal(!starts), consent)
+			got := assess.Assess(*s)
+			g.Expect(got.Work.Pending()).To(Equal(starts), consent)
+			g.Expect(got.Problem.Reason == controlplanev1.DiskHoldsDataReason).To(Equal(!starts), consent)
+		})
 	}
 
+	s.Annotations = map[string]string{controlplanev1.OverwriteDisksAnnotation: "S1"}
 	g.Expect(assess.ForecastOf(*s).Remarks).To(ContainElement(HavePrefix("u-longhorn OVERWRITES the data on /dev/nvme0n1, 500 GB")))
 }
 

@@ -251,7 +251,8 @@ func rowOf(admission Admission) Row {
 	case hasCurrentFailure(m):
 		row.fail(m, "")
 	default:
-		row.Blocker = cmp.Or(deferredCleanup(m), admission.Blocker, m.Assessment.Problem, pendingSync(m), nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy})
+		upToDate := nodeops.Blocker{Reason: controlplanev1.PlanUpToDateReason, Message: m.Unhealthy}
+		row.Blocker = cmp.Or(deferredCleanup(m), admission.Blocker, m.Assessment.Problem, pendingSync(m), upToDate)
 	}
 
 	return row

@@ -189,12 +189,14 @@ func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 
 func TestPlanReportsANodeThatStaysCordonedUnlessARepairIsPending(t *testing.T) {
 	for work, reported := range map[*nodeops.Work]bool{{}: true, &upgrade: true, &reboot: false} {
-		f := newFleet()
-		f.needs("a1", *work)
-		f.Get("a1").State.History.DeferredCleanup = &nodeops.Record{}
+		t.Run("pending: "+string(work.Kind), func(t *testing.T) {
+			f := newFleet()
+			f.needs("a1", *work)
+			f.Get("a1").State.History.DeferredCleanup = &nodeops.Record{}
 
-		message := schedule.NewPlan(schedule.Admit(f.Input)).Message
-		check.EqualIn(t, "pending: "+string(work.Kind), reported, strings.Contains(message, "stays cordoned"))
+			message := schedule.NewPlan(schedule.Admit(f.Input)).Message
+			check.EqualIn(t, "pending: "+string(work.Kind), reported, strings.Contains(message, "stays cordoned"))
+		})
 	}
 }
 

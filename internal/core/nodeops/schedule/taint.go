@@ -34,7 +34,8 @@ func TaintChanges(admissions []Admission, tainted map[string]bool) map[string]bo
 		has, exists := tainted[a.Machine.NodeName]
 		gains := drainAhead && !operates(a)
 
-		if wanted := a.AwaitsDrain && !stalled && (has || gains); exists && wanted != has {
+		wanted := a.AwaitsDrain && !stalled && (has || gains)
+		if exists && wanted != has {
 			changes[a.Machine.NodeName] = wanted
 		}
 	}

@@ -270,13 +270,16 @@ func TestUnreadableCanaryIsSkippedBeforeAChangeAndStuckAfterItUntilTheUserActs(t
 		"Failed":    func(n *canaryNode) { n.State.Abort = true },
 		"Abandoned": func(n *canaryNode) { configCorrected(&n.Operation) },
 	} {
-		n = unreadableAt(nodeops.StepCanaryAfter)
-		g.Expect(n.State.Record).To(And(HaveField("Stuck", true), HaveField("Message", ContainSubstring("canaryPod.mode"))))
+		t.Run(outcome, func(t *testing.T) {
+			g := NewWithT(t)
+			n := unreadableAt(nodeops.StepCanaryAfter)
+			g.Expect(n.State.Record).To(And(HaveField("Stuck", true), HaveField("Message", ContainSubstring("canaryPod.mode"))))
 
-		userAction(n)
-		n.run(g)
-		g.Expect(n.State.Running()).To(BeFalse())
-		g.Expect(n.State.Outcome(kubeletChange)).To(Equal(outcome))
+			userAction(n)
+			n.run(g)
+			g.Expect(n.State.Running()).To(BeFalse())
+			g.Expect(n.State.Outcome(kubeletChange)).To(Equal(outcome))
+		})
 	}
 }
 

@@ -119,7 +119,8 @@ func endComparison(o *Operation, _ string) nodeops.State {
 	investigation := &s.History.Trial.Investigation
 	investigation.Phase = nodeops.InvestigationUndone
 	investigation.Unexplained = o.Outages.Known().Names()
-	investigation.Suspects = slices.DeleteFunc(slices.Clone(investigation.Suspects), func(w nodeops.Workload) bool { return slices.Contains(investigation.Unexplained, w.String()) })
+	unexplained := func(w nodeops.Workload) bool { return slices.Contains(investigation.Unexplained, w.String()) }
+	investigation.Suspects = slices.DeleteFunc(slices.Clone(investigation.Suspects), unexplained)
 
 	if len(investigation.Unexplained) > 0 {
 		s = failIfAddedObjectsRemain(s, investigation.Problem)

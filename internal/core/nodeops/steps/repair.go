@@ -32,7 +32,9 @@ func (o *Operation) repairHint() string {
 // at once), etcd crashes, or the Kubernetes API is down while the clock is not in sync or a repair waits.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
-		return check.GivenUp || (check.Ended && o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack())
+		verifiesNewState := o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
+
+		return check.GivenUp || (check.Ended && verifiesNewState)
 	}
 	etcdCrashes := func(check health.Check) bool {
 		return check.Name == health.CheckEtcd && check.Severity == health.Crashing

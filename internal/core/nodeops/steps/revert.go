@@ -68,7 +68,8 @@ func goBack(o *Operation, s nodeops.State) nodeops.State {
 func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
-	due := (next.TakesBack() || (next.Reverts() && o.Orders.Urgent)) && !record.Cleanup
+	urgentRevert := next.Reverts() && o.Orders.Urgent
+	due := (next.TakesBack() || urgentRevert) && !record.Cleanup
 
 	switch record.Step {
 	case nodeops.StepRecover:

@@ -132,7 +132,8 @@ func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.St
 		return s.At(nodeops.StepRevert, o.Now)
 	}
 
-	if work.Installer != "" || len(work.Images) > 0 || (work.Introduces.Any() && s.History.Repull) {
+	replacesFailedImages := work.Introduces.Any() && s.History.Repull
+	if work.Installer != "" || len(work.Images) > 0 || replacesFailedImages {
 		return s.At(nodeops.StepPull, o.Now)
 	}
 

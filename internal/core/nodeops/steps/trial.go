@@ -63,7 +63,9 @@ func continuesInvestigation(last *nodeops.Trial, work *nodeops.Work, laterStage 
 // the work may be a user's repair.
 func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	last := o.State.History.Trial
-	mayRepair := work.Urgent() || (work.Reverts() && !work.Contained) || o.Orders.Failing || o.Verdict.Suspect != ""
+	revertsHarm := work.Reverts() && !work.Contained
+	clusterIsFailing := o.Orders.Failing || o.Verdict.Suspect != ""
+	mayRepair := work.Urgent() || revertsHarm || clusterIsFailing
 
 	// For harm by this work, an earlier change of manifests could be taken back, and needed objects such as a CNI deleted.
 	risksManifests := work.Kind == nodeops.KindConfig && !work.Contained && !last.LastManifests().Since.IsZero()

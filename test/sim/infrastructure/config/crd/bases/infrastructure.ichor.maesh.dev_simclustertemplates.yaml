@@ -81,8 +81,8 @@ spec:
                     properties:
                       controlPlaneEndpoint:
                         description: |-
-                          controlPlaneEndpoint is the loopback address of the provider's load balancer for the API servers. By default the provider picks an
-                          address and uses port 6443. It is immutable once set.
+                          controlPlaneEndpoint is the loopback address of the provider's load balancer for the API servers. By default the
+                          provider picks an address and uses port 6443. It is immutable once set.
                         minProperties: 1
                         properties:
                           host:
@@ -137,17 +137,17 @@ spec:
                         x-kubernetes-list-type: map
                       fidelity:
                         description: |-
-                          fidelity selects how much of the cluster's machines is real. It defaults to the provider's flag, and is read when the first machine
-                          is created.
+                          fidelity selects how much of the cluster's machines is real. It defaults to the provider's flag, and is read when
+                          the first machine is created.
                         enum:
                         - Full
                         - InMemory
                         - Light
                         type: string
                       hosts:
-                        description: 'hosts is the number of physical hosts. A machine
-                          waits for a free one and inherits its address and system
-                          UUID. Unset: no limit.'
+                        description: |-
+                          hosts is the number of physical hosts. A machine waits for a free one and inherits its address and system UUID.
+                          Unset: no limit.
                         format: int32
                         minimum: 1
                         type: integer

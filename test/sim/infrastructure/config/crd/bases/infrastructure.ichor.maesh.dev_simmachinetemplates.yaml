@@ -170,8 +170,8 @@ spec:
                             type: boolean
                           virtualAddress:
                             description: |-
-                              virtualAddress is reported before the machine's own address. Several machines may share it, and any or none of them may respond at
-                              it.
+                              virtualAddress is reported before the machine's own address. Several machines may share it, and any or none of them
+                              may respond at it.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -195,15 +195,15 @@ spec:
                         type: string
                       image:
                         description: |-
-                          image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a schematic ID in it
-                          selects the extensions. Default: ghcr.io/siderolabs/installer:v1.14.1.
+                          image is the installer image of the machine's initial Talos. Its tag is the version, v1.12.0 to v1.14.x, and a
+                          schematic ID in it selects the extensions. Default: ghcr.io/siderolabs/installer:v1.14.1.
                         maxLength: 512
                         minLength: 1
                         type: string
                       maxUserDataBytes:
                         description: |-
-                          maxUserDataBytes is the most bootstrap data with which a machine is created. Source: cluster-api-provider-hetzner, createServer,
-                          which passes the data to an API that accepts 32 KiB.
+                          maxUserDataBytes is the most bootstrap data with which a machine is created. Source: cluster-api-provider-hetzner,
+                          createServer, which passes the data to an API that accepts 32 KiB.
                         format: int32
                         minimum: 1
                         type: integer
@@ -216,8 +216,8 @@ spec:
                         type: string
                       power:
                         description: |-
-                          power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its disk. If it is
-                          unset, the machine is powered on once, and stays off after a shutdown.
+                          power is the desired power state, and can change at any time: Off cuts the power, and On boots the machine from its
+                          disk. If it is unset, the machine is powered on once, and stays off after a shutdown.
                         enum:
                         - "On"
                         - "Off"
