@@ -78,7 +78,8 @@ func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedCha
 
 // stepsWithChange are those in which a node that is stuck has got the new image or config.
 var stepsWithChange = []nodeops.Step{
-	nodeops.StepReboot, nodeops.StepVerify, nodeops.StepRollback, nodeops.StepRebootAgain, nodeops.StepUndo, nodeops.StepRecover, nodeops.StepHeal, nodeops.StepCanaryAfter,
+	nodeops.StepReboot, nodeops.StepVerify, nodeops.StepRollback, nodeops.StepRebootAgain, nodeops.StepUndo,
+	nodeops.StepRecover, nodeops.StepHeal, nodeops.StepCanaryAfter,
 }
 
 // failureOf returns the failure of an image or a config on a Machine, or the zero value. A failed reboot concerns only
@@ -111,8 +112,9 @@ func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []nodeops.Goal {
 
 // departed updates the change of a deleted Machine. Once the user insists on it, nothing is left to hand over.
 func departed(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
+	overruled := insisted(c) && change.Failure.Rollout != ""
 	change.Departed = true
-	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || (insisted(c) && change.Failure.Rollout != "")
+	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || overruled
 
 	return change
 }

@@ -190,7 +190,8 @@ func (w *watcher) indexWatch(m *nodeops.Machine, age time.Duration) {
 	period := w.Timing.WatchPeriod(trial)
 	watchEnded := period == 0 || (age >= period && !inProgress)
 
-	if nothingWatched := watchEnded && w.watchedEarlier(trial) == nil; nothingWatched || trial.Final {
+	nothingWatched := watchEnded && w.watchedEarlier(trial) == nil
+	if nothingWatched || trial.Final {
 		return
 	}
 
@@ -406,13 +407,11 @@ func (v Verdict) IsFinal(work *nodeops.Work) bool {
 // RunsCanary reports whether the first node of a pool runs the canary pod for some work: an upgrade, or a config change
 // that can harm pods and could still be taken back. An empty settings.Image means that the pod is disabled.
 func (v Verdict) RunsCanary(settings nodeops.CanarySettings, work *nodeops.Work) bool {
-	if settings.Image == "" || work.Kind != nodeops.KindConfig {
-		return settings.Image != "" && work.Kind == nodeops.KindUpgrade
-	}
+	final := work.Urgent() || v.IsFinal(work) || v.Insisted
+	harmless := work.Contained || work.Purpose == nodeops.PurposeRotateCA || work.Purpose == nodeops.PurposeInstallerImage
+	riskyChange := work.Kind == nodeops.KindConfig && !final && !harmless
 
-	final := work.Urgent() || v.IsFinal(work)
-
-	return !final && !work.Contained && !v.Insisted && work.Purpose != nodeops.PurposeRotateCA && work.Purpose != nodeops.PurposeInstallerImage
+	return settings.Image != "" && (work.Kind == nodeops.KindUpgrade || riskyChange)
 }
 
 // Orders are what Watch has decided for one Machine.

@@ -253,18 +253,22 @@ func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	}
 }
 
-// inOrder sorts the queue. Running work goes first, then unavailable nodes, then the tiers and pools. Last in a group
-// go the manager's own node, postponed work, so that it starves no other, and the holder of the virtual IP, so that the
-// address moves only once. Among equals, the newest Machine goes first, so that one that booted an older image is
-// upgraded before it fills with workloads.
+// inOrder sorts the queue. The first comparison that differs decides.
 func inOrder(a, b queued) int {
 	return cmp.Or(
-		trueFirst(a.Leased, b.Leased), trueFirst(a.pending, b.pending), trueFirst(a.Unavailable, b.Unavailable),
-		cmp.Compare(a.tier, b.tier), cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
-		cmp.Compare(a.Assessment.Component, b.Assessment.Component), trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()),
+		trueFirst(a.Leased, b.Leased),
+		trueFirst(a.pending, b.pending),
+		trueFirst(a.Unavailable, b.Unavailable),
+		cmp.Compare(a.tier, b.tier),
+		cmp.Compare(a.Settings.PoolRank, b.Settings.PoolRank),
+		cmp.Compare(a.Assessment.Component, b.Assessment.Component),
+		trueFirst(a.awaitsSecondAttempt(), b.awaitsSecondAttempt()),
 		trueFirst(a.pullsAfresh(), b.pullsAfresh()),
-		trueFirst(b.RunsManager, a.RunsManager), a.postponedUntil.Compare(b.postponedUntil),
-		trueFirst(b.HoldsVIP, a.HoldsVIP), b.Created.Compare(a.Created), cmp.Compare(a.Name, b.Name),
+		trueFirst(!a.RunsManager, !b.RunsManager),
+		a.postponedUntil.Compare(b.postponedUntil), // postponed work must starve no other
+		trueFirst(!a.HoldsVIP, !b.HoldsVIP),        // the virtual IP then moves only once
+		b.Created.Compare(a.Created),               // a new Machine with an older image is upgraded before it fills with workloads
+		cmp.Compare(a.Name, b.Name),
 	)
 }
 

@@ -111,7 +111,7 @@ func afterSuccess(o *Operation, d Decision) nodeops.State {
 
 		return o.State.At(stepAfterPull(o, &o.State.Record), o.Now)
 	case Install:
-		return afterInstall(o, o.State, true)
+		return afterInstall(o, o.State, resultSucceeded)
 	case SyncManifests:
 		return afterSync(o, d.State)
 	case Restore:

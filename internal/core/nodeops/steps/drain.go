@@ -134,9 +134,8 @@ func installsBeforeReboot(o *Operation) bool {
 	work := o.State.Record.Work
 	hasInstaller := work.Installer != ""
 	installsWhileRebooting := work.Impact == nodeops.ImpactLegacyUpgrade
-	alreadyInstalled := o.upgradeInstalled()
 
-	return hasInstaller && !installsWhileRebooting && !alreadyInstalled
+	return hasInstaller && !installsWhileRebooting && !o.upgradeInstalled()
 }
 
 func awaitSafety(o *Operation) Decision {

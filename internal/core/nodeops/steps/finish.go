@@ -140,7 +140,7 @@ func abort(o *Operation) nodeops.State {
 	case nodeops.StepHeal, nodeops.StepCanaryAfter, nodeops.StepWorkloads, nodeops.StepRetest, nodeops.StepCompare:
 		return s.End()
 	case nodeops.StepInstall:
-		return o.abandon(afterInstall(o, s, false)) // the installer may still change the default boot entry
+		return o.abandon(afterInstall(o, s, resultUnknown)) // the installer may still change the default boot entry
 	default:
 		return o.abandon(s)
 	}

@@ -27,9 +27,9 @@ func installStep(o *Operation) Decision {
 
 	switch {
 	case o.rebooted():
-		return store(afterBooting(o, afterInstall(o, o.State, false)))
+		return store(afterBooting(o, afterInstall(o, o.State, resultUnknown)))
 	case installerEnded:
-		return store(afterInstall(o, o.State, false))
+		return store(afterInstall(o, o.State, resultUnknown))
 	case o.elapsed() > o.Settings.ReadyTimeout:
 		return o.wait("the installer has not ended after %s", o.Settings.ReadyTimeout)
 	default:
@@ -101,10 +101,17 @@ func afterBooting(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepVerify, o.Now)
 }
 
-// afterInstall records that the next boot starts the new image, and goes on to StepRecheck. confirmed is false if the
-// installer's result is unknown.
-func afterInstall(o *Operation, s nodeops.State, confirmed bool) nodeops.State {
-	s.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: !confirmed}
+// afterInstall records that the next boot starts the new image, and goes on to StepRecheck.
+func afterInstall(o *Operation, s nodeops.State, result installResult) nodeops.State {
+	s.History.InstalledUpgrade = &nodeops.InstalledUpgrade{BootID: s.Record.Before.BootID, Work: s.Record.Work, Unconfirmed: result == resultUnknown}
 
 	return s.At(nodeops.StepRecheck, o.Now)
 }
+
+// installResult is what is known of an installer's run.
+type installResult int
+
+const (
+	resultSucceeded installResult = iota
+	resultUnknown
+)
