@@ -40,7 +40,8 @@ func newComparison(running, desired Config, talos version.Talos, node Node) *com
 	c.respelled = sync.OnceValues(func() (Config, Config) { return running.respelled(), desired.respelled() })
 
 	if c.loaded() {
-		c.beforeValues, c.afterValues = c.valuesOf(c.before), c.valuesOf(c.after)
+		c.beforeValues = c.valuesOf(c.before)
+		c.afterValues = c.valuesOf(c.after)
 
 		// A worker only displays the cluster's name, which configs from before Talos 1.8 lack.
 		if running.isWorker() && c.beforeValues[clusterName] == "" {
@@ -51,8 +52,7 @@ func newComparison(running, desired Config, talos version.Talos, node Node) *com
 	return c
 }
 
-// valuesOf leaves out the control plane's keys on a worker, which never reads them. A template for both roles often
-// puts them there.
+// valuesOf omits the control plane's keys on a worker, which never reads them. Templates for both roles often set them.
 func (c *comparison) valuesOf(loaded config.Config) values {
 	v := valuesOf(loaded, c.talos)
 
@@ -63,8 +63,7 @@ func (c *comparison) valuesOf(loaded config.Config) values {
 	return v
 }
 
-// ReadDifferently returns the accessors through which Talos reads other values from two configs, such as
-// "/K8sNodeConfig/Taints/gpu".
+// ReadDifferently returns the accessors whose values differ between two configs, such as "/K8sNodeConfig/Taints/gpu".
 func ReadDifferently(a, b Config, talos version.Talos) []string {
 	c := newComparison(a, b, talos, Node{})
 
@@ -164,7 +163,6 @@ func (c *comparison) differs(path string) bool {
 	return !reflect.DeepEqual(c.beforeValues[path], c.afterValues[path])
 }
 
-// lists returns both states of a field that is a list.
 func (c *comparison) lists(change Change) (before, after []any) {
 	before, _ = c.running.Value(change).([]any)
 	after, _ = c.desired.Value(change).([]any)

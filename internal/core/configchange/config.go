@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -18,8 +19,7 @@ import (
 // legacyKind is the name that Ichor gives Talos' v1alpha1 document, which has no kind.
 const legacyKind = "Config"
 
-// Config is a parsed machine config. It is untyped, so that a node's config can be read even if it has fields that this
-// build lacks.
+// Config is a parsed machine config. It is untyped, so that it can hold a node's fields that this build lacks.
 type Config struct {
 	source    []byte
 	documents []document
@@ -56,16 +56,15 @@ func (c Config) InstallerImage() string {
 	return cmp.Or(c.text("UnattendedInstallConfig", "installer", "image"), c.text(legacyKind, "machine", "install", "image"))
 }
 
-// HasKernelArgs reports whether the config sets kernel arguments that only Talos' legacy Upgrade call passes to the installer.
+// HasKernelArgs reports whether the config has kernel arguments that only Talos' legacy Upgrade call installs.
 func (c Config) HasKernelArgs() bool {
 	arguments, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install", "extraKernelArgs"}).([]any)
 
 	return len(arguments) > 0 && !c.GRUBUsesImageArgs(version.Talos{}) // With an install section, all releases agree.
 }
 
-// GRUBUsesImageArgs reports whether the installer of a release gives GRUB the kernel arguments of its image, and so
-// those of the schematic. Otherwise it uses only those of the config. Source: Talos,
-// cmd/installer/cmd/installer/install.go.
+// GRUBUsesImageArgs reports whether a release's installer gives GRUB the kernel arguments of its image, and so those of
+// the schematic. Otherwise it uses only those of the config (Talos, cmd/installer/cmd/installer/install.go).
 func (c Config) GRUBUsesImageArgs(talos version.Talos) bool {
 	fromImage, _ := lookup(c.fields(legacyKind, ""), []string{"machine", "install", "grubUseUKICmdline"}).(bool)
 	noInstallSection := lookup(c.fields(legacyKind, ""), []string{"machine", "install"}) == nil
@@ -84,15 +83,11 @@ func (c Config) StaticPods() []string {
 		}
 	}
 
-	names := make([]string, len(pods))
+	return xslices.Map(pods, func(pod any) string {
+		namespace := stringOf(lookup(pod, []string{"metadata", "namespace"}))
 
-	for i, pod := range pods {
-		namespace, _ := lookup(pod, []string{"metadata", "namespace"}).(string)
-		name, _ := lookup(pod, []string{"metadata", "name"}).(string)
-		names[i] = cmp.Or(namespace, "default") + "/" + name
-	}
-
-	return names
+		return cmp.Or(namespace, "default") + "/" + stringOf(lookup(pod, []string{"metadata", "name"}))
+	})
 }
 
 // Value returns the field or document that a change concerns, or nil. Print it only if the config is masked.
@@ -107,9 +102,7 @@ func (c Config) Value(change Change) any {
 func (c Config) isWorker() bool { return c.text(legacyKind, "machine", "type") == "worker" }
 
 func (c Config) text(kind string, path ...string) string {
-	value, _ := lookup(c.fields(kind, ""), path).(string)
-
-	return value
+	return stringOf(lookup(c.fields(kind, ""), path))
 }
 
 func (c Config) index(kind, name string) int {

@@ -43,8 +43,7 @@ type Change struct {
 	// nominal is the effect that the change would have if it altered a value.
 	nominal Effect
 
-	// obstacle is the cause and the remedy of an Impossible change, and note names the Kubernetes objects that a change
-	// leaves alone.
+	// obstacle is an Impossible change's cause and remedy. note names the Kubernetes objects that a change leaves alone.
 	obstacle, note string
 
 	// erases is as in rule.
@@ -110,7 +109,7 @@ func (c Changes) Effective() Changes {
 	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect == None })
 }
 
-// Touch reports whether a change that alters a value is at or below one of the locations, or adds or removes the document of one.
+// Touch reports whether an effective change is at or below one of the locations, or adds or removes its document.
 func (c Changes) Touch(locations ...string) bool {
 	return slices.ContainsFunc(c.Effective(), func(change Change) bool {
 		inDocument := func(location string) bool { return strings.HasPrefix(location, change.Kind+"/") }
@@ -122,14 +121,12 @@ func (c Changes) Touch(locations ...string) bool {
 // Paths returns the locations of the changes.
 func (c Changes) Paths() []string { return xslices.Map(c, Change.String) }
 
-// Node holds the facts about a node that the effect of a change depends on. The zero value is a node about which
-// nothing is known.
+// Node holds the facts about a node that the effect of a change depends on. The zero value means that none is known.
 type Node struct {
 	// UKI is true if the node booted a unified kernel image, whose command line is part of the image.
 	UKI bool
 
-	// FailedKeySyncs holds the volumes on which Talos failed to enroll or remove a key during this boot, each with the
-	// slot that opened it.
+	// FailedKeySyncs maps each volume where Talos failed to enroll or remove a key this boot to the slot that opened it.
 	FailedKeySyncs map[string]int
 
 	// Volumes are the node's data volumes. Settled is true if Talos has had the time to find all that exist.

@@ -222,7 +222,7 @@ func TestDiffClassifiesTheEffectOfEachChange(t *testing.T) {
 
 func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testing.T) {
 	const (
-		secret                              = "hunter" // in bothKeys passphrases, and never in a message
+		secret                              = "hunter" // in both passphrases, and never in a message
 		passphraseKey, rotatedPassphraseKey = "{slot: 0, static: {passphrase: hunter1}}", "{slot: 0, static: {passphrase: hunter2}}"
 		tpmKey                              = "{slot: 1, tpm: {}}"
 		bothKeys, lockedOut                 = passphraseKey + "," + tpmKey, "add the new key in another slot"
@@ -256,24 +256,26 @@ func TestDiskKeyChangeNeedsARebootAndIsImpossibleUnlessAWorkingKeyStays(t *testi
 		{"s-v", "---{kind: SwapVolumeConfig, name: v, encryption: {provider: luks2, keys: [%s]}}"},
 	} {
 		for name, test := range tests {
-			e := changeValue(form.format, test.from, test.to)
-			want := configchange.Reboot
-			if test.enrollmentFailed {
-				e.node.FailedKeySyncs = map[string]int{form.volumeID: 0}
-			}
+			t.Run(form.volumeID+"/"+name, func(t *testing.T) {
+				e := changeValue(form.format, test.from, test.to)
+				want := configchange.Reboot
+				if test.enrollmentFailed {
+					e.node.FailedKeySyncs = map[string]int{form.volumeID: 0}
+				}
 
-			if test.obstacle != "" {
-				want = configchange.Impossible
-			}
+				if test.obstacle != "" {
+					want = configchange.Impossible
+				}
 
-			changes := e.diff(t)
-			if got := changes.Obstacle(); changes.Effect() != want || !strings.Contains(got, test.obstacle) || strings.Contains(got, secret) {
-				t.Errorf("%s on %s: got %s %q, want %s %q", name, form.volumeID, changes.Effect(), got, want, test.obstacle)
-			}
+				changes := e.diff(t)
+				if got := changes.Obstacle(); changes.Effect() != want || !strings.Contains(got, test.obstacle) || strings.Contains(got, secret) {
+					t.Errorf("%s on %s: got %s %q, want %s %q", name, form.volumeID, changes.Effect(), got, want, test.obstacle)
+				}
 
-			if got := configchange.VolumesLosingKeys(parse(e.from), parse(e.to), talos114); (strings.Join(got, ",") == form.volumeID) != test.losesKey {
-				t.Errorf("%s on %s: volumes that lose a key: %v", name, form.volumeID, got)
-			}
+				if got := configchange.VolumesLosingKeys(parse(e.from), parse(e.to), talos114); (strings.Join(got, ",") == form.volumeID) != test.losesKey {
+					t.Errorf("%s on %s: volumes that lose a key: %v", name, form.volumeID, got)
+				}
+			})
 		}
 	}
 

@@ -13,14 +13,13 @@ import (
 type Effect int
 
 const (
-	// None is the effect of a different spelling of the same value: a default, another unit, or a legacy field moved to
-	// its document.
+	// None is the effect of respelling a value: as a default, in another unit, or in a legacy field's new document.
 	None Effect = iota - 1
 
 	// Immediate changes take effect without interrupting anything. They never restart a static pod or the kubelet.
 	Immediate
 
-	// Restart changes take effect at once and may restart the kubelet, a static pod, the container runtime or another service.
+	// Restart changes apply at once and may restart the kubelet, a static pod, the container runtime or another service.
 	Restart
 
 	// Try changes take effect at once and can cut the node off the network.
@@ -40,9 +39,10 @@ func (e Effect) String() string {
 	return [...]string{"None", "Immediate", "Restart", "Try", "Reboot", "Reinstall", "Impossible"}[e-None]
 }
 
-// classify returns the change with its effect. An added or removed document has the strongest effect of itself and its fields.
+// classify sets the change's effect. For an added or removed document, it is the strongest of its own and its fields'.
 func (c *comparison) classify(change Change) Change {
-	change.Effect, change.nominal = None, c.ruleFor(change).effect
+	change.Effect = None
+	change.nominal = c.ruleFor(change).effect
 
 	for _, part := range c.partsOf(change) {
 		if r := c.ruleFor(part); r.effect > change.Effect && c.matters(part, r) {
@@ -101,7 +101,7 @@ func (c Changes) TouchIdentity() bool {
 	return slices.ContainsFunc(c.With(Impossible), func(change Change) bool { return change.obstacle == clusterIdentity })
 }
 
-// OnlyInstallerImage reports whether nothing but the installer image changes. That image is not read again on an installed node.
+// OnlyInstallerImage reports whether only the installer image changes, which an installed node does not read again.
 func (c Changes) OnlyInstallerImage() bool {
 	return !slices.ContainsFunc(c.Effective(), func(change Change) bool { return !change.under(installerImages...) })
 }

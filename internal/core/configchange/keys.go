@@ -4,8 +4,10 @@ package configchange
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -52,15 +54,9 @@ func keysOf(encryption config.EncryptionConfig) map[int]key {
 
 // survivingSlots returns the slots that hold the same key in both states of a volume.
 func survivingSlots(before, after volume) []int {
-	var slots []int
-
-	for slot, k := range before.Keys {
-		if after.Keys[slot].source == k.source {
-			slots = append(slots, slot)
-		}
-	}
-
-	return slots
+	return xslices.Filter(slices.Collect(maps.Keys(before.Keys)), func(slot int) bool {
+		return after.Keys[slot].source == before.Keys[slot].source
+	})
 }
 
 func (c *comparison) staysEncrypted(change Change) bool {

@@ -12,11 +12,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	utilyaml "k8s.io/apimachinery/pkg/util/yaml"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 	"github.com/maesh-dev/ichor/internal/core/version"
@@ -34,8 +36,7 @@ type Manifest struct {
 	content string
 }
 
-// ExtraManifests returns the inline and extra manifests of a control-plane node. Source: Talos'
-// ControlPlaneExtraManifestsController.
+// ExtraManifests returns a control plane's inline and extra manifests (Talos' ControlPlaneExtraManifestsController).
 func (c Config) ExtraManifests(talos version.Talos) []Manifest {
 	if c.isWorker() {
 		return nil
@@ -165,11 +166,7 @@ func (m Manifest) isAmong(manifests []Manifest) bool {
 }
 
 func withID(manifests []Manifest, id string) Manifest {
-	if i := slices.IndexFunc(manifests, func(m Manifest) bool { return m.ID == id }); i >= 0 {
-		return manifests[i]
-	}
-
-	return Manifest{}
+	return lists.First(manifests, func(m Manifest) bool { return m.ID == id })
 }
 
 // ManifestNotes describes what a config change does to the objects of inline and extra manifests.
@@ -230,5 +227,5 @@ func objectsByName(manifests ...Manifest) map[string]map[string]any {
 }
 
 func namesWhere(objects map[string]map[string]any, keep func(name string) bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(objects)), func(name string) bool { return !keep(name) })
+	return xslices.Filter(slices.Sorted(maps.Keys(objects)), keep)
 }

@@ -16,8 +16,7 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// partialInterfaces expose only a part of a document, and Talos gets the rest by type assertion. Such documents are
-// compared as a whole.
+// partialInterfaces expose only part of a document, and Talos type-asserts for the rest. These are compared whole.
 var partialInterfaces = []reflect.Type{
 	reflect.TypeFor[config.NetworkCommonLinkConfig](), reflect.TypeFor[config.NetworkDHCPConfig](),
 	reflect.TypeFor[config.NetworkVirtualIPConfig](), reflect.TypeFor[config.NetworkCommonProbeConfig](),
@@ -94,7 +93,7 @@ func (v values) readEncryption(c config.Config) {
 	v.read(encryptionDocument, reflect.ValueOf(EtcdEncryption(c)))
 }
 
-// EtcdEncryption returns the encryption config that Talos gives the API server. It holds secrets. Source: Talos, k8stemplates.
+// EtcdEncryption returns the API server's encryption config as Talos writes it (k8stemplates). It holds secrets.
 func EtcdEncryption(c config.Config) map[string]any {
 	if document := c.K8sEtcdEncryptionConfig(); document != nil {
 		return document.EtcdEncryptionConfig()

@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// notes name what a change leaves as it is, or does unexpectedly. Talos creates the objects of a manifest once and deletes none.
+// notes name what a change leaves alone, or does unexpectedly. Talos creates a manifest's objects once and deletes none.
 var notes = []struct {
 	at   []string
 	when func(*comparison, Change) bool

@@ -7,10 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Revert returns the config that takes a running node as far back to a previous one as it can go, and the changes that must stay.
+// Revert returns the config that takes a running node back to a previous one as far as possible, and what must stay.
 func Revert(running, previous Config, talos version.Talos, node Node) (Config, Changes) {
 	changes := Diff(running, previous, talos, node)
 
@@ -25,10 +27,10 @@ func Revert(running, previous Config, talos version.Talos, node Node) (Config, C
 		}
 	}
 
-	staying := slices.DeleteFunc(slices.Clone(changes), func(change Change) bool {
+	staying := xslices.Filter(changes, func(change Change) bool {
 		irreversible := change.Effect >= Reinstall || (keyRemoved && change.under(volumeKeys...))
 
-		return !irreversible && !slices.Contains(minorUpgrades, changes.upgradedWith(change))
+		return irreversible || slices.Contains(minorUpgrades, changes.upgradedWith(change))
 	})
 
 	for _, change := range staying {
@@ -43,8 +45,7 @@ func minorOf(image any) uint64 { return versionOf(image).Minor() }
 
 // versionOf returns the Kubernetes version in an image's tag, or the zero value.
 func versionOf(image any) version.Kubernetes {
-	reference, _ := image.(string)
-	reference, _, _ = strings.Cut(reference, "@")
+	reference, _, _ := strings.Cut(stringOf(image), "@")
 	tag, _, _ := strings.Cut(reference[strings.LastIndex(reference, ":")+1:], "-")
 
 	parsed, _ := version.ParseKubernetes(tag)

@@ -5,6 +5,7 @@ package configchange
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
@@ -19,7 +20,7 @@ type rule struct {
 	// obstacle completes a sentence that begins with the location of an Impossible change.
 	obstacle string
 
-	// byValue is true if the accessors show all settings of an Immediate rule, so that a change that alters no value has no effect.
+	// byValue is true if the accessors show all settings of an Immediate rule, so only a changed value has an effect.
 	byValue bool
 
 	// erases is true if the change needs its volume to be created again.
@@ -51,13 +52,9 @@ var (
 
 // inVolumes returns the locations of fields in each kind of volume that Talos partitions and encrypts.
 func inVolumes(pointers ...string) []string {
-	var locations []string
-
-	for _, pointer := range pointers {
-		locations = append(locations, "VolumeConfig"+pointer, "UserVolumeConfig"+pointer, "RawVolumeConfig"+pointer, "SwapVolumeConfig"+pointer)
-	}
-
-	return locations
+	return xslices.FlatMap(pointers, func(pointer string) []string {
+		return []string{"VolumeConfig" + pointer, "UserVolumeConfig" + pointer, "RawVolumeConfig" + pointer, "SwapVolumeConfig" + pointer}
+	})
 }
 
 // rules are tried in order. Every kind and every legacy field has one without a condition. Talos' own dry run cannot
@@ -164,7 +161,7 @@ var networkRules = []rule{
 		// These concern only the certificates of the Talos API.
 		"/machine/certSANs", "/machine/acceptedCAs",
 	}},
-	// Probes decide the network status, on which the certificates of the static pods depend. Discovery feeds KubePrism and KubeSpan.
+	// Probes decide the network status, which static pods' certificates need. Discovery feeds KubePrism and KubeSpan.
 	{effect: Restart, at: []string{"HTTPProbeConfig", "TCPProbeConfig", "/cluster/discovery", "DiscoveryServiceConfig"}},
 }
 
@@ -195,8 +192,7 @@ var kubernetesRules = []rule{
 	}},
 }
 
-// ruleFor returns the first rule that applies. A kind or field that this build does not know gets a reboot, which
-// applies any change.
+// ruleFor returns the first rule that applies. An unknown kind or field gets a reboot, which applies any change.
 func (c *comparison) ruleFor(change Change) rule {
 	for _, r := range rules {
 		if change.under(r.at...) && (r.when == nil || r.when(c, change)) {
@@ -238,8 +234,7 @@ func (c *comparison) replacesAllCAs(change Change) bool {
 	return c.running.isWorker() && !anySurvives
 }
 
-// onlyAddsModules holds if every running module stays with its parameters. Talos loads modules while it runs, but never
-// unloads one.
+// onlyAddsModules holds if all running modules stay with their parameters. Talos loads modules live, but unloads none.
 func (c *comparison) onlyAddsModules(Change) bool {
 	if !c.loaded() {
 		return false

@@ -2,22 +2,27 @@
 
 package configchange
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/siderolabs/gen/xslices"
+)
 
 // NextStage returns the effective changes to apply first and the config that has only those. The stages are:
 //
-//  1. Try changes, if anything else restarts or reboots. Talos cannot undo what it reads at boot, and a restart can outlast try mode.
-//  2. All changes that are not in a later stage. They go together, because one may refer to a file that another creates.
-//  3. The API server's image and settings, unless only images change, to another patch release. Through KubePrism, the other components
-//     reach any API server, and none may be a minor version ahead of one.
-//  4. The images of the other Kubernetes components, with their settings. The first of these two stages also carries the images of
-//     components that do not run.
+//  1. Try changes, if anything else restarts or reboots. Talos cannot undo what it reads at boot, and a restart can
+//     outlast try mode.
+//  2. All changes that are not in a later stage. They go together, because one may refer to a file from another.
+//  3. The API server's image and settings, unless only images change, to another patch release. Through KubePrism, the
+//     other components reach any API server, and none may be a minor version ahead of one.
+//  4. The images of the other Kubernetes components, with their settings. The first of these two stages also carries
+//     the images of components that do not run.
 //  5. Reinstall changes.
 //
 // A change that alters no value has no stage of its own. It joins the first stage in which Talos accepts it.
 func NextStage(running, desired Config, changes Changes) (Changes, []byte, error) {
 	due := firstStage(changes, changesMinor(running, desired, changes) || configuresAPIServer(changes))
-	now := slices.DeleteFunc(changes.Effective(), func(change Change) bool { return !due(change) })
+	now := xslices.Filter(changes.Effective(), due)
 	live := now.Effect() < Reboot
 	staged := desired
 

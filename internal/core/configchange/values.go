@@ -13,12 +13,11 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// values are the results of machinery's accessors, by path: "/K8sKubeletConfig/ExtraArgs/v". Talos reads a config only
-// through these accessors, which apply defaults, parse units, and choose between a legacy field and its document.
-// Values hold secrets.
+// values are the results of machinery's accessors, by path: "/K8sKubeletConfig/ExtraArgs/v". They hold secrets. Talos
+// reads a config only through these, which apply defaults, parse units, and choose a legacy field or its document.
 type values map[string]any
 
-// readElsewhere are the accessors whose results another accessor repeats, or that Talos combines or completes after reading them.
+// readElsewhere are the accessors whose results another one repeats, or that Talos later combines or completes.
 var readElsewhere = []string{
 	"/Machine/Sysctls", "/Machine/Sysfs", "/Machine/Udev", "/Machine/Env", "/Environment", "/UnattendedInstallConfig",
 	"/UserVolumeConfigs", "/RawVolumeConfigs", "/SwapVolumeConfigs",
@@ -90,7 +89,7 @@ func (v values) read(path string, value reflect.Value) {
 	}
 }
 
-// call reads the result of an accessor. Some accessors panic if a required field is missing, which leaves their value unset.
+// call reads the result of an accessor. Some panic if a required field is missing, which leaves their value unset.
 func (v values) call(path string, method reflect.Value) {
 	defer func() { _ = recover() }()
 
@@ -108,7 +107,6 @@ func nameOf(item reflect.Value) string {
 	return ""
 }
 
-// differences returns the paths whose values differ.
 func (v values) differences(other values) []string {
 	paths := slices.AppendSeq(slices.Collect(maps.Keys(v)), maps.Keys(other))
 

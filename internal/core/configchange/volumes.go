@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -66,7 +67,9 @@ func volumesOf(c config.Config, talos version.Talos) map[string]volume {
 
 	for _, user := range c.UserVolumeConfigs() {
 		v := data.provisioned(user.Provisioning()).encrypted(user.Encryption()).mounted(user.Filesystem(), user.Mount())
-		v.Type, v.Filesystem, v.ProjectQuota = user.Type().ValueOrZero().String(), user.Filesystem().Type().String(), user.Filesystem().ProjectQuotaSupport()
+		v.Type = user.Type().ValueOrZero().String()
+		v.Filesystem = user.Filesystem().Type().String()
+		v.ProjectQuota = user.Filesystem().ProjectQuotaSupport()
 		byID[constants.UserVolumePrefix+user.Name()] = v
 	}
 
@@ -104,7 +107,8 @@ func systemVolume(c config.Config, id string, talos version.Talos) volume {
 
 func (v volume) provisioned(p config.VolumeProvisioningConfig) volume {
 	v.DiskSelector = cmp.Or(p.DiskSelector().ValueOrZero().String(), v.DiskSelector)
-	v.MinSize, v.Grow = p.MinSize().ValueOr(v.MinSize), p.Grow().ValueOr(v.Grow)
+	v.MinSize = p.MinSize().ValueOr(v.MinSize)
+	v.Grow = p.Grow().ValueOr(v.Grow)
 	v.MaxSize = maxSize{p.MaxSize().ValueOrZero(), p.RelativeMaxSize().ValueOrZero(), p.MaxSizeNegative()}
 
 	return v
@@ -126,7 +130,9 @@ func (v volume) encrypted(e config.EncryptionConfig) volume {
 		return v
 	}
 
-	v.Cipher, v.KeySize = cmp.Or(e.Cipher(), defaultCipher), cmp.Or(e.KeySize(), 256)
+	v.Cipher = cmp.Or(e.Cipher(), defaultCipher)
+
+	v.KeySize = cmp.Or(e.KeySize(), 256)
 	if v.Cipher == defaultCipher {
 		v.KeySize = cmp.Or(e.KeySize(), 512)
 	}
@@ -224,8 +230,7 @@ func (c *comparison) keepsMinSize(change Change) bool {
 	return c.loaded() && c.node.Volumes.Of(volumeID(change)).Size >= max(after.MinSize, 1)
 }
 
-// keepsDisk holds if the new selector matches the disk that the node's partition is on. A selector can so be widened
-// for other nodes.
+// keepsDisk holds if the new selector matches the partition's disk, so a selector can be widened for other nodes.
 func (c *comparison) keepsDisk(change Change) bool {
 	_, after := c.volumes(change)
 	path := c.node.Volumes.Of(volumeID(change)).Disk
@@ -256,7 +261,7 @@ func (c Changes) Volumes() []string {
 
 // Erasing returns the changes for which a volume is created again.
 func (c Changes) Erasing() Changes {
-	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return !change.erases })
+	return xslices.Filter(c, func(change Change) bool { return change.erases })
 }
 
 // TouchDisks reports whether a change is to a data volume, an array or a volume group.

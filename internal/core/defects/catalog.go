@@ -11,7 +11,7 @@ const (
 	extensionIssues = "https://github.com/siderolabs/extensions/issues/"
 )
 
-// description is that of one defect. Its effect follows the name of the release. Without a remedy, a later release is advised.
+// description describes a defect. Its effect follows the release's name. Without a remedy, a later release is advised.
 type description struct {
 	severity               Severity
 	affects                func(*Machine) bool

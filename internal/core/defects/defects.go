@@ -50,8 +50,7 @@ func Exists(id version.Defect) bool { return catalog[id].affects != nil }
 // Of returns the defects of a release that affect the machine.
 func (m *Machine) Of(talos version.Talos) []Finding { return m.Introduced(version.Talos{}, talos) }
 
-// Introduced returns the defects that a change of the release brings to the machine. Those that it already runs with
-// are no reason to stay.
+// Introduced returns the defects that a release change brings. Those that the machine has are no reason to stay.
 func (m *Machine) Introduced(from, to version.Talos) []Finding {
 	var findings []Finding
 
@@ -88,8 +87,7 @@ func Unchecked(talos version.Talos) string {
 		"which defaults it changes, or its defects: read its release notes", talos.MinorName())
 }
 
-// Reassurance is for the users of iSCSI who upgrade to the first release with the fix, which Longhorn's manual also
-// seems to rule out.
+// Reassurance is for iSCSI users who upgrade to the first fixed release, which Longhorn's manual seems to rule out too.
 func (m *Machine) Reassurance(talos version.Talos) string {
 	const patched = "v1.13.9"
 

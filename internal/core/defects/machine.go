@@ -70,7 +70,7 @@ func (m *Machine) image() bootstrapv1.Schematic {
 	return booted
 }
 
-// hasExtension reports whether the machine has an extension, or is to get it. A schematic ID alone does not show its extensions.
+// hasExtension reports whether the machine has or will get an extension. A schematic ID alone shows no extensions.
 func (m *Machine) hasExtension(name string) bool {
 	return slices.ContainsFunc(slices.Concat(m.Node.Extensions, m.image().Extensions), func(extension string) bool { return path.Base(extension) == name })
 }
@@ -168,8 +168,7 @@ func (m *Machine) bootsFromSDCard() bool { return m.bootsFrom("mmc", sdCardSelec
 
 func (m *Machine) bootsFromUSB() bool { return m.bootsFrom("usb", usbSelector) }
 
-// bootsFrom uses the transport of the node's system disk or, if that is unknown, the way in which the config selects
-// the install disk.
+// bootsFrom uses the transport of the node's system disk or, if that is unknown, the config's install disk selection.
 func (m *Machine) bootsFrom(transport string, selector *regexp.Regexp) bool {
 	if m.Node.Disks != nil {
 		for _, disk := range m.Node.Disks() {

@@ -28,7 +28,7 @@ func Check(read, now time.Time) error {
 	return nil
 }
 
-// Age returns the time since a read. It also consults the wall clock, because the monotonic one stops while a computer sleeps.
+// Age returns the time since a read. It also uses the wall clock, because the monotonic one stops during sleep.
 func Age(read, now time.Time) time.Duration {
 	return max(now.Sub(read), now.Round(0).Sub(read))
 }

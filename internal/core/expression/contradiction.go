@@ -47,7 +47,6 @@ type demand struct {
 	fits   func(any) bool
 }
 
-// impossible reports whether the expression can never be true.
 func (c contradictions) impossible(expr ast.Expr) bool {
 	switch function, args := called(expr); function {
 	case operators.LogicalOr:

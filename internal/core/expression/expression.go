@@ -13,6 +13,7 @@ import (
 	"github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/types"
+	"github.com/siderolabs/gen/xslices"
 	talos "github.com/siderolabs/talos/pkg/machinery/cel"
 )
 
@@ -33,8 +34,7 @@ func ParseBoolean(text string, env *cel.Env) (talos.Expression, error) {
 	return parse(text, env, talos.ParseBooleanExpression)
 }
 
-// ParseSelector parses a disk, volume or link selector and rejects one that provably never matches. The error quotes
-// the expression.
+// ParseSelector parses a disk, volume or link selector and rejects one that provably never matches. Errors quote it.
 func ParseSelector(text string, env *cel.Env) (talos.Expression, error) {
 	expression, err := ParseBoolean(text, env)
 
@@ -69,10 +69,8 @@ func neverTrue(text string, env *cel.Env) bool {
 		return false
 	}
 
-	var unknown []*cel.AttributePatternType
-	for _, ident := range ast.MatchDescendants(ast.NavigateAST(tree.NativeRep()), ast.KindMatcher(ast.IdentKind)) {
-		unknown = append(unknown, cel.AttributePattern(ident.AsIdent()))
-	}
+	idents := ast.MatchDescendants(ast.NavigateAST(tree.NativeRep()), ast.KindMatcher(ast.IdentKind))
+	unknown := xslices.Map(idents, func(ident ast.NavigableExpr) *cel.AttributePatternType { return cel.AttributePattern(ident.AsIdent()) })
 
 	input, err := cel.PartialVars(map[string]any{}, unknown...)
 	if err != nil {
@@ -92,21 +90,22 @@ func neverTrue(text string, env *cel.Env) bool {
 // hasConstant reports whether an expression contains a boolean literal or a call on literals only. Most do not and can
 // skip partial evaluation.
 func hasConstant(tree *cel.Ast) bool {
-	literal := func(expr ast.Expr) bool { return expr.Kind() == ast.LiteralKind }
-
-	return len(ast.MatchDescendants(ast.NavigateAST(tree.NativeRep()), func(expr ast.NavigableExpr) bool {
+	notLiteral := func(expr ast.Expr) bool { return expr.Kind() != ast.LiteralKind }
+	isConstant := func(expr ast.NavigableExpr) bool {
 		switch expr.Kind() {
 		case ast.LiteralKind:
 			return expr.AsLiteral().Type() == types.BoolType
 		case ast.CallKind:
 			call := expr.AsCall()
+			variableTarget := call.IsMemberFunction() && notLiteral(call.Target())
 
-			return len(call.Args()) > 0 && !slices.ContainsFunc(call.Args(), func(arg ast.Expr) bool { return !literal(arg) }) &&
-				(!call.IsMemberFunction() || literal(call.Target()))
+			return len(call.Args()) > 0 && !slices.ContainsFunc(call.Args(), notLiteral) && !variableTarget
 		default:
 			return false
 		}
-	})) > 0
+	}
+
+	return len(ast.MatchDescendants(ast.NavigateAST(tree.NativeRep()), isConstant)) > 0
 }
 
 // ParseDouble parses an expression of type double. The error quotes the expression.

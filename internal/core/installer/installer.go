@@ -30,8 +30,7 @@ var (
 	factoryInstaller = regexp.MustCompile(`^([\w.:/-]+)/(?:([a-z0-9-]+)-)?installer(-secureboot)?/([0-9a-f]{64})` + releaseTag)
 )
 
-// Stock returns the settings from which Ichor derives an equivalent image. For a custom image, it returns false and at
-// most the version.
+// Stock returns the settings that yield an equivalent image. A custom image gives false and at most a version.
 func Stock(image string) (bootstrapv1.TalosSpec, bool) {
 	talos := bootstrapv1.TalosSpec{Installer: bootstrapv1.InstallerSpec{Platform: defaultPlatform}}
 

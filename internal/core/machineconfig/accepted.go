@@ -5,6 +5,8 @@ package machineconfig
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
@@ -16,7 +18,7 @@ func (p *Patch) Accepts(rule rules.ID) bool {
 // Accepts reports whether the user has accepted what a rule finds in an object.
 func (c Config) Accepts(rule rules.ID, source Source) bool { return accepts(c.patches, rule, source) }
 
-// AcceptingPatch returns the name of a patch that can accept a finding about an object. It is empty if the machine has no patch.
+// AcceptingPatch returns the name of a patch that can accept a finding about an object. Without a patch, it is "".
 func (c Config) AcceptingPatch(source Source) string {
 	if patches := answerable(c.patches, source); len(patches) > 0 {
 		return patches[0].object.Name
@@ -35,11 +37,10 @@ func answerable(patches []*Patch, source Source) []*Patch {
 		return patches
 	}
 
-	return slices.DeleteFunc(slices.Clone(patches), func(patch *Patch) bool { return patch.object.Name != source.Name })
+	return xslices.Filter(patches, func(patch *Patch) bool { return patch.object.Name == source.Name })
 }
 
-// acceptedAsRunning reports whether the user's word that nodes already run a setting decides. It does only where no
-// node can show otherwise.
+// acceptedAsRunning trusts the user's word that nodes already run a setting, but only if no node can show otherwise.
 func (r *render) acceptedAsRunning(found rules.Finding, cause ObjectKey) bool {
 	switch {
 	case !found.Enforced, found.Rule == rules.DuplicateHostname, r.in.Running != nil:

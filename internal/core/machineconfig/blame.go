@@ -3,9 +3,13 @@
 package machineconfig
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
@@ -23,8 +27,7 @@ const (
 	absent = -2
 )
 
-// attributeAll turns findings into Errors that name the object that caused them. Findings in the base config are
-// attributed to the Cluster.
+// attributeAll turns findings into Errors that name the causing object, which for the base config is the Cluster.
 func (r *render) attributeAll(findings []rules.Finding) []error {
 	setters := r.setters()
 
@@ -148,7 +151,7 @@ func (r *render) narrow(culprit int, f rules.Finding, document string) (string, 
 	}
 
 	// Prefer values in the finding's document. If the edit set none, the cause is in another document.
-	if within := slices.DeleteFunc(slices.Clone(set), func(each address) bool { return each.id != f.Document }); len(within) > 0 {
+	if within := xslices.Filter(set, func(each address) bool { return each.id == f.Document }); len(within) > 0 {
 		set = within
 	}
 
@@ -190,16 +193,10 @@ func (r *render) causingValue(merged *merge.Config, set []address, f rules.Findi
 			return set[i], true
 		}
 
-		if first == nil {
-			first = &set[i]
-		}
+		first = cmp.Or(first, &set[i])
 	}
 
-	if first == nil {
-		return address{}, false
-	}
-
-	return *first, true
+	return ptr.Deref(first, address{}), first != nil
 }
 
 // without returns the findings after removing one value, or false if the value cannot be removed.

@@ -10,6 +10,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
@@ -41,8 +42,7 @@ func (r *render) addressing() rules.Addressing {
 	}
 }
 
-// check validates the merged config. It records the warnings, and returns all errors, each attributed to the object
-// that caused it.
+// check validates the merged config, records the warnings, and returns all errors, each with the object that caused it.
 func (r *render) check(merged *merge.Config) error {
 	talos, err := r.talos()
 	if err != nil {
@@ -84,7 +84,7 @@ func (r *render) check(merged *merge.Config) error {
 	r.describe(findings)
 
 	for _, warning := range talosWarnings {
-		// A deprecated field is correct on Talos versions that lack its replacement. rules.OldForms covers the other versions.
+		// A deprecated field is correct on Talos releases without its replacement. rules.OldForms covers the other versions.
 		if !strings.Contains(warning, "deprecated") {
 			r.warn(Source{}, rules.Finding{Rule: rules.TalosWarning, Err: errors.New("Talos warns: " + warning)})
 		}
@@ -93,7 +93,7 @@ func (r *render) check(merged *merge.Config) error {
 	return nil
 }
 
-// blocking returns the findings that are errors. An override on one patch does not cover errors that another patch causes.
+// blocking returns the findings that are errors. An override on one patch does not cover another patch's errors.
 func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 	var blocking, overridden []rules.Finding
 
@@ -127,13 +127,9 @@ func (r *render) allowedWithPort(found rules.Finding) bool {
 
 	setter := r.setters()[address{found.Document, found.Field}]
 
-	for _, each := range r.edits {
-		if each.patch != nil && each.source == setter {
-			return slices.Contains(each.patch.policy.Allowed, found.Rule)
-		}
-	}
+	edit := lists.First(r.edits, func(each edit) bool { return each.patch != nil && each.source == setter })
 
-	return false
+	return edit.patch != nil && slices.Contains(edit.patch.policy.Allowed, found.Rule)
 }
 
 // dropFindingsInUse drops the enforced findings whose cause other nodes run or may have run, so that a running cluster
@@ -161,8 +157,7 @@ func (r *render) dropFindingsInUse(findings []rules.Finding) []rules.Finding {
 	return kept
 }
 
-// findings checks a partly merged config. An error that a later edit resolves, such as a missing install disk, must not
-// hide others.
+// findings checks a partly merged config. An error that a later edit fixes, such as a missing disk, hides no others.
 func (r *render) findings(merged *merge.Config) []rules.Finding {
 	machine := r.machine
 	machine.Exhaustive = true

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
@@ -15,8 +16,7 @@ import (
 
 var errCredential = errors.New("appears to be a credential: keep it in a Secret and refer to its key")
 
-// Credentials returns an Error for each value written in the patch that is or appears to be a credential, whatever the
-// patch allows.
+// Credentials returns an Error for each written value that is or looks like a credential, whatever the patch allows.
 func (p *Patch) Credentials() []*Error {
 	var found []*Error
 
@@ -43,10 +43,7 @@ func credentialsIn(document config.Document) []rules.Finding {
 
 	slices.Sort(pointers)
 
-	var findings []rules.Finding
-	for _, pointer := range slices.Compact(pointers) {
-		findings = append(findings, rules.Finding{Document: merge.IDOf(document), Field: pointer, Err: errCredential})
-	}
-
-	return findings
+	return xslices.Map(slices.Compact(pointers), func(pointer string) rules.Finding {
+		return rules.Finding{Document: merge.IDOf(document), Field: pointer, Err: errCredential}
+	})
 }

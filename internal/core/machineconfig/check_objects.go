@@ -5,6 +5,7 @@ package machineconfig
 import (
 	"errors"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
@@ -29,10 +30,7 @@ func CheckClusterConfig(object *bootstrapv1.TalosClusterConfig) (warnings []stri
 
 // registryWarnings are no errors, because a patch may still correct the settings.
 func registryWarnings(object *bootstrapv1.TalosClusterConfig, contributions []contribution) []string {
-	var (
-		documents []config.Document
-		warnings  []string
-	)
+	var documents []config.Document
 
 	for _, each := range contributions {
 		if each.document != nil {
@@ -40,11 +38,9 @@ func registryWarnings(object *bootstrapv1.TalosClusterConfig, contributions []co
 		}
 	}
 
-	for _, found := range rules.CheckRegistries(documents, registryHosts(object)) {
-		warnings = append(warnings, newError(ReasonValidationFailed, registrySource(object, found.Document.Name), found).Error())
-	}
-
-	return warnings
+	return xslices.Map(rules.CheckRegistries(documents, registryHosts(object)), func(found rules.Finding) string {
+		return newError(ReasonValidationFailed, registrySource(object, found.Document.Name), found).Error()
+	})
 }
 
 // CheckInstall validates the disk selector and, if the contract is known, that it supports the install settings. The

@@ -16,8 +16,7 @@ import (
 )
 
 // Check returns an Error for each problem that the patch would cause on any machine, including those of Err. Referenced
-// objects need not exist. Talos' own validation does not run, because it rejects sparse documents that are complete
-// once merged.
+// objects need not exist. It skips Talos' validation, which rejects sparse documents that are complete once merged.
 func (p *Patch) Check() error {
 	_, err := p.Review()
 
@@ -113,7 +112,7 @@ func (p *Patch) removedEtcdFlags() []string {
 	return p.messages(rules.RemovedEtcdFlags)
 }
 
-// Kubernetes returns the version that an image in the patch pins. Such a patch renders only for machines of that version.
+// Kubernetes returns the version that an image in the patch pins. Such a patch renders only for that version.
 func (p *Patch) Kubernetes() (version.Kubernetes, bool) {
 	read, _ := p.withPlaceholders()
 

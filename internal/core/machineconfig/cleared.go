@@ -17,8 +17,7 @@ import (
 
 var errCleared = errors.New("the empty string clears the value from an earlier layer: remove the field to keep that value, or use spec.deletions to clear it")
 
-// emptyStrings returns the pointers of the empty strings in a JSON document. It skips lists, because their items are
-// usually appended.
+// emptyStrings returns the pointers of a JSON document's empty strings, except in lists, which are usually appended.
 func emptyStrings(data []byte) []string {
 	var root map[string]any
 	if !bytes.Contains(data, []byte(`:""`)) || json.Unmarshal(data, &root) != nil {
@@ -44,8 +43,7 @@ func emptyFields(object map[string]any, parent string) []string {
 	return pointers
 }
 
-// warnOfCleared warns if the next edit overwrites a value with an empty string. Templates write one for "not set", and
-// talosctl ignores it.
+// warnOfCleared warns if the next edit overwrites a value with "". Templates write it for unset; talosctl ignores it.
 func (r *render) warnOfCleared(merged *merge.Config, next edit) {
 	for _, pointer := range next.emptied {
 		if value, set := merged.Value(next.touches[0], pointer); set && value.Reveal() != "" {

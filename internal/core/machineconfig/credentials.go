@@ -45,7 +45,6 @@ func (Credentials) String() string { return "credentials(hidden)" }
 // GoString hides the values from %#v.
 func (Credentials) GoString() string { return "credentials(hidden)" }
 
-// secretUse is a reference from a TalosClusterConfig to a Secret.
 type secretUse struct {
 	source Source
 	field  string
@@ -84,8 +83,7 @@ func secretUses(config *bootstrapv1.TalosClusterConfig) []secretUse {
 	return uses
 }
 
-// SecretNames returns the sorted names of the Secrets that a TalosClusterConfig needs for rendering. They are in its
-// namespace.
+// SecretNames returns the sorted names of the Secrets in its namespace that a TalosClusterConfig needs for rendering.
 func SecretNames(config *bootstrapv1.TalosClusterConfig) []string {
 	if config == nil {
 		return nil
@@ -200,10 +198,10 @@ func (c *registryCredentials) setAuth(registry *bootstrapv1.Registry, name strin
 
 	forms := []string{bootstrapv1.RegistryPasswordKey, bootstrapv1.RegistryAuthKey, bootstrapv1.RegistryIdentityTokenKey}
 
-	present := slices.DeleteFunc(slices.Clone(forms), func(key string) bool {
+	present := xslices.Filter(forms, func(key string) bool {
 		_, ok := data[key]
 
-		return !ok
+		return ok
 	})
 
 	// A Docker config counts only on its own, because the Secret may also serve as an image pull secret.

@@ -15,7 +15,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/registries"
 )
 
-// dockerLogin is an entry of a Docker config.
 type dockerLogin struct {
 	Username      string `json:"username"`
 	Password      string `json:"password"`
@@ -23,8 +22,7 @@ type dockerLogin struct {
 	IdentityToken string `json:"identitytoken"`
 }
 
-// setDockerAuth takes a registry's credentials from a Secret of type kubernetes.io/dockerconfigjson. Errors quote
-// nothing from it.
+// setDockerAuth reads a registry's credentials from a kubernetes.io/dockerconfigjson Secret. Errors never quote it.
 func (c *registryCredentials) setDockerAuth(host, name, content string) error {
 	var config struct {
 		Auths map[string]dockerLogin `json:"auths"`

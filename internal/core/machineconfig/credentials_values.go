@@ -19,7 +19,6 @@ import (
 // certificates and is about the size of a browser's CA bundle.
 const maxCertificates = 256 << 10
 
-// checkValue verifies that a value is text within the size limit.
 func checkValue(name, key, value string, most int) error {
 	if err := machineconfigv1alpha1.CheckValue(value, most); err != nil {
 		return fmt.Errorf("secret %q: the key %q %w", name, key, err)

@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// ImagesLeftToTalos returns the images that a machine needs and that its config does not set, so that its Talos release
-// chooses them.
+// ImagesLeftToTalos returns the images that a machine needs and its config does not set. Its Talos release picks them.
 func ImagesLeftToTalos(machineConfig []byte) ([]version.Image, error) {
 	c, loadErr := configloader.NewFromBytes(machineConfig)
 
@@ -45,8 +44,7 @@ func ImagesLeftToTalos(machineConfig []byte) ([]version.Image, error) {
 // errUnloadable replaces the loader's error, which may quote secrets.
 var errUnloadable = errors.New("the machine config cannot be loaded")
 
-// CoreDNSImage returns the image that a config sets for CoreDNS, or "". Machinery's accessor would fill in the default
-// of its own version.
+// CoreDNSImage returns the CoreDNS image that a config sets, or "". Machinery's accessor would fill in its own default.
 func CoreDNSImage(c config.Provider) string {
 	if document, ok := c.K8sCoreDNSConfig().(*k8s.KubeCoreDNSConfigV1Alpha1); ok {
 		return document.PodImage

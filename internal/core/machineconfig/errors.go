@@ -4,7 +4,6 @@ package machineconfig
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/siderolabs/gen/xslices"
 
@@ -63,21 +62,12 @@ type Error struct {
 // Error returns a message such as "Pool layer: TalosConfigPatch gpu spec.documents[0]: UserVolumeConfig/longhorn:
 // /provisioning: min size or max size is required".
 func (e *Error) Error() string {
-	var parts []string
-
+	source := ""
 	if e.Source != (Source{}) {
-		parts = append(parts, e.Source.String())
+		source = e.Source.String()
 	}
 
-	if e.Document != "" {
-		parts = append(parts, prose.InLine(e.Document))
-	}
-
-	if e.Field != "" {
-		parts = append(parts, prose.InLine(e.Field))
-	}
-
-	return strings.Join(append(parts, prose.Printable(e.Err.Error())), ": ")
+	return prose.JoinNonEmpty(": ", source, prose.InLine(e.Document), prose.InLine(e.Field), prose.Printable(e.Err.Error()))
 }
 
 // Unwrap returns the underlying error.
@@ -85,10 +75,6 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // Errors returns the Errors in err, which may be joined or wrapped, in order.
 func Errors(err error) []*Error {
-	if err == nil {
-		return nil
-	}
-
 	if direct, ok := err.(*Error); ok { //nolint:errorlint // a walk over the tree looks at each node itself
 		return []*Error{direct}
 	}

@@ -53,8 +53,7 @@ func (r *render) completeLegacy(merged *merge.Config) error {
 	return nil
 }
 
-// legacyDefaults returns a legacy document with the values to carry over from a deleted one, or nil if no legacy
-// section replaces it.
+// legacyDefaults returns a legacy document with a deleted document's values, or nil if no legacy section replaces it.
 func legacyDefaults(deleted config.Document, documents []config.Document) config.Document {
 	machine, cluster := merge.Legacy(documents)
 	inCluster := func(section *v1alpha1.ClusterConfig) config.Document { return &v1alpha1.Config{ClusterConfig: section} }

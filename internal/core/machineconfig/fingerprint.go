@@ -27,8 +27,7 @@ const fingerprintForm = "ichor: inputs of a machine config, form 1"
 
 // Fingerprint returns a hex digest of the content that the config is rendered from. It is stable across builds,
 // restarts and management clusters, and ignores UIDs and resource versions. It is safe to display: the HMAC key derives
-// from the private key of the cluster's Talos CA, which prevents guessing secrets. Render returns any error that
-// Fingerprint does.
+// from the Talos CA's private key, which prevents guessing secrets. Render returns any error that Fingerprint does.
 func Fingerprint(in Input) (string, error) {
 	if in.Bundle == nil || in.Bundle.Certs == nil || in.Bundle.Certs.OS == nil {
 		return "", errors.New("the secrets bundle is missing")
@@ -180,8 +179,7 @@ func (c Credentials) registryFacts() map[string][]string {
 	return facts
 }
 
-// fingerprinted returns the CAs as Fingerprint encodes them. Without any it returns nil, which leaves older
-// fingerprints unchanged.
+// fingerprinted returns the CAs as Fingerprint encodes them, or nil for none, which keeps older fingerprints unchanged.
 func (a acceptedCAs) fingerprinted() [][]string {
 	if len(slices.Concat(a.talos, a.kubernetes, a.aggregator)) == 0 {
 		return nil

@@ -112,7 +112,8 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 			bundle := *in.Bundle
 			info := *in.Bundle.TrustdInfo
 			info.Token = "another"
-			bundle.TrustdInfo, in.Bundle = &info, &bundle
+			bundle.TrustdInfo = &info
+			in.Bundle = &bundle
 		}, false},
 		// The fingerprint is keyed with the CA key, so that nobody can test guessed secret values against it.
 		"key of the Talos CA": {func(in *machineconfig.Input) {
@@ -120,7 +121,9 @@ func TestFingerprintChangesOnlyWithRenderInputs(t *testing.T) {
 			certs := *in.Bundle.Certs
 			authority := *in.Bundle.Certs.OS
 			authority.Key = []byte("another")
-			certs.OS, bundle.Certs, in.Bundle = &authority, &certs, &bundle
+			certs.OS = &authority
+			bundle.Certs = &certs
+			in.Bundle = &bundle
 		}, false},
 	}
 

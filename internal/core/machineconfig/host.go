@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 
@@ -13,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// LacksAddress reports whether the config gives the machine only static IPv4 addresses, and the address is not among them.
+// LacksAddress reports whether the config gives the machine only static IPv4 addresses, other than the address.
 func (c Config) LacksAddress(address string) bool {
 	ip, err := netip.ParseAddr(address)
 	static, only := rules.OnlyStaticAddresses(c.merged.Documents())
@@ -31,15 +32,13 @@ func (c Config) StaticAddresses() []netip.Addr {
 
 // UsesNodeIDKey reports whether a volume is encrypted with a key that Talos derives from the system UUID.
 func (c Config) UsesNodeIDKey() bool {
-	var settings []config.EncryptionConfig
-
 	documents := c.merged.Documents()
 
-	for _, volume := range merge.FindAll[interface {
+	type encrypted interface {
 		Encryption() config.EncryptionConfig
-	}](documents) {
-		settings = append(settings, volume.Encryption())
 	}
+
+	settings := xslices.Map(merge.FindAll[encrypted](documents), encrypted.Encryption)
 
 	if machine, _ := merge.Legacy(documents); machine.MachineSystemDiskEncryption != nil {
 		legacy := machine.MachineSystemDiskEncryption

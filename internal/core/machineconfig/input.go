@@ -84,7 +84,7 @@ type Input struct {
 	// the object that causes it is in InUse.
 	FirstInstall bool
 
-	// InUse are the objects that a node of the cluster runs in their current generation. It is nil until the nodes have been read.
+	// InUse are the objects that a node runs in their current generation. It is nil until the nodes have been read.
 	InUse map[ObjectKey]bool
 
 	// Joined are the machines that have a Node. An install rule is no error if one of them works with the same finding.
@@ -93,11 +93,10 @@ type Input struct {
 	// NewerRules are the rules that the cluster predates. They are no error in an object that applies to none of Joined.
 	NewerRules []rules.ID
 
-	// ControlPlanes are the cluster's control-plane machines, for rules that span machines. They do not affect the rendered bytes.
+	// ControlPlanes are the control-plane machines, for rules that span machines. They do not affect the rendered bytes.
 	ControlPlanes []Peer
 
-	// Machines are the cluster's machines, for finding a hostname that two of them share. They do not affect the rendered
-	// bytes either.
+	// Machines are the cluster's machines, for finding a shared hostname. They do not affect the rendered bytes either.
 	Machines []Peer
 
 	// anyVersion is set by Unvalidated.
@@ -133,7 +132,7 @@ type Machine struct {
 	// AwaitsHost is true if the machine is to run on a TalosHost whose values are not known yet.
 	AwaitsHost bool
 
-	// InfrastructureKind is that of the infrastructure machine object. Only validation reads it, so no fingerprint includes it.
+	// InfrastructureKind is that of the infrastructure machine. Only validation reads it, so no fingerprint includes it.
 	InfrastructureKind string `json:"-"`
 }
 

@@ -48,8 +48,7 @@ type Source struct {
 	// Name of the object, in the namespace of the machine.
 	Name string `json:"name"`
 
-	// Path is the location in the object, such as "spec.documents[2]" or "spec.registries[docker.io]". It is empty for the
-	// whole object.
+	// Path locates a part of the object, such as "spec.documents[2]" or "spec.registries[docker.io]". "" is all of it.
 	Path string `json:"path,omitempty"`
 }
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/labels"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -23,11 +24,7 @@ const KindIPAddressClaim = "IPAddressClaim"
 
 // OnHost returns the machine as it is once it has claimed a TalosHost.
 func (m Machine) OnHost(host *infrastructurev1.TalosHost) Machine {
-	labels := map[string]string{}
-	maps.Copy(labels, m.Labels)
-	labels[infrastructurev1.HostLabel] = host.Name
-
-	m.Labels = labels
+	m.Labels = labels.Merge(m.Labels, labels.Set{infrastructurev1.HostLabel: host.Name})
 	m.Values = m.Values.WithHost(host)
 	m.AwaitsHost = false
 
@@ -138,17 +135,11 @@ func (in *Input) fill(field values.Field) (string, error) {
 
 // usedValues returns the values that a patch takes from the machine, or nil.
 func (in *Input) usedValues(patch *Patch) values.Set {
-	var used values.Set
+	return xslices.ToMap(patch.ValueNames(), func(name string) (string, string) {
+		value, _ := in.value(name)
 
-	for _, name := range patch.ValueNames() {
-		if used == nil {
-			used = values.Set{}
-		}
-
-		used[name], _ = in.value(name)
-	}
-
-	return used
+		return name, value
+	})
 }
 
 // Awaited is a document that cannot be rendered until the machine has its host or its addresses.
@@ -158,8 +149,7 @@ type Awaited struct {
 	Value    string
 }
 
-// WithoutAwaited omits the documents that wait for a value, and returns them. Use it only for validation: the rendered
-// config is incomplete.
+// WithoutAwaited omits and returns the documents that wait for a value. The config is incomplete, so only validate it.
 func WithoutAwaited(in Input) (Input, []Awaited) {
 	if !slices.ContainsFunc(in.Patches, func(patch *Patch) bool { return len(patch.fields) > 0 }) {
 		return in, nil
@@ -193,8 +183,10 @@ func WithoutAwaited(in Input) (Input, []Awaited) {
 }
 
 // ValueNames returns the values that the patch uses, sorted.
-func (p *Patch) ValueNames() []string {
-	return namesOf(slices.Concat(slices.Collect(maps.Values(p.fields))...))
+func (p *Patch) ValueNames() []string { return namesOf(p.allFields()) }
+
+func (p *Patch) allFields() []values.Field {
+	return slices.Concat(slices.Collect(maps.Values(p.fields))...)
 }
 
 func namesOf(fields []values.Field) []string {
@@ -266,14 +258,6 @@ func (p *Patch) fieldError(reason Reason, i int, field values.Field, err error) 
 }
 
 // hostnameFields returns the hostnames that the patch takes from a machine's values.
-func (p *Patch) hostnameFields() (hostnames []values.Field) {
-	for _, fields := range p.fields {
-		for _, field := range fields {
-			if strings.HasSuffix(field.Pointer, "/hostname") {
-				hostnames = append(hostnames, field)
-			}
-		}
-	}
-
-	return hostnames
+func (p *Patch) hostnameFields() []values.Field {
+	return xslices.Filter(p.allFields(), func(field values.Field) bool { return strings.HasSuffix(field.Pointer, "/hostname") })
 }

@@ -48,7 +48,7 @@ func (Object) String() string { return "object(hidden)" }
 // GoString hides the values from %#v.
 func (Object) GoString() string { return "object(hidden)" }
 
-// reservedNames returns the Secrets that must not be referenced: the cluster's own and the source of its secrets bundle.
+// reservedNames returns the Secrets that cannot be referenced: the cluster's own and the source of its secrets bundle.
 func reservedNames(cluster string, config *bootstrapv1.TalosClusterConfig) []string {
 	var names []string
 

@@ -78,10 +78,5 @@ func originOf(in *Input, id merge.ID, pointer string) Source {
 
 // identifies reports whether a pointer refers to a field that only identifies its document.
 func identifies(pointer string) bool {
-	switch pointer {
-	case "/apiVersion", "/kind", "/name", "/version":
-		return true
-	default:
-		return false
-	}
+	return pointer == "/apiVersion" || pointer == "/kind" || pointer == "/name" || pointer == "/version"
 }

@@ -4,6 +4,7 @@ package machineconfig
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -139,7 +140,8 @@ func (p *Patch) resolve(references References, fill func(values.Field) (string, 
 	resolved.warnings = slices.Clone(p.warnings)
 	resolved.waiting = nil
 
-	resolved.emptied, resolved.warned = maps.Clone(p.emptied), slices.Clone(p.warned)
+	resolved.emptied = maps.Clone(p.emptied)
+	resolved.warned = slices.Clone(p.warned)
 	errs := []error{p.err}
 	for _, i := range p.waiting {
 		document, unfilled := p.filled(i, fill)
@@ -178,7 +180,6 @@ func (p *Patch) filled(i int, fill func(values.Field) (string, error)) (*machine
 	return document, errs
 }
 
-// read parses and checks one document.
 func (p *Patch) read(i int, document *machineconfigv1alpha1.Document, references References) []error {
 	source := p.source(documentPath(i))
 
@@ -194,9 +195,7 @@ func (p *Patch) read(i int, document *machineconfigv1alpha1.Document, references
 
 	if err != nil {
 		fault := editError(source, err)
-		if fault.Document == "" {
-			fault.Document = string(document.Kind)
-		}
+		fault.Document = cmp.Or(fault.Document, string(document.Kind))
 
 		return []error{fault}
 	}
@@ -217,11 +216,9 @@ func (p *Patch) Objects() []ObjectKey { return p.objects }
 // Without returns a copy that omits the documents referencing any of the objects, and the paths of those documents. Use
 // it only for validation: the rendered config is incomplete.
 func (p *Patch) Without(objects ...ObjectKey) (*Patch, []string) {
-	var (
-		left  = *p
-		paths []string
-	)
+	var paths []string
 
+	left := *p
 	left.waiting = nil
 
 	for _, i := range p.waiting {

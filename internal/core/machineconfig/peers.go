@@ -185,13 +185,11 @@ func (r *render) machineWithNodeName(nodeName string) string {
 
 	hostnames := xslices.FlatMap(r.in.Patches, (*Patch).hostnameFields)
 
-	var naming []*Patch
+	naming := xslices.Filter(r.in.Patches, func(patch *Patch) bool {
+		name, _, _ := strings.Cut(rules.NodeName(talosDocuments(patch.documents...)), ".")
 
-	for _, patch := range r.in.Patches {
-		if name, _, _ := strings.Cut(rules.NodeName(talosDocuments(patch.documents...)), "."); name == host {
-			naming = append(naming, patch)
-		}
-	}
+		return name == host
+	})
 
 	for _, peer := range r.in.Machines {
 		in := r.inputOf(peer)

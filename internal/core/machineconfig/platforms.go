@@ -55,8 +55,7 @@ func (r *render) bootsMetalImage() bool {
 	}
 }
 
-// infrastructure returns the kind of the provider's cluster object, or "" if the input names no provider. The Cluster
-// need not have one.
+// infrastructure returns the kind of the provider's cluster object, which the Cluster may lack, or "" for no provider.
 func (r *render) infrastructure() string {
 	return cmp.Or(r.in.Cluster.Spec.InfrastructureRef.Kind, strings.Replace(r.in.Machine.InfrastructureKind, "Machine", "Cluster", 1))
 }

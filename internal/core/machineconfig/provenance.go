@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
@@ -69,11 +71,7 @@ type address struct {
 }
 
 func newProvenance(in *Input) *Provenance {
-	return &Provenance{
-		in:        in,
-		history:   map[address][]Setting{},
-		effective: map[Source]bool{},
-	}
+	return &Provenance{in: in, history: map[address][]Setting{}, effective: map[Source]bool{}}
 }
 
 // observer records what a source sets. It is nil, and costs nothing, on a nil Provenance.
@@ -127,11 +125,7 @@ func (p *Provenance) finish(merged *merge.Config) {
 		p.Leaves = append(p.Leaves, entry)
 	}
 
-	for _, source := range p.order {
-		if !p.effective[source] {
-			p.Ineffective = append(p.Ineffective, source)
-		}
-	}
+	p.Ineffective = xslices.Filter(p.order, func(source Source) bool { return !p.effective[source] })
 
 	// Drop the history, which could leak secrets: fmt does not call the formatting methods of unexported fields.
 	p.history = nil
@@ -156,10 +150,10 @@ func (p *Provenance) addValues(edits []edit) {
 }
 
 func (p *Provenance) fieldsBehind(leaf *Leaf, fields []values.Field) []values.Field {
-	return slices.DeleteFunc(slices.Clone(fields), func(field values.Field) bool {
+	return xslices.Filter(fields, func(field values.Field) bool {
 		sameText := essence(field.Expand(p.in.value)) == essence(leaf.Value.Reveal())
 
-		return !sameText || fieldName(field.Pointer) != fieldName(leaf.Path)
+		return sameText && fieldName(field.Pointer) == fieldName(leaf.Path)
 	})
 }
 
@@ -198,7 +192,7 @@ var listIndex = regexp.MustCompile(`/\d+\b`)
 // fieldName returns the last token of a pointer that is not an index.
 func fieldName(pointer string) string { return path.Base(strings.TrimRight(pointer, "/0123456789")) }
 
-// essence drops what Talos may write differently: case, spaces, quotes and parentheses in CEL, and zeros in an IPv6 address.
+// essence drops what Talos may write differently: case, spaces, quotes and parentheses in CEL, and zeros in IPv6.
 func essence(text string) string {
 	if address, err := netip.ParseAddr(text); err == nil {
 		return address.String()

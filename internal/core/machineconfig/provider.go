@@ -14,14 +14,13 @@ import (
 
 // This file defines what belongs to the infrastructure provider, and so is neither an input of a config nor drift.
 
-// providerLabels are the labels that a provider changes on a running Machine. Cluster API copies them to the Node itself.
+// providerLabels are those that a provider changes on a running Machine. Cluster API copies them to the Node itself.
 var providerLabels = []string{
 	nodeLabelPrefix + "esxi-host", // Source: cluster-api-provider-vsphere, ESXiHostInfoLabel.
 }
 
 // ownLabels returns the machine's labels without the provider's. One that an earlier release put into the node's config
-// stays while its value is current. After that it must go, or Talos and Cluster API would keep overwriting each other
-// on the Node.
+// stays only while its value is current, or Talos and Cluster API would keep overwriting each other on the Node.
 func (in *Input) ownLabels() map[string]string {
 	labels := in.Machine.Labels
 
@@ -49,8 +48,7 @@ func (in *Input) runsLabel(key, value string) bool {
 	return set && running == value
 }
 
-// Tinkerbell replaces the placeholder everywhere in the bootstrap data. Source: cluster-api-provider-tinkerbell,
-// ensureHardwareUserData.
+// Tinkerbell replaces it everywhere in the bootstrap data (cluster-api-provider-tinkerbell, ensureHardwareUserData).
 var (
 	providerIDPlaceholder = []byte("PROVIDER_ID")
 	substitutedProviderID = regexp.MustCompile(`tinkerbell://[a-z0-9-]+/[a-z0-9.-]+`)

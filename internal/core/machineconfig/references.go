@@ -78,17 +78,12 @@ func sortedObjects(objects []ObjectKey) []ObjectKey {
 	return slices.Compact(objects)
 }
 
-// objectsOf returns the objects that a document references.
 func objectsOf(document *machineconfigv1alpha1.Document) []ObjectKey {
-	var objects []ObjectKey
-	for _, reference := range document.References() {
-		objects = append(objects, ObjectKey{reference.Source.Kind, reference.Source.Name})
-	}
-
-	return sortedObjects(objects)
+	return sortedObjects(xslices.Map(document.References(), func(reference machineconfigv1alpha1.Reference) ObjectKey {
+		return ObjectKey{reference.Source.Kind, reference.Source.Name}
+	}))
 }
 
-// secretsOf returns the Secret keys that a document references.
 func secretsOf(document *machineconfigv1alpha1.Document) []machineconfigv1alpha1.Source {
 	var secrets []machineconfigv1alpha1.Source
 
@@ -150,7 +145,6 @@ func kindWord(kind string) string {
 	return kind
 }
 
-// referenceErrors returns an Error for each invalid reference in a document.
 func referenceErrors(source Source, refused *machineconfigv1alpha1.ReferenceError, references References) []error {
 	errs := make([]error, 0, len(refused.Faults))
 
@@ -171,8 +165,7 @@ func referenceErrors(source Source, refused *machineconfigv1alpha1.ReferenceErro
 }
 
 const (
-	// Minimum lengths for masking a whole value and a single line of one. Shorter strings would match unrelated text by
-	// chance.
+	// Minimum lengths for masking a whole value and a line of one. Shorter strings would match unrelated text by chance.
 	shortestHidden = 4
 	shortestLine   = 12
 )
@@ -237,6 +230,5 @@ func (r References) replacer(patches []*Patch) *strings.Replacer {
 		}
 	}
 
-	// Sort longest first, because a Replacer uses the first match at each position.
 	return merge.Masker(texts)
 }

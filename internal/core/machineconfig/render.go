@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -155,7 +156,6 @@ func Unvalidated(in Input) ([]byte, error) {
 // Masked returns the config with every secret masked, for display.
 func (c Config) Masked() ([]byte, error) { return c.merged.EncodeMasked() }
 
-// render holds the state of one Render call.
 type render struct {
 	in       *Input
 	settings talosSettings
@@ -265,12 +265,11 @@ func deletionEdit(source Source, id merge.ID, pointer string) edit {
 }
 
 func mergeEdit(source Source, patch *merge.Patch) edit {
-	e := edit{source: source, apply: func(merged *merge.Config, observer merge.Observer) error { return merged.Apply(patch, observer) }}
-	for _, document := range patch.Documents() {
-		e.touches = append(e.touches, document.ID)
+	return edit{
+		source:  source,
+		touches: xslices.Map(patch.Documents(), func(document merge.PatchDocument) merge.ID { return document.ID }),
+		apply:   func(merged *merge.Config, observer merge.Observer) error { return merged.Apply(patch, observer) },
 	}
-
-	return e
 }
 
 func (r *render) addPatches(patches []*Patch) error {

@@ -88,8 +88,7 @@ func LostClusterConfig(cluster *clusterv1.Cluster, current *bootstrapv1.TalosClu
 
 // Pins holds previously selected config contracts. They are stored in annotations so that they survive a move.
 type Pins struct {
-	// Machine is the contract of the machine's first render, recorded on its bootstrap data Secret and in its TalosConfig
-	// status.
+	// Machine is the contract of the first render, recorded on the bootstrap data Secret and in the TalosConfig status.
 	Machine string
 
 	// Cluster is the contract of the cluster's first render, recorded on the bundle Secret.

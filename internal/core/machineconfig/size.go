@@ -37,8 +37,7 @@ func (r *render) checkSize(encoded []byte) error {
 	return r.tooLarge(fmt.Sprintf("the machine config has %d bytes, and a Secret holds %d at most", len(encoded), corev1.MaxSecretSize))
 }
 
-// checkReferences rejects a config before its references are copied into it. The limit leaves room for values that
-// later patches replace.
+// checkReferences rejects a config before references are copied in. The limit allows for values that patches replace.
 func (r *render) checkReferences() error {
 	const limit = 4 * corev1.MaxSecretSize
 
@@ -90,10 +89,7 @@ func (r *render) tooLarge(problem string) error {
 		remedy = "make its largest inputs smaller: " + strings.Join(named, ", ")
 	}
 
-	return &Error{
-		Reason: ReasonValidationFailed,
-		Err:    fmt.Errorf("%s; %s", problem, remedy),
-	}
+	return &Error{Reason: ReasonValidationFailed, Err: fmt.Errorf("%s; %s", problem, remedy)}
 }
 
 // sizesOfPatches returns the size of each unresolved patch and of each referenced value, counted once per use.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	xmaps "github.com/siderolabs/gen/maps"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
@@ -69,7 +71,6 @@ func legacy(change func(machine *v1alpha1.MachineConfig, cluster *v1alpha1.Clust
 	return document
 }
 
-// collect gathers the whole system layer.
 func (s *system) collect(settings talosSettings) error {
 	if config := s.in.ClusterConfig; config != nil {
 		if err := s.registries(config); err != nil {
@@ -143,13 +144,7 @@ func (s *system) hostname() error {
 
 // nodeLabels copies the Machine labels with nodeLabelPrefix to the Node.
 func (s *system) nodeLabels() {
-	labels := map[string]string{}
-
-	for key, value := range s.in.ownLabels() {
-		if strings.HasPrefix(key, nodeLabelPrefix) {
-			labels[key] = value
-		}
-	}
+	labels := xmaps.Filter(s.in.ownLabels(), func(key, _ string) bool { return strings.HasPrefix(key, nodeLabelPrefix) })
 
 	if len(labels) > 0 {
 		s.put(Source{Layer: LayerSystem, Kind: s.in.Machine.Kind, Name: s.in.Machine.Name, Path: "metadata.labels"}, s.nodeDocument(labels, nil))
@@ -207,13 +202,8 @@ func (s *system) storage(settings talosSettings) error {
 	return nil
 }
 
-// storageError converts each TalosStorage error to an Error.
 func storageError(err error) error {
-	var errs []error
-
-	for _, each := range storage.Errors(err) {
-		errs = append(errs, renderError(Source{Layer: LayerSystem, Kind: KindTalosStorage, Name: each.Storage}, each.Field, each.Err))
-	}
-
-	return errors.Join(errs...)
+	return errors.Join(xslices.Map(storage.Errors(err), func(each *storage.Error) error {
+		return renderError(Source{Layer: LayerSystem, Kind: KindTalosStorage, Name: each.Storage}, each.Field, each.Err)
+	})...)
 }

@@ -26,7 +26,7 @@ const (
 	// defaultInstallerRegistry is the Image Factory that Sidero Labs runs.
 	defaultInstallerRegistry = "factory.talos.dev"
 
-	// VanillaSchematic is the Image Factory's ID of a schematic without any customization: the SHA-256 of "customization: {}\n".
+	// VanillaSchematic is the Image Factory's ID of an empty schematic: the SHA-256 of "customization: {}\n".
 	VanillaSchematic = "376567988ad370138ad8b2698212367b8edcb69b5fd68c80be1f2ec7d603b4ba"
 )
 
@@ -75,8 +75,7 @@ func (s *system) installerOfHost(settings talosSettings) error {
 	return nil
 }
 
-// settleInstall moves the image from installerOfHost to the form in which a patch specifies the disk. Talos rejects
-// both forms together.
+// settleInstall moves installerOfHost's image to the form in which a patch sets the disk. Talos rejects having both.
 func (r *render) settleInstall(merged *merge.Config) error {
 	machine, _ := merge.Legacy(merged.Documents())
 	section := machine.MachineInstall
@@ -225,7 +224,7 @@ func (s *system) legacyInstall(source Source, install bootstrapv1.InstallSpec, i
 	}
 
 	s.put(source, legacy(func(machine *v1alpha1.MachineConfig, _ *v1alpha1.ClusterConfig) {
-		settings := &v1alpha1.InstallConfig{
+		machine.MachineInstall = &v1alpha1.InstallConfig{
 			InstallDisk:            install.Disk,
 			InstallImage:           image,
 			InstallWipe:            new(ptr.Deref(install.Wipe, false)),
@@ -234,10 +233,8 @@ func (s *system) legacyInstall(source Source, install bootstrapv1.InstallSpec, i
 
 		// Talos rejects kernel arguments together with the command line of a unified kernel image.
 		if len(install.ExtraKernelArgs) > 0 {
-			settings.InstallGrubUseUKICmdline = new(false)
+			machine.MachineInstall.InstallGrubUseUKICmdline = new(false)
 		}
-
-		machine.MachineInstall = settings
 	}))
 
 	return nil

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
@@ -175,16 +176,13 @@ func (r *render) addEndpointSANs() {
 		return
 	}
 
-	var hosts []string
-
-	for _, endpoint := range config.Spec.TalosAPI.Endpoints {
-		host, _, err := net.SplitHostPort(endpoint)
-		if err != nil {
-			host = strings.Trim(endpoint, "[]")
+	hosts := xslices.Map(config.Spec.TalosAPI.Endpoints, func(endpoint string) string {
+		if host, _, err := net.SplitHostPort(endpoint); err == nil {
+			return host
 		}
 
-		hosts = append(hosts, host)
-	}
+		return strings.Trim(endpoint, "[]")
+	})
 
 	slices.Sort(hosts)
 	hosts = slices.Compact(hosts)

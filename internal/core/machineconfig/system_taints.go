@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/meta"
@@ -72,14 +73,13 @@ func addMissingTaints(merged *merge.Config, taints []clusterv1.MachineTaint, obs
 	return merged.Apply(patch, observer)
 }
 
-// workerTaints returns a worker's taints with a propagation. They are a set by key and effect, whose order must not
-// change a config.
+// workerTaints returns a worker's taints with a propagation, sorted so that their order does not change a config.
 func (m Machine) workerTaints(propagation clusterv1.MachineTaintPropagation) []clusterv1.MachineTaint {
 	if m.ControlPlane {
 		return nil
 	}
 
-	taints := slices.DeleteFunc(slices.Clone(m.Taints), func(taint clusterv1.MachineTaint) bool { return taint.Propagation != propagation })
+	taints := xslices.Filter(m.Taints, func(taint clusterv1.MachineTaint) bool { return taint.Propagation == propagation })
 	slices.SortFunc(taints, func(a, b clusterv1.MachineTaint) int {
 		return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.Effect, b.Effect))
 	})

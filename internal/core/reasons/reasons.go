@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package reasons classifies the reasons of conditions and plans, so that the controllers and the CLI agree on what
-// each means. It is pure.
+// Package reasons classifies condition and plan reasons, so that the controllers and the CLI agree on them. It is pure.
 package reasons
 
 import corev1 "k8s.io/api/core/v1"
@@ -61,6 +60,5 @@ func (r Row) EventType() string {
 	return corev1.EventTypeWarning
 }
 
-// Prevails reports whether a person must act even if the control plane is still working, because that work cannot
-// remove the obstacle.
+// Prevails reports whether a person must act even while the control plane works, which cannot clear the obstacle.
 func (r Row) Prevails() bool { return r.Class == NeedsUser && r.Urgency > 0 }

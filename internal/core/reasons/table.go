@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// table has one row for each value, which several constants may share. A test compares it with the API and with docs/reasons.md.
+// table has one row per value, which several constants may share. A test compares it with the API and docs/reasons.md.
 var table = map[string]Row{
 	// TalosConfig.
 	controlplanev1.AvailableReason:                               {Class: Done},

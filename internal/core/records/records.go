@@ -15,7 +15,7 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
-// requests are the keys that only users write, so a manifest without one withdraws it. Every other key of Ichor is a record.
+// requests are the keys that only users write, so a manifest without one withdraws it. Ichor's other keys are records.
 var requests = []string{
 	bootstrapv1.AcceptDataLossAnnotation, bootstrapv1.AcknowledgeStrictLocalAnnotation, bootstrapv1.AllowAnnotation, bootstrapv1.RotateAnnotation,
 	controlplanev1.AbortOperationAnnotation, controlplanev1.DropExtensionAnnotation, controlplanev1.InPlaceUpdatesLabel,
@@ -69,7 +69,7 @@ func merge(stored, given map[string]string, keeps func(key string) bool) map[str
 	return merged
 }
 
-// keepFinalizers includes Cluster API's, because without it a deleted Machine would be gone at once, whatever its hooks.
+// keepFinalizers includes Cluster API's, without which a deleted Machine would be gone at once, whatever its hooks.
 func keepFinalizers(stored, replacement *unstructured.Unstructured) {
 	for _, finalizer := range stored.GetFinalizers() {
 		needed := IsRecord(finalizer) || finalizer == clusterv1.MachineFinalizer || finalizer == clusterv1.ClusterFinalizer

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package schematic computes the canonical form and the ID of an Image Factory schematic without contacting the factory.
+// Package schematic computes the canonical form and ID of an Image Factory schematic without contacting the factory.
 //
 // It is pure, and any package may import it. Source of the format: Image Factory, pkg/schematic.
 package schematic

@@ -68,9 +68,8 @@ func Adopt(bundle *Bundle, cluster string, supplied ...*corev1.Secret) (*Bundle,
 	return &adopted, nil
 }
 
-// CheckSupplied compares the Secrets in AuthorityNames with the bundle and ignores all others. A difference is a
-// *MismatchError, because kubeconfigs would be signed by an untrusted CA. Formatting differences, such as a final
-// newline, are ignored.
+// CheckSupplied compares only the Secrets in AuthorityNames with the bundle. A difference is a *MismatchError, because
+// kubeconfigs would be signed by an untrusted CA. Formatting differences, such as a final newline, are ignored.
 func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) error {
 	if bundle.Certs == nil {
 		return errors.New("secrets bundle: certs is missing")
@@ -89,8 +88,7 @@ func CheckSupplied(bundle *Bundle, cluster string, supplied ...*corev1.Secret) e
 	return errors.Join(errs...)
 }
 
-// CheckTalosAuthority returns a *MismatchError if the talosconfig's CA differs from the bundle's. It ignores an
-// unreadable talosconfig.
+// CheckTalosAuthority returns a *MismatchError if the talosconfig is readable and its CA differs from the bundle's.
 func CheckTalosAuthority(bundle *Bundle, cluster string, talosconfig *corev1.Secret) error {
 	ours, err := talosCertificate(bundle)
 	if err != nil {

@@ -145,7 +145,8 @@ func TestErrorsContainNoSecret(t *testing.T) {
 
 		failures++
 
-		for i, text := 0, err.Error(); i+6 <= len(text); i++ {
+		text := err.Error()
+		for i := 0; i+6 <= len(text); i++ {
 			if pieces[text[i:i+6]] {
 				t.Fatalf("seed %d: the error carries a piece of a secret", seed)
 			}

@@ -37,8 +37,7 @@ func RotatableCAs() []CA { return []CA{TalosCA, KubernetesCA} }
 
 func (c CA) String() string { return cmp.Or(string(c), "Talos") + " CA" }
 
-// Annotations returns the annotation of the TalosControlPlane that requests a rotation, and that of the bundle Secret
-// that reports its end.
+// Annotations returns the annotations that request a rotation (TalosControlPlane) and report its end (bundle Secret).
 func (c CA) Annotations() Rotation {
 	if c == KubernetesCA {
 		return Rotation{Ask: controlplanev1.RotateKubernetesCAAnnotation, Answered: controlplanev1.RotatedKubernetesCAAnnotation}
@@ -70,7 +69,7 @@ const (
 	CADrop CAPhase = "Drop"
 )
 
-// CARotation is the state of the last rotation of one of a cluster's CAs. The zero value means that there has been none.
+// CARotation is the state of the last rotation of one of a cluster's CAs. The zero value means that none has run.
 //
 // In every phase, the bundle has the CA that issues: nodes and clients sign with it, and also trust Accepted. A client
 // therefore reaches the nodes of its own phase, and those of the phases before and after it.
@@ -92,11 +91,10 @@ type CARotation struct {
 	Accepted []byte `json:"accepted,omitempty"`
 	NewKey   []byte `json:"newKey,omitempty"`
 
-	// FormerKubernetesCAs are the PEM certificates of the replaced Kubernetes CAs, which identify the cluster's older etcd
-	// snapshots.
+	// FormerKubernetesCAs are the replaced Kubernetes CAs in PEM, which identify the cluster's older etcd snapshots.
 	FormerKubernetesCAs [][]byte `json:"formerKubernetesCAs,omitempty"`
 
-	// Switched is the time since which new pods get the new Kubernetes CA. StalePods names those that were still older at CADrop.
+	// Switched is when new pods began to get the new Kubernetes CA. StalePods names those still older at CADrop.
 	Switched  time.Time `json:"switched,omitzero"`
 	StalePods string    `json:"stalePods,omitempty"`
 }
@@ -128,7 +126,7 @@ func (r CARotation) AcceptedFor(ca CA) []byte {
 	return r.Accepted
 }
 
-// TrustProblem returns why a client must be renewed that trusts the CAs in PEM data, of which the first issues. It is "" if none.
+// TrustProblem returns why a client must be renewed, or "". It trusts the PEM CAs in cas, of which the first issues.
 func (r CARotation) TrustProblem(ca CA, cas []byte) string {
 	trusted, accepted := Fingerprints(cas), Fingerprints(r.AcceptedFor(ca))
 
@@ -270,7 +268,7 @@ func (r *CARotation) swap(bundle *Bundle) {
 	}
 }
 
-// CheckSameBundle is like the function of that name, and also accepts a supplied bundle with CAs that a rotation has replaced.
+// CheckSameBundle extends the function of that name: it also accepts a supplied bundle with CAs since rotated.
 func (r CARotation) CheckSameBundle(bundle *Bundle, secretName string, supplied *Bundle) error {
 	if supplied.Certs == nil {
 		return CheckSameBundle(bundle, secretName, supplied)
@@ -296,8 +294,7 @@ func (r CARotation) HasReplaced(fingerprints []string) bool {
 // Fingerprints identifies the certificates in PEM data. It skips anything else.
 func Fingerprints(data []byte) []string { return xslices.Map(parseCertificates(data), fingerprint) }
 
-// IssuerOf returns the fingerprint of the CA that has signed a certificate, or "" if it is none of the given ones. Both
-// are PEM data.
+// IssuerOf returns the fingerprint of the CA among cas that signed a certificate, or "". Both arguments are PEM data.
 func IssuerOf(certificate, cas []byte) string {
 	signed, err := parseCertificate(certificate)
 	if err != nil {

@@ -25,7 +25,7 @@ const (
 	// StateKeySize is the length of that key in bytes.
 	StateKeySize = 32
 
-	// nextCAForm is the HKDF info string of NextKubernetesCA. Changing it would lock older secrets files out of rotated clusters.
+	// nextCAForm is NextKubernetesCA's HKDF info. Changing it would lock older secrets files out of rotated clusters.
 	nextCAForm = "ichor: next Kubernetes CA, form 1"
 )
 
@@ -80,12 +80,12 @@ func withKey(template stdx509.Certificate, key *ecdsa.PrivateKey) (*x509.Certifi
 	})
 }
 
-// AwaitsSwitch reports whether the new Kubernetes CA issues, and is not yet known to have reached all API servers and new pods.
+// AwaitsSwitch reports whether the new Kubernetes CA issues, but may not have reached all API servers and new pods.
 func (r CARotation) AwaitsSwitch() bool {
 	return r.CA == KubernetesCA && r.Phase == CAIssue && r.Switched.IsZero()
 }
 
-// TrustedKubernetesCAs returns the PEM certificates that a client needs to reach every API server, starting with the issuing one.
+// TrustedKubernetesCAs returns the PEM certificates that a client needs to reach every API server, issuing one first.
 func (r CARotation) TrustedKubernetesCAs(issuing []byte) []byte {
 	if accepted := r.AcceptedFor(KubernetesCA); len(accepted) > 0 {
 		return slices.Concat(issuing, []byte("\n"), accepted)

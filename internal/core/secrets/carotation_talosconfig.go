@@ -11,8 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// ReviewTalosconfig is like the function of that name, and also renews a talosconfig that does not trust the CAs of the
-// current phase.
+// ReviewTalosconfig extends the function of that name: it also renews a talosconfig that lacks the current phase's CAs.
 func (r CARotation) ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
 	review := ReviewTalosconfig(object, cluster, bundle, now)
 	if review.Renew || review.Foreign || !r.Started() {

@@ -52,7 +52,6 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// authorityCertificates returns the bundle's readable CA certificates by name.
 func authorityCertificates(bundle *Bundle) map[string]*stdx509.Certificate {
 	found := map[string]*stdx509.Certificate{}
 	if bundle.Certs == nil {

@@ -26,8 +26,7 @@ const (
 	// TalosconfigKey is the key of the client configuration in its Secret.
 	TalosconfigKey = "talosconfig"
 
-	// PreviousTalosconfigKey keeps the last talosconfig of another CA. It is the only one that works if an outdated bundle
-	// was restored.
+	// PreviousTalosconfigKey keeps the last talosconfig of another CA. Only it works after an outdated bundle is restored.
 	PreviousTalosconfigKey = "previous"
 
 	// ConfigContractAnnotation holds the cluster's contract on the bundle Secret, and a machine's on its data Secret.
@@ -55,8 +54,7 @@ const (
 	publicKeyType = "PUBLIC KEY"
 )
 
-// authorities maps Cluster API's CA Secrets to bundle fields. Its package util/secret has these names too, but imports
-// all of client-go.
+// authorities maps Cluster API's CA Secrets to bundle fields. Its util/secret has the names, but imports client-go.
 var authorities = []struct {
 	suffix string
 	pair   func(*Bundle) **x509.PEMEncodedCertificateAndKey
@@ -114,8 +112,7 @@ func cutAnySuffix(name string, suffixes []string) (string, bool) {
 	return "", false
 }
 
-// MachineOf names the bootstrap config of any provider whose data the Secret holds, such as "TalosConfig w-1", or
-// returns "".
+// MachineOf names any provider's bootstrap config whose data the Secret holds, as "TalosConfig w-1", or returns "".
 func MachineOf(object *corev1.Secret) string {
 	controller := metav1.GetControllerOf(object)
 	if controller == nil || controller.Name != object.Name || !strings.HasPrefix(controller.APIVersion, "bootstrap.") {

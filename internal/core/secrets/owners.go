@@ -20,8 +20,7 @@ const (
 	moveLabel = "clusterctl.cluster.x-k8s.io/move"
 )
 
-// LastingNames returns the Secrets that can outlive a Cluster: a restore needs the bundle, and the reset of a host the
-// talosconfig.
+// LastingNames returns the Secrets that can outlive a Cluster: the bundle for restores, the talosconfig for resets.
 func LastingNames(cluster string) []string {
 	return []string{BundleName(cluster), TalosconfigName(cluster)}
 }

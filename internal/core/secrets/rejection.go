@@ -20,15 +20,10 @@ func IsRefusal(err error) bool {
 	}
 
 	code := status.Status().Code
+	isClientError := code/100 == 4
 
-	switch {
-	case passing[code]:
-		return false
-	case code/100 == 4:
-		return true
-	}
-
-	return apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsRequestEntityTooLargeError(err)
+	return !passing[code] &&
+		(isClientError || apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsRequestEntityTooLargeError(err))
 }
 
 // passing lists the 4xx codes that a token refresh, a reread or a later retry can resolve.
@@ -82,31 +77,30 @@ func RedactAPIError(err error) error {
 }
 
 func redactStatus(status metav1.Status) metav1.Status {
-	said := metav1.Status{Status: status.Status, Reason: status.Reason, Code: status.Code}
-
+	redacted := metav1.Status{Status: status.Status, Reason: status.Reason, Code: status.Code}
 	if details := status.Details; details != nil && details.RetryAfterSeconds > 0 {
-		said.Details = &metav1.StatusDetails{RetryAfterSeconds: details.RetryAfterSeconds}
+		redacted.Details = &metav1.StatusDetails{RetryAfterSeconds: details.RetryAfterSeconds}
 	}
 
 	// A webhook can put arbitrary content in the reason.
-	if !knownReasons[said.Reason] {
-		said.Reason = metav1.StatusReasonUnknown
+	if !knownReasons[redacted.Reason] {
+		redacted.Reason = metav1.StatusReasonUnknown
 	}
 
-	switch said.Reason {
+	switch redacted.Reason {
 	case metav1.StatusReasonConflict:
-		said.Message = "Conflict: it was modified concurrently"
+		redacted.Message = "Conflict: it was modified concurrently"
 	case metav1.StatusReasonNotFound:
-		said.Message = "NotFound: it does not exist"
+		redacted.Message = "NotFound: it does not exist"
 	case metav1.StatusReasonForbidden:
-		said.Message = "Forbidden by a quota, an admission policy or missing RBAC permissions; " + withheld
+		redacted.Message = "Forbidden by a quota, an admission policy or missing RBAC permissions; " + withheld
 	case metav1.StatusReasonUnknown:
-		said.Message = fmt.Sprintf("code %d; %s", said.Code, withheld)
+		redacted.Message = fmt.Sprintf("code %d; %s", redacted.Code, withheld)
 	default:
-		said.Message = fmt.Sprintf("%s; %s", said.Reason, withheld)
+		redacted.Message = fmt.Sprintf("%s; %s", redacted.Reason, withheld)
 	}
 
-	return said
+	return redacted
 }
 
 // knownReasons are those that Kubernetes defines.

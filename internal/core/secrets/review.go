@@ -24,8 +24,7 @@ type Review struct {
 	// Reason explains Renew or Foreign without quoting the talosconfig.
 	Reason string
 
-	// Foreign means that the talosconfig is unusable but user-managed. It is overwritten only if the rotate annotation
-	// requests that.
+	// Foreign means that the talosconfig is unusable but user-managed. Only the rotate annotation overwrites it.
 	Foreign bool
 
 	// Next is the midpoint of the certificate's lifetime. It is zero if renewal would not help, because the certificate
@@ -77,8 +76,7 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 	return Review{Renew: true, Reason: "its client certificate is past half its lifetime"}
 }
 
-// clientCertificate returns the certificate of a talosconfig, whether it is the one that was issued last, and what is
-// wrong with it.
+// clientCertificate returns a talosconfig's certificate, whether it is the one issued last, and what is wrong with it.
 func clientCertificate(object *corev1.Secret, cluster string, ours *stdx509.Certificate) (certificate *stdx509.Certificate, issued bool, reason string) {
 	opened, err := openTalosconfig(object.Data[TalosconfigKey], cluster)
 	if err != nil {
@@ -143,7 +141,10 @@ func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (b
 	given := object.Annotations[GivenEndpointsAnnotation]
 	has := strings.Join(opened.context.Endpoints, ",")
 	wanted := strings.Join(endpoints, ",")
-	if (has == wanted && given == wanted) || (has != "" && has != given && has != wanted) {
+	upToDate := has == wanted && given == wanted
+	setByUser := has != "" && has != given && has != wanted
+
+	if upToDate || setByUser {
 		return false, nil
 	}
 

@@ -65,8 +65,7 @@ func encodeTalosconfig(config *clientconfig.Config, cluster string) ([]byte, err
 	return data, nil
 }
 
-// ClientCertificate issues a Talos API certificate with the given roles. It expires after ttl, or with the CA if that
-// is earlier.
+// ClientCertificate issues a Talos API certificate with the roles. It expires after ttl, or earlier with the CA.
 func ClientCertificate(bundle *Bundle, cluster string, roles role.Set, ttl time.Duration, now time.Time) (*x509.PEMEncodedCertificateAndKey, error) {
 	_, client, err := issueClient(bundle, roles, ttl, now)
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"k8s.io/apimachinery/pkg/util/validation"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/text/suggest"
 )
 
@@ -58,8 +59,8 @@ func CheckDisksConfig(value string) error {
 	volumes := map[string]int{}
 
 	for i, disk := range disks {
-		errs = append(errs, checkDisk(i, disk))
 		errs = append(errs,
+			checkDisk(i, disk),
 			checkUnique(names, i, "name", disk.Name),
 			cmp.Or(checkUnique(paths, i, "path", cleanPath(disk.Path)), checkOneDiskPerVolume(volumes, i, disk)))
 	}
@@ -122,15 +123,9 @@ func UnknownDiskFields(value string) []string {
 	return unknown
 }
 
-// fieldWithPrefix returns the field that starts with name minus its last character, such as allowScheduling for allowSchedule.
+// fieldWithPrefix returns the field that starts with name minus its last character, as allowScheduling for allowSchedule.
 func fieldWithPrefix(name string, fields []string) string {
-	for _, field := range fields {
-		if len(name) > 4 && strings.HasPrefix(field, name[:len(name)-1]) {
-			return field
-		}
-	}
-
-	return ""
+	return lists.First(fields, func(field string) bool { return len(name) > 4 && strings.HasPrefix(field, name[:len(name)-1]) })
 }
 
 func checkDisk(i int, disk longhornDisk) error {
@@ -170,7 +165,7 @@ func checkDisk(i int, disk longhornDisk) error {
 	return errors.Join(errs...)
 }
 
-// CheckNodeTags validates a LonghornNodeTagsAnnotation value. Longhorn ignores the whole annotation if one tag is invalid.
+// CheckNodeTags validates a LonghornNodeTagsAnnotation value. Longhorn ignores all of it if one tag is invalid.
 func CheckNodeTags(value string) error {
 	var tags []string
 
@@ -186,7 +181,7 @@ func CheckNodeTags(value string) error {
 	return errors.Join(errs...)
 }
 
-// invalidTags yields the index and an error for each tag that is a duplicate or not a qualified name, which Longhorn requires.
+// invalidTags yields an index and an error for each tag that Longhorn rejects: a duplicate, or no qualified name.
 func invalidTags(tags []string) iter.Seq2[int, error] {
 	return func(yield func(int, error) bool) {
 		for i, tag := range tags {
@@ -203,7 +198,6 @@ func invalidTags(tags []string) iter.Seq2[int, error] {
 	}
 }
 
-// checkUnique rejects a value that an earlier disk already uses.
 func checkUnique(seen map[string]int, i int, field, value string) error {
 	if value == "" {
 		return nil
@@ -218,7 +212,7 @@ func checkUnique(seen map[string]int, i int, field, value string) error {
 	return nil
 }
 
-// checkOneDiskPerVolume rejects a second disk in one user volume. Longhorn allows one disk per file system (longhorn#1285).
+// checkOneDiskPerVolume rejects a second disk in one user volume. Longhorn allows one per file system (longhorn#1285).
 func checkOneDiskPerVolume(seen map[string]int, i int, disk longhornDisk) error {
 	below, found := strings.CutPrefix(cleanPath(disk.Path), constants.UserVolumeMountPoint+"/")
 	if !found || disk.DiskType == LonghornBlockDisk {

@@ -10,7 +10,7 @@ import (
 
 // Cluster is all the storage that protects the nodes of one cluster.
 type Cluster struct {
-	// Longhorn is nil if it is not installed. It alone follows the policy of a TalosStorage, and has its data moved by Ichor.
+	// Longhorn is nil if it is not installed. It alone follows a TalosStorage's policy, and has its data moved by Ichor.
 	Longhorn System
 	Others   Systems
 

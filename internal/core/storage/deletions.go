@@ -79,7 +79,7 @@ type DeletionDecision struct {
 	// state. Plan again with a fresh one.
 	NeedsFreshState bool
 
-	// SkipInstanceManagers is true if the drain may proceed but Longhorn will not release the node's instance manager pods.
+	// SkipInstanceManagers is true if the drain may proceed but Longhorn will hold the node's instance manager pods.
 	SkipInstanceManagers bool
 
 	// Reason and Message are those of the Machine's StorageEvacuated condition.
@@ -221,7 +221,7 @@ func (q *deletionQueue) blocked(d Deletion) DeletionDecision {
 	}
 }
 
-// awaitsEvacuation reports whether the only obstacle is another Machine's evacuation, as when that copies a replica to this node.
+// awaitsEvacuation reports whether the only obstacle is another Machine's evacuation, such as one to this node.
 func (q *deletionQueue) awaitsEvacuation(d Deletion, verdict Verdict) bool {
 	for machine, entry := range q.entries {
 		if entry.Evacuating && machine != d.Machine {

@@ -11,7 +11,7 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
-// Disk is a Longhorn disk that a TalosStorage prepares. Its Name is that of the Longhorn disk and of the volume's document.
+// Disk is a Longhorn disk that a TalosStorage prepares. Its Name is that of the Longhorn disk and the volume's document.
 type Disk struct {
 	bootstrapv1.StorageDisk
 

@@ -5,7 +5,10 @@ package storage
 import (
 	"errors"
 	"fmt"
-	"strings"
+
+	"github.com/siderolabs/gen/xslices"
+
+	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 // Error is a problem in a TalosStorage that only the user can fix.
@@ -22,17 +25,12 @@ type Error struct {
 
 // Error returns a message such as "TalosStorage longhorn: spec.volume.minSize: 20GiB is more than maxSize 10GiB".
 func (e *Error) Error() string {
-	var parts []string
-
+	object := ""
 	if e.Storage != "" {
-		parts = append(parts, "TalosStorage "+e.Storage)
+		object = "TalosStorage " + e.Storage
 	}
 
-	if e.Field != "" {
-		parts = append(parts, e.Field)
-	}
-
-	return strings.Join(append(parts, e.Err.Error()), ": ")
+	return prose.JoinNonEmpty(": ", object, e.Field, e.Err.Error())
 }
 
 // Unwrap returns the underlying error.
@@ -45,12 +43,7 @@ func Errors(err error) []*Error {
 	}
 
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
-		var all []*Error
-		for _, each := range joined.Unwrap() {
-			all = append(all, Errors(each)...)
-		}
-
-		return all
+		return xslices.FlatMap(joined.Unwrap(), Errors)
 	}
 
 	if fault, ok := errors.AsType[*Error](err); ok {
@@ -65,24 +58,14 @@ func fieldError(field, format string, arguments ...any) error {
 	return &Error{Field: field, Err: fmt.Errorf(format, arguments...)}
 }
 
-// within puts a parent before the field of each Error in err.
 func within(parent string, err error) error {
-	var all []error
-
-	for _, each := range Errors(err) {
-		all = append(all, &Error{Field: parent + "." + each.Field, Err: each.Err})
-	}
-
-	return errors.Join(all...)
+	return errors.Join(xslices.Map(Errors(err), func(each *Error) error {
+		return &Error{Field: parent + "." + each.Field, Err: each.Err}
+	})...)
 }
 
-// named sets the TalosStorage name on each Error in err.
 func named(name string, err error) error {
-	var all []error
-
-	for _, each := range Errors(err) {
-		all = append(all, &Error{Storage: name, Field: each.Field, Err: each.Err})
-	}
-
-	return errors.Join(all...)
+	return errors.Join(xslices.Map(Errors(err), func(each *Error) error {
+		return &Error{Storage: name, Field: each.Field, Err: each.Err}
+	})...)
 }

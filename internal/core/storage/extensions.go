@@ -26,7 +26,7 @@ func ExtensionsProblem(node *corev1.Node) string {
 	})
 }
 
-// SchematicProblem is ExtensionsProblem for a schematic. It returns "" for nil, which is a schematic of unknown content.
+// SchematicProblem is ExtensionsProblem for a schematic. It returns "" for nil, a schematic of unknown content.
 func SchematicProblem(schematic *bootstrapv1.Schematic) string {
 	if schematic == nil {
 		return ""

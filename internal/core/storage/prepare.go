@@ -11,14 +11,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Preparation is the node configuration generated from a TalosStorage. It is rendered in the system layer, so any patch
-// can override it.
+// Preparation is the node configuration from a TalosStorage. It is in the system layer, so any patch can override it.
 type Preparation struct {
 	// Documents configure the volume and any required kernel settings, in the contract's format.
 	Documents []config.Document
 
-	// NodeLabels and NodeAnnotations are set on the Kubernetes Node. The renderer puts them in the document that the
-	// contract uses.
+	// NodeLabels and NodeAnnotations are for the Kubernetes Node. The renderer puts them in the contract's document.
 	NodeLabels, NodeAnnotations map[string]string
 
 	// DiskPath is the directory or block device of spec.volume on the node.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
@@ -21,9 +22,8 @@ import (
 )
 
 const (
-	// LonghornCreateDiskLabel on a Node makes Longhorn create its disks, where Longhorn's setting
-	// create-default-disk-labeled-nodes is true. Source: Longhorn's documentation, "Configuring defaults for nodes and
-	// disks".
+	// LonghornCreateDiskLabel on a Node makes Longhorn create its disks, if the setting create-default-disk-labeled-nodes
+	// is true. Source: Longhorn's documentation, "Configuring defaults for nodes and disks".
 	LonghornCreateDiskLabel = "node.longhorn.io/create-default-disk"
 
 	// LonghornDisksConfigAnnotation on a Node lists the disks that Longhorn creates, as JSON. Longhorn reads it once.
@@ -45,8 +45,7 @@ const (
 
 	hugePagesSysctl = "vm.nr_hugepages"
 
-	// hugePages is the number of 2 MiB pages (2 GiB) that the V2 engine requires. Source: Longhorn's documentation, "V2
-	// data engine".
+	// hugePages is the number of 2 MiB pages (2 GiB) that the V2 engine needs (Longhorn's manual, "V2 data engine").
 	hugePages = "1024"
 )
 
@@ -58,10 +57,9 @@ var longhornV2Modules = []string{"nvme_tcp", "vfio_pci", "uio_pci_generic", "ubl
 func longhorn(spec *bootstrapv1.TalosStorageSpec, contract version.Contract) (Preparation, error) {
 	preparation := Preparation{NodeLabels: map[string]string{LonghornCreateDiskLabel: LonghornCreateFromConfig}, DiskPath: DiskPath(spec)}
 
-	var (
-		errs    []error
-		entries = []longhornDisk{}
-	)
+	var errs []error
+
+	entries := []longhornDisk{}
 
 	for _, disk := range Disks(spec) {
 		errs = append(errs, within(disk.field, preparation.addVolume(disk)))
@@ -143,10 +141,8 @@ func kernel(contract version.Contract) []config.Document {
 			documents = append(documents, runtime.NewKernelModuleConfigV1Alpha1(name))
 		}
 	} else {
-		legacy.MachineKernel = &v1alpha1.KernelConfig{}
-		for _, name := range longhornV2Modules {
-			legacy.MachineKernel.KernelModules = append(legacy.MachineKernel.KernelModules, &v1alpha1.KernelModuleConfig{ModuleName: name})
-		}
+		modules := xslices.Map(longhornV2Modules, func(name string) *v1alpha1.KernelModuleConfig { return &v1alpha1.KernelModuleConfig{ModuleName: name} })
+		legacy.MachineKernel = &v1alpha1.KernelConfig{KernelModules: modules}
 	}
 
 	parameters := map[string]string{hugePagesSysctl: hugePages}

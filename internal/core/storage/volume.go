@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	// wholeDisk is the default maxSize, because Talos rejects a partition without a size. Every supported Talos version
-	// accepts percentages.
+	// wholeDisk is the default maxSize, as Talos rejects a partition without a size. All supported releases accept it.
 	wholeDisk = "100%"
 
 	defaultFilesystem  = string(bootstrapv1.StorageFilesystemXFS)
@@ -113,7 +112,6 @@ func rawVolume(name string, volume bootstrapv1.StorageVolume) (*block.RawVolumeC
 	return document, errors.Join(append(errs, err)...)
 }
 
-// provisioning returns a volume's disk selector and size limits.
 func provisioning(volume bootstrapv1.StorageVolume) (block.ProvisioningSpec, error) {
 	spec := block.ProvisioningSpec{}
 
@@ -177,7 +175,7 @@ func checkSizes(volume bootstrapv1.StorageVolume, spec block.ProvisioningSpec) e
 	return nil
 }
 
-// encryption returns the LUKS2 settings. They contain no secrets, because keys are generated on the node or sealed by a KMS.
+// encryption returns the LUKS2 settings. They hold no secrets: keys are generated on the node or sealed by a KMS.
 func encryption(from bootstrapv1.StorageEncryption) (block.EncryptionSpec, error) {
 	if len(from.Keys) == 0 {
 		return block.EncryptionSpec{}, nil

@@ -40,9 +40,8 @@ func Matches(target bootstrapv1.ClusterTargeting, objectNamespace string, cluste
 	return matches
 }
 
-// Machine reports whether an object targets a machine with these labels, assuming that it targets the machine's
-// Cluster. The labels are those of the Machine, or of a MachinePool's machine template. A nil or empty machineSelector
-// matches every machine.
+// Machine reports whether an object that targets a machine's Cluster also targets its labels, which are those of the
+// Machine or of a MachinePool's machine template. A nil or empty machineSelector matches every machine.
 //
 // An invalid selector never matches and returns an error that names the field.
 func Machine(target bootstrapv1.MachineTargeting, machineLabels map[string]string) (bool, error) {

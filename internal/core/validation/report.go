@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
@@ -41,8 +42,7 @@ func (w Warning) String() string { return w.Field + ": " + w.Message }
 
 // Fault is a validation error. It never contains a secret, and quotes a value only if the field has few valid values.
 type Fault struct {
-	// Field is the path in the object, such as "spec.documents[0]". Entries of keyed lists use their key:
-	// "spec.registries[ghcr.io]".
+	// Field is the path in the object, such as "spec.documents[0]", or for a keyed list "spec.registries[ghcr.io]".
 	Field string
 
 	// Kind is the kind of the Talos document in Field, if any, and Pointer is an RFC 6901 pointer within it.
@@ -148,10 +148,7 @@ func (r *Report) done() Report {
 	}
 
 	// Compute each path once instead of on every comparison.
-	faults := make([]placed, len(r.Faults))
-	for i, fault := range r.Faults {
-		faults[i] = placed{fault.Path(), fault}
-	}
+	faults := xslices.Map(r.Faults, func(fault Fault) placed { return placed{fault.Path(), fault} })
 
 	slices.SortStableFunc(faults, func(a, b placed) int { return strings.Compare(a.path, b.path) })
 

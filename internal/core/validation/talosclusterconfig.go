@@ -14,6 +14,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
@@ -53,7 +54,7 @@ func TalosClusterConfig(object *bootstrapv1.TalosClusterConfig) Report {
 	return report.done()
 }
 
-// talosSpec checks that the versions are supported and compatible. Talos reads older config contracts, but not newer ones.
+// talosSpec checks that versions are supported and compatible. Talos reads older config contracts, but not newer ones.
 func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	path := field.NewPath("spec", "talos")
 	talos := r.talosVersion(path.Child("version"), spec.Version, spec)
@@ -75,13 +76,15 @@ func (r *Report) talosSpec(spec *bootstrapv1.TalosSpec) {
 	r.exemptions(path, spec)
 
 	for i := range spec.Pools {
-		r.pool(path.Child("pools").Key(spec.Pools[i].Name), &spec.Pools[i], spec, talos, contract)
-		r.bootVersion(path.Child("pools").Key(spec.Pools[i].Name).Child("bootVersion"), spec.Pools[i].BootVersion, cmp.Or(spec.Pools[i].Version, spec.Version), spec)
+		pool := &spec.Pools[i]
+		at := path.Child("pools").Key(pool.Name)
+
+		r.pool(at, pool, spec, talos, contract)
+		r.bootVersion(at.Child("bootVersion"), pool.BootVersion, cmp.Or(pool.Version, spec.Version), spec)
 	}
 }
 
-// bootVersion warns if new Machines could not be upgraded to the desired version. That must not block the upgrade of
-// existing ones.
+// bootVersion only warns if new Machines could not reach the desired version, so that existing ones still upgrade.
 func (r *Report) bootVersion(path *field.Path, bootVersion, desired string, spec *bootstrapv1.TalosSpec) {
 	boot := r.talosVersion(path, bootVersion, spec)
 
@@ -136,7 +139,7 @@ func (r *Report) registryHosts(path *field.Path, registries []bootstrapv1.Regist
 		r.secretReference(at.Child("tls", "caSecretRef"), registry.TLS.CASecretRef)
 		r.secretReference(at.Child("tls", "clientCertificateSecretRef"), registry.TLS.ClientCertificateSecretRef)
 
-		if registry.TLS.InsecureSkipVerify != nil && *registry.TLS.InsecureSkipVerify {
+		if ptr.Deref(registry.TLS.InsecureSkipVerify, false) {
 			r.warn(at.Child("tls", "insecureSkipVerify"), "an attacker between a node and this registry can serve any image: use tls.caSecretRef if the host has a private CA")
 		}
 	}

@@ -17,8 +17,7 @@ import (
 func TalosConfig(object *bootstrapv1.TalosConfig) Report {
 	report := &Report{}
 
-	// Reject the name even if the Cluster does not exist yet. It would later find bootstrap data in one of its reserved
-	// Secrets.
+	// Reject the name even before the Cluster exists. It would later find bootstrap data in one of its reserved Secrets.
 	if cluster, reserved := secrets.ReservedFor(object.Name); reserved {
 		report.fail(field.NewPath("metadata", "name"), fmt.Sprintf(
 			"the bootstrap data Secret is named after the TalosConfig, and a Cluster %s reserves the Secret name %s: give it another name",
@@ -47,8 +46,7 @@ func (r *Report) configSpec(path *field.Path, spec *bootstrapv1.TalosConfigSpec)
 	install := path.Child("install")
 	r.addConfigErrors(machineconfig.CheckInstall(machineconfig.Source{Path: install.String()}, spec.Install, contract))
 
-	hasDisk := installs(*spec)
-	if hasDisk && spec.Platform != "" && spec.Platform != bootstrapv1.PlatformMetal {
+	if installs(*spec) && spec.Platform != "" && spec.Platform != bootstrapv1.PlatformMetal {
 		r.warn(path.Child("platform"), fmt.Sprintf(
 			"is %s, which does not install Talos, but install is set: remove one of them", spec.Platform))
 	}

@@ -30,7 +30,7 @@ func TalosConfigPatch(object *bootstrapv1.TalosConfigPatch) Report {
 	return report.done()
 }
 
-// TalosConfigPatchForTalos returns the errors that a new or changed patch causes in a cluster that runs the given Talos version.
+// TalosConfigPatchForTalos returns the errors of a new or changed patch in a cluster with the given Talos version.
 func TalosConfigPatchForTalos(object *bootstrapv1.TalosConfigPatch, talos version.Talos) []Fault {
 	report := &Report{}
 	report.addConfigErrors(machineconfig.ParsePatch(object).CheckForTalos(talos))
@@ -48,12 +48,8 @@ func TalosConfigPatchTargets(object *bootstrapv1.TalosConfigPatch) Report {
 }
 
 func documentIndex(path string) (int, bool) {
-	text, ok := strings.CutPrefix(path, "spec.documents[")
-	if !ok {
-		return 0, false
-	}
-
+	text, isDocument := strings.CutPrefix(path, "spec.documents[")
 	index, err := strconv.Atoi(strings.TrimSuffix(text, "]"))
 
-	return index, err == nil
+	return index, isDocument && err == nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// talosVersion parses an optional Talos version of the spec, and warns of what cannot be checked for an unknown minor version.
+// talosVersion parses an optional Talos version, and warns of what cannot be checked for an unknown minor.
 func (r *Report) talosVersion(path *field.Path, text string, spec *bootstrapv1.TalosSpec) version.Talos {
 	talos := parseOptional(r, path, text, func(s string) (version.Talos, error) { return version.ParseAllowedTalos(s, spec.AllowUnknownMinor) })
 	if talos.UnknownMinor() {

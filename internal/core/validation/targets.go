@@ -59,7 +59,6 @@ func (r *Report) selector(path *field.Path, selector *metav1.LabelSelector) {
 	r.addErrors(metav1validation.ValidateLabelSelector(selector, metav1validation.LabelSelectorValidationOptions{}, path))
 }
 
-// objectName rejects an invalid object name.
 func (r *Report) objectName(path *field.Path, kind, name string) {
 	if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 {
 		r.fail(path, fmt.Sprintf("not a valid %s name: %s", kind, strings.Join(faults, "; ")))

@@ -2,8 +2,7 @@
 
 package version
 
-// backportedField is a field, or a form of its value, that a patch release added to a minor older than the one in the
-// generated tables.
+// backportedField is a field or value form that a patch release added to an older minor than the generated tables show.
 type backportedField struct {
 	kind, field string
 	release     Talos
@@ -18,7 +17,7 @@ func mustTalos(text string) Talos {
 	return talos
 }
 
-// backport returns the patch release of the same minor version that added the field, and whether talos includes that release.
+// backport returns the patch release of the same minor that added the field, and whether talos includes that release.
 func backport(talos Talos, kind, pointer string) (release Talos, included bool) {
 	for _, row := range talos.facts().backports {
 		if row.kind == kind && contains(row.field, pointer) {

@@ -23,8 +23,7 @@ const (
 	// oldestNodeMinor is the oldest supported Talos version, and therefore the oldest contract for new clusters.
 	oldestNodeMinor = 12
 
-	// newestKnownMinor is the newest Talos version that nodes may run without the user's consent. It may be newer than the
-	// newest contract.
+	// newestKnownMinor is the newest Talos that nodes may run without consent. It may exceed the newest contract.
 	newestKnownMinor = 15
 )
 
@@ -79,13 +78,9 @@ func Supported() []Contract {
 func Older() []Contract { return Supported()[:newestMinor-oldestNodeMinor] }
 
 // Newest returns the newest contract that machinery can generate.
-func Newest() Contract {
-	return Contract{major: talosMajor, minor: newestMinor}
-}
+func Newest() Contract { return Contract{major: talosMajor, minor: newestMinor} }
 
-func oldestContract() Contract {
-	return Contract{major: talosMajor, minor: oldestContractMinor}
-}
+func oldestContract() Contract { return Contract{major: talosMajor, minor: oldestContractMinor} }
 
 // String returns the form that ParseContract accepts, or "" for the zero value.
 func (c Contract) String() string {
@@ -97,9 +92,7 @@ func (c Contract) String() string {
 }
 
 // IsZero reports whether the contract is unset.
-func (c Contract) IsZero() bool {
-	return c == Contract{}
-}
+func (c Contract) IsZero() bool { return c == Contract{} }
 
 // Machinery converts the contract to machinery's type. It panics on the zero value instead of returning nil, which
 // machinery would silently treat as the newest contract.
@@ -131,7 +124,7 @@ func (c Contract) Less(other Contract) bool {
 	return cmp.Or(cmp.Compare(c.major, other.major), cmp.Compare(c.minor, other.minor)) < 0
 }
 
-// CheckContract returns an error if the Talos release cannot read the contract. Talos reads its own and older contracts.
+// CheckContract fails if the Talos release cannot read the contract. Talos reads its own and older contracts.
 func CheckContract(contract Contract, talos Talos) error {
 	if contract.IsZero() || talos.IsZero() {
 		return errors.New("config contract: neither the contract nor the Talos version may be unset")

@@ -50,9 +50,7 @@ func (e *TooNewError) Error() string {
 }
 
 // Kinds lists every document kind of machinery's registry, sorted. The legacy document's is "v1alpha1".
-func Kinds() []string {
-	return slices.Sorted(maps.Keys(firstMinorOfKind))
-}
+func Kinds() []string { return slices.Sorted(maps.Keys(firstMinorOfKind)) }
 
 // FirstSupported returns the contract of the first Talos release that supports a field, or the kind itself if pointer
 // is empty. It does not distinguish releases before the oldest supported one. It returns false for an unknown kind. An

@@ -10,14 +10,13 @@ import (
 
 const anyEtcd = "0.0.0"
 
-// etcdFacts hold the default minor version of etcd, those that an error advises, and whether 3.<minor> starts with Talos' flags.
+// etcdFacts hold etcd's default minor, those that an error advises, and whether 3.<minor> starts with Talos' flags.
 type etcdFacts struct {
 	version, advised string
 	starts           func(minor int) bool
 }
 
-// EtcdOf returns the default etcd minor version of a Talos release, such as "3.6". It returns "" for the zero value and
-// an unknown minor.
+// EtcdOf returns a Talos release's default etcd minor, such as "3.6", or "" for the zero value and an unknown minor.
 func EtcdOf(talos Talos) string { return talos.facts().etcd.version }
 
 // CheckEtcd returns an error if etcd 3.<minor> would not start with the flags that Talos sets.
@@ -30,7 +29,7 @@ func CheckEtcd(talos Talos, minor int) error {
 	return fmt.Errorf("is etcd 3.%d, which does not start with the flags that Talos %s passes: omit image, or use etcd %s", minor, talos, etcd.advised)
 }
 
-// CheckEtcdUpgrade returns an error if the etcd of one Talos release must not be upgraded to that of the next minor version.
+// CheckEtcdUpgrade returns an error if the etcd of one Talos release must not be upgraded to that of the next minor.
 func CheckEtcdUpgrade(from, to Talos) error {
 	next, known := minors[from.Minor()+1]
 
@@ -42,8 +41,7 @@ func CheckEtcdUpgrade(from, to Talos) error {
 		"first upgrade the control plane to a later patch release of %s", from, next.etcdUpgrade, next.etcd.version, to, from.MinorName())
 }
 
-// oldestEtcdOf returns the etcd of the last known release up to this one. Talos does not go back to an older etcd, so
-// that is a lower bound.
+// oldestEtcdOf returns the etcd of the last known release up to this one, a minimum because Talos never downgrades it.
 func oldestEtcdOf(talos Talos) (etcd semver.Version) {
 	for _, row := range releases {
 		if tag, err := semver.ParseTolerant(row.tags.etcd); err == nil && mustTalos(row.name).Minor() == talos.Minor() && talos.Since(row.name) {

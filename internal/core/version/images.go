@@ -32,7 +32,7 @@ func (t tags) byImage() map[Image]string {
 	return map[Image]string{PauseImage: t.pause, CoreDNSImage: t.coreDNS, EtcdImage: t.etcd, FlannelImage: t.flannel, NetworkPoliciesImage: t.networkPolicies}
 }
 
-// ImagesOf returns the default images of a Talos release. It guesses nothing, so the result is empty for an unknown release.
+// ImagesOf returns the default images of a Talos release. It guesses nothing, so an unknown release has none.
 func ImagesOf(talos string) Images {
 	images := Images{}
 

@@ -47,30 +47,19 @@ func (k Kubernetes) String() string {
 }
 
 // Number returns the release without the v, as machinery's config generator expects.
-func (k Kubernetes) Number() string {
-	return strings.TrimPrefix(k.String(), "v")
-}
+func (k Kubernetes) Number() string { return strings.TrimPrefix(k.String(), "v") }
 
 // Minor returns the minor version, such as 36 for v1.36.1.
-func (k Kubernetes) Minor() uint64 {
-	return k.version.Minor
-}
+func (k Kubernetes) Minor() uint64 { return k.version.Minor }
 
 // IsZero reports whether the release is unset.
-func (k Kubernetes) IsZero() bool {
-	return k.version.Major == 0
-}
+func (k Kubernetes) IsZero() bool { return k.version.Major == 0 }
 
-// Compare orders releases as Semantic Versioning does: negative if k is older than other, 0 if they are the same,
-// positive if newer.
-func (k Kubernetes) Compare(other Kubernetes) int {
-	return k.version.Compare(other.version)
-}
+// Compare orders releases by Semantic Versioning: negative if k is older than other, 0 if equal, positive if newer.
+func (k Kubernetes) Compare(other Kubernetes) int { return k.version.Compare(other.version) }
 
 // Equal reports whether both are the same release.
-func (k Kubernetes) Equal(other Kubernetes) bool {
-	return k.Compare(other) == 0
-}
+func (k Kubernetes) Equal(other Kubernetes) bool { return k.Compare(other) == 0 }
 
 // kubernetesRange holds the oldest and the newest minor version of Kubernetes that a Talos minor runs.
 type kubernetesRange struct{ oldest, newest uint64 }

@@ -3,8 +3,7 @@
 package version
 
 // facts are what Ichor knows about a Talos minor, whose machinery it need not link. Each tag says where to find one,
-// with paths in siderolabs/talos. A test rejects zero values, so write an empty list or map if there is nothing to
-// state.
+// with paths in siderolabs/talos. A test rejects zero values, so write an empty list or map for nothing.
 type facts struct {
 	kubernetes    string            `find:"DefaultKubernetesVersion in pkg/machinery/constants, at the last known tag"`
 	runs          kubernetesRange   `find:"the minimum and maximum Kubernetes version in pkg/machinery/compatibility"`
@@ -64,7 +63,7 @@ var minors = map[uint64]facts{
 		},
 		defects: []Defect{},
 	},
-	// These facts are from the notes and the source of a beta. Its default Kubernetes is a pre-release, so that of 1.14 is used.
+	// These facts are from a beta's notes and source. Its default Kubernetes is a pre-release, so that of 1.14 is used.
 	15: {
 		kubernetes:    "v1.37.1",
 		runs:          kubernetesRange{33, 38},

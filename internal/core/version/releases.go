@@ -2,9 +2,12 @@
 
 package version
 
-import "slices"
+import (
+	"slices"
 
-// release holds the facts of one Talos release.
+	"github.com/maesh-dev/ichor/internal/core/lists"
+)
+
 type release struct {
 	name    string
 	tags    tags
@@ -57,14 +60,10 @@ var releases = []release{
 
 // rowOf returns the zero value for an unknown release.
 func rowOf(name string) release {
-	if i := slices.IndexFunc(releases, func(row release) bool { return row.name == name }); i >= 0 {
-		return releases[i]
-	}
-
-	return release{}
+	return lists.First(releases, func(row release) bool { return row.name == name })
 }
 
-// Recommended returns the newest known stable release of a minor version that has no defect of its own, or the zero value.
+// Recommended returns the newest known stable release of a minor without a defect of its own, or the zero value.
 func Recommended(minor uint64) Talos {
 	for _, row := range slices.Backward(releases) {
 		if talos := mustTalos(row.name); talos.Minor() == minor && !talos.PreRelease() && len(row.defects) == 0 {

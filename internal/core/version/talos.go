@@ -80,8 +80,7 @@ func errUnknown(s string) error {
 	return fmt.Errorf("talos version %q: not known to this release, which knows Talos %s to %s", s, Minors()[0].MinorName(), NewestKnown())
 }
 
-// TooNew reports whether a version is a release of a minor that this build does not know. allowedMinor exempts
-// NextMinor if it names that.
+// TooNew reports whether a version belongs to a minor that this build does not know. allowedMinor can exempt NextMinor.
 func TooNew(s, allowedMinor string) bool {
 	newest := uint64(newestKnownMinor)
 	if allowedMinor == NextMinor() {
@@ -90,7 +89,9 @@ func TooNew(s, allowedMinor string) bool {
 
 	parsed, err := parseRelease(s)
 
-	return err == nil && ((parsed.Major == talosMajor && parsed.Minor > newest) || parsed.Major > talosMajor)
+	newerMinor := parsed.Major == talosMajor && parsed.Minor > newest
+
+	return err == nil && (newerMinor || parsed.Major > talosMajor)
 }
 
 // TooNewRemedy returns how to use a version that is TooNew.
@@ -132,20 +133,13 @@ func (t Talos) String() string {
 func (t Talos) Minor() uint64 { return t.version.Minor }
 
 // IsZero reports whether the release is unset.
-func (t Talos) IsZero() bool {
-	return t.version.Major == 0
-}
+func (t Talos) IsZero() bool { return t.version.Major == 0 }
 
-// Compare orders releases as Semantic Versioning does: negative if t is older than other, 0 if they are the same,
-// positive if newer.
-func (t Talos) Compare(other Talos) int {
-	return t.version.Compare(other.version)
-}
+// Compare orders releases by Semantic Versioning: negative if t is older than other, 0 if equal, positive if newer.
+func (t Talos) Compare(other Talos) int { return t.version.Compare(other.version) }
 
 // Equal reports whether both are the same release.
-func (t Talos) Equal(other Talos) bool {
-	return t.Compare(other) == 0
-}
+func (t Talos) Equal(other Talos) bool { return t.Compare(other) == 0 }
 
 // MinorName returns the minor version in the form "v1.14".
 func (t Talos) MinorName() string { return fmt.Sprintf("v%d.%d", t.version.Major, t.version.Minor) }
@@ -156,8 +150,7 @@ func (t Talos) PreRelease() bool { return len(t.version.Pre) > 0 }
 // UnknownMinor reports whether the release is newer than NewestKnown, so that Ichor has no facts about it.
 func (t Talos) UnknownMinor() bool { return t.Minor() > newestKnownMinor }
 
-// Since reports whether the release has a change that came with the release first, and with some backports to older
-// minor versions.
+// Since reports whether the release has a change that came with the release first, and with backports to older minors.
 func (t Talos) Since(first string, backports ...string) bool {
 	for _, name := range backports {
 		if backport := mustTalos(name); backport.Minor() == t.Minor() {

@@ -10,7 +10,7 @@ import (
 	"github.com/blang/semver/v4"
 )
 
-// maxKubeletSkew is how many minor versions a kubelet may be older than the API server. Source: Kubernetes version skew policy.
+// maxKubeletSkew is how many minor versions a kubelet may be older than the API server (Kubernetes' skew policy).
 const maxKubeletSkew = 3
 
 // CheckTalosUpgrade returns an error with the path to take if a node cannot go directly from one release to another.
@@ -32,8 +32,7 @@ func CheckTalosUpgrade(from, to Talos) error {
 	return nil
 }
 
-// CheckTalosChange is CheckTalosUpgrade for a running node, which can also go back to the patch release that
-// allowDowngradeTo names.
+// CheckTalosChange is CheckTalosUpgrade for a running node, which may also go back to the patch allowDowngradeTo.
 func CheckTalosChange(from, to Talos, allowDowngradeTo string) error {
 	err := CheckTalosUpgrade(from, to)
 
@@ -59,8 +58,7 @@ func CheckSkew(apiServer, kubelet Kubernetes) error {
 	}
 }
 
-// EtcdReads reports whether a version of etcd can read data of a storage version such as "3.7.0". If either is unknown,
-// it assumes so.
+// EtcdReads reports whether an etcd can read a storage version such as "3.7.0". If either is unknown, it assumes so.
 func EtcdReads(etcd, storageVersion string) bool {
 	own, ownErr := semver.ParseTolerant(etcd)
 	stored, storedErr := semver.ParseTolerant(storageVersion)
@@ -71,8 +69,7 @@ func EtcdReads(etcd, storageVersion string) bool {
 // DefaultsToNTS reports whether a Talos release queries its default time server with Network Time Security.
 func DefaultsToNTS(talos Talos) bool { return talos.Minor() >= 14 }
 
-// IntermediateTalos returns the release of a minor version that an upgrade passes through. An explicit one overrides
-// the built-in one.
+// IntermediateTalos returns the release of a minor that an upgrade passes through, preferring an explicit one.
 func IntermediateTalos(minor uint64, explicit []string) (Talos, error) {
 	if builtIn := Recommended(minor); !builtIn.IsZero() {
 		explicit = append(slices.Clone(explicit), builtIn.String())

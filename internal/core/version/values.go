@@ -10,8 +10,7 @@ import (
 	"strings"
 )
 
-// valueRule records when Talos started accepting certain values of an existing field. An older node rejects the whole
-// config for one.
+// valueRule records when Talos began to accept some values of an existing field. Older nodes reject the whole config.
 type valueRule struct {
 	// field is a JSON Pointer into documents of the kind.
 	kind, field string
@@ -32,8 +31,7 @@ func oneOf(values ...string) func(string) bool {
 	return func(value string) bool { return slices.Contains(values, value) }
 }
 
-// valueRules returns sorted rules for the generated enum constants, which Talos parses case-insensitively, and then
-// those of minors.
+// valueRules returns sorted rules for the generated enum constants, whose case Talos ignores, and then those of minors.
 func valueRules(kind string) []valueRule {
 	fields := firstMinorOfValue[kind]
 

@@ -59,7 +59,6 @@ func describeNode(node *yaml.Node) string {
 	}
 }
 
-// unknownField returns an error that suggests a similar field, if any.
 func unknownField(p *plan, name string) error {
 	names := xslices.Map(p.fields, func(f field) string { return f.name })
 
@@ -77,7 +76,6 @@ func unknownField(p *plan, name string) error {
 	return &UnknownFieldError{Valid: names}
 }
 
-// unknownKind returns an error that suggests a similar kind, if any.
 func unknownKind(kind string) error {
 	const message = "unknown kind: this version of Ichor does not support this Talos document"
 

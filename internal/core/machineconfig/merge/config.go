@@ -14,6 +14,8 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
+
+	"github.com/maesh-dev/ichor/internal/core/lists"
 )
 
 // Config is a machine config under construction: an ordered list of documents, the legacy one first. It is not safe for
@@ -24,7 +26,6 @@ type Config struct {
 	err error
 }
 
-// document is one document of a Config.
 type document struct {
 	id   ID
 	doc  config.Document
@@ -43,8 +44,7 @@ type document struct {
 	marks marks
 }
 
-// New returns a Config with a deep copy of base, so base may be cached and shared. If copying fails, every later step
-// returns the error.
+// New returns a Config with a deep copy of base, which may be shared. If copying fails, every later step fails too.
 func New(base coreconfig.Provider) *Config {
 	docs := base.Documents()
 	c := &Config{docs: make([]*document, 0, len(docs)+8)}
@@ -89,13 +89,7 @@ func (d *document) touch() {
 }
 
 func (c *Config) find(id ID) *document {
-	for _, d := range c.docs {
-		if d.id == id {
-			return d
-		}
-	}
-
-	return nil
+	return lists.First(c.docs, func(d *document) bool { return d.id == id })
 }
 
 // Apply merges a patch, document by document, and reports each leaf change to observe. Errors are of type *Error and
@@ -176,7 +170,6 @@ func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 	return nil
 }
 
-// add appends a document that the config does not have.
 func (c *Config) add(pd *patchDocument, observe Observer) error {
 	clone, err := cloneDocument(pd.doc)
 	if err != nil {
@@ -206,9 +199,8 @@ func (c *Config) add(pd *patchDocument, observe Observer) error {
 // existed. A missing target is not an error. A path that is invalid for the kind, or that refers to a field identifying
 // the document, is an error.
 //
-// A list element is addressed by index or key. The key is Talos' merge key if the list has one
-// ("/machine/network/interfaces/eth0"), otherwise the element's value or its first scalar field. Talos' merge key takes
-// precedence over an index.
+// A list element is addressed by key or index. The key is Talos' merge key ("/machine/network/interfaces/eth0"), which
+// takes precedence over an index. Without one, it is the element's value or its first scalar field.
 func (c *Config) Delete(id ID, pointer string, observe Observer) (bool, error) {
 	if c.err != nil {
 		return false, c.err
@@ -279,7 +271,7 @@ func (c *Config) Documents() []config.Document {
 	return xslices.Map(c.docs, func(d *document) config.Document { return d.doc })
 }
 
-// Provider returns a machinery Provider that shares the Config's documents. It fails if Talos does not allow them together.
+// Provider returns a machinery Provider that shares the Config's documents. It fails if they conflict in Talos.
 func (c *Config) Provider() (coreconfig.Provider, error) {
 	if c.err != nil {
 		return nil, c.err
@@ -288,7 +280,7 @@ func (c *Config) Provider() (coreconfig.Provider, error) {
 	return container.New(c.Documents()...)
 }
 
-// Encode returns the config as YAML without comments. The output is deterministic and matches that of machinery's container.
+// Encode returns the config as YAML without comments. The output is deterministic and matches machinery's.
 func (c *Config) Encode() ([]byte, error) {
 	if c.err != nil {
 		return nil, c.err
@@ -297,7 +289,6 @@ func (c *Config) Encode() ([]byte, error) {
 	return c.joinDocuments((*document).encode)
 }
 
-// joinDocuments returns the encoded documents as one YAML stream.
 func (c *Config) joinDocuments(encode func(*document) ([]byte, error)) (_ []byte, err error) {
 	encoded := make([][]byte, len(c.docs))
 

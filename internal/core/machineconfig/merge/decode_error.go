@@ -13,8 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// decodeError returns an error that names the field that fails to decode. It keeps the decoder's message only if that
-// cannot leak a secret.
+// decodeError names the field that fails to decode. It keeps the decoder's message only if that cannot leak a secret.
 func (d *patchDocument) decodeError(target config.Document) error {
 	if err := firstScalarError(d.presence, d.plan, secretsOf(target)); err != nil {
 		return err

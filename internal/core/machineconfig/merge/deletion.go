@@ -75,7 +75,6 @@ func TakeDeletions(root *yaml.Node) ([]Deletion, error) {
 
 type deletionTaker struct{ out []Deletion }
 
-// isDelete reports whether a mapping contains `$patch: delete`.
 func isDelete(node *yaml.Node) bool {
 	_, directive := yamlsyntax.Child(node, "$patch")
 
@@ -172,17 +171,12 @@ func (t *deletionTaker) walkList(node *yaml.Node, path []string, inList bool, de
 	return before > 0 && len(node.Content) == 0, nil
 }
 
-// selectorOf returns the field that selects a list element for deletion. As in Talos, it is the first field other than
-// $patch.
+// selectorOf returns the field that selects a list element for deletion: as in Talos, the first other than $patch.
 func selectorOf(node *yaml.Node) (key, value string, err error) {
 	for i := 0; i+1 < len(node.Content); i += 2 {
-		k, v := node.Content[i], node.Content[i+1]
+		k, v := node.Content[i], unaliased(node.Content[i+1])
 		if k.Value == "$patch" {
 			continue
-		}
-
-		if v.Kind == yaml.AliasNode {
-			v = v.Alias
 		}
 
 		if v.Kind != yaml.ScalarNode {

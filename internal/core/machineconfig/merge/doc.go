@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package merge merges Talos documents with Talos' strategic merge
-// rules, without the data loss of machinery's own merge, and can report for every
-// leaf what a patch did to it.
+// Package merge merges Talos documents with Talos' strategic merge rules, without the data loss of machinery's own
+// merge, and can report for every leaf what a patch did to it.
 //
 // # Rules
 //
-// A document is found by kind and name; a document that does not exist is
-// appended. Fields of a struct merge one by one, maps key by key, lists append,
-// except where Talos' `merge:"replace"` tag replaces them. Lists with a rule of
-// their own in Talos (legacy interfaces and vlans, admission plugins, extension
-// config files, image verification rules) merge by Talos' key.
+// A document is found by kind and name; a document that does not exist is appended. Fields of a struct merge one by
+// one, maps key by key, lists append, except where Talos' `merge:"replace"` tag replaces them. Lists with a rule of
+// their own in Talos (legacy interfaces and vlans, admission plugins, extension config files, image verification rules)
+// merge by Talos' key.
 //
 // Merging depends on a field's presence in the patch. An absent field is kept, and a present field is set, even to its
 // zero value ("accept", "none", 0, ""). Atomic values (a URL, a size, a CEL expression) are replaced as a whole.
@@ -25,17 +23,14 @@
 //   - inside free-form values (kubelet config and the like) a scalar replaces a
 //     scalar of any type.
 //
-// A YAML or JSON null leaves a field unchanged, as in Talos. As the value of a
-// map entry it is the empty value (`labels: {a: }` sets a to ""), as in Talos.
-// Inside free-form values it is a null. In a list of objects it is an error.
+// As in Talos, a YAML or JSON null leaves a field unchanged, and is the empty value in a map entry (`labels: {a: }`
+// sets a to ""). Inside free-form values it is a null. In a list of objects it is an error.
 //
 // # Deletions
 //
-// `$patch: delete` works in all of Talos' forms, and [Config.Delete] does the
-// same for a JSON pointer. A target that does not exist is a no-op; a field
-// that the kind does not have is an error.
+// `$patch: delete` works in all of Talos' forms, and [Config.Delete] does the same for a JSON pointer. A target that
+// does not exist is a no-op; a field that the kind does not have is an error.
 //
-// The package is pure. It imports machinery's config packages and Ichor's
-// version and suggest. The renderer (internal/core/machineconfig) and the command line's `patch`
-// import it.
+// The package is pure. It imports machinery's config packages and Ichor's version and suggest. The renderer
+// (internal/core/machineconfig) and the command line's `patch` import it.
 package merge

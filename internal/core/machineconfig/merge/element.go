@@ -79,17 +79,15 @@ func (p *plan) below(token string) *plan {
 	return nil
 }
 
-// splitFieldSelector splits a list element selector such as "path=/etc/hosts". It returns an empty key for any other token.
+// splitFieldSelector splits a list element selector such as "path=/etc/hosts". Any other token has an empty key.
 func splitFieldSelector(token string) (key, value string) {
-	key, value, ok := strings.Cut(token, "=")
-	if !ok {
-		return "", ""
+	if key, value, ok := strings.Cut(token, "="); ok {
+		return key, value
 	}
 
-	return key, value
+	return "", ""
 }
 
-// hasNumericKey reports whether the list has a numeric merge key.
 func (r *listRule) hasNumericKey(element *plan) bool {
 	return r != nil && slices.ContainsFunc(r.keys, func(key string) bool {
 		f := element.field(key)

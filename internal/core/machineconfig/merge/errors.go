@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Error describes a problem at one location in a patch. Its message names the document, index and field, and never
-// contains a secret value.
+// Error describes a problem at one place in a patch. It names the document, index and field, but never a secret value.
 type Error struct {
 	// Index is the position of the document in its patch, from 0; -1 outside a patch.
 	Index int
@@ -67,7 +66,6 @@ func (e *fieldError) pointer() string {
 	return JoinPointer(tokens)
 }
 
-// atField adds a parent token to the error's path.
 func atField(token string, err error) error {
 	if err == nil {
 		return nil

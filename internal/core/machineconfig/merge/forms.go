@@ -29,8 +29,7 @@ const (
 	formPrefix      = "an address with a prefix length, such as 10.0.0.0/24 or 2001:db8::/64"
 )
 
-// forms describes the expected format of types with custom unmarshalers. Enums are omitted, because errors list their
-// values.
+// forms describes the format of types with custom unmarshalers. Enums are omitted, because errors list their values.
 var forms = map[reflect.Type]string{
 	reflect.TypeFor[netip.Addr]():                      formAddress,
 	reflect.TypeFor[meta.Addr]():                       formAddress,

@@ -7,8 +7,7 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 )
 
-// LegacyKind is the kind that this package gives to the legacy document, which
-// has no kind of its own in YAML.
+// LegacyKind is the kind that this package gives to the legacy document, which has no kind of its own in YAML.
 const LegacyKind = "Config"
 
 // ID identifies a Talos document. Kind is Talos' kind ("UserVolumeConfig"), or

@@ -64,8 +64,7 @@ type Leaf struct {
 	Value   Value
 }
 
-// Leaves lists every leaf of the config as it is encoded, in the order of the
-// documents and of their fields; the keys of maps are sorted.
+// Leaves lists every leaf of the encoded config, in the order of the documents and their fields. Map keys are sorted.
 func (c *Config) Leaves() []Leaf { return xslices.FlatMap(c.docs, (*document).flat) }
 
 // LeavesOf lists every leaf of one document as it is encoded.

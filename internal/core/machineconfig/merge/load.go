@@ -65,9 +65,7 @@ func Load(data []byte) (_ *Patch, err error) {
 }
 
 func readDocument(node *yaml.Node, index int) (*patchDocument, error) {
-	if node.Kind == yaml.AliasNode {
-		node = node.Alias
-	}
+	node = unaliased(node)
 
 	if node.Kind == yaml.SequenceNode {
 		return nil, &Error{Index: index, Line: node.Line, Err: errors.New(
@@ -148,10 +146,7 @@ func readHead(node *yaml.Node) head {
 
 	for i := 0; i+1 < len(node.Content); i += 2 {
 		key := node.Content[i].Value
-		value := node.Content[i+1]
-		if value.Kind == yaml.AliasNode {
-			value = value.Alias
-		}
+		value := unaliased(node.Content[i+1])
 
 		switch key {
 		case "kind":
@@ -194,8 +189,7 @@ func (h head) plan() (config.Document, *plan, error) {
 	return empty, p, err
 }
 
-// prototype returns an empty document of the kind. Machinery's kind registry is internal, so this calls its loader once
-// per kind.
+// prototype returns an empty document of the kind. Machinery hides its registry, so each kind is loaded once.
 func (h head) prototype() (config.Document, error) {
 	switch {
 	case h.legacy:

@@ -71,8 +71,7 @@ func Replaces(document config.Document, path []string) bool {
 	return false
 }
 
-// HasField reports whether the document's kind defines the field at a JSON Pointer, set or not. Any path below a
-// free-form value is valid.
+// HasField reports whether the document's kind has a field at a JSON Pointer. Any path below a free-form value counts.
 func HasField(document config.Document, pointer string) bool {
 	tokens, err := splitPointer(pointer)
 	if err != nil {

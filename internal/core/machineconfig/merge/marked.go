@@ -58,7 +58,6 @@ func placeOf(pointer string) string {
 	return strings.Join(tokens, "/")
 }
 
-// has reports whether the value at the pointer is marked.
 func (m marks) has(pointer, text string) bool {
 	if len(m) == 0 {
 		return false

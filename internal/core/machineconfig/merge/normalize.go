@@ -11,13 +11,10 @@ import (
 // normalize resolves mutually exclusive fields after a merge. The generated config has `auto: stable`, so a patch that
 // sets only `hostname: w1` would otherwise produce a config that Talos rejects.
 func normalize(doc config.Document, pd *patchDocument) {
-	merged, ok := doc.(*network.HostnameConfigV1Alpha1)
-	if !ok {
-		return
-	}
+	merged, isHostname := doc.(*network.HostnameConfigV1Alpha1)
+	patch, patchesHostname := pd.doc.(*network.HostnameConfigV1Alpha1)
 
-	patch, ok := pd.doc.(*network.HostnameConfigV1Alpha1)
-	if !ok {
+	if !isHostname || !patchesHostname {
 		return
 	}
 

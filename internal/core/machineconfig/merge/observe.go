@@ -21,8 +21,7 @@ const (
 	OpMove
 )
 
-// Change describes the effect of a patch or deletion on one leaf. Replaying the changes in order on the old leaves
-// yields the new leaves.
+// Change is the effect of a patch or deletion on one leaf. Replayed in order, changes turn the old leaves into the new.
 type Change struct {
 	Op Op
 	ID ID

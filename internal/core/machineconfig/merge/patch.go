@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
@@ -33,25 +34,15 @@ type PatchDocument struct {
 	ID    ID
 	// Document is the content to merge, or nil if there are only deletions. Callers must not modify it.
 	Document config.Document
-	// Deletions are JSON pointers, "" for the whole document; an element of a
-	// list that is selected by a key is written /path/key=value.
+	// Deletions are JSON pointers, or "" for the whole document. A list element selected by key is /path/key=value.
 	Deletions []string
 }
 
 // Documents returns the patch's documents in order.
 func (p *Patch) Documents() []PatchDocument {
-	out := make([]PatchDocument, 0, len(p.documents))
-
-	for _, d := range p.documents {
-		pd := PatchDocument{Index: d.index, ID: d.id, Document: d.doc}
-		for _, deletion := range d.deletions {
-			pd.Deletions = append(pd.Deletions, deletion.String())
-		}
-
-		out = append(out, pd)
-	}
-
-	return out
+	return xslices.Map(p.documents, func(d *patchDocument) PatchDocument {
+		return PatchDocument{Index: d.index, ID: d.id, Document: d.doc, Deletions: xslices.Map(d.deletions, Deletion.String)}
+	})
 }
 
 func (d *patchDocument) checkDeletion(del Deletion, empty config.Document) error {

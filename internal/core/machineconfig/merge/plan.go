@@ -3,6 +3,7 @@
 package merge
 
 import (
+	"cmp"
 	"encoding"
 	"fmt"
 	"reflect"
@@ -63,7 +64,6 @@ func (p *plan) field(name string) *field {
 	return nil
 }
 
-// at returns the field's value in the struct v.
 func (f *field) at(v reflect.Value) reflect.Value {
 	if len(f.index) == 1 {
 		return v.Field(f.index[0])
@@ -104,8 +104,7 @@ var keyMergers = map[reflect.Type]bool{
 	reflect.TypeFor[meta.Args](): true,
 }
 
-// byteFields lists untagged structs with a custom marshaler that encodes byte fields as base64. They still merge field
-// by field.
+// byteFields lists untagged structs whose marshaler encodes byte fields as base64. They still merge field by field.
 var byteFields = map[reflect.Type][][2]string{
 	reflect.TypeFor[x509.PEMEncodedCertificate]():       {{"Crt", "crt"}},
 	reflect.TypeFor[x509.PEMEncodedCertificateAndKey](): {{"Crt", "crt"}, {"Key", "key"}},
@@ -268,7 +267,7 @@ func (p *plan) addFields(t reflect.Type, index []int, outer []reflect.Type) erro
 			continue
 		}
 
-		at := append(append([]int(nil), index...), i)
+		at := append(slices.Clone(index), i)
 		name, options, _ := strings.Cut(sf.Tag.Get("yaml"), ",")
 
 		if name == "-" {
@@ -287,9 +286,7 @@ func (p *plan) addFields(t reflect.Type, index []int, outer []reflect.Type) erro
 			continue
 		}
 
-		if name == "" {
-			name = strings.ToLower(sf.Name)
-		}
+		name = cmp.Or(name, strings.ToLower(sf.Name))
 
 		fp, err := buildPlan(sf.Type, outer)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
@@ -28,12 +29,7 @@ func PointerTokens(pointer string) []string {
 		return nil
 	}
 
-	tokens := strings.Split(strings.TrimPrefix(pointer, "/"), "/")
-	for i, token := range tokens {
-		tokens[i] = jsonpointer.Unescape(token)
-	}
-
-	return tokens
+	return xslices.Map(strings.Split(strings.TrimPrefix(pointer, "/"), "/"), jsonpointer.Unescape)
 }
 
 // splitPointer is PointerTokens for user input.

@@ -3,6 +3,7 @@
 package merge
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// presence records which parts of a value the source explicitly set. It distinguishes an explicit zero from an omitted field.
+// presence records which parts of a value the source explicitly set. It tells an explicit zero from an omitted field.
 type presence struct {
 	fields []presentField // of a struct, in the order of the source
 	keys   []presentKey   // of a map
@@ -56,6 +57,9 @@ type reader struct {
 }
 
 func at(node *yaml.Node, err error) error { return &fieldError{line: node.Line, err: err} }
+
+// unaliased returns the node that an alias refers to, and any other node as it is.
+func unaliased(node *yaml.Node) *yaml.Node { return cmp.Or(node.Alias, node) }
 
 // enter follows aliases and bounds what they can expand to.
 func (r *reader) enter(node *yaml.Node) (*yaml.Node, error) {
@@ -106,19 +110,14 @@ func (r *reader) read(node *yaml.Node, p *plan) (*presence, error) {
 	return &presence{node: node}, nil
 }
 
-// pairs calls visit for each entry of a mapping. Keys must be unique scalars. YAML merge keys (<<) are expanded after
-// the explicit keys.
+// pairs visits each entry of a mapping, whose keys must be unique scalars. It expands YAML merge keys (<<) last.
 func (r *reader) pairs(node *yaml.Node, visit func(key, value *yaml.Node) error) error {
 	seen := make(map[string]struct{}, len(node.Content)/2)
 
 	var merged []*yaml.Node
 
 	for i := 0; i+1 < len(node.Content); i += 2 {
-		key, value := node.Content[i], node.Content[i+1]
-
-		if key.Kind == yaml.AliasNode {
-			key = key.Alias
-		}
+		key, value := unaliased(node.Content[i]), node.Content[i+1]
 
 		if key.Kind != yaml.ScalarNode {
 			return at(key, errors.New("a key must be a string"))
@@ -265,8 +264,7 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*presence, error) {
 	return s, nil
 }
 
-// readFreeForm handles values that machinery cannot copy. It checks for non-string keys and reads timestamps as literal
-// strings.
+// readFreeForm handles values that machinery cannot copy. It rejects non-string keys and reads timestamps as strings.
 func (r *reader) readFreeForm(node *yaml.Node) (*presence, error) {
 	if node.Kind != yaml.MappingNode {
 		return nil, at(node, fmt.Errorf("want a map, found %s", describeNode(node)))

@@ -17,15 +17,9 @@ import (
 // Reached returns, in order, the documents that were added or had a field set, even to its existing value. All others
 // are unchanged from the base.
 func (c *Config) Reached() []ID {
-	var ids []ID
+	reached := xslices.Filter(c.docs, func(d *document) bool { return d.base == nil || d.reached })
 
-	for _, d := range c.docs {
-		if d.base == nil || d.reached {
-			ids = append(ids, d.id)
-		}
-	}
-
-	return ids
+	return xslices.Map(reached, func(d *document) ID { return d.id })
 }
 
 // EncodeReached encodes a document listed by Reached, for validation. For the large legacy document, it omits the
@@ -149,12 +143,9 @@ func argumentItems(v reflect.Value) (int, bool) {
 	}
 
 	written, err := argument.MarshalYAML()
-	if err != nil {
-		return 0, false
-	}
 
 	node, ok := written.(*yaml.Node)
-	if !ok || node.Kind != yaml.SequenceNode {
+	if err != nil || !ok || node.Kind != yaml.SequenceNode {
 		return 0, false
 	}
 

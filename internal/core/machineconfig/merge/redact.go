@@ -30,8 +30,7 @@ var (
 	userInfo = regexp.MustCompile(`://[^/@\s]+@`)
 )
 
-// Redactor returns a function that masks the secrets of a machine config, and further values, in other text such as a
-// component's log.
+// Redactor returns a function that masks a machine config's secrets, and further values, in other text such as a log.
 func Redactor(config []byte, values ...string) (func(string) string, error) {
 	provider, err := configloader.NewFromBytes(config)
 	if err != nil {
@@ -48,7 +47,6 @@ func Redactor(config []byte, values ...string) (func(string) string, error) {
 		}
 	}
 
-	// A Replacer uses the first match at each position.
 	replacer := Masker(secrets)
 
 	return func(text string) string { return maskByShape(replacer.Replace(text)) }, nil
@@ -92,7 +90,7 @@ func spellings(value string) []string {
 	return all
 }
 
-// Masker returns a replacer that masks the texts. The longest go first, so that a part does not leave the rest readable.
+// Masker returns a replacer that masks the texts. The longest go first, so that no part leaves the rest readable.
 func Masker(texts []string) *strings.Replacer {
 	slices.SortFunc(texts, func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) })
 

@@ -149,7 +149,7 @@ func (r *remover) removeItem(v reflect.Value, p *plan, tokens []string) bool {
 		return false
 	}
 
-	if len(tokens) <= 1 && (len(tokens) == 0 || r.key == "") {
+	if r.endsAtElement(tokens) {
 		r.rec.removed(i, v.Len())
 
 		shorter := reflect.MakeSlice(p.typ, 0, v.Len()-1)
@@ -163,6 +163,11 @@ func (r *remover) removeItem(v reflect.Value, p *plan, tokens []string) bool {
 	defer r.rec.pop()
 
 	return r.remove(v.Index(i), p.elem, tokens[1:])
+}
+
+// endsAtElement reports whether a list element is itself the target: by its selector, or by the last token.
+func (r *remover) endsAtElement(tokens []string) bool {
+	return len(tokens) == 0 || (len(tokens) == 1 && r.key == "")
 }
 
 // selected finds the element of a list whose field has the printed value.
@@ -308,7 +313,7 @@ func (r *remover) removeAnyItem(list []any, tokens []string) (any, bool) {
 		return list, false
 	}
 
-	if len(tokens) <= 1 && (len(tokens) == 0 || r.key == "") {
+	if r.endsAtElement(tokens) {
 		r.rec.removed(i, len(list))
 
 		return slices.Delete(slices.Clone(list), i, i+1), true

@@ -3,12 +3,11 @@
 package merge
 
 import (
-	"fmt"
+	"errors"
 	"reflect"
 	"strconv"
 )
 
-// listRule defines how a list of objects merges by key.
 type listRule struct {
 	// keys are the fields that identify an element. The first one set in the patch's element is used.
 	keys []string
@@ -98,7 +97,7 @@ func (m *merging) mergeMap(dst, src reflect.Value, p *plan, s *presence, replace
 
 		value := src.MapIndex(key)
 		if !value.IsValid() {
-			return atField(ks.key, fmt.Errorf("the value was not read"))
+			return atField(ks.key, errors.New("the value was not read"))
 		}
 
 		m.rec.push(ks.key)
@@ -193,7 +192,6 @@ func (s *presence) item(i int) *presence {
 	return wholeValue
 }
 
-// find returns the index of the element with the same key as item, or -1.
 func (r *listRule) find(list, item reflect.Value, p *plan) int {
 	sp := p.target()
 

@@ -35,7 +35,6 @@ func (n *secretNode) exempts(text string) bool {
 
 func (n *secretNode) isSecret() bool { return n != nil && n.secret }
 
-// child returns the node of a struct field.
 func (n *secretNode) child(name string) *secretNode {
 	switch {
 	case n == nil:
@@ -47,8 +46,7 @@ func (n *secretNode) child(name string) *secretNode {
 	return n.names[name]
 }
 
-// element returns the node of a map entry, or of a list element if key is "". Entries with credential-like keys are
-// secret in every map.
+// element returns the node of a map entry, or for key "" of a list element. Credential-like keys are secret in any map.
 func (n *secretNode) element(key string) *secretNode {
 	if n != nil {
 		if n == namedLeaf && (key == "kind" || key == "apiVersion") {

@@ -24,8 +24,8 @@ func HasUserInfo(text string) bool {
 		return !strings.ContainsAny(text, " \t\r\n") && !digest.MatchString(text) && hasPassword(text)
 	}
 
-	for rest, found := text, true; found; {
-		if _, rest, found = strings.Cut(rest, "://"); found && hasUser(firstWord(rest)) {
+	for _, rest, found := strings.Cut(text, "://"); found; _, rest, found = strings.Cut(rest, "://") {
+		if hasUser(firstWord(rest)) {
 			return true
 		}
 	}
@@ -66,7 +66,7 @@ func hasPassword(text string) bool {
 
 func authorityOf(text string) string { return cutAtAny(text, "/?#") }
 
-// slashInPassword detects a password with an unescaped character that ends the URL authority early, leaving an invalid port.
+// slashInPassword detects a password with an unescaped character that ends the URL authority in an invalid port.
 func slashInPassword(authority, rest string) bool {
 	name, port, ok := strings.Cut(authority, ":")
 	if !ok || strings.HasPrefix(name, "[") {

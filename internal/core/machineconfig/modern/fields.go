@@ -35,8 +35,7 @@ type field struct {
 	// advice replaces kind and to in messages. spec is a field of the TalosClusterConfig that they recommend first.
 	advice, spec string
 
-	// since is the first contract with the equivalent, if that is older than every supported Talos. Package version knows
-	// the others.
+	// since is the first contract with the equivalent, if it predates every supported Talos. Package version has the rest.
 	since string
 
 	// whole is set for a hint that also stands for the fields below it.

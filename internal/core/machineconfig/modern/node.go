@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -14,12 +15,7 @@ import (
 
 // Mapping returns a YAML mapping of alternating keys and string values.
 func Mapping(pairs ...string) *yaml.Node {
-	node := &yaml.Node{Kind: yaml.MappingNode}
-	for _, text := range pairs {
-		node.Content = append(node.Content, yamlsyntax.Scalar(text))
-	}
-
-	return node
+	return &yaml.Node{Kind: yaml.MappingNode, Content: xslices.Map(pairs, yamlsyntax.Scalar)}
 }
 
 // Set sets the value at a pointer, creates its parents, and returns its key.
@@ -42,7 +38,7 @@ func Set(node *yaml.Node, pointer string, value *yaml.Node) *yaml.Node {
 	return key
 }
 
-// Remove removes the value at a pointer, with the parents that have nothing else. It returns the comments above the removed keys.
+// Remove removes the value at a pointer, and any parent left empty. It returns the comments above the removed keys.
 func Remove(node *yaml.Node, pointer string) (comments string) {
 	name, rest, nested := strings.Cut(pointer[1:], "/")
 
@@ -66,7 +62,7 @@ func isEmpty(node *yaml.Node) bool {
 	return node == nil || (len(node.Content) == 0 && node.Value == "")
 }
 
-// firstSet returns the pointer of the first value at or below a pointer that is not empty, or "". It names no list item.
+// firstSet returns the pointer of the first non-empty value at or below a pointer, or "". It names no list item.
 func firstSet(node *yaml.Node, pointer string) string {
 	if isEmpty(node) {
 		return ""

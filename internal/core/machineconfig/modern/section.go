@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -64,13 +66,7 @@ func idOf(document string) merge.ID {
 }
 
 func (m *Moved) find(document string) *yaml.Node {
-	for _, each := range m.Documents {
-		if each.ID == idOf(document) {
-			return each.Content
-		}
-	}
-
-	return nil
+	return lists.First(m.Documents, func(each Document) bool { return each.ID == idOf(document) }).Content
 }
 
 // document returns the content of a document, which it adds if necessary.
@@ -92,13 +88,9 @@ func (m *Moved) document(document string) *yaml.Node {
 
 // pointers returns everything in the legacy document that belongs to the section.
 func (s Section) pointers() []string {
-	var pointers []string
+	pointers := xslices.Map(s.fields, func(each field) string { return each.from })
 	if s.root != "" {
-		pointers = append(pointers, s.root)
-	}
-
-	for _, each := range s.fields {
-		pointers = append(pointers, each.from)
+		return append([]string{s.root}, pointers...)
 	}
 
 	return pointers
@@ -165,9 +157,8 @@ func (s Section) TakeDeletion(deleted string, out *Moved) error {
 	return fmt.Errorf("Ichor knows no exact equivalent of the deletion of %s", deleted) //nolint:staticcheck // a proper noun
 }
 
-// Guard adds the section's main document to a patch that has deletions. While a config still has the legacy section,
-// the deletions would silently do nothing, and bring back a setting such as Flannel. With the document, Talos rejects
-// that config instead.
+// Guard adds the section's main document to a patch with deletions, so that Talos rejects a config that still has the
+// legacy section. There the deletions would silently do nothing, and bring back a setting such as Flannel.
 func (s Section) Guard(out *Moved) {
 	if len(out.Deletions) > 0 {
 		out.document(s.kind)

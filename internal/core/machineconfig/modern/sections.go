@@ -27,8 +27,7 @@ func DeletesFromControlPlane(kind, pointer string) bool {
 	return kind == flannelKind || (kind == nodeKind && pointer == controlPlaneTaint)
 }
 
-// Sections returns the sections in the order in which they move. That of the Node comes first, because it has fields of
-// machine.kubelet.
+// Sections returns the sections in the order in which they move. The Node's is first: it has fields of machine.kubelet.
 func Sections() []Section { return slices.Concat(kubernetesSections, hostSections) }
 
 // kubernetesSections and hostSections map each legacy setting to its document. Rendering, modernize, convert and the

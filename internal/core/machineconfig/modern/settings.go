@@ -8,6 +8,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/siderolabs/gen/xslices"
+
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
@@ -49,13 +52,7 @@ var Settings = sync.OnceValue(func() []Setting {
 
 // Root returns the pointer of the legacy section whose main document has the kind, or "".
 func Root(kind string) string {
-	for _, section := range Sections() {
-		if section.kind == kind {
-			return section.root
-		}
-	}
-
-	return ""
+	return lists.First(Sections(), func(section Section) bool { return section.kind == kind }).root
 }
 
 // described returns the fields and hints that messages refer to.
@@ -93,12 +90,9 @@ func (s Section) settingsOf(f field) []Setting {
 		since, _ = version.ParseContract(f.since)
 	}
 
-	settings := make([]Setting, len(documents))
-	for i, document := range documents {
-		settings[i] = Setting{Pointer: f.from, Kind: document, Field: f.to, Since: since, Write: write, Combined: s.combined}
-	}
-
-	return settings
+	return xslices.Map(documents, func(document string) Setting {
+		return Setting{Pointer: f.from, Kind: document, Field: f.to, Since: since, Write: write, Combined: s.combined}
+	})
 }
 
 // isReference reports whether a field refers to a Secret or ConfigMap. Only patches have such fields.

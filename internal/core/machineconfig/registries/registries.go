@@ -118,8 +118,7 @@ func Origin(host string) Endpoint {
 	return Endpoint{URL: &url.URL{Scheme: "https", Host: host}}
 }
 
-// MirrorFor returns the name of the mirror that applies to the images of a host. The host's own applies even if it has
-// no endpoints.
+// MirrorFor returns the name of the mirror for the images of a host. The host's own applies even without endpoints.
 func (s Settings) MirrorFor(host string) string {
 	if s.Mirrors[host] != nil {
 		return host

@@ -61,8 +61,7 @@ const (
 	serviceDomain   = "spec.clusterNetwork.serviceDomain"
 )
 
-// kernelDefaultsFlag is set by Talos except in a container, where it cannot set the kernel parameters that the flag
-// requires.
+// kernelDefaultsFlag is set by Talos except in a container, where it cannot set the required kernel parameters.
 const kernelDefaultsFlag = "protect-kernel-defaults"
 
 var errOwnFlag = errors.New("is managed by Talos, and changing it can disconnect or expose the machine: remove it")
@@ -114,8 +113,7 @@ func canonicalFlag(flag string) string {
 	return strings.ReplaceAll(strings.ToLower(strings.TrimLeft(name, "-")), "_", "-")
 }
 
-// arguments holds one component's extra arguments in one document. Its component has the denied flags and checks of
-// that document format.
+// arguments holds a component's extra arguments in one document, with the denied flags and checks of that format.
 type arguments struct {
 	component
 
@@ -141,7 +139,6 @@ func (a arguments) isUsual(flag string) bool {
 	return ok && slices.Equal(a.args.ToMap()[flag], []string{usual})
 }
 
-// argumentsOf returns the extra arguments from legacy and modern documents.
 func argumentsOf(documents []config.Document) []arguments {
 	return xslices.FlatMap(components, func(each component) []arguments { return each.argumentsIn(documents) })
 }
@@ -263,7 +260,7 @@ func (m *Machine) serverArgs(documents []config.Document) []Finding {
 	return findings
 }
 
-// anonymousRequests finds anonymous authentication enabled in the legacy document. Up to config contract v1.13, external
+// anonymousRequests finds anonymous authentication in the legacy document. Up to config contract v1.13, external
 // health checks have no alternative, and RBAC still applies. Machinery rejects the flag in the modern document.
 func anonymousRequests(patch *merge.Patch) []Finding {
 	const flag = "anonymous-auth"

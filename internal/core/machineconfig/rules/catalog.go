@@ -12,8 +12,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 )
 
-// ID identifies one of Ichor's rules. IDs are stable, because users store them in annotations. Talos' own validation
-// has the empty ID.
+// ID identifies one of Ichor's rules, or is empty for Talos' validation. Users store IDs in annotations, so keep them.
 type ID string
 
 // The rules. docs/validation.md describes each one, and a test keeps that page complete.
@@ -92,7 +91,7 @@ const (
 	SeverityNewError
 	// SeverityWarning never blocks a config.
 	SeverityWarning
-	// SeverityOutage is an error for a config that is certain to cause an outage, and a warning if nodes already run the setting.
+	// SeverityOutage is an error for a setting that is certain to cause an outage, and a warning if nodes already run it.
 	SeverityOutage
 	// SeverityInstall is an error for the first config of a machine, and a warning elsewhere.
 	SeverityInstall
@@ -205,7 +204,7 @@ func (p Policy) Blocks(found Finding) bool {
 	return severity == SeverityProtected
 }
 
-// ParseAllowed parses a comma-separated list of rule IDs. It returns the usable IDs, and an error if any is unknown or protected.
+// ParseAllowed parses comma-separated rule IDs. It returns the usable ones, and an error if any is unknown or protected.
 func ParseAllowed(list string) ([]ID, error) {
 	var (
 		allowed []ID

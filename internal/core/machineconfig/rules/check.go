@@ -52,8 +52,7 @@ type Machine struct {
 	KubePrismPort *int32
 	// ControlPlanes returns the desired configs of the cluster's control-plane machines, other than this one.
 	ControlPlanes func() [][]config.Document
-	// SoleControlPlane is set if the cluster is to have one control-plane machine, and SoleMachine if it is to have no
-	// worker either.
+	// SoleControlPlane is set if the cluster is to have one control-plane machine, SoleMachine if also no worker.
 	SoleControlPlane, SoleMachine bool
 	// Namesake returns another machine of the cluster whose Node has the name, or "".
 	Namesake func(nodeName string) string
@@ -79,13 +78,12 @@ func (m *Machine) Check(merged *merge.Config) (findings []Finding, talosWarnings
 		return append(findings, Finding{Err: err}), nil
 	}
 
-	findings = slices.Concat(findings, tag(DuplicateName, duplicates), tag(InstallDisk, m.missingInstallDisk(merged)), controlPlaneOnly(m.ControlPlane, merged))
-
+	findings = slices.Concat(findings, tag(DuplicateName, duplicates), tag(InstallDisk, m.missingInstallDisk(merged)))
 	if !m.ControlPlane {
-		findings = append(findings, legacyVIPs(merged.Documents())...)
+		findings = slices.Concat(findings, controlPlaneOnly(merged), legacyVIPs(merged.Documents()))
 	}
 
-	// Talos would repeat the errors so far with less detail. Its validation is skipped only if the config is certain to be rejected.
+	// Talos' validation would repeat these errors in less detail. It is skipped only if rejection is certain.
 	if m.Exhaustive || !slices.ContainsFunc(findings, m.Policy.Blocks) {
 		rejected := misplaced(cmp.Or(m.Documents, m.Contract), provider.Documents())
 		findings = append(findings, rejected...)

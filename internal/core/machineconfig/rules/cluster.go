@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/google/go-containerregistry/pkg/name"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
@@ -23,10 +24,7 @@ import (
 func (m *Machine) fromCluster(documents []config.Document) []Finding {
 	var findings []Finding
 
-	was := map[string]string{}
-	for _, each := range networksIn(m.Base) {
-		was[each.from] = fmt.Sprint(each.value)
-	}
+	was := xslices.ToMap(networksIn(m.Base), func(each networkSetting) (string, string) { return each.from, fmt.Sprint(each.value) })
 
 	_, modern := merge.Find[*k8s.KubeNetworkConfigV1Alpha1](documents)
 
@@ -57,7 +55,6 @@ func fromClusterError(field string) error {
 	return withRule(ClusterNetwork, fmt.Errorf("comes from %s of the Cluster: set it there and remove it here", field))
 }
 
-// networkSetting is a config value that derives from the Cluster's network settings.
 type networkSetting struct {
 	address
 	value any
@@ -77,11 +74,10 @@ func networksIn(documents []config.Document) []networkSetting {
 	}
 
 	if _, cluster := merge.Legacy(documents); cluster.ClusterNetwork != nil {
-		id := legacyID
 		all = append(all,
-			networkSetting{address{id, "/cluster/network/podSubnets"}, cluster.ClusterNetwork.PodSubnet, podNetworks},
-			networkSetting{address{id, "/cluster/network/serviceSubnets"}, cluster.ClusterNetwork.ServiceSubnet, serviceNetworks},
-			networkSetting{address{id, "/cluster/network/dnsDomain"}, cluster.ClusterNetwork.DNSDomain, serviceDomain},
+			networkSetting{address{legacyID, "/cluster/network/podSubnets"}, cluster.ClusterNetwork.PodSubnet, podNetworks},
+			networkSetting{address{legacyID, "/cluster/network/serviceSubnets"}, cluster.ClusterNetwork.ServiceSubnet, serviceNetworks},
+			networkSetting{address{legacyID, "/cluster/network/dnsDomain"}, cluster.ClusterNetwork.DNSDomain, serviceDomain},
 		)
 	}
 
@@ -162,8 +158,7 @@ func legacyImages(documents []config.Document) []componentImage {
 
 var errImage = errors.New("is not a valid image reference, so the component would not start: write it as registry.example.com/folder/name:tag")
 
-// checkImage rejects an invalid image reference or a Kubernetes version other than the Machine's. Tags that are not
-// versions are allowed.
+// checkImage rejects an invalid image reference or another Kubernetes version than the Machine's. Other tags pass.
 func (m *Machine) checkImage(each componentImage) error {
 	if each.image == "" {
 		return nil

@@ -16,7 +16,6 @@ import (
 // minServiceHostBits leaves room for the tenth address of the service subnet, which Talos gives to the cluster DNS.
 const minServiceHostBits = 4
 
-// clusterSubnets are the subnets of a config, with their locations.
 type clusterSubnets struct {
 	pods, services     []netip.Prefix
 	podsAt, servicesAt address
@@ -52,17 +51,15 @@ func parsePrefixes(values []string) []netip.Prefix {
 	return prefixes
 }
 
-// unusableSubnets finds pod and service subnets with which a cluster cannot work. They cannot be changed once it exists.
+// unusableSubnets finds pod and service subnets with which a cluster cannot work. They are fixed once it exists.
 func (m *Machine) unusableSubnets(documents []config.Document) []Finding {
 	var findings []Finding
 
 	subnets := clusterSubnetsOf(documents)
 
 	add := func(at address, field string, enforced bool, format string, args ...any) {
-		found := findingf(at.id, at.pointer, format, args...)
-		found.Advice = "change " + field + " of the Cluster before it is created"
-		found.Enforced = enforced
-		findings = append(findings, found)
+		found := at.findingf(format, args...).enforcedIf(enforced)
+		findings = append(findings, found.withAdvice("change "+field+" of the Cluster before it is created"))
 	}
 
 	for _, services := range subnets.services {
@@ -98,13 +95,10 @@ func (m *Machine) unusableSubnets(documents []config.Document) []Finding {
 	return findings
 }
 
-// nodeMask returns the prefix length of one node's part of the pod subnet, and whether the controller manager allocates
-// those parts.
+// nodeMask returns the prefix length of a node's part of the pod subnet, and whether the controller manager assigns it.
 func nodeMask(documents []config.Document, pods netip.Prefix) (mask int, allocates bool) {
-	document, ok := merge.Find[*k8s.KubeNetworkConfigV1Alpha1](documents)
-	if !ok {
-		document = &k8s.KubeNetworkConfigV1Alpha1{}
-	}
+	document, _ := merge.Find[*k8s.KubeNetworkConfigV1Alpha1](documents)
+	document = orEmpty(document)
 
 	mask = document.NodeCIDRMaskSizeIPv4()
 	family := "ipv4"

@@ -9,13 +9,14 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/cri"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// The tables of containerd's CRI plugins. Version 3 of its config has moved most settings from the first to the other two.
+// The tables of containerd's CRI plugins. Version 3 of its config moved most settings from the first to the other two.
 const (
 	criServer  = "io.containerd.grpc.v1.cri"
 	criImages  = "io.containerd.cri.v1.images"
@@ -27,14 +28,13 @@ var criServerSettings = []string{
 	"disable_tcp_service", "enable_tls_streaming", "stream_idle_timeout", "stream_server_address", "stream_server_port", "x509_key_pair_streaming",
 }
 
-// containerdPart is a part of containerd's config.
 type containerdPart struct {
 	address
 
 	content string
 }
 
-// badContainerdParts finds what keeps the parts of containerd's config from taking effect. Invalid TOML is reported elsewhere.
+// badContainerdParts finds what makes parts of containerd's config ineffective. Invalid TOML is reported elsewhere.
 func (m *Machine) badContainerdParts(documents []config.Document) []Finding {
 	var parts []containerdPart
 
@@ -52,15 +52,10 @@ func (m *Machine) badContainerdParts(documents []config.Document) []Finding {
 		parts = append(parts, containerdPart{address{merge.IDOf(document), "/content"}, document.CustomizationContent})
 	}
 
-	for _, part := range parts {
-		findings = append(findings, part.findings()...)
-	}
-
-	return findings
+	return append(findings, xslices.FlatMap(parts, containerdPart.findings)...)
 }
 
-// repeatedCustomization does not merge the entries, because that would change containerd on the nodes that run Talos
-// 1.14 with them.
+// repeatedCustomization does not merge the entries: that would change containerd on Talos 1.14 nodes that have them.
 func (m *Machine) repeatedCustomization(files []containerdPart) []Finding {
 	if len(files) < 2 {
 		return nil
@@ -73,16 +68,12 @@ func (m *Machine) repeatedCustomization(files []containerdPart) []Finding {
 		consequence = "Talos does not finish booting: write all settings in one entry, or use a CRICustomizationConfig for each from Talos 1.14 on"
 	}
 
-	var findings []Finding
-
-	for _, file := range files[1:] {
-		found := findingf(file.id, file.pointer, "is a second entry for %s, and %s", criCustomization, consequence)
-		found.Enforced = bootFails
+	return xslices.Map(files[1:], func(file containerdPart) Finding {
+		found := file.findingf("is a second entry for %s, and %s", criCustomization, consequence)
 		found.twin = files[0].address
-		findings = append(findings, found)
-	}
 
-	return findings
+		return found.enforcedIf(bootFails)
+	})
 }
 
 func (p containerdPart) findings() []Finding {
@@ -100,7 +91,7 @@ func (p containerdPart) findings() []Finding {
 
 	moved := slices.DeleteFunc(slices.Sorted(maps.Keys(parsed.Plugins[criServer])), func(key string) bool { return slices.Contains(criServerSettings, key) })
 	if len(moved) > 0 {
-		findings = append(findings, findingf(p.id, p.pointer, "sets %s under plugins.%q, where containerd 2 ignores it: move it to plugins.%q or plugins.%q",
+		findings = append(findings, p.findingf("sets %s under plugins.%q, where containerd 2 ignores it: move it to plugins.%q or plugins.%q",
 			strings.Join(moved, ", "), criServer, criImages, criRuntime))
 	}
 
@@ -108,10 +99,9 @@ func (p containerdPart) findings() []Finding {
 	mirrors, _ := registry["mirrors"].(map[string]any)
 
 	if len(mirrors) > 0 {
-		found := findingf(p.id, p.pointer, "sets registry.mirrors, which containerd rejects next to the config_path of Talos, so no pod starts: "+
+		found := p.findingf("sets registry.mirrors, which containerd rejects next to the config_path of Talos, so no pod starts: " +
 			"use spec.registries of the TalosClusterConfig")
-		found.Enforced = registry["config_path"] != ""
-		findings = append(findings, found)
+		findings = append(findings, found.enforcedIf(registry["config_path"] != ""))
 	}
 
 	return findings

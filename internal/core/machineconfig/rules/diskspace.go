@@ -31,8 +31,7 @@ func (m *Machine) noDiskSpace(documents []config.Document) []Finding {
 		if provisioning := partitionOf(document); provisioning != nil && onSystemDisk(provisioning.DiskSelector().ValueOrZero(), documents) {
 			found := findingf(merge.IDOf(document), "/provisioning/diskSelector", "selects the system disk, which EPHEMERAL fills at the first boot: "+
 				"before the install, set provisioning.maxSize in a VolumeConfig for EPHEMERAL, or select another disk")
-			found.Enforced = true
-			findings = append(findings, found)
+			findings = append(findings, found.enforcedIf(true))
 		}
 	}
 

@@ -5,8 +5,7 @@
 //
 // To add a rule, give it an ID and a severity in catalog.go, write a function that returns Findings, call it from
 // check.go (merged configs) or patch.go (single patches), and describe it in docs/validation.md. A rule that rejects
-// something that a released version accepted must use SeverityNewError. Most rules are tested through
-// machineconfig.Render.
+// what a released version accepted must use SeverityNewError. Most rules are tested through machineconfig.Render.
 //
 // The package is pure. The renderer and the CLI import it.
 package rules

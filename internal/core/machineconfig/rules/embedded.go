@@ -28,7 +28,6 @@ type embedded struct {
 	check    func(map[string]any) []fieldProblem
 }
 
-// fieldProblem is an error in an embedded config.
 type fieldProblem struct {
 	// field is a JSON Pointer within the config, or "" if unknown.
 	field string
@@ -38,8 +37,7 @@ type fieldProblem struct {
 // podSecurity is the only admission plugin that Talos configures, and the only one that is validated here.
 const podSecurity = "PodSecurity"
 
-// invalidEmbeddedConfigs finds embedded configs that their components would reject. It skips those that are unchanged
-// from the base.
+// invalidEmbeddedConfigs finds embedded configs that differ from the base and that their components would reject.
 func (m *Machine) invalidEmbeddedConfigs(documents []config.Document) []Finding {
 	present := embeddedIn(documents)
 	if len(present) == 0 {
@@ -71,7 +69,6 @@ func (m *Machine) invalidEmbeddedConfigs(documents []config.Document) []Finding 
 	return append(findings, duplicateAuthorizers(documents)...)
 }
 
-// embeddedIn lists the embedded configs that are checked.
 func embeddedIn(documents []config.Document) []embedded {
 	var all []embedded
 
@@ -110,7 +107,8 @@ func embeddedIn(documents []config.Document) []embedded {
 }
 
 func addLegacy(document *v1alpha1.Config, kubelet func(map[string]any) []fieldProblem, add func(string, map[string]any, func(map[string]any) []fieldProblem)) {
-	machine, cluster := orEmpty(document.MachineConfig), orEmpty(document.ClusterConfig)
+	machine := orEmpty(document.MachineConfig)
+	cluster := orEmpty(document.ClusterConfig)
 	server := orEmpty(cluster.APIServerConfig)
 
 	add("/machine/kubelet/extraConfig", orEmpty(machine.MachineKubelet).KubeletExtraConfig.Object, kubelet)

@@ -148,8 +148,7 @@ func ownIssuers(documents []config.Document) []string {
 	return issuers
 }
 
-// checkAuthorizerWebhook runs the API server's startup validation, except on the kubeconfig file, which exists only on
-// the node.
+// checkAuthorizerWebhook runs the API server's startup validation, except on the kubeconfig file, which is on the node.
 func checkAuthorizerWebhook(object map[string]any) []fieldProblem {
 	webhook, problems := decodeEmbedded[apiserverv1.WebhookConfiguration](object)
 	if webhook == nil {

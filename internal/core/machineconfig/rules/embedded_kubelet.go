@@ -66,7 +66,6 @@ func kubeletCheck(documents []config.Document) func(map[string]any) []fieldProbl
 	}
 }
 
-// oneOf rejects a non-empty value that is not in allowed.
 func oneOf(field, value string, allowed ...string) []fieldProblem {
 	if value == "" || slices.Contains(allowed, value) {
 		return nil
@@ -100,7 +99,6 @@ func kubeletPolicies(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 	return problems
 }
 
-// inRange rejects a non-nil value outside the inclusive range.
 func inRange[N int32 | int64](field string, value *N, least, most N) []fieldProblem {
 	if value == nil || (*value >= least && *value <= most) {
 		return nil
@@ -109,7 +107,6 @@ func inRange[N int32 | int64](field string, value *N, least, most N) []fieldProb
 	return []fieldProblem{{field, fmt.Errorf("is %d: set a number from %d to %d", *value, least, most)}}
 }
 
-// atLeast rejects a non-nil value below the minimum.
 func atLeast[N int32 | int64](field string, value *N, least N) []fieldProblem {
 	if value == nil || *value >= least {
 		return nil
@@ -248,11 +245,7 @@ func checkReclaim(value string) error {
 }
 
 func checkQuantity(field, value string) []fieldProblem {
-	if value == "" {
-		return nil
-	}
-
-	if quantity, err := resource.ParseQuantity(value); err != nil || quantity.Sign() < 0 {
+	if quantity, err := resource.ParseQuantity(value); value != "" && (err != nil || quantity.Sign() < 0) {
 		return []fieldProblem{{field, fmt.Errorf("is %q: set a quantity such as 500Mi", value)}}
 	}
 

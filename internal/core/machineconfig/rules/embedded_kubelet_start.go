@@ -195,7 +195,10 @@ func kubeletManagers(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 	var problems []fieldProblem
 
-	if !ptr.Deref(c.CgroupsPerQOS, true) && !slices.Equal(c.EnforceNodeAllocatable, []string{"none"}) && (c.EnforceNodeAllocatable == nil || len(c.EnforceNodeAllocatable) > 0) {
+	// The kubelet enforces pods by default, but nothing with an empty list.
+	enforcesNothing := slices.Equal(c.EnforceNodeAllocatable, []string{"none"}) ||
+		(c.EnforceNodeAllocatable != nil && len(c.EnforceNodeAllocatable) == 0)
+	if !ptr.Deref(c.CgroupsPerQOS, true) && !enforcesNothing {
 		problems = append(problems, fieldProblem{"/cgroupsPerQOS", errors.New("can be false only with enforceNodeAllocatable: [none]")})
 	}
 

@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -14,6 +15,7 @@ import (
 	componentbasev1alpha1 "k8s.io/component-base/config/v1alpha1"
 	kubeproxyv1alpha1 "k8s.io/kube-proxy/config/v1alpha1"
 	schedulerv1 "k8s.io/kube-scheduler/config/v1"
+	"k8s.io/utils/ptr"
 )
 
 // checkScheduler reimplements the scheduler's static startup checks, which no Kubernetes library exports.
@@ -32,8 +34,9 @@ func checkScheduler(object map[string]any) []fieldProblem {
 		leaderElection(configuration.LeaderElection),
 	)
 
-	if first, last := configuration.PodInitialBackoffSeconds, configuration.PodMaxBackoffSeconds; first != nil && last != nil && *last < *first {
-		problems = append(problems, fieldProblem{"/podMaxBackoffSeconds", fmt.Errorf("is less than podInitialBackoffSeconds, which is %d", *first)})
+	initial := configuration.PodInitialBackoffSeconds
+	if longest := configuration.PodMaxBackoffSeconds; initial != nil && longest != nil && *longest < *initial {
+		problems = append(problems, fieldProblem{"/podMaxBackoffSeconds", fmt.Errorf("is less than podInitialBackoffSeconds, which is %d", *initial)})
 	}
 
 	for i, extender := range configuration.Extenders {
@@ -58,17 +61,14 @@ func schedulerProfiles(profiles []schedulerv1.KubeSchedulerProfile) []fieldProbl
 		at := fmt.Sprintf("/profiles/%d", i)
 		problems = append(problems, inRange(at+"/percentageOfNodesToScore", profile.PercentageOfNodesToScore, 0, 100)...)
 
-		name := "default-scheduler"
-
-		switch {
-		case profile.SchedulerName != nil && *profile.SchedulerName != "":
-			name = *profile.SchedulerName
-		case len(profiles) > 1:
+		name := ptr.Deref(profile.SchedulerName, "")
+		if name == "" && len(profiles) > 1 {
 			problems = append(problems, fieldProblem{at + "/schedulerName", errors.New("must be set when there are several profiles")})
 
 			continue
 		}
 
+		name = cmp.Or(name, "default-scheduler")
 		if names[name] {
 			problems = append(problems, fieldProblem{at + "/schedulerName", fmt.Errorf("is %s as in another profile: pods choose a profile by this name", name)})
 		}
@@ -79,8 +79,7 @@ func schedulerProfiles(profiles []schedulerv1.KubeSchedulerProfile) []fieldProbl
 	return problems
 }
 
-// leaderElection requires retryPeriod < renewDeadline < leaseDuration. It skips unset values, whose defaults are
-// mutually consistent.
+// leaderElection requires retryPeriod < renewDeadline < leaseDuration. It skips unset values, whose defaults agree.
 func leaderElection(election componentbasev1alpha1.LeaderElectionConfiguration) []fieldProblem {
 	lease := election.LeaseDuration.Duration
 	renew := election.RenewDeadline.Duration
@@ -143,11 +142,7 @@ func cidr(field, text string) []fieldProblem {
 }
 
 func listenAddress(field, text string) []fieldProblem {
-	if text == "" {
-		return nil
-	}
-
-	if host, _, err := net.SplitHostPort(text); err == nil && isIP(host) {
+	if host, _, err := net.SplitHostPort(text); text == "" || (err == nil && isIP(host)) {
 		return nil
 	}
 

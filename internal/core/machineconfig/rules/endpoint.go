@@ -125,7 +125,6 @@ func (m *Machine) lostNamedVIP(documents []config.Document) []Finding {
 	return findings
 }
 
-// listenPort returns the API server's port and the field that sets it.
 func listenPort(documents []config.Document) (address, int) {
 	if at, values := flagOf(documents, apiServerComponent, "secure-port"); len(values) > 0 {
 		if port, err := strconv.Atoi(values[len(values)-1]); err == nil {
@@ -140,7 +139,7 @@ func listenPort(documents []config.Document) (address, int) {
 	return address{legacyID, "/cluster/controlPlane/localAPIServerPort"}, APIServerPort(documents)
 }
 
-// servesEndpoint reports whether the endpoint is an address of the node itself, so that no load balancer translates its port.
+// servesEndpoint reports whether the endpoint is the node's own address, so that no load balancer translates its port.
 func (m *Machine) servesEndpoint(documents []config.Document) bool {
 	host, isIP := hostIP(m.Endpoint)
 
@@ -153,11 +152,10 @@ func (m *Machine) wrongAPIPort(documents []config.Document) []Finding {
 		return nil
 	}
 
-	found := findingf(at.id, at.pointer, "the Cluster's endpoint %s is an address of this machine, but the API server does not listen on its port", m.Endpoint)
+	found := at.findingf("the Cluster's endpoint %s is an address of this machine, but the API server does not listen on its port", m.Endpoint)
 	found.Advice = fmt.Sprintf("use port %d here, or port %d in the endpoint", m.Endpoint.Port, port)
-	found.Enforced = true
 
-	return []Finding{found}
+	return []Finding{found.enforcedIf(true)}
 }
 
 // movedAPIPort only warns, because a load balancer may already forward to both ports.
@@ -169,6 +167,6 @@ func (m *Machine) movedAPIPort(documents []config.Document) []Finding {
 		return nil
 	}
 
-	return []Finding{findingf(at.id, at.pointer, "moves the API server from port %d to %d: first make the Cluster's endpoint %s forward to the new port",
+	return []Finding{at.findingf("moves the API server from port %d to %d: first make the Cluster's endpoint %s forward to the new port",
 		running, port, m.Endpoint)}
 }

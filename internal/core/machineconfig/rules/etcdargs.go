@@ -26,24 +26,16 @@ var errAdvertised = errors.New("would make every etcd member with this patch adv
 func checkUnsafeEtcdFlag(flag string, values []string) error {
 	is := func(value string) bool { return slices.Contains(values, value) }
 
-	if slices.Contains(managedBefore114, flag) {
+	switch {
+	case slices.Contains(managedBefore114, flag):
 		return errOwnEtcdFlag
-	}
-
-	switch flag {
-	case noFsyncFlag:
-		if !is("false") {
-			return withRule(DataLoss, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
-		}
-	case quorumCheckFlag:
-		if !is("true") {
-			return withRule(DataLoss, errors.New("allows membership changes that break etcd quorum: remove it"))
-		}
-	case "pre-vote":
-		if !is("true") {
-			return withRule(RiskyFlag, errors.New("allows a partitioned member to disrupt the cluster when it reconnects: remove it"))
-		}
-	case "initial-advertise-peer-urls", "advertise-client-urls":
+	case flag == noFsyncFlag && !is("false"):
+		return withRule(DataLoss, errors.New("can lose committed etcd writes, and with them the cluster, when a machine stops: remove it"))
+	case flag == quorumCheckFlag && !is("true"):
+		return withRule(DataLoss, errors.New("allows membership changes that break etcd quorum: remove it"))
+	case flag == "pre-vote" && !is("true"):
+		return withRule(RiskyFlag, errors.New("allows a partitioned member to disrupt the cluster when it reconnects: remove it"))
+	case flag == "initial-advertise-peer-urls", flag == "advertise-client-urls":
 		return errAdvertised
 	}
 
@@ -98,7 +90,6 @@ func etcdArgsOf(documents []config.Document) map[string][]string {
 	return etcdComponent.legacy(merge.Legacy(documents)).ToMap()
 }
 
-// etcdImageOf returns the custom etcd image, or "".
 func etcdImageOf(documents []config.Document) string {
 	_, cluster := merge.Legacy(documents)
 

@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
+	xmaps "github.com/siderolabs/gen/maps"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	"github.com/maesh-dev/ichor/internal/core/text/suggest"
 )
 
-// etcdValue describes and validates the values of an etcd flag.
 type etcdValue struct {
 	words string
 	fits  func(string) bool
@@ -43,13 +43,11 @@ var (
 
 const wholeWithoutUnit = "a whole number without unit"
 
-// etcdOneOf describes a flag with a fixed set of values.
 func etcdOneOf(words ...string) etcdValue {
 	return etcdValue{"one of " + strings.Join(words, ", "), func(value string) bool { return slices.Contains(words, value) }}
 }
 
-// areOrigins reports whether value is "*" or a list of CORS origins. etcd parses origins like addresses, so each needs
-// a port.
+// areOrigins reports whether value is "*" or a list of CORS origins. etcd parses them as addresses, which need a port.
 func areOrigins(value string) bool {
 	return value == "*" || !slices.ContainsFunc(strings.Split(value, ","), func(origin string) bool { return !isOrigin(origin) })
 }
@@ -252,9 +250,7 @@ func checkEtcdFlag(flag string, values []string, running string) error {
 }
 
 func unknownEtcdFlag(flag, running string) error {
-	names := slices.Sorted(maps.Keys(etcdFlags))
-
-	if near := suggest.Nearest(flag, names); near != "" {
+	if near := suggest.Nearest(flag, slices.Sorted(maps.Keys(etcdFlags))); near != "" {
 		return fmt.Errorf("etcd %s has no such flag, and would not start: did you mean %s?", running, near)
 	}
 
@@ -280,10 +276,5 @@ func EtcdFlags() []string {
 
 // EtcdRefuses reports, for each user-settable flag, whether the value is rejected.
 func EtcdRefuses(value string) map[string]bool {
-	refuses := map[string]bool{}
-	for flag, takes := range etcdFlags {
-		refuses[flag] = !takes.fits(value)
-	}
-
-	return refuses
+	return xmaps.Map(etcdFlags, func(flag string, takes etcdValue) (string, bool) { return flag, !takes.fits(value) })
 }

@@ -61,7 +61,6 @@ func checkGateNotSetByFlag(args map[string][]string) error {
 
 var etcdTag = regexp.MustCompile(`^v?3\.([0-9]{1,3})\.`)
 
-// etcdMinor returns the minor version in an etcd image tag.
 func etcdMinor(image string) (minor int, ok bool) {
 	_, tag, _ := strings.Cut(image[strings.LastIndex(image, "/")+1:], ":")
 
@@ -94,13 +93,11 @@ func (m *Machine) etcdVersion(image string) string {
 
 // checkEtcdImage rejects an etcd image that would not start with the flags that the machine's Talos sets.
 func (m *Machine) checkEtcdImage(image string) error {
-	minor, known := etcdMinor(image)
-
-	if !known {
-		return nil
+	if minor, known := etcdMinor(image); known {
+		return version.CheckEtcd(m.Talos, minor)
 	}
 
-	return version.CheckEtcd(m.Talos, minor)
+	return nil
 }
 
 // etcdNotices finds flags that work now but would stop etcd from starting after a Talos upgrade.

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/google/cel-go/cel"
+	"github.com/siderolabs/gen/xslices"
 	talos "github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -112,14 +113,10 @@ func badExpressions(document config.Document, budget *int) []Finding {
 	return findings
 }
 
-// neverMatchingSelectors finds selectors in a merged config that can never match. Talos reports other expression errors.
+// neverMatchingSelectors finds selectors in a merged config that never match. Talos reports other expression errors.
 func neverMatchingSelectors(documents []config.Document) []Finding {
-	var findings []Finding
-
 	budget := ExpressionBudget
-	for _, document := range documents {
-		findings = append(findings, badExpressions(document, &budget)...)
-	}
+	findings := xslices.FlatMap(documents, func(document config.Document) []Finding { return badExpressions(document, &budget) })
 
 	return slices.DeleteFunc(findings, func(found Finding) bool { return !errors.Is(found.Err, expression.ErrNeverTrue) })
 }

@@ -18,8 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// fileCheckedAloneMinor is the version of Kubernetes from which the kubelet checks the gates of its config file before
-// flags override them.
+// From Kubernetes fileCheckedAloneMinor on, the kubelet checks its config file's gates before flags override them.
 const fileCheckedAloneMinor = 32
 
 //go:embed featuregates.txt

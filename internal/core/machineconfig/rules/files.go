@@ -46,8 +46,7 @@ func badFiles(merged *merge.Config) []Finding {
 	return findings
 }
 
-// checkFilePath rejects paths that would replace the machine's config, its secrets or etcd's data, and paths that are
-// not canonical.
+// checkFilePath rejects paths that are not canonical, or would replace the machine's config, secrets or etcd data.
 func checkFilePath(name string) error {
 	owned, reserved := reservedPath(name)
 

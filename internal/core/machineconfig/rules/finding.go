@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/talos/pkg/machinery/config/config"
+
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
@@ -29,7 +31,6 @@ type Finding struct {
 	twin address
 }
 
-// address locates a field in a config.
 type address struct {
 	id      merge.ID
 	pointer string
@@ -70,6 +71,31 @@ func (f Finding) Detail() error {
 
 func findingf(document merge.ID, field, format string, args ...any) Finding {
 	return Finding{Document: document, Field: field, Err: fmt.Errorf(format, args...)}
+}
+
+// findingf returns a finding for the value at the address.
+func (a address) findingf(format string, args ...any) Finding {
+	return findingf(a.id, a.pointer, format, args...)
+}
+
+func (f Finding) enforcedIf(enforced bool) Finding {
+	f.Enforced = enforced
+
+	return f
+}
+
+func (f Finding) withAdvice(advice string) Finding {
+	f.Advice = advice
+
+	return f
+}
+
+func hasKind(documents []config.Document, kind string) bool {
+	return slices.ContainsFunc(documents, func(each config.Document) bool { return each.Kind() == kind })
+}
+
+func hasDocument(documents []config.Document, id merge.ID) bool {
+	return slices.ContainsFunc(documents, func(each config.Document) bool { return merge.IDOf(each) == id })
 }
 
 // ruleError assigns an error to a different rule than the other findings of its check.

@@ -26,13 +26,12 @@ const (
 	bgpPort             = 179
 )
 
-// neededPort is a port on which a node must accept connections.
 type neededPort struct {
 	protocol nethelpers.Protocol
 	port     int
 	user     string
 
-	// certain is false if the traffic may arrive through KubeSpan or from the node itself, which the firewall does not filter.
+	// certain is false if the traffic may arrive through KubeSpan or from the node itself, and so bypass the firewall.
 	certain bool
 }
 
@@ -90,10 +89,8 @@ func (m *Machine) portsClosedByRules(documents []config.Document) []Finding {
 
 func (p neededPort) closedBy(document config.Document, advice string) Finding {
 	found := findingf(merge.IDOf(document), "/ingress", "blocks %s port %d, which %s needs", p.protocol, p.port, p.user)
-	found.Advice = advice
-	found.Enforced = p.certain
 
-	return found
+	return found.withAdvice(advice).enforcedIf(p.certain)
 }
 
 func (m *Machine) neededPorts(documents []config.Document, flannel *k8s.KubeFlannelCNIConfigV1Alpha1) []neededPort {

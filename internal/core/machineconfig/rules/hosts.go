@@ -33,7 +33,6 @@ var hostName = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9_-]*[A-Za-z0-9_])?(\.
 // objects share this rule.
 func IsHost(text string) bool { return isHost(strings.TrimPrefix(text, "*.")) }
 
-// isHost reports whether host is a hostname or an IP address.
 func isHost(host string) bool {
 	return isIP(host) || (len(host) <= 253 && hostName.MatchString(host))
 }

@@ -28,10 +28,9 @@ func (m *Machine) retaggedDigests(documents []config.Document) []Finding {
 
 		// staleDigests checks the Kubernetes components.
 		if digest != "" && tag != "" && retagged && !image.kubernetes {
-			found := findingf(image.id, image.pointer, "changes its tag to %s but keeps its digest, which still selects the old image: "+
+			found := image.findingf("changes its tag to %s but keeps its digest, which still selects the old image: "+
 				"use the digest of that tag, or remove the digest", tag)
-			found.Enforced = true
-			findings = append(findings, found)
+			findings = append(findings, found.enforcedIf(true))
 		}
 	}
 
@@ -61,7 +60,7 @@ func (m *Machine) unconfiguredExtensions(documents []config.Document) []Finding 
 		service, waits := waitingServices[path.Base(extension)]
 		needed := merge.ID{Kind: extensions.ServiceConfigKind, Name: service}
 
-		if waits && !slices.ContainsFunc(documents, func(each config.Document) bool { return merge.IDOf(each) == needed }) {
+		if waits && !hasDocument(documents, needed) {
 			findings = append(findings, findingf(needed, "", "is missing, so the service of extension %s waits for it, and Talos reboots "+
 				"the node when its boot times out: add the document with a patch, or remove the extension from the schematic", extension))
 		}

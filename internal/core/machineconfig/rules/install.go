@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/network"
@@ -17,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// InstallFindings applies the rules of SeverityInstall. Try mode does not protect a first install, which also erases the disk.
+// InstallFindings applies the SeverityInstall rules. Try mode cannot protect a first install, which erases the disk.
 func (m *Machine) InstallFindings(documents []config.Document) []Finding {
 	findings := slices.Concat(
 		tag(NoAddress, m.noAddress(documents)),
@@ -57,7 +58,7 @@ func ConfiguresIP(kernelArgs []string) bool {
 func (m *Machine) noAddress(documents []config.Document) []Finding {
 	machine, _ := merge.Legacy(documents)
 	byKernel := ConfiguresIP(orEmpty(machine.MachineInstall).InstallExtraKernelArgs)
-	devices := slices.DeleteFunc(slices.Clone(legacyDevices(documents)), func(device *v1alpha1.Device) bool { return !isUplink(device) })
+	devices := xslices.Filter(legacyDevices(documents), isUplink)
 
 	if m.Addressing == AddressedElsewhere || byKernel || slices.ContainsFunc(documents, givesAddress) || slices.ContainsFunc(devices, hasAddress) {
 		return nil
@@ -78,8 +79,7 @@ func (m *Machine) noAddress(documents []config.Document) []Finding {
 				"turns off Talos' default DHCP on this link, and gives it no address: set dhcp: true or addresses, unless the machine uses another link")
 
 			// Other links keep their DHCP, but a virtual IP belongs on the link that the machine uses.
-			found.Enforced = certain && device.DeviceVIPConfig != nil
-			findings = append(findings, found)
+			findings = append(findings, found.enforcedIf(certain && device.DeviceVIPConfig != nil))
 		}
 	}
 
@@ -138,10 +138,9 @@ func (m *Machine) sharedHostname(documents []config.Document) []Finding {
 	}
 
 	at, _ := staticHostname(documents)
-	found := findingf(at.id, at.pointer, "%s is also the hostname of %s, so both machines would share one Node: give each its own", name, other)
-	found.Enforced = true
+	found := at.findingf("%s is also the hostname of %s, so both machines would share one Node: give each its own", name, other)
 
-	return []Finding{found}
+	return []Finding{found.enforcedIf(true)}
 }
 
 func staticHostname(documents []config.Document) (address, string) {
@@ -178,7 +177,7 @@ func RegistersWithFQDN(documents []config.Document) bool {
 	return ok && node.RegisterWithFQDN()
 }
 
-// installExtensions finds the field with which Talos once installed system extensions. Only Talos' validation still reads it.
+// installExtensions finds the field that once installed system extensions. Only Talos' validation still reads it.
 func installExtensions(documents []config.Document) []Finding {
 	if machine, _ := merge.Legacy(documents); len(orEmpty(machine.MachineInstall).InstallExtensions) == 0 {
 		return nil

@@ -73,7 +73,7 @@ func (m *Machine) droppedIssuer(documents []config.Document) []Finding {
 	if m.Running != nil {
 		running := tokenSettingsOf(m.Running)
 
-		// Deleting a patch is the way back from a harmful one. A new endpoint changes the defaults, but is never applied to a node.
+		// Deleting a patch is the way back from a harmful one. A new endpoint changes the defaults, but never reaches a node.
 		restoresDefaults := len(desired.rejects(defaults, false)) == 0 && len(defaults.rejects(desired, false)) == 0
 
 		if findings := desired.rejects(running, !restoresDefaults); len(findings) > 0 {
@@ -92,16 +92,14 @@ func (s tokenSettings) rejects(earlier tokenSettings, enforced bool) []Finding {
 
 	switch {
 	case !slices.Contains(s.issuers, earlier.issuers[0]):
-		found = findingf(s.issuersAt.id, s.issuersAt.pointer, effect+"issuer")
+		found = s.issuersAt.findingf(effect + "issuer")
 		found.Advice = "on a running cluster, also list the previous issuer, which by default is the endpoint's URL"
 	case !slices.ContainsFunc(earlier.audiences, func(audience string) bool { return slices.Contains(s.audiences, audience) }):
-		found = findingf(s.audiencesAt.id, s.audiencesAt.pointer, effect+"audience")
+		found = s.audiencesAt.findingf(effect + "audience")
 		found.Advice = "on a running cluster, also list the previous audience, which by default is the endpoint's URL"
 	default:
 		return nil
 	}
 
-	found.Enforced = enforced
-
-	return []Finding{found}
+	return []Finding{found.enforcedIf(enforced)}
 }

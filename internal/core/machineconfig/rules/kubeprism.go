@@ -42,7 +42,7 @@ func (m *Machine) lostKubePrism(documents []config.Document) []Finding {
 	enforced := m.inFiles()
 
 	if running != 0 && running != desired {
-		// Deleting a patch is the way back from a harmful one. Leaving the default port is an edit of the TalosClusterConfig instead.
+		// Deleting a patch is the way back from a harmful one. To leave the default port, edit the TalosClusterConfig.
 		restores := desired == unpatched && running != constants.DefaultKubePrismPort
 		previous = running
 		enforced = !restores

@@ -53,13 +53,11 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 		return []Finding{{Document: legacyID, Err: err}}
 	}
 
-	var present []modern.Setting
+	present := xslices.Filter(movedSettings(), func(row modern.Setting) bool {
+		_, isRefused := refused[row.Kind]
 
-	for _, row := range movedSettings() {
-		if _, ok := refused[row.Kind]; ok && isSet(settings, row.Pointer) {
-			present = append(present, row)
-		}
-	}
+		return isRefused && isSet(settings, row.Pointer)
+	})
 
 	var findings []Finding
 
@@ -95,12 +93,8 @@ func misplacedFinding(row modern.Setting, contract version.Contract, document me
 // MovedField returns the new location of a legacy field that was written under its old name in a modern document of the
 // kind. It returns "" if none is known.
 func MovedField(kind string, tokens []string) string {
-	if len(tokens) != 1 {
-		return ""
-	}
-
 	for _, row := range movedSettings() {
-		if row.Kind == kind && strings.HasSuffix(row.Pointer, "/"+tokens[0]) {
+		if len(tokens) == 1 && row.Kind == kind && strings.HasSuffix(row.Pointer, "/"+tokens[0]) {
 			return row.Write
 		}
 	}

@@ -141,7 +141,6 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 	}
 }
 
-// variables finds invalid environment variable names.
 func (s *valueChecker) variables(document config.Document) {
 	checkField := func(pointer string, env map[string]string, right func(string) bool) {
 		for _, name := range slices.Sorted(maps.Keys(env)) {

@@ -15,7 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// linkPlan models the links across all documents. Machinery validates documents separately and compares links only within
+// linkPlan models links across all documents. Machinery validates documents separately and compares links only within
 // the legacy one. If links conflict, the kernel rejects them, Talos retries forever, and the node may have no network.
 type linkPlan struct {
 	// masters maps a member link to the field that assigns it to a master.

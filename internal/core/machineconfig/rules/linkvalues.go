@@ -3,6 +3,7 @@
 package rules
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -109,7 +110,8 @@ func (s *valueChecker) references(pointer string, links []string) {
 
 // linkName validates the name of a link that Talos creates. Other links may be referenced by a longer alias.
 func (s *valueChecker) linkName(name string) {
-	if len(name) > longestLinkName || (strings.Trim(name, ".") == "" && name != "") || strings.ContainsFunc(name, isInvalidInLinkName) || strings.Contains(name, ":") {
+	onlyDots := name != "" && strings.Trim(name, ".") == ""
+	if len(name) > longestLinkName || onlyDots || strings.ContainsFunc(name, isInvalidInLinkName) || strings.Contains(name, ":") {
 		s.add("/name", fmt.Errorf("is not a valid link name: the kernel accepts at most %d characters, without spaces, '/' and ':', such as bond0", longestLinkName))
 	}
 }
@@ -145,10 +147,7 @@ func (s *valueChecker) mtu(pointer string, mtu int64) {
 
 // route finds mixed address families in a route.
 func (s *valueChecker) route(pointer string, destination netip.Prefix, gateway, source netip.Addr) {
-	family := destination.Addr()
-	if !family.IsValid() {
-		family = gateway
-	}
+	family := cmp.Or(destination.Addr(), gateway)
 
 	for _, part := range []struct {
 		field   string
@@ -198,7 +197,7 @@ func bondChecks(documents []config.Document) []Finding {
 
 		found.id = merge.IDOf(bond)
 
-		if bond.BondMIIMon != nil && *bond.BondMIIMon != 0 {
+		if ptr.Deref(bond.BondMIIMon, 0) != 0 {
 			found.add("/arpInterval", errors.New("conflicts with miimon, because a bond supports one monitoring method: remove one"))
 		}
 

@@ -149,27 +149,17 @@ func hasText(manifest *yaml.Node, name string) bool {
 
 // manifestFields returns every value of a field, including duplicates.
 func manifestFields(manifest *yaml.Node, name string) []*yaml.Node {
-	if manifest.Kind == yaml.AliasNode {
-		manifest = manifest.Alias
-	}
-
-	if manifest.Kind != yaml.MappingNode {
+	// Only an alias has a node in Alias.
+	if manifest = cmp.Or(manifest.Alias, manifest); manifest.Kind != yaml.MappingNode {
 		return nil
 	}
 
 	var fields []*yaml.Node
 
 	for i := 0; i+1 < len(manifest.Content); i += 2 {
-		if manifest.Content[i].Value != name {
-			continue
+		if key, value := manifest.Content[i], manifest.Content[i+1]; key.Value == name {
+			fields = append(fields, cmp.Or(value.Alias, value))
 		}
-
-		value := manifest.Content[i+1]
-		if value.Kind == yaml.AliasNode {
-			value = value.Alias
-		}
-
-		fields = append(fields, value)
 	}
 
 	return fields

@@ -14,11 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// slaveVolumesSince is the first Talos release that mounts /var/mnt into the kubelet with rslave instead of rshared
-// (talos#13053).
+// From slaveVolumesSince on, Talos mounts /var/mnt into the kubelet with rslave instead of rshared (talos#13053).
 const slaveVolumesSince = "v1.13.3"
 
-// kubeletMount is a mount in the kubelet's container.
 type kubeletMount struct {
 	pointer, source, destination string
 	// recursive is set if the mounts below the source are included.
@@ -40,8 +38,7 @@ func (k kubeletMount) describe() string {
 	return "the earlier mount at " + k.destination + ", which is shared"
 }
 
-// kubeletMounts returns Talos' own mount of the user volumes, followed by the config's mounts in the order in which
-// they are mounted.
+// kubeletMounts returns Talos' own mount of the user volumes, followed by the config's mounts in mount order.
 func (m *Machine) kubeletMounts(documents []config.Document) []kubeletMount {
 	const volumes = constants.UserVolumeMountPoint
 
@@ -66,7 +63,7 @@ func (m *Machine) kubeletMounts(documents []config.Document) []kubeletMount {
 	return mounts
 }
 
-// harmfulMounts finds kubelet mounts that hide a user volume, lack a mount point, or propagate to the host and accumulate there.
+// harmfulMounts finds kubelet mounts that hide a user volume, lack a mount point, or accumulate on the host.
 func (m *Machine) harmfulMounts(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -88,8 +85,7 @@ func (m *Machine) harmfulMounts(documents []config.Document) []Finding {
 		case below.shared && onHost != "" && mount.source != target:
 			found := findingf(legacyID, mount.pointer, "%s is mounted over an earlier mount of %s, so %s hides the volume at %s for the whole node: "+
 				"move any data out of %[3]s, remove this mount, and reboot", mount.destination, onHost, mount.source, target)
-			found.Enforced = !m.inFiles()
-			findings = append(findings, found)
+			findings = append(findings, found.enforcedIf(!m.inFiles()))
 		case slices.ContainsFunc(earlier, func(each kubeletMount) bool { return hidesVolume(volumes, mount, each) }):
 			findings = append(findings, findingf(legacyID, mount.pointer, "%s covers the mount of a user volume, and hides the volume from the kubelet: "+
 				"move any data written through this mount, then remove it", mount.destination))
@@ -116,7 +112,7 @@ func mountAt(mounts []kubeletMount, name string) kubeletMount {
 	return kubeletMount{}
 }
 
-// hidesVolume reports whether a mount covers an earlier one that shows a user volume, without showing that volume in its place.
+// hidesVolume reports whether a mount covers an earlier one that shows a user volume, and does not show it itself.
 func hidesVolume(volumes map[string]merge.ID, mount, earlier kubeletMount) bool {
 	if !merge.Within(earlier.destination, mount.destination) {
 		return false

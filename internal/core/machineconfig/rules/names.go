@@ -46,7 +46,6 @@ func nodeName(hostname string) string {
 	return strings.Trim(strings.ReplaceAll(strings.ToLower(hostname), "_", "-"), "-.")
 }
 
-// badHostname finds a hostname that does not yield a valid Node name.
 func badHostname(merged *merge.Config) []Finding {
 	var findings []Finding
 

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 	kubeletapis "k8s.io/kubelet/pkg/apis"
 
@@ -24,7 +25,6 @@ var longhornAnnotations = map[string]func(string) error{
 	storage.LonghornNodeTagsAnnotation:    storage.CheckNodeTags,
 }
 
-// nodeSettings holds the Node labels, annotations and taints from one document.
 type nodeSettings struct {
 	id                          merge.ID
 	labels, annotations, taints map[string]string
@@ -64,15 +64,9 @@ var errForbiddenLabel = errors.New("a worker's kubelet may not set this label, s
 // forbiddenLabels finds labels that the NodeRestriction admission plugin forbids a worker's kubelet to set. Talos then
 // applies no labels at all.
 func forbiddenLabels(settings nodeSettings) []Finding {
-	var findings []Finding
+	forbidden := xslices.Filter(slices.Sorted(maps.Keys(settings.labels)), forbiddenToKubelet)
 
-	for _, key := range slices.Sorted(maps.Keys(settings.labels)) {
-		if forbiddenToKubelet(key) {
-			findings = append(findings, settings.finding("labels", key, errForbiddenLabel))
-		}
-	}
-
-	return findings
+	return xslices.Map(forbidden, func(key string) Finding { return settings.finding("labels", key, errForbiddenLabel) })
 }
 
 func forbiddenToKubelet(key string) bool {
@@ -83,7 +77,9 @@ func forbiddenToKubelet(key string) bool {
 
 	within := func(domain string) bool { return prefix == domain || strings.HasSuffix(prefix, "."+domain) }
 
-	return within("node-restriction.kubernetes.io") || ((within("kubernetes.io") || within("k8s.io")) && !kubeletapis.IsKubeletLabel(key))
+	reserved := within("kubernetes.io") || within("k8s.io")
+
+	return within("node-restriction.kubernetes.io") || (reserved && !kubeletapis.IsKubeletLabel(key))
 }
 
 // maxEntries limits the number of invalid entries reported per map.
@@ -141,20 +137,15 @@ func workerTaints(settings nodeSettings, talos version.Talos) []Finding {
 			"use spec.taints of the Machine, or registerWithTaints in machine.kubelet.extraConfig"
 	}
 
-	findings := make([]Finding, 0, len(settings.taints))
-	for _, key := range slices.Sorted(maps.Keys(settings.taints)) {
-		findings = append(findings, settings.finding("taints", key, errors.New(message)))
-	}
+	keys := slices.Sorted(maps.Keys(settings.taints))
 
-	return tag(rule, findings)
+	return tag(rule, xslices.Map(keys, func(key string) Finding { return settings.finding("taints", key, errors.New(message)) }))
 }
 
 func unknownDiskFields(settings nodeSettings) []Finding {
-	var findings []Finding
+	const key = storage.LonghornDisksConfigAnnotation
 
-	for _, unknown := range storage.UnknownDiskFields(settings.annotations[storage.LonghornDisksConfigAnnotation]) {
-		findings = append(findings, settings.finding("annotations", storage.LonghornDisksConfigAnnotation, fmt.Errorf("%s", unknown)))
-	}
-
-	return findings
+	return xslices.Map(storage.UnknownDiskFields(settings.annotations[key]), func(message string) Finding {
+		return settings.finding("annotations", key, errors.New(message))
+	})
 }

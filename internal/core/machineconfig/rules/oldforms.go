@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
@@ -25,13 +26,9 @@ func OldForms(contract version.Contract, document config.Document) []modern.Sett
 		return nil
 	}
 
-	var present []modern.Setting
-
-	for _, row := range modern.Settings() {
-		if !contract.Less(row.Since) && isSet(settings, row.Pointer) {
-			present = append(present, row)
-		}
-	}
+	present := xslices.Filter(modern.Settings(), func(row modern.Setting) bool {
+		return !contract.Less(row.Since) && isSet(settings, row.Pointer)
+	})
 
 	var forms []modern.Setting
 

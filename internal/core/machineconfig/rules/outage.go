@@ -16,7 +16,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// outages applies the rules of SeverityOutage.
 func (m *Machine) outages(documents []config.Document) []Finding {
 	return slices.Concat(
 		tag(KubeletSysctl, m.unlessRunning(m.protectedSysctls, documents)),
@@ -35,8 +34,7 @@ func (m *Machine) outages(documents []config.Document) []Finding {
 }
 
 // unlessRunning runs a check whose enforced findings fail on any node. They stay enforced unless the node already has
-// them, or the config is only described. Findings are compared by Err, so a check puts values that may differ in
-// Advice.
+// them, or the config is only described. Findings are compared by Err, so a check puts varying values in Advice.
 func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documents []config.Document) []Finding {
 	findings := check(documents)
 	if len(findings) == 0 {
@@ -58,11 +56,10 @@ func (m *Machine) unlessRunning(check func([]config.Document) []Finding, documen
 	return findings
 }
 
-// inFiles reports whether the config comes from manifests without an earlier state. They may be meant for a running cluster.
+// inFiles reports whether the config comes from manifests without an earlier state. Their cluster may be running.
 func (m *Machine) inFiles() bool { return m.Proposed && m.Running == nil }
 
-// kubeletSysctls are the values that the kubelet requires with protectKernelDefaults (setupKernelTunables in its
-// container manager).
+// kubeletSysctls are what the kubelet requires with protectKernelDefaults (container manager, setupKernelTunables).
 var kubeletSysctls = map[string]int{
 	"vm/overcommit_memory":      1,
 	"vm/panic_on_oom":           0,
@@ -72,7 +69,7 @@ var kubeletSysctls = map[string]int{
 	"kernel/keys/root_maxbytes": 25_000_000,
 }
 
-// protectedSysctls finds sysctls with which the kubelet exits at its next start. Talos turns that check off only in a container.
+// protectedSysctls finds sysctls with which the kubelet exits at its next start. Only containers skip that check.
 func (m *Machine) protectedSysctls(documents []config.Document) []Finding {
 	if mode(m.Platform).InContainer() || isFalse(documents, kubeletComponent, "protect-kernel-defaults") {
 		return nil
@@ -132,14 +129,13 @@ func lastValue(documents []config.Document, of component, name string) string {
 	return ""
 }
 
-// isFalse reports whether a boolean flag is explicitly turned off.
 func isFalse(documents []config.Document, of component, name string) bool {
 	value, err := strconv.ParseBool(lastValue(documents, of, name))
 
 	return err == nil && !value
 }
 
-// manifestConfig returns the config that determines which CNI and kube-proxy Talos deploys: that of a control-plane machine.
+// manifestConfig returns the config that determines which CNI and kube-proxy Talos deploys: a control-plane machine's.
 func (m *Machine) manifestConfig(documents []config.Document) []config.Document {
 	if m.ControlPlane {
 		return documents

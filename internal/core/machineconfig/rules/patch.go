@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	"github.com/siderolabs/talos/pkg/machinery/labels"
@@ -73,7 +74,7 @@ func CheckDocument(document config.Document, budget *int) []Finding {
 // CheckForWorkers finds control-plane documents and labels that a worker's kubelet may not set.
 func CheckForWorkers(document config.Document) []Finding {
 	return checkAlone(document, func(merged *merge.Config) []Finding {
-		findings := controlPlaneOnly(false, merged)
+		findings := controlPlaneOnly(merged)
 		for _, settings := range nodeSettingsOf(merged) {
 			findings = append(findings, tag(RestrictedLabel, forbiddenLabels(settings))...)
 		}
@@ -85,16 +86,10 @@ func CheckForWorkers(document config.Document) []Finding {
 // CheckWorkerTaints checks the node taints in a patch document for workers that run the given Talos version.
 func CheckWorkerTaints(document config.Document, talos version.Talos) []Finding {
 	return checkAlone(document, func(merged *merge.Config) []Finding {
-		var findings []Finding
-		for _, settings := range nodeSettingsOf(merged) {
-			findings = append(findings, workerTaints(settings, talos)...)
-		}
-
-		return findings
+		return xslices.FlatMap(nodeSettingsOf(merged), func(settings nodeSettings) []Finding { return workerTaints(settings, talos) })
 	})
 }
 
-// checkAlone runs a check on a config that consists of one document.
 func checkAlone(document config.Document, check func(*merge.Config) []Finding) []Finding {
 	provider, err := container.New(document)
 	if err != nil {
@@ -115,19 +110,15 @@ var controlPlaneSections = []string{
 }
 
 func ignoredOnWorkers(document config.Document) []Finding {
-	var findings []Finding
-
-	for _, pointer := range legacySections(document, controlPlaneSections...) {
-		findings = append(findings, findingf(legacyID, pointer, "has no effect on workers: move it to a patch for control-plane machines"))
-	}
-
-	return findings
+	return xslices.Map(legacySections(document, controlPlaneSections...), func(pointer string) Finding {
+		return findingf(legacyID, pointer, "has no effect on workers: move it to a patch for control-plane machines")
+	})
 }
 
 // variableReference matches ${NAME}, with or without a default value.
 var variableReference = regexp.MustCompile(`\$\{([A-Za-z_]\w*)(?::?[-=?][^}]*)?\}`)
 
-// UnfilledVariables finds values that contain ${NAME}. Multi-line values are often scripts, so they are checked only on request.
+// UnfilledVariables finds values with ${NAME}. Multi-line values are often scripts, and checked only on request.
 func UnfilledVariables(document config.Document, multiline bool) []Finding {
 	var findings []Finding
 

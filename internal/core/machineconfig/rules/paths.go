@@ -86,7 +86,7 @@ func reservedMounts(documents []config.Document) []Finding {
 	return findings
 }
 
-// overSystem is like overlapsReservedPath, limited to the reserved path that control-plane pods mount at the same location.
+// overSystem is like overlapsReservedPath, limited to the reserved path that control-plane pods mount at the same path.
 func overSystem(name string) (string, bool) {
 	clean := path.Clean("/" + name)
 

@@ -120,7 +120,7 @@ func hasLogin(pointer, text string) bool {
 // placeholder matches a query value that is a shell variable, template expression or documentation placeholder.
 var placeholder = regexp.MustCompile(`=(?:\$|\{|<|\*)[^&\s]*`)
 
-// hasCredentialQuery reports whether text contains a URL with a credential in its query. Address fields may omit the scheme.
+// hasCredentialQuery reports whether text contains a credential in a URL's query. Address fields may omit the scheme.
 func hasCredentialQuery(pointer, text string) bool {
 	if isAddress(pointer) && !strings.Contains(text, "://") {
 		text = "https://" + text
@@ -178,24 +178,21 @@ const maxLists = 3
 
 // isSecretWithData reports whether the manifest is, or lists, a Secret with data. lists is the current nesting depth.
 func isSecretWithData(manifest *yaml.Node, lists int) bool {
-	if lists < maxLists && slices.ContainsFunc(manifestFields(manifest, "items"), func(items *yaml.Node) bool {
+	holdsSecret := func(items *yaml.Node) bool {
 		return items.Kind == yaml.SequenceNode &&
 			slices.ContainsFunc(items.Content, func(item *yaml.Node) bool { return isSecretWithData(item, lists+1) })
-	}) {
+	}
+	if lists < maxLists && slices.ContainsFunc(manifestFields(manifest, "items"), holdsSecret) {
 		return true
 	}
 
 	isSecret := func(kind *yaml.Node) bool { return kind.Value == "Secret" }
-	if !slices.ContainsFunc(manifestFields(manifest, "kind"), isSecret) {
-		return false
-	}
+	hasEntries := func(data *yaml.Node) bool { return data.Kind == yaml.MappingNode && len(data.Content) > 0 }
 
-	return slices.ContainsFunc([]string{"data", "stringData"}, func(name string) bool {
-		// Talos uses only the last duplicate, but the patch exposes all of them.
-		return slices.ContainsFunc(manifestFields(manifest, name), func(data *yaml.Node) bool {
-			return data.Kind == yaml.MappingNode && len(data.Content) > 0
-		})
-	})
+	// Talos uses only the last duplicate, but the patch exposes all of them.
+	data := slices.Concat(manifestFields(manifest, "data"), manifestFields(manifest, "stringData"))
+
+	return slices.ContainsFunc(manifestFields(manifest, "kind"), isSecret) && slices.ContainsFunc(data, hasEntries)
 }
 
 // secretWords are words in a variable name that suggest a secret.
@@ -273,7 +270,7 @@ var (
 	lastHarmlessWords = []string{"bypass", "compass"}
 )
 
-// suggestsSecret reports whether a name suggests a secret. It matches whole words and suffixes, so KEYBOARD does not match.
+// suggestsSecret reports whether a name suggests a secret. It matches whole words and suffixes, so not KEYBOARD.
 func suggestsSecret(variable string) bool {
 	words := strings.FieldsFunc(strings.ToLower(variable), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')

@@ -15,10 +15,7 @@ import (
 // namedPairs finds secret-like variables in the name/value lists of credential providers and containers. Neither list
 // supports references in its entries.
 func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
-	texts := make(map[string]string, len(leaves))
-	for _, leaf := range leaves {
-		texts[leaf.Pointer] = leaf.Value.Reveal()
-	}
+	texts := textsByPointer(leaves)
 
 	var findings []Finding
 
@@ -46,6 +43,10 @@ func namedPairs(id merge.ID, leaves []merge.Leaf, secrets []string) []Finding {
 	return findings
 }
 
+func textsByPointer(leaves []merge.Leaf) map[string]string {
+	return xslices.ToMap(leaves, func(leaf merge.Leaf) (string, string) { return leaf.Pointer, leaf.Value.Reveal() })
+}
+
 // SecretPairs returns the JSON Pointers of the values that namedPairs reports.
 func SecretPairs(leaves []merge.Leaf) []string {
 	return xslices.Map(namedPairs(merge.ID{}, leaves, nil), func(finding Finding) string { return finding.Field })
@@ -62,13 +63,9 @@ func IsFileContent(leaf merge.Leaf) bool {
 	return field == "content" || leaf.Pointer == "/contents"
 }
 
-// HasCredentialLine reports whether a leaf is the content of a file that assigns a value to a name that suggests a secret.
+// HasCredentialLine reports whether a leaf is a file's content that assigns a value to a name that suggests a secret.
 func HasCredentialLine(leaf merge.Leaf) bool {
-	if !IsFileContent(leaf) {
-		return false
-	}
+	namesSecret := func(match []string) bool { return match[1] != "key" && suggestsSecret(match[1]) }
 
-	return slices.ContainsFunc(assignmentLine.FindAllStringSubmatch(leaf.Value.Reveal(), -1), func(match []string) bool {
-		return match[1] != "key" && suggestsSecret(match[1])
-	})
+	return IsFileContent(leaf) && slices.ContainsFunc(assignmentLine.FindAllStringSubmatch(leaf.Value.Reveal(), -1), namesSecret)
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// podResources holds the requests and limits of a Talos-managed pod.
 type podResources struct {
 	document         merge.ID
 	pointer          string
@@ -70,8 +69,7 @@ func resourcesIn(documents []config.Document) []podResources {
 	return all
 }
 
-// badResources finds invalid quantities and limits below requests. The kubelet rejects such a pod, so the component
-// would not run.
+// badResources finds invalid quantities and limits below requests, for which the kubelet rejects the component's pod.
 func badResources(documents []config.Document) []Finding {
 	var findings []Finding
 

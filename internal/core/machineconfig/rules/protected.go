@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 
@@ -48,18 +49,14 @@ var protectedKinds = errorsOf(machineconfigv1alpha1.DeniedKinds())
 // leavesOf resolves the fields in Talos' type. A missing field means that the tables do not match the machinery
 // version, so it panics rather than leave the field unprotected.
 func leavesOf(fields []machineconfigv1alpha1.OwnedField) []protectedLeaf {
-	leaves := make([]protectedLeaf, 0, len(fields))
-
-	for _, field := range fields {
+	return xslices.Map(fields, func(field machineconfigv1alpha1.OwnedField) protectedLeaf {
 		index, ok := indexOf(reflect.TypeFor[v1alpha1.Config](), strings.Split(field.Pointer, "/")[1:])
 		if field.Kind != machineconfigv1alpha1.KindConfig || !ok || ownerErrors[field.Owner] == nil {
 			panic(fmt.Sprintf("%s %s of %s cannot be protected", field.Kind, field.Pointer, field.Owner))
 		}
 
-		leaves = append(leaves, protectedLeaf{field.Pointer, ownerErrors[field.Owner], index})
-	}
-
-	return leaves
+		return protectedLeaf{field.Pointer, ownerErrors[field.Owner], index}
+	})
 }
 
 func errorsOf(kinds []string) map[string]error {
@@ -101,7 +98,7 @@ func indexOf(t reflect.Type, names []string) ([]int, bool) {
 	return nil, false
 }
 
-// value returns the leaf's value in the legacy document, which may be nil. A field with an unset parent counts as unset.
+// value returns the leaf's value in the legacy document, which may be nil. A field with an unset parent is unset.
 func (l protectedLeaf) value(document *v1alpha1.Config) any {
 	root := reflect.ValueOf(orEmpty(document)).Elem()
 
@@ -178,8 +175,7 @@ func protectedDocuments(documents []config.Document) map[merge.ID]config.Documen
 	return found
 }
 
-// FromBundle reports whether a value comes from the secrets bundle, meaning that it is protected and not a cluster
-// identity field.
+// FromBundle reports whether a value comes from the secrets bundle: it is protected, and not a cluster identity field.
 func FromBundle(id merge.ID, pointer string) bool {
 	return protectedKinds[id.Kind] != nil || (id.Kind == merge.LegacyKind && slices.ContainsFunc(protectedLeaves, func(leaf protectedLeaf) bool {
 		return errors.Is(leaf.err, errClusterSecret) && merge.Within(pointer, leaf.pointer)

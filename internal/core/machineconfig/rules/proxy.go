@@ -3,18 +3,15 @@
 package rules
 
 import (
-	"slices"
-
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// unpinnedProxy finds a kube-proxy that is left to Talos' default image. Filling in the image would change the config
-// of running nodes.
+// unpinnedProxy finds a kube-proxy left to Talos' default image. Filling it in would change running nodes' configs.
 func (m *Machine) unpinnedProxy(documents []config.Document) []Finding {
-	if !m.ControlPlane || slices.ContainsFunc(documents, func(each config.Document) bool { return each.Kind() == k8s.KubeProxyConfig }) {
+	if !m.ControlPlane || hasKind(documents, k8s.KubeProxyConfig) {
 		return nil
 	}
 

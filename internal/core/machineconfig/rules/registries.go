@@ -28,7 +28,7 @@ type registryChecker struct {
 
 	documents []config.Document
 
-	// listed are the hosts of spec.registries. An entry with only a host states that it needs neither credentials nor TLS settings.
+	// listed are the hosts of spec.registries. An entry with only a host needs neither credentials nor TLS settings.
 	listed []string
 
 	// systemHosts serve the images without which the node does not start.
@@ -48,7 +48,7 @@ func CheckRegistries(documents []config.Document, listed []string) []Finding {
 	return tag(RegistryPull, c.findings)
 }
 
-// failingPulls enforces a finding only if the node could not pull the kubelet or etcd. Any other leaves a node that runs.
+// failingPulls enforces a finding only if the node could not pull the kubelet or etcd. With any other, it still runs.
 func (m *Machine) failingPulls(documents []config.Document) []Finding {
 	c := &registryChecker{Settings: registries.Of(documents), documents: documents, listed: m.Registries}
 	if len(c.Mirrors)+len(c.Auth)+len(c.TLS) == 0 {
@@ -156,8 +156,7 @@ func (c *registryChecker) path(at address, endpoint registries.Endpoint) {
 	}
 }
 
-// misplaced finds an endpoint without credentials or TLS settings, next to a host that has some and may have been
-// confused with it.
+// misplaced finds an endpoint without credentials or TLS settings, beside a host with some that may be mistaken for it.
 func (c *registryChecker) misplaced(at address, mirror string, endpoint registries.Endpoint) {
 	if c.HasSettings(endpoint.Host) || slices.Contains(c.listed, endpoint.Host) {
 		return
@@ -181,9 +180,8 @@ func (c *registryChecker) misplaced(at address, mirror string, endpoint registri
 	}
 }
 
-// authServesFallback reports whether a patch gives a mirrored registry only credentials, which pulls use when they fall
-// back to it. An entry of spec.registries holds endpoints and credentials together, so there the credentials may be
-// meant for the endpoints.
+// authServesFallback reports whether a patch gives a mirrored registry only credentials, for pulls that fall back to
+// it. In spec.registries, one entry holds endpoints and credentials, which may then be meant for the endpoints.
 func (c *registryChecker) authServesFallback(mirror string) bool {
 	return !c.SkipsFallback(mirror) && c.TLS[mirror] == nil && !slices.Contains(c.listed, mirror)
 }
@@ -286,9 +284,7 @@ func (c *registryChecker) onSystemRoute(host string) bool {
 }
 
 func (c *registryChecker) add(at address, enforced bool, format string, args ...any) {
-	found := findingf(at.id, at.pointer, format, args...)
-	found.Enforced = enforced
-	c.findings = append(c.findings, found)
+	c.findings = append(c.findings, at.findingf(format, args...).enforcedIf(enforced))
 }
 
 // legacyRegistries has the place of each kind's content in the legacy document.
@@ -300,8 +296,7 @@ var legacyRegistries = map[string]string{
 
 // locate returns the place of a host's field, in the form that takes effect.
 func (c *registryChecker) locate(kind, host, field string) address {
-	id := merge.ID{Kind: kind, Name: host}
-	if slices.ContainsFunc(c.documents, func(document config.Document) bool { return merge.IDOf(document) == id }) {
+	if id := (merge.ID{Kind: kind, Name: host}); hasDocument(c.documents, id) {
 		return address{id, field}
 	}
 

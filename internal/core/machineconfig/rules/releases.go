@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/cel"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/block"
@@ -65,8 +66,7 @@ func (m *Machine) volumeIDSelectors(documents []config.Document) []Finding {
 
 var clockDevice = regexp.MustCompile(`^/dev/ptp[^/]*$`)
 
-// otherClockDevices finds the PTP devices with another name than Talos requires. In the legacy document, each path
-// among the servers is one.
+// otherClockDevices finds PTP devices that are not named as Talos requires. Each path among the legacy servers is one.
 func (m *Machine) otherClockDevices(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -89,21 +89,18 @@ func (m *Machine) otherClockDevices(documents []config.Document) []Finding {
 	return findings
 }
 
-// noWebhookFilesMinor is the version of Talos from which the API server's documents cannot name a webhook's kubeconfig file.
+// noWebhookFilesMinor is the Talos minor from which the API server's documents cannot name a webhook's kubeconfig file.
 const noWebhookFilesMinor = 15
 
-// webhookFiles finds those settings. The legacy document, which can mount a file, keeps them. Source: the release notes
-// of Talos 1.15.
+// webhookFiles finds those settings (Talos 1.15 release notes). The legacy document can mount a file, and keeps them.
 func (m *Machine) webhookFiles(documents []config.Document) []Finding {
 	if m.Talos.Minor() < noWebhookFilesMinor {
 		return nil
 	}
 
-	var findings []Finding
-
-	for _, at := range kubeconfigFiles(documents) {
-		findings = append(findings, findingf(at.id, at.pointer, "is KubeConfigFile, which Talos %s rejects: remove the document, or keep the machine on Talos 1.14", m.Talos))
-	}
+	findings := xslices.Map(kubeconfigFiles(documents), func(at address) Finding {
+		return at.findingf("is KubeConfigFile, which Talos %s rejects: remove the document, or keep the machine on Talos 1.14", m.Talos)
+	})
 
 	if server, ok := merge.Find[*k8s.KubeAPIServerConfigV1Alpha1](documents); ok {
 		for _, flag := range slices.Sorted(maps.Keys(server.ExtraArgs())) {
@@ -117,20 +114,16 @@ func (m *Machine) webhookFiles(documents []config.Document) []Finding {
 	return findings
 }
 
-// hiddenKubeconfigs finds the same authorizers on an earlier release, if nothing can mount their file into the API server's pod.
+// hiddenKubeconfigs finds the same authorizers on an earlier release, if the API server's pod cannot mount their file.
 func (m *Machine) hiddenKubeconfigs(documents []config.Document) []Finding {
 	if _, ok := merge.Find[*k8s.KubeAPIServerConfigV1Alpha1](documents); !ok || m.Talos.Minor() >= noWebhookFilesMinor {
 		return nil
 	}
 
-	var findings []Finding
-
-	for _, at := range kubeconfigFiles(documents) {
-		findings = append(findings, findingf(at.id, at.pointer, "is KubeConfigFile, but a KubeAPIServerConfig mounts no file of yours into the API server's pod, "+
-			"and Talos 1.15 rejects it: remove the document, or use cluster.apiServer with extraVolumes on contract v1.13"))
-	}
-
-	return findings
+	return xslices.Map(kubeconfigFiles(documents), func(at address) Finding {
+		return at.findingf("is KubeConfigFile, but a KubeAPIServerConfig mounts no file of yours into the API server's pod, " +
+			"and Talos 1.15 rejects it: remove the document, or use cluster.apiServer with extraVolumes on contract v1.13")
+	})
 }
 
 // kubeconfigFiles returns where a KubeAuthorizerConfig connects to its webhook through a file.
@@ -138,7 +131,8 @@ func kubeconfigFiles(documents []config.Document) []address {
 	var found []address
 
 	for _, authorizer := range merge.FindAll[*k8s.KubeAuthorizerConfigV1Alpha1](documents) {
-		if connection, _ := authorizer.AuthorizerWebhook.Object["connectionInfo"].(map[string]any); connection["type"] == apiserver.AuthorizationWebhookConnectionInfoTypeKubeConfigFile {
+		connection, _ := authorizer.AuthorizerWebhook.Object["connectionInfo"].(map[string]any)
+		if connection["type"] == apiserver.AuthorizationWebhookConnectionInfoTypeKubeConfigFile {
 			found = append(found, address{merge.IDOf(authorizer), "/webhook/connectionInfo/type"})
 		}
 	}

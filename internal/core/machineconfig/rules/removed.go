@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 )
 
@@ -86,11 +87,9 @@ func removedFlags(args arguments, minor uint64) []Finding {
 }
 
 func wouldNotStart(at address, enforced bool, format string, args ...any) Finding {
-	found := findingf(at.id, at.pointer, "Kubernetes "+format+", so the component would not start", args...)
-	found.Advice = "remove it before a node runs that version"
-	found.Enforced = enforced
+	found := at.findingf("Kubernetes "+format+", so the component would not start", args...)
 
-	return found
+	return found.withAdvice("remove it before a node runs that version").enforcedIf(enforced)
 }
 
 // section returns the address of the image's component.
@@ -98,16 +97,10 @@ func (i componentImage) section() address {
 	return address{i.id, strings.TrimSuffix(i.pointer, "image")}
 }
 
-// items returns the comma-separated items of a flag's values.
 func (a arguments) items(flag string) []string {
-	if _, set := a.args[flag]; !set {
+	if !a.has(flag) {
 		return nil
 	}
 
-	items := strings.Split(strings.Join(a.args.ToMap()[flag], ","), ",")
-	for i := range items {
-		items[i] = strings.TrimSpace(items[i])
-	}
-
-	return items
+	return xslices.Map(strings.Split(strings.Join(a.args.ToMap()[flag], ","), ","), strings.TrimSpace)
 }

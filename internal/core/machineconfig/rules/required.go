@@ -6,14 +6,16 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 )
 
-// required lists the documents that a node needs. Without one, Talos falls back to the legacy section of the main document.
+// required lists the documents that a node needs. Without one, Talos falls back to the main document's legacy section.
 var required = map[string]struct{ main, effect string }{
 	k8s.KubeAuthenticationConfig:    {k8s.KubeAPIServerConfig, "the API server does not start without it"},
 	k8s.KubeAuthorizerConfig:        {k8s.KubeAPIServerConfig, "the API server would no longer use this authorizer"},
@@ -24,7 +26,7 @@ var required = map[string]struct{ main, effect string }{
 	k8s.KubeNetworkConfig:           {effect: "the cluster's networks would not be known"},
 }
 
-// deletedDocument reports the deletion of a required document, unless one of the remaining documents has its legacy section.
+// deletedDocument reports the deletion of a required document, unless a remaining document has its legacy section.
 func deletedDocument(id merge.ID, remaining []config.Document) []Finding {
 	row, ok := required[id.Kind]
 	if !ok || (id.Kind == k8s.KubeAuthorizerConfig && id.Name != "node" && id.Name != "rbac") {
@@ -42,15 +44,12 @@ func deletedDocument(id merge.ID, remaining []config.Document) []Finding {
 
 // missingDocuments finds required documents that were deleted from the base config, or never added to it.
 func (m *Machine) missingDocuments(documents []config.Document) []Finding {
-	present := make(map[merge.ID]bool, len(documents))
-	for _, document := range documents {
-		present[merge.IDOf(document)] = true
-	}
+	present := sets.New(xslices.Map(documents, merge.IDOf)...)
 
 	var findings []Finding
 
 	for _, document := range m.Base {
-		if id := merge.IDOf(document); !present[id] {
+		if id := merge.IDOf(document); !present.Has(id) {
 			findings = append(findings, deletedDocument(id, documents)...)
 		}
 	}
@@ -77,7 +76,7 @@ func missingCompanions(documents []config.Document) []Finding {
 
 	for _, document := range documents {
 		for _, needed := range companions[document.Kind()] {
-			if !slices.ContainsFunc(documents, func(each config.Document) bool { return each.Kind() == needed.kind }) {
+			if !hasKind(documents, needed.kind) {
 				findings = append(findings, findingf(merge.IDOf(document), "", "the API server does not start without a %s: "+
 					"add %s, or let clusterctl ichor modernize move the legacy settings", needed.kind, needed.example))
 			}
@@ -98,5 +97,5 @@ func legacySections(document config.Document, pointers ...string) []string {
 		return nil
 	}
 
-	return slices.DeleteFunc(slices.Clone(pointers), func(pointer string) bool { return !isSet(settings, pointer) })
+	return xslices.Filter(pointers, func(pointer string) bool { return isSet(settings, pointer) })
 }

@@ -19,9 +19,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// wholeDiskSelectors finds whole-disk volumes whose selector uses system_disk. Talos locates such a volume without that
-// variable. The failure is certain if no disk can match without it. Source: Talos,
-// controllers/block/internal/volumes/locate.go.
+// wholeDiskSelectors finds whole-disk volumes whose selector uses system_disk, a variable that Talos omits for them
+// (controllers/block/internal/volumes/locate.go). The failure is certain if no disk can match without it.
 func wholeDiskSelectors(documents []config.Document) []Finding {
 	var findings []Finding
 
@@ -33,8 +32,7 @@ func wholeDiskSelectors(documents []config.Document) []Finding {
 
 		found := findingf(merge.IDOf(volume), "/provisioning/diskSelector/match", "Talos has no system_disk for whole-disk volume %s, which then fails: "+
 			"select exactly one disk without it, for example by disk.serial, or use a partition", volume.MetaName)
-		found.Enforced = excludes(selector, true) || excludes(selector, false)
-		findings = append(findings, found)
+		findings = append(findings, found.enforcedIf(excludes(selector, true) || excludes(selector, false)))
 	}
 
 	return findings

@@ -44,7 +44,7 @@ func emptySubnetFilters(documents []config.Document) []Finding {
 	return findings
 }
 
-// excludesEverything reports whether the exclusions cover every included subnet. Talos rejects malformed entries itself.
+// excludesEverything reports whether the exclusions cover every included subnet. Talos rejects malformed entries.
 func excludesEverything(networks []string) bool {
 	var named, exceptions []netip.Prefix
 
@@ -67,9 +67,5 @@ func excludesEverything(networks []string) bool {
 		named = everything
 	}
 
-	return !slices.ContainsFunc(named, func(network netip.Prefix) bool {
-		return !slices.ContainsFunc(exceptions, func(except netip.Prefix) bool {
-			return except.Bits() <= network.Bits() && except.Contains(network.Addr())
-		})
-	})
+	return !slices.ContainsFunc(named, func(network netip.Prefix) bool { return !isWithin(network, exceptions) })
 }

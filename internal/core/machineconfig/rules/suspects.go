@@ -19,8 +19,7 @@ const (
 )
 
 var (
-	// assignments match a name and its value: in a config file or an argument, in a container's env, and in a flag with a
-	// separate value.
+	// assignments match a name and its value: in a config file or argument, in a container's env, and as two arguments.
 	assignments = []*regexp.Regexp{
 		regexp.MustCompile(suspectName + `["']?[ \t]*[=:][ \t]*` + suspectValue),
 		regexp.MustCompile(`name["']?:\s*["']?` + suspectName + `["']?,?\s*["']?value["']?:\s*` + suspectValue),
@@ -33,7 +32,7 @@ var (
 	// harmlessValue matches switches, small numbers, durations, paths, variables, flags and the start of a collection.
 	harmlessValue = regexp.MustCompile(`^(?i:true|false|null|\d{1,5}|(\d+[hms])+)$|^([/{\[]|--|\$[({]|\$[A-Z_]+$)`)
 
-	// loginName matches the names of credentials that the rule possible-secret leaves out, because they are often harmless.
+	// loginName matches credential names that the rule possible-secret leaves out, because they are often harmless.
 	loginName = regexp.MustCompile(`(?i:(^|[._-])(auth|authorization|bearer|psk|r[ow]community)$)|[a-z]Key$`)
 
 	// keyName matches a name with the word "key", and credentialKey those among them that specify a credential.
@@ -55,7 +54,7 @@ var (
 	// encodedKey matches 24 or more bytes in base64 with padding, and a UUID that is not the ID of a file system.
 	encodedKey = regexp.MustCompile(`(?m)[A-Za-z0-9+/]{31,}=+(\s|["']|$)|(^|[\s"',])[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
 
-	// unnamedCredential matches a file that is a single word, a password hash, and the login in upsmon.conf of Network UPS Tools.
+	// unnamedCredential matches a one-word file, a password hash, and the login in upsmon.conf of Network UPS Tools.
 	unnamedCredential = regexp.MustCompile(`\A\s*[^\s=]+=*\s*\z|:\$\w+\$|(?m:^\s*MONITOR\s)`)
 )
 
@@ -64,11 +63,7 @@ var (
 func Suspects(document config.Document) []string {
 	leaves := merge.LeavesOf(document)
 	pointers := slices.Concat(NamedSecrets(document), SecretPairs(leaves))
-
-	texts := make(map[string]string, len(leaves))
-	for _, leaf := range leaves {
-		texts[leaf.Pointer] = leaf.Value.Reveal()
-	}
+	texts := textsByPointer(leaves)
 
 	for _, leaf := range leaves {
 		if isSuspect(leaf, texts) {
@@ -119,8 +114,7 @@ func isSecretFile(name, content string) bool {
 	return suggestsSecret(name) || unnamedCredential.MatchString(content) || assignsSecret(directive, content) || MayHoldCredential(content)
 }
 
-// MayHoldCredential reports whether a text assigns a value to a name that suggests a secret, or has a login or a
-// random-looking word.
+// MayHoldCredential reports whether a string assigns to a secret-like name, or has a login or a random-looking word.
 func MayHoldCredential(text string) bool {
 	private := publicText.ReplaceAllString(text, "")
 	random := encodedKey.MatchString(private) || slices.ContainsFunc(longWord.FindAllString(private, -1), looksRandom)

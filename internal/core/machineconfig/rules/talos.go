@@ -116,7 +116,7 @@ func topFields(merged *merge.Config, id merge.ID) []string {
 	return fields
 }
 
-// missingInstallDisk finds a missing install disk if the platform needs one and the contract sets it in the legacy document.
+// missingInstallDisk applies if the platform needs one and the contract sets it in the legacy document.
 func (m *Machine) missingInstallDisk(merged *merge.Config) []Finding {
 	_, hasDocument := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](merged.Documents())
 
@@ -136,11 +136,7 @@ func (m *Machine) missingInstallDisk(merged *merge.Config) []Finding {
 	}}
 }
 
-func controlPlaneOnly(controlPlane bool, merged *merge.Config) []Finding {
-	if controlPlane {
-		return nil
-	}
-
+func controlPlaneOnly(merged *merge.Config) []Finding {
 	var findings []Finding
 
 	for _, document := range merged.Documents() {
@@ -216,8 +212,7 @@ func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeM
 		}
 	}
 
-	// The remaining errors concern the whole config. Skip per-document errors, which reappear here prefixed with the
-	// document name.
+	// The remaining errors concern the whole config. Skip those of documents, which reappear with a name prefix.
 	for _, each := range flatten(err) {
 		if !known[each.Error()] && !wraps(each, known) {
 			findings = append(findings, Finding{Err: each})
@@ -227,15 +222,10 @@ func rejectedByTalos(provider machineryconfig.Provider, mode validation.RuntimeM
 	return findings, nil
 }
 
-// wraps reports whether err wraps a known error.
 func wraps(err error, known map[string]bool) bool {
-	for inner := errors.Unwrap(err); inner != nil; inner = errors.Unwrap(inner) {
-		if known[inner.Error()] {
-			return true
-		}
-	}
+	inner := errors.Unwrap(err)
 
-	return false
+	return inner != nil && (known[inner.Error()] || wraps(inner, known))
 }
 
 // flatten expands multi-errors. If one is wrapped, the wrapper's message prefixes each of its errors.
@@ -258,7 +248,6 @@ func flatten(err error) []error {
 	return xslices.Map(flatten(inner), func(each error) error { return fmt.Errorf("%s%w", prefix, each) })
 }
 
-// listOf returns the errors of a list of errors, and nil for anything else.
 func listOf(err error) []error {
 	switch list := err.(type) { //nolint:errorlint // the two kinds of lists are taken apart, not searched
 	case *multierror.Error:

@@ -144,7 +144,6 @@ var parserErrorWordings = []struct {
 	{regexp.MustCompile(`illegal base64 data at input byte \d+`), `is not valid base64`},
 }
 
-// rewordParserError rewords Go parser errors for users.
 func rewordParserError(err error) error {
 	words := err.Error()
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/go-openapi/jsonpointer"
+	xmaps "github.com/siderolabs/gen/maps"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/cri"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
@@ -18,13 +19,13 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/v1alpha1"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/modern"
 )
 
-// twoForms compares legacy settings with their modern equivalents. Talos rejects movedSettings in both forms and
-// combines the others on the node. There, one form wins regardless of layers, so a cluster-wide value could silently
-// override a machine's.
+// twoForms compares legacy settings with their modern equivalents. Talos rejects movedSettings in both forms. For the
+// others, one form wins on the node regardless of layers, so a cluster-wide value could silently override a machine's.
 type twoForms struct {
 	findings []Finding
 }
@@ -49,13 +50,7 @@ const (
 
 // combinedWith returns the legacy setting that Talos combines with the documents of a kind.
 func combinedWith(kind string) modern.Setting {
-	for _, setting := range modern.Settings() {
-		if setting.Combined && setting.Kind == kind {
-			return setting
-		}
-	}
-
-	return modern.Setting{}
+	return lists.First(modern.Settings(), func(setting modern.Setting) bool { return setting.Combined && setting.Kind == kind })
 }
 
 // legacyItem returns the pointer of an item in the legacy list that Talos combines with the documents of a kind.
@@ -63,14 +58,10 @@ func legacyItem(kind string, index int) string {
 	return fmt.Sprintf("%s/%d", combinedWith(kind).Pointer, index)
 }
 
-// entries compares two maps.
 func (t *twoForms) entries(legacy map[string]string, id merge.ID, current map[string]string, name func(string) string) {
 	setting := combinedWith(id.Kind)
 
-	spellings := make(map[string]string, len(current))
-	for key := range current {
-		spellings[name(key)] = key
-	}
+	spellings := xmaps.Map(current, func(key, _ string) (string, string) { return name(key), key })
 
 	for _, key := range slices.Sorted(maps.Keys(legacy)) {
 		if other, both := spellings[name(key)]; both && legacy[key] != current[other] {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
@@ -16,8 +17,7 @@ import (
 
 var legacyKubelet = address{legacyID, "/machine/kubelet/"}
 
-// UpgradeFindings applies the rules whose result depends on the Kubernetes version, so that an upgrade can break a
-// setting that nodes run.
+// UpgradeFindings applies the rules that depend on the Kubernetes version, by which an upgrade can break a setting.
 func (m *Machine) UpgradeFindings(documents []config.Document) []Finding {
 	return slices.Concat(
 		tag(RemovedSetting, m.unlessRunning(m.removedSettings, documents)),
@@ -29,11 +29,10 @@ func (m *Machine) UpgradeFindings(documents []config.Document) []Finding {
 
 // runningImages returns the images of the Kubernetes components that the machine runs or deploys.
 func (m *Machine) runningImages(documents []config.Document) []componentImage {
-	return slices.DeleteFunc(imagesIn(documents), func(image componentImage) bool {
+	return xslices.Filter(imagesIn(documents), func(image componentImage) bool {
 		isKubelet := image.id.Kind == k8s.KubeletConfig || strings.HasPrefix(image.pointer, legacyKubelet.pointer)
-		runs := image.kubernetes && (m.ControlPlane || isKubelet)
 
-		return !runs
+		return image.kubernetes && (m.ControlPlane || isKubelet)
 	})
 }
 
@@ -58,10 +57,9 @@ func (m *Machine) staleDigests(documents []config.Document) []Finding {
 			continue
 		}
 
-		found := findingf(image.id, image.pointer, "is pinned by digest to Kubernetes %s, but the Machine specifies %s (spec.version): "+
+		found := image.findingf("is pinned by digest to Kubernetes %s, but the Machine specifies %s (spec.version): "+
 			"remove image, or use the tag and digest of that version", pinned, m.KubernetesVersion)
-		found.Enforced = m.FirstInstall || m.changesVersion(documents)
-		findings = append(findings, found)
+		findings = append(findings, found.enforcedIf(m.FirstInstall || m.changesVersion(documents)))
 	}
 
 	return findings
@@ -85,7 +83,7 @@ func (m *Machine) movedDuringUpgrade(documents []config.Document) []Finding {
 		return nil
 	}
 
-	return []Finding{findingf(added[0].id, added[0].pointer, "moves to another document while the Kubernetes version changes, "+
+	return []Finding{added[0].findingf("moves to another document while the Kubernetes version changes, " +
 		"so the components would not be upgraded in order: revert one of the two changes until the nodes have the other")}
 }
 
@@ -94,20 +92,14 @@ func (m *Machine) changesVersion(documents []config.Document) bool {
 	return m.Running != nil && !maps.Equal(m.versionsIn(m.Running), m.versionsIn(documents))
 }
 
-func (m *Machine) versionsIn(documents []config.Document) map[string]bool {
-	versions := map[string]bool{}
-	for _, image := range m.runningImages(documents) {
-		versions[m.versionOf(image).String()] = true
-	}
-
-	return versions
+func (m *Machine) versionsIn(documents []config.Document) map[string]struct{} {
+	return xslices.ToSetFunc(m.runningImages(documents), func(image componentImage) string { return m.versionOf(image).String() })
 }
 
 // nodeSelectorsMinor is the version of Kubernetes from which a kubelet may read only its own Node.
 const nodeSelectorsMinor = 32
 
-// lostDiscovery finds a cluster whose members find each other only through their Nodes. Additional RBAC permissions can
-// keep that working.
+// lostDiscovery finds a cluster whose members find each other only by their Nodes. Extra RBAC can keep that working.
 func (m *Machine) lostDiscovery(documents []config.Document) []Finding {
 	_, cluster := merge.Legacy(documents)
 	discovery := cluster.ClusterDiscoveryConfig

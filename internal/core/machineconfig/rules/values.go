@@ -59,7 +59,6 @@ func invalidValues(documents []config.Document, onTalos bool) []Finding {
 	return found.findings
 }
 
-// valueChecker accumulates findings across documents.
 type valueChecker struct {
 	id       merge.ID
 	rule     ID
@@ -131,17 +130,15 @@ func (s *valueChecker) module(pointer, name string) {
 	}
 }
 
-// udev finds entries with several rules, which Talos would join into one. A line that ends with a comma continues the rule.
+// udev finds entries with several rules, which Talos would join into one. A trailing comma continues a rule.
 func (s *valueChecker) udev(pointer string, rules []string) {
 	for i, rule := range rules {
 		lines := strings.Split(strings.TrimSpace(rule), "\n")
 
-		for _, line := range lines[:len(lines)-1] {
-			if !strings.HasSuffix(strings.TrimSpace(line), ",") {
-				s.add(fmt.Sprintf("%s/%d", pointer, i), withRule(IneffectiveValue, errors.New("has several lines, which Talos joins into one rule: write each rule as a separate entry")))
+		endsRule := func(line string) bool { return !strings.HasSuffix(strings.TrimSpace(line), ",") }
 
-				break
-			}
+		if slices.ContainsFunc(lines[:len(lines)-1], endsRule) {
+			s.add(fmt.Sprintf("%s/%d", pointer, i), withRule(IneffectiveValue, errors.New("has several lines, which Talos joins into one rule: write each rule as a separate entry")))
 		}
 	}
 }
@@ -160,8 +157,7 @@ func (s *valueChecker) headers(pointer string, headers map[string]string) {
 	}
 }
 
-// toml validates the syntax of a containerd config. It reports only the position, because the parser's error may quote
-// a credential.
+// toml checks a containerd config's syntax. It reports only the position, as the parser's error may quote a credential.
 func (s *valueChecker) toml(pointer, content string) {
 	var into map[string]any
 

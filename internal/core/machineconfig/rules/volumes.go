@@ -65,7 +65,6 @@ func (s *valueChecker) legacyLUKS(pointer string, spec *v1alpha1.EncryptionConfi
 	s.luks(pointer, spec)
 }
 
-// kindsOf returns the names of the key types that are set.
 func kindsOf(key config.EncryptionKey) []string {
 	set := map[string]bool{"static": key.Static() != nil, "nodeID": key.NodeID() != nil, "kms": key.KMS() != nil, "tpm": key.TPM() != nil}
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package values defines what a patch can take from its machine, and replaces the placeholders in typed documents. It is pure.
+// Package values defines what a patch can take from its machine, and fills placeholders in typed documents. It is pure.
 //
-// Controllers read all values from a Machine and its TalosConfig. The infrastructure manager copies those of a
-// TalosHost to the Machine, and the bootstrap manager records IPAM addresses on the TalosConfig. Both are annotations,
-// and so survive a move.
+// Controllers read all values from annotations, which survive a move. The infrastructure manager copies those of a
+// TalosHost to the Machine, and the bootstrap manager records IPAM addresses on the Machine's TalosConfig.
 package values
 
 import (
@@ -127,6 +126,5 @@ func ClaimOf(name string) string {
 	return claim
 }
 
-// ClaimName returns the name of the IPAddressClaim for an entry of spec.addressClaims. An entry has no dash, so no two
-// Machines share a name.
+// ClaimName names the IPAddressClaim for an entry of spec.addressClaims. Entries have no dash, so names are unique.
 func ClaimName(machine, claim string) string { return machine + "-" + claim }

@@ -6,7 +6,7 @@
 // because the status of a CephCluster is a minute old and has no placement groups. Ceph's overall health is not used:
 // it warns of unrelated matters, and is HEALTH_OK while an OSD that is out still has data.
 //
-// The package reads through a storage.Source. A command takes about a second, so each runs once, when a verdict first needs it.
+// The package reads through a storage.Source. A command takes about a second, so each runs once, on first use.
 package ceph
 
 import (
@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -46,11 +47,9 @@ func (s *System) AtStake() (string, error) {
 		return "", err
 	}
 
-	var namespaces, claims []string
+	namespaces := xslices.Map(clusters, func(c *cluster) string { return c.namespace })
 
-	for _, c := range clusters {
-		namespaces = append(namespaces, c.namespace)
-	}
+	var claims []string
 
 	for _, pv := range volumes.Items {
 		onCeph := pv.Spec.CSI != nil && strings.HasSuffix(pv.Spec.CSI.Driver, ".csi.ceph.com")

@@ -9,13 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// settleTime is how long after a change of an OSD the placement groups may still show their earlier state. OSDs report
-// every 5 seconds.
+// settleTime is how long placement groups may still show their state from before an OSD changed. OSDs report every 5s.
 const settleTime = 30 * time.Second
 
 // check returns why a disruption must wait, or nil.
@@ -112,10 +113,7 @@ func (q *query) readState() *obstacle {
 		return unknown("it reports no monitors or no CRUSH map")
 	}
 
-	q.osds = map[string]osd{}
-	for _, o := range slices.Concat(t.Nodes, t.Stray) {
-		q.osds[o.Name] = o
-	}
+	q.osds = xslices.ToMap(slices.Concat(t.Nodes, t.Stray), func(o osd) (string, osd) { return o.Name, o })
 
 	return nil
 }
@@ -172,7 +170,7 @@ func (q *query) osdsUp() *obstacle {
 	return nil
 }
 
-// recovered requires full redundancy. A node whose own OSD is down need not wait for a recovery that may depend on its reboot.
+// recovered requires full redundancy. A node whose own OSD is down need not wait: recovery may depend on its reboot.
 func (q *query) recovered() *obstacle {
 	if len(q.runningOSDs()) == 0 {
 		return nil
@@ -222,7 +220,7 @@ func (q *query) mayStop() *obstacle {
 		"placement groups would become inactive without %s, so check that each pool has min_size copies on other nodes", prose.Names(running))
 }
 
-// emptied also requires clean placement groups, because safe-to-destroy agrees while the new copies are still being written.
+// emptied also requires clean placement groups, because safe-to-destroy agrees while new copies are being written.
 func (q *query) emptied() *obstacle {
 	doomed := names(q.own, func(d daemon) bool {
 		_, exists := q.osds[d.name]

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -167,10 +169,7 @@ func (c *cluster) agrees(question string, osds []string) (bool, *obstacle) {
 }
 
 func osdCommand(verb string, osds []string) []string {
-	arguments := []string{"osd", verb}
-	for _, name := range osds {
-		arguments = append(arguments, strings.TrimPrefix(name, "osd."))
-	}
+	ids := xslices.Map(osds, func(name string) string { return strings.TrimPrefix(name, "osd.") })
 
-	return arguments
+	return append([]string{"osd", verb}, ids...)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -84,16 +85,12 @@ func discover(source storage.Source, now time.Time) ([]*cluster, error) {
 		}
 	}
 
-	var clusters []*cluster
-
-	for _, namespace := range slices.Sorted(maps.Keys(daemons)) {
-		clusters = append(clusters, &cluster{
+	return xslices.Map(slices.Sorted(maps.Keys(daemons)), func(namespace string) *cluster {
+		return &cluster{
 			namespace: namespace, daemons: daemons[namespace], nodes: nodes, now: now,
 			source: source, operator: operatorFor(namespace, pods.Items), answers: map[string]answer{},
-		})
-	}
-
-	return clusters, nil
+		}
+	}), nil
 }
 
 func daemonName(set map[string]string) string {
@@ -144,21 +141,14 @@ func ready(pod *corev1.Pod) bool {
 func (c *cluster) on(name string) []daemon {
 	node, _ := storage.NodeNamed(c.nodes, name)
 
-	return slices.DeleteFunc(slices.Clone(c.daemons), func(d daemon) bool {
+	return xslices.Filter(c.daemons, func(d daemon) bool {
 		runsHere := d.node != "" && d.node == name
 		storedHere := len(d.pinned) > 0 && d.pinned.AsSelector().Matches(labels.Set(node.Labels))
 
-		return !runsHere && !storedHere
+		return runsHere || storedHere
 	})
 }
 
-// names returns the names of the daemons that match.
-func names(daemons []daemon, matches func(daemon) bool) (found []string) {
-	for _, d := range daemons {
-		if matches(d) {
-			found = append(found, d.name)
-		}
-	}
-
-	return found
+func names(daemons []daemon, matches func(daemon) bool) []string {
+	return xslices.Map(xslices.Filter(daemons, matches), func(d daemon) string { return d.name })
 }

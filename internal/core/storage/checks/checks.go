@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package checks registers the storage systems that Ichor only reads, and applies spec.nodeOperations.storageChecks to them.
+// Package checks registers the storage systems that Ichor only reads, and applies spec.nodeOperations.storageChecks.
 //
 // It reads through a storage.Source. The controllers and the CLI may import it.
 package checks
@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/siderolabs/gen/xslices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -25,7 +27,7 @@ type System interface {
 	// AtStake says what is at risk without the check, or returns "" if the cluster does not use the system.
 	AtStake() (string, error)
 
-	// Stored names what the node may store and the user has not given up. It runs no commands, so it works on an etcd snapshot.
+	// Stored names what the node may store, unless given up. It runs no commands, so it works on an etcd snapshot.
 	Stored(storage.Request) ([]string, error)
 }
 
@@ -92,12 +94,7 @@ func inMode(tcp *controlplanev1.TalosControlPlane, mode controlplanev1.StorageCh
 
 // Open returns the systems for one decision. They read the cluster when they are first asked.
 func (l List) Open(source storage.Source, now time.Time) storage.Systems {
-	var systems storage.Systems
-	for _, c := range l {
-		systems = append(systems, c.open(source, now))
-	}
-
-	return systems
+	return xslices.Map(l, func(c Check) storage.System { return c.open(source, now) })
 }
 
 // AtStake describes the data of each system that the cluster uses, with the setting that protects it.

@@ -5,6 +5,7 @@ package localvolume
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -115,5 +116,5 @@ func (v volume) mayBeOn(node *corev1.Node) bool {
 func (i inventory) on(name string) []volume {
 	node, _ := storage.NodeNamed(i.nodes, name)
 
-	return slices.DeleteFunc(slices.Clone(i.volumes), func(v volume) bool { return !v.mayBeOn(node) })
+	return xslices.Filter(i.volumes, func(v volume) bool { return v.mayBeOn(node) })
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -35,10 +37,7 @@ func (s *System) AtStake() (string, error) {
 		return "", err
 	}
 
-	var claims []string
-	for _, v := range found.volumes {
-		claims = append(claims, v.claim.String())
-	}
+	claims := xslices.Map(found.volumes, func(v volume) string { return v.claim.String() })
 
 	return "Deleting or replacing a Machine erases its local volumes (claims: " + prose.Names(claims) + ")", nil
 }
@@ -84,7 +83,9 @@ func (s *System) Erase(request storage.Request) storage.Verdict {
 			remedies = append(remedies, v.remedy())
 		}
 
-		result.Name, result.Namespace, result.PVC = v.name, v.claim.Namespace, v.claim.Name
+		result.Name = v.name
+		result.Namespace = v.claim.Namespace
+		result.PVC = v.claim.Name
 		verdict.Add(result)
 	}
 

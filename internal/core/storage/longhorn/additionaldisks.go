@@ -8,21 +8,17 @@ import (
 	"slices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
 func (h *host) diskAt(at string) *disk {
-	if i := slices.IndexFunc(h.disks, func(d *disk) bool { return path.Clean(d.Path) == at }); i >= 0 {
-		return h.disks[i]
-	}
-
-	return nil
+	return lists.First(h.disks, func(d *disk) bool { return path.Clean(d.Path) == at })
 }
 
-// UnaddedDisks gives the command that adds the prepared disks that a node lacks, or returns "". Longhorn reads the
-// annotation only for a node without any disk, and it lists at most one block disk. Source: longhorn-manager,
-// syncDefaultDisks.
+// UnaddedDisks returns the command that adds the prepared disks that a node lacks, or "". Longhorn reads the annotation
+// only for a node without any disk, and it lists at most one block disk (longhorn-manager, syncDefaultDisks).
 func (s *State) UnaddedDisks(spec *bootstrapv1.TalosStorageSpec, node string) string {
 	h := s.hosts.get(node)
 	if len(h.disks) == 0 && (h.longhorn == nil || slices.ContainsFunc(storage.Disks(spec), storage.Disk.MayBeAnnotated)) {

@@ -8,14 +8,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// A block disk is opened by the V2 instance manager, which is given the recorded UUID. It therefore fails on any other
-// disk, and it does not try again until it restarts. Longhorn reports NoDiskInfo for that, but also while the instance
-// manager is down or still opens the disk (longhorn-manager, controller/monitor/disk_monitor.go; longhorn-spdk-engine,
-// Server.DiskCreate).
+// The V2 instance manager opens a block disk by its recorded UUID, so it fails on any other disk, and does not retry
+// until it restarts. Longhorn reports NoDiskInfo for that, but also while the instance manager is down or still opens
+// the disk (longhorn-manager, controller/monitor/disk_monitor.go; longhorn-spdk-engine, Server.DiskCreate).
 
 // blockDiskOpening is how long a ready V2 instance manager may take to open its disks.
 const blockDiskOpening = 5 * time.Minute
@@ -82,11 +82,5 @@ func (h *host) usesV2() bool {
 
 // unidentifiedBlockDisk returns an unopenable disk without a recorded UUID, or nil.
 func (disks diskIndex) unidentifiedBlockDisk() *disk {
-	for _, d := range disks.all {
-		if d.unopenable && d.UUID == "" {
-			return d
-		}
-	}
-
-	return nil
+	return lists.First(disks.all, func(d *disk) bool { return d.unopenable && d.UUID == "" })
 }

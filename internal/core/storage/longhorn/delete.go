@@ -24,8 +24,7 @@ func (s *State) Delete(request storage.Request) storage.Verdict {
 	return verdict
 }
 
-// Evacuation is the check for reboot strategy Evict: it is ok once the node holds nothing that a volume needs. It
-// accepts no losses.
+// Evacuation checks reboot strategy Evict. It accepts no loss, and passes once no volume needs anything on the node.
 func (s *State) Evacuation(request storage.Request) storage.Verdict {
 	request.AcceptedLosses = nil
 
@@ -252,7 +251,7 @@ func (r *removal) evict(v *volumeState, c copies) storage.VolumeVerdict {
 
 // evictionStarts denies the states in which Longhorn accepts an eviction request but never creates the new replica.
 func (r *removal) evictionStarts(v *volumeState, c copies) storage.VolumeVerdict {
-	// Longhorn attaches a detached volume to its owner. Ownership leaves a node that is down, but not one that is cordoned.
+	// Longhorn attaches a detached volume to its owner. Ownership leaves a node that is down, but not a cordoned one.
 	switch owner := r.state.hosts.get(v.Status.OwnerID); {
 	case v.attached() || !owner.reachable():
 	case owner.manager == managerDown:

@@ -3,6 +3,7 @@
 package longhorn
 
 import (
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
@@ -59,23 +60,12 @@ func (disks diskIndex) onWorkingDisk(r *Replica) bool {
 }
 
 func (disks diskIndex) intactReplicas(v *volumeState) int {
-	count := 0
-
-	for _, r := range v.replicas {
-		if v.complete(r) && disks.onWorkingDisk(r) {
-			count++
-		}
-	}
-
-	return count
+	return lists.Count(v.replicas, func(r *Replica) bool { return v.complete(r) && disks.onWorkingDisk(r) })
 }
 
-// canStart reports whether the replica is scheduled to a ready disk, on a ready node that runs the volume's data engine.
+// canStart reports whether the replica is on a ready disk of a ready node that runs the volume's data engine.
 func (disks diskIndex) canStart(v *volumeState, replica *Replica) bool {
 	d := disks.byID[replica.Spec.DiskID]
-	if replica.Spec.NodeID == "" || d == nil {
-		return false
-	}
 
-	return d.ready() && d.host.runs(v.Spec.DataEngine)
+	return replica.Spec.NodeID != "" && d != nil && d.ready() && d.host.runs(v.Spec.DataEngine)
 }

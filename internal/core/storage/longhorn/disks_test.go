@@ -105,7 +105,8 @@ func (q *sequence) install(s *server) {
 	case "link":
 		machine.Status.NodeRef.Name = s.name
 	case "provider ID":
-		machine.Spec.ProviderID, node.Spec.ProviderID = hosts.ProviderID(host), hosts.ProviderID(host)
+		machine.Spec.ProviderID = hosts.ProviderID(host)
+		node.Spec.ProviderID = hosts.ProviderID(host)
 	case "Node name":
 		record.NodeName = s.name
 	case "hostname":
@@ -172,7 +173,8 @@ func (q *sequence) changeDisk(event string, s *server, path string) {
 	case event == "wipe":
 		s.mounts[path] = q.blank()
 	case event == "pull":
-		q.shelf, s.mounts[path] = append(q.shelf, s.mounts[path]), q.blank()
+		q.shelf = append(q.shelf, s.mounts[path])
+		s.mounts[path] = q.blank()
 	case len(q.shelf) > 0:
 		q.mount(s, q.shelf[0])
 		q.shelf = q.shelf[1:]

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package longhorn decides whether Longhorn's volumes allow a node to be rebooted or deleted. Its State is a storage.System.
+// Package longhorn decides whether Longhorn's volumes allow a node's reboot or deletion. Its State is a storage.System.
 //
 // Verdicts count healthy replicas by distinct usable nodes. They do not rely on a volume's robustness, which is unknown
 // while the volume is detached and healthy even if all replicas share one node.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
@@ -51,20 +53,20 @@ func (v *volumeState) runsOn(node string) bool {
 	return v.attached() && (v.Status.CurrentNodeID == node || hasEngine)
 }
 
-// lastingTickets returns the tickets that keep the volume attached to the node after the cordon and the drain of the workloads.
+// lastingTickets returns the tickets that keep the volume attached to the node after its cordon and drain.
 func (v *volumeState) lastingTickets(node string) []Ticket {
 	if !v.runsOn(node) {
 		return nil
 	}
 
-	return slices.DeleteFunc(slices.Clone(v.tickets), func(t Ticket) bool {
+	return xslices.Filter(v.tickets, func(t Ticket) bool {
 		endsWithCordon := t.Type == ticketManual && v.settings.enabled(settingDetachOnCordon, "")
 
-		return t.NodeID != node || t.forWorkload() || endsWithCordon
+		return t.NodeID == node && !t.forWorkload() && !endsWithCordon
 	})
 }
 
-// checkEngine blocks on a volume that the drain will not detach from the node, unless its engine may stop with the node.
+// checkEngine blocks a volume that the drain will not detach from the node, unless its engine may stop with the node.
 func checkEngine(s *State, v *volumeState, node string) storage.VolumeVerdict {
 	if !s.Reachable(node) {
 		return pass()
@@ -97,7 +99,7 @@ func (t Ticket) wait() storage.VolumeVerdict {
 	return pending(storage.ReasonVolumeBusy, fmt.Sprintf("waiting for its %s to finish (attachment ticket %s)", task, t.ID))
 }
 
-// lastReplica blocks on a volume for whose replica Longhorn keeps the budget, unless the volume may go down with the node.
+// lastReplica blocks on a volume for whose replica Longhorn keeps the budget, unless it may go down with the node.
 func (b reboot) lastReplica(v *volumeState) storage.VolumeVerdict {
 	policy := b.state.settings.v1[settingDrainPolicy]
 	released := policy == policyAlwaysAllow || (policy == policyAllowIfStopped && v.detached())

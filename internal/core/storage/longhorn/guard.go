@@ -89,7 +89,7 @@ func (g guard) erase(v *volumeState, request *storage.Request) storage.VolumeVer
 		"or accept the loss by adding %s to the Machine annotation %s", v.Name, bootstrapv1.AcceptDataLossAnnotation)
 }
 
-// volumesAtRisk returns the volumes that use the node, and those whose last replica may be on a disk that was moved there.
+// volumesAtRisk returns the volumes that use the node, and those whose last replica may be on a disk moved there.
 func volumesAtRisk(s *State, request *storage.Request) []*volumeState {
 	h := s.hosts.get(request.Node)
 	if !h.hasUnknownDisk() {
@@ -98,6 +98,7 @@ func volumesAtRisk(s *State, request *storage.Request) []*volumeState {
 
 	var volumes []*volumeState
 
+	// Both lists have the same order, so only the first remaining volume of the node can be the next one.
 	usesNode := h.volumes
 
 	for i := range s.volumes {
@@ -113,7 +114,7 @@ func volumesAtRisk(s *State, request *storage.Request) []*volumeState {
 	return volumes
 }
 
-// hasUnknownDisk reports whether the node has a file system that Longhorn has not identified. It may be any other node's disk.
+// hasUnknownDisk reports whether the node has a file system that Longhorn has not identified. It may be another node's.
 func (h *host) hasUnknownDisk() bool {
 	return slices.ContainsFunc(h.disks, func(d *disk) bool { return d.UUID == "" || d.changed() })
 }

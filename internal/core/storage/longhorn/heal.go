@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
@@ -98,18 +99,12 @@ func (s *State) Healed(node string, before Baseline) storage.Verdict {
 }
 
 func (h *host) changedDisk(before Baseline) *disk {
-	for _, d := range h.disks {
+	return lists.First(h.disks, func(d *disk) bool {
 		uuid, known := before.Disks[d.name]
-		if !known {
-			continue
-		}
+		hasNewUUID := d.UUID != "" && d.UUID != uuid
 
-		if hasNewUUID := d.UUID != "" && d.UUID != uuid; d.changed() || hasNewUUID {
-			return d
-		}
-	}
-
-	return nil
+		return known && (d.changed() || hasNewUUID)
+	})
 }
 
 // recovering returns what Longhorn still lacks on the node.

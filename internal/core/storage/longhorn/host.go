@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// hostIndex holds the nodes by name.
 type hostIndex map[string]*host
 
 // get never returns nil.
@@ -79,15 +79,11 @@ func (h *host) cordoned() bool { return h.kubernetes != nil && h.kubernetes.Spec
 
 func (h *host) runs(dataEngine string) bool { return h.runningManager(dataEngine) != nil }
 
-// runningManager returns a running instance manager of the data engine, or nil. A node has several after a Longhorn upgrade.
+// runningManager returns a running instance manager of the data engine, or nil. A Longhorn upgrade leaves several.
 func (h *host) runningManager(dataEngine string) *InstanceManager {
-	for _, m := range h.managers {
-		if m.Status.CurrentState == stateRunning && (m.Spec.DataEngine == dataEngineV2) == (dataEngine == dataEngineV2) {
-			return m
-		}
-	}
-
-	return nil
+	return lists.First(h.managers, func(m *InstanceManager) bool {
+		return m.Status.CurrentState == stateRunning && (m.Spec.DataEngine == dataEngineV2) == (dataEngine == dataEngineV2)
+	})
 }
 
 // isStorageNode ignores health, so that an outage does not lower the number of replicas that verdicts require.

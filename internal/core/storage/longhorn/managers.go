@@ -9,9 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// managerCatchUp is how long a longhorn-manager must have been ready before its status counts. Its readiness probe
-// tests the webhook, which starts before the controllers do (longhorn-manager, app/daemon.go). Longhorn publishes no
-// heartbeat.
+// managerCatchUp is how long a longhorn-manager must be ready before its status counts. Its readiness probe tests the
+// webhook, which starts before the controllers (longhorn-manager, app/daemon.go). Longhorn publishes no heartbeat.
 const managerCatchUp = time.Minute
 
 const noPodsWarning = "The dump has none of Longhorn's pods, so this assumes that longhorn-manager runs and that the status is current"
@@ -60,9 +59,8 @@ func indexManagers(s *State, o *Objects) {
 	}
 }
 
-// hasSeveralImages reports whether Longhorn is being upgraded. A new manager is ready, but starts no controller while
-// any pod with another image exists, even on a node that is down (upgrade/upgrade.go,
-// waitForOldLonghornManagersToBeFullyRemoved).
+// hasSeveralImages reports whether Longhorn is being upgraded. A new manager is ready, but starts no controller while a
+// pod has another image, even on a down node (upgrade/upgrade.go, waitForOldLonghornManagersToBeFullyRemoved).
 func hasSeveralImages(pods []ManagerPod) bool {
 	images := map[string]bool{}
 

@@ -8,9 +8,11 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/maesh-dev/ichor/internal/core/lists"
 )
 
-// Objects are the inputs of a State. The types hold only the fields that Ichor reads, under their names in longhorn.io/v1beta2.
+// Objects are the inputs of a State. The types hold only the fields that Ichor reads, named as in longhorn.io/v1beta2.
 type Objects struct {
 	// Namespace is where Longhorn is installed.
 	Namespace string
@@ -75,13 +77,7 @@ type Condition struct {
 type Conditions []Condition
 
 func (c Conditions) get(conditionType string) Condition {
-	for _, condition := range c {
-		if condition.Type == conditionType {
-			return condition
-		}
-	}
-
-	return Condition{}
+	return lists.First(c, func(condition Condition) bool { return condition.Type == conditionType })
 }
 
 func (c Conditions) ready() bool { return c.get("Ready").Status == "True" }

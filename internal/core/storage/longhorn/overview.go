@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
@@ -102,11 +103,7 @@ func volumeOverview(hosts hostIndex, v *volumeState) VolumeOverview {
 		result.Wanted = v.group.Spec.DataChunks + v.group.Spec.ParityChunks
 	}
 
-	for _, replica := range result.Replicas {
-		if replica.Health == HealthHealthy {
-			result.Healthy++
-		}
-	}
+	result.Healthy = lists.Count(result.Replicas, func(replica ReplicaOverview) bool { return replica.Health == HealthHealthy })
 
 	switch {
 	case hosts.checkStatus(v).Result != storage.ResultOK:

@@ -70,9 +70,8 @@ func (hosts hostIndex) knownPurge(v *volumeState) storage.VolumeVerdict {
 	return v.purge()
 }
 
-// Repair checks that an unhealthy node may reboot to be repaired. Unlike Reboot it accepts degraded volumes, because
-// the node may be why they are degraded. It blocks only if an attached volume would lose the last replica that serves
-// it, or purges snapshots.
+// Repair checks that an unhealthy node may reboot. Unlike Reboot it accepts degraded volumes, because the node may be
+// the cause. It blocks only if an attached volume would lose the last replica that serves it, or purges snapshots.
 //
 // It uses the last known status even if no longhorn-manager runs: the change to be reverted may be what stopped them,
 // and a reboot erases no replica.
@@ -108,8 +107,7 @@ func (s *State) Repair(request storage.Request) storage.Verdict {
 	})
 }
 
-// EvictsBeforeReboot reports whether replicas are moved off the node before it reboots. Longhorn cannot do that for an
-// unready node.
+// EvictsBeforeReboot reports whether replicas leave the node before it reboots. Longhorn cannot evict an unready node.
 func (s *State) EvictsBeforeReboot(request storage.Request) bool {
 	return request.Policy.Reboot.Strategy == bootstrapv1.StorageStrategyEvict && s.Reachable(request.Node)
 }

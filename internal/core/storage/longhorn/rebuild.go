@@ -5,10 +5,11 @@ package longhorn
 import (
 	"slices"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
-// RebuildAnnotation on a Longhorn volume records that Ichor has enabled its offline rebuilding until it has all replicas again.
+// RebuildAnnotation on a Longhorn volume records that Ichor enabled its offline rebuilding until it has all replicas.
 const RebuildAnnotation = "controlplane.ichor.maesh.dev/offline-rebuilding"
 
 // The values of a volume's offlineRebuilding. It is empty before Longhorn 1.9.
@@ -72,36 +73,25 @@ func (v *volumeState) rebuildsDisabled() bool {
 	return v.settings.number(settingRebuildLimit) == 0
 }
 
-// rebuildsOffline reports whether the volume is rebuilt while it is detached, by Longhorn's settings or at Ichor's request.
+// rebuildsOffline reports whether the volume is rebuilt while detached, by Longhorn's settings or at Ichor's request.
 func (v *volumeState) rebuildsOffline() bool {
 	return v.Spec.OfflineRebuilding == offlineIgnored || v.settings.enabled(settingOfflineRebuilding, v.Spec.OfflineRebuilding)
 }
 
-// recordedReplicas counts the replicas on existing Nodes that offline rebuilding takes for healthy (isVolumeReplicasHealthy).
+// recordedReplicas counts the replicas on existing Nodes that offline rebuilds deem healthy (isVolumeReplicasHealthy).
 func (hosts hostIndex) recordedReplicas(v *volumeState) int {
-	count := 0
-
-	for _, r := range v.replicas {
+	return lists.Count(v.replicas, func(r *Replica) bool {
 		neverStarted := !v.attached() && r.Spec.LastHealthyAt == "" && r.Spec.LastFailedAt == ""
 		healthy := r.Spec.FailedAt == "" && (r.Spec.HealthyAt != "" || neverStarted)
+		h := hosts[r.Spec.NodeID]
 
-		if h := hosts[r.Spec.NodeID]; healthy && h != nil && h.kubernetes != nil {
-			count++
-		}
-	}
-
-	return count
+		return healthy && h != nil && h.kubernetes != nil
+	})
 }
 
-// attainableReplicas allows one replica on each node, or as many as are placed already, which soft anti-affinity permits.
+// attainableReplicas allows one replica on each node, or as many as are placed, which soft anti-affinity permits.
 func (b rebuilds) attainableReplicas(v *volumeState) int {
-	placed := 0
-
-	for _, r := range v.replicas {
-		if b.state.hosts.get(r.Spec.NodeID).kubernetes != nil {
-			placed++
-		}
-	}
+	placed := lists.Count(v.replicas, func(r *Replica) bool { return b.state.hosts.get(r.Spec.NodeID).kubernetes != nil })
 
 	return min(v.Spec.NumberOfReplicas, max(b.state.replicaNodes, placed))
 }

@@ -185,7 +185,7 @@ func (n redundancy) require(v *volumeState, c copies, required int) storage.Volu
 	return result.Because(c.count(required))
 }
 
-// awaitsReplacementNode reports whether the volume had a replica on a deleted Node, whose successor may be about to join.
+// awaitsReplacementNode reports whether the volume had a replica on a deleted Node, whose successor may join soon.
 func (hosts hostIndex) awaitsReplacementNode(v *volumeState) bool {
 	return slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.NodeID != "" && hosts.get(r.Spec.NodeID).kubernetes == nil })
 }
@@ -194,8 +194,7 @@ func (c *copies) count(required int) string {
 	return fmt.Sprintf("has %d of %d required healthy replicas on other nodes", c.elsewhere, required)
 }
 
-// tolerates checks that a sharded volume survives without the node. Unless the node is already lost, the group must
-// also be healthy.
+// tolerates checks that a sharded volume survives without the node, and is healthy unless the node is already lost.
 func (hosts hostIndex) tolerates(v *volumeState, request *storage.Request) storage.VolumeVerdict {
 	lost := 0
 	failedHere := false

@@ -15,7 +15,7 @@ import (
 // A UUID is removed once nothing is left to do for it.
 const PreviousDisksAnnotation = "controlplane.ichor.maesh.dev/previous-disks"
 
-// Recovery is what returns reinstalled nodes to service, and degraded volumes to full redundancy. Apply its fields in order.
+// Recovery returns reinstalled nodes to service, and degraded volumes to full redundancy. Apply its fields in order.
 type Recovery struct {
 	// Rebuild are the degraded volumes that need offline rebuilding, and Rebuilt those that no longer do.
 	Rebuild, Rebuilt []Volume
@@ -103,8 +103,7 @@ func recoverNode(s *State, h *host, recovery *Recovery) {
 	}
 }
 
-// mayForget reports whether a changed record may take on the new file system. Longhorn then rejects the original one at
-// that path.
+// mayForget reports whether a changed record may adopt the new file system. Longhorn then rejects the old one there.
 func (disks diskIndex) mayForget(d *disk) bool {
 	if disks.moved(d) {
 		return disks.byID[d.UUID].verified()

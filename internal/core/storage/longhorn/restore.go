@@ -8,14 +8,14 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 )
 
 // LostByRestore names the volumes that lose their data if etcd is rolled back to s, and only the remaining nodes keep
-// their disks. Longhorn then uses only the replicas and shards of s. Source: Longhorn,
-// controller/monitor/disk_monitor.go.
+// their disks. Longhorn then uses only the replicas and shards of s (controller/monitor/disk_monitor.go).
 //
-// If current could be read, it shows which of them still exist, which nodes are down, and which volumes Longhorn would forget.
+// A readable current shows which of them still exist, which nodes are down, and which volumes Longhorn would forget.
 func (s *State) LostByRestore(remaining []string, current *State) []string {
 	evaluated := s
 	if current.Installed() {
@@ -62,17 +62,14 @@ func (s *State) volumeNamed(name string) *volumeState {
 	return &s.volumes[i]
 }
 
-// survivesOn reports whether enough of v's data is on the nodes, and is still part of the latest known state of the volume.
+// survivesOn reports whether enough of v's data is on the nodes, and is still part of the volume's latest known state.
 func (v *volumeState) survivesOn(nodes []string, latest *volumeState) bool {
 	if v.sharded() && v.group != nil {
-		intact := 0
-
-		for _, shard := range v.shards {
+		intact := lists.Count(v.shards, func(shard *Shard) bool {
 			exists := slices.ContainsFunc(latest.shards, func(other *Shard) bool { return other.Name == shard.Name && other.Spec == shard.Spec })
-			if exists && slices.Contains(nodes, shard.Spec.NodeID) {
-				intact++
-			}
-		}
+
+			return exists && slices.Contains(nodes, shard.Spec.NodeID)
+		})
 
 		return intact >= v.group.Spec.DataChunks
 	}

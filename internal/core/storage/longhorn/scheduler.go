@@ -191,13 +191,9 @@ func (p *placement) violatedRule(d *disk) int {
 // occupies reports whether node or disk anti-affinity excludes the disk.
 func (p *placement) occupies(d *disk) bool {
 	return slices.ContainsFunc(p.used, func(u *disk) bool {
-		if u.host != d.host {
-			return false
-		}
-
 		diskExcluded := !p.shareDisk && u.name == d.name
 
-		return !p.shareNode || diskExcluded
+		return u.host == d.host && (!p.shareNode || diskExcluded)
 	})
 }
 

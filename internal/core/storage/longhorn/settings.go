@@ -29,7 +29,6 @@ var settingDefaults = map[string]string{
 	settingZoneSoftAffinity: "true", settingDiskSoftAffinity: "true", settingEmptyNodeSelector: "true", settingEmptyDiskSelector: "true",
 }
 
-// settings holds Longhorn's settings for each data engine.
 type settings struct{ v1, v2 engineSettings }
 
 type engineSettings map[string]string
@@ -41,7 +40,8 @@ func newSettings(all []Setting) settings {
 		// Since Longhorn 1.10, a value may be a JSON object with one value for each data engine.
 		var value struct{ V1, V2 string }
 		if json.Unmarshal([]byte(setting.Value), &value) != nil {
-			value.V1, value.V2 = setting.Value, setting.Value
+			value.V1 = setting.Value
+			value.V2 = setting.Value
 		}
 
 		if value.V1 != "" {

@@ -90,7 +90,7 @@ func (s *State) Namespace() string { return s.commands.namespace }
 // HasNode reports whether any object refers to the node.
 func (s *State) HasNode(node string) bool { return s.hosts[node] != nil }
 
-// Nodes returns what identifies each Node, sorted by name. A deleted Node that Longhorn still refers to has only its name.
+// Nodes returns what identifies each Node, sorted by name. A deleted Node that Longhorn still lists has only its name.
 func (s *State) Nodes() []corev1.Node {
 	nodes := make([]corev1.Node, len(s.hosts))
 

@@ -4,7 +4,6 @@ package longhorn_test
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 
 	"github.com/maesh-dev/ichor/internal/core/storage"
@@ -124,12 +123,15 @@ func TestStorageVerdictNamesTheBlockingVolumeAndItsPVC(t *testing.T) {
 }
 
 func TestDeletionMayStartOnlyIfItIsAllowedOrEvictionIsFeasible(t *testing.T) {
-	for verdict, want := range map[*storage.Verdict]bool{
-		{Result: storage.ResultOK}: true,
-		{Result: storage.ResultBlocked, Eviction: storage.EvictionFeasible}:   true,
-		{Result: storage.ResultBlocked, Eviction: storage.EvictionInfeasible}: false,
-		{}: false,
+	for name, test := range map[string]struct {
+		verdict storage.Verdict
+		want    bool
+	}{
+		"allowed":                {verdict: storage.Verdict{Result: storage.ResultOK}, want: true},
+		"eviction is feasible":   {verdict: storage.Verdict{Result: storage.ResultBlocked, Eviction: storage.EvictionFeasible}, want: true},
+		"eviction is infeasible": {verdict: storage.Verdict{Result: storage.ResultBlocked, Eviction: storage.EvictionInfeasible}},
+		"zero value":             {},
 	} {
-		check.EqualIn(t, fmt.Sprint(*verdict), want, verdict.MayStart())
+		t.Run(name, func(t *testing.T) { check.Equal(t, test.want, test.verdict.MayStart()) })
 	}
 }

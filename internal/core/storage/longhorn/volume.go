@@ -56,8 +56,7 @@ func (v *volumeState) storedOn(node string) bool {
 		slices.ContainsFunc(v.shards, func(shard *Shard) bool { return shard.Spec.NodeID == node })
 }
 
-// attaching reports whether the engine has started, but Longhorn has yet to poll it for its replicas. That takes 5
-// seconds or more.
+// attaching reports whether the engine runs, but Longhorn has yet to poll its replicas. That takes 5 seconds or more.
 func (v *volumeState) attaching() bool {
 	if v.sharded() || v.detached() || len(v.engines) == 0 {
 		return false
@@ -111,7 +110,7 @@ func (hosts hostIndex) activity(v *volumeState, node string) storage.VolumeVerdi
 		return pending(storage.ReasonVolumeBusy, "waiting for its attachment to finish")
 	}
 
-	// Longhorn attaches a volume to its owner for an operation. On a drained node, that cannot start until the disruption is over.
+	// Longhorn attaches a volume to its owner for an operation. On a drained node, that waits for the disruption to end.
 	if h := hosts.get(node); !v.attached() && v.Status.OwnerID == node && h.cordoned() && !h.runs(v.Spec.DataEngine) {
 		return pass()
 	}

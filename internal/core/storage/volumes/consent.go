@@ -10,6 +10,7 @@ import (
 	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -23,24 +24,22 @@ type Consent []Placement
 
 // ConsentFor selects them.
 func ConsentFor(placements []Placement) Consent {
-	return slices.DeleteFunc(slices.Clone(placements), func(p Placement) bool { return !p.NeedsConsent() })
+	return xslices.Filter(placements, Placement.NeedsConsent)
 }
 
 // Missing returns a reason and a message unless the value of the annotation overwrite-disks names every disk.
 func (c Consent) Missing(annotation string) (reason, message string) {
-	var descriptions, disks []string
+	descriptions := xslices.Map(c, Placement.String)
+
+	var disks []string
 
 	for _, p := range c {
-		descriptions = append(descriptions, p.String())
-
 		if !slices.Contains(disks, p.Disk.ID) {
 			disks = append(disks, p.Disk.ID)
 		}
 	}
 
-	named := splitList(annotation)
-
-	if !slices.ContainsFunc(disks, func(disk string) bool { return !slices.Contains(named, disk) }) {
+	if sets.New(splitList(annotation)...).HasAll(disks...) {
 		return "", ""
 	}
 
@@ -90,7 +89,7 @@ func Risks(running []byte, disks []Disk) []string {
 	return risks
 }
 
-// riskOf returns why a volume's partition is unsafe, and the edit that helps once it exists. Both are empty if it is safe.
+// riskOf returns why a volume's partition is unsafe, and the edit that helps once it exists. Both are "" if safe.
 func (l layout) riskOf(r request) (risk, edit string) {
 	own, partition, found := l.partition(r.id)
 	if !found || !IsData(r.id) || strings.HasPrefix(r.id, constants.SwapVolumePrefix) {

@@ -82,8 +82,7 @@ func (d Disk) matchesMember(selector cel.Expression) bool {
 	return matches && err == nil
 }
 
-// IsAttached reports whether a disk is served over the network, as the volumes of Longhorn, Mayastor and Ceph are. It
-// may look blank.
+// IsAttached reports whether a disk is served over the network, as by Longhorn, Mayastor or Ceph. It may look blank.
 func IsAttached(path, transport, model string) bool {
 	byDriver := slices.ContainsFunc([]string{"/dev/rbd", "/dev/nbd", "/dev/drbd", "/dev/ublk"}, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 	byNVMeOverTCP := strings.HasPrefix(model, "SPDK ") || strings.HasPrefix(model, "Mayastor ")
@@ -120,7 +119,6 @@ func (d Disk) spaceAt(offset uint64) uint64 {
 	return end - min(end, offset)
 }
 
-// largestSpace returns the largest contiguous free space.
 func (d Disk) largestSpace() Partition {
 	largest := Partition{Offset: tableSize, Size: d.spaceAt(tableSize)}
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package volumes describes the disks and data volumes of a node, and predicts the disk that Talos gives to each new
-// volume. It is pure.
+// Package volumes describes a node's disks and data volumes, and predicts the disk of each new volume. It is pure.
 package volumes

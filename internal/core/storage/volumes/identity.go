@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -43,17 +45,11 @@ func (k Known) With(statuses Statuses) Known {
 }
 
 // Within drops the volumes that have left the config. The statuses must be those of a node that has finished its boot.
-func (k Known) Within(statuses Statuses) (kept Known) {
-	for _, known := range k {
-		if statuses.Of(known.ID).Phase != "" {
-			kept = append(kept, known)
-		}
-	}
-
-	return kept
+func (k Known) Within(statuses Statuses) Known {
+	return xslices.Filter(k, func(known Identity) bool { return statuses.Of(known.ID).Phase != "" })
 }
 
-// Accepting takes each replacement for the volume. A volume that is still missing, or that exists twice, stays as it is known.
+// Accepting takes each replacement for the volume. A volume that is missing, or exists twice, stays as it is known.
 func (k Known) Accepting(statuses Statuses) Known {
 	accepted := slices.Clone(k)
 
@@ -85,10 +81,7 @@ func (k Known) Loss(statuses Statuses, machine string) Loss {
 	accept := prose.Command("accept-disks", machine)
 
 	for _, status := range statuses {
-		var known Identity
-		if i := slices.IndexFunc(k, func(each Identity) bool { return each.ID == status.ID }); i >= 0 {
-			known = k[i]
-		}
+		known := lists.First(k, func(each Identity) bool { return each.ID == status.ID })
 
 		switch {
 		case len(status.Copies) > 0:
@@ -116,5 +109,5 @@ func (k Known) Loss(statuses Statuses, machine string) Loss {
 
 // Select returns the statuses of the known volumes that Talos reports.
 func (k Known) Select(statuses Statuses) Statuses {
-	return slices.DeleteFunc(slices.Clone(statuses), func(status Status) bool { return !k.Has(status.ID) })
+	return xslices.Filter(statuses, func(status Status) bool { return k.Has(status.ID) })
 }

@@ -43,7 +43,7 @@ func (k Known) Has(id string) bool {
 	return slices.ContainsFunc(k, func(volume Identity) bool { return volume.ID == id })
 }
 
-// Remaining returns the statuses of the volumes that the node still has as partitions. A whole disk is not erased, but only left.
+// Remaining returns the statuses of the volumes that are still partitions. A whole disk is only left, not erased.
 func (k Known) Remaining(statuses Statuses) Statuses {
 	return xslices.Filter(statuses, func(status Status) bool {
 		return status.Partition && slices.ContainsFunc(k, func(volume Identity) bool { return volume.UUID == status.UUID })

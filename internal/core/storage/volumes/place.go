@@ -143,8 +143,7 @@ func (l layout) placePartition(r request) Placement {
 	return r.without("%s", prose.InOrder(rejected))
 }
 
-// placeWhole takes the only selected disk. Talos counts used and read-only disks too. Before 1.12.5, it takes the first
-// of several.
+// placeWhole takes the only selected disk. Talos counts used and read-only ones too, and before 1.12.5 takes the first.
 func (l layout) placeWhole(r request) Placement {
 	var (
 		paths []string

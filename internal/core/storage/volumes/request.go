@@ -25,7 +25,7 @@ type request struct {
 	format string
 }
 
-// requestsOf returns the volumes of a config in the order in which Talos creates them. Source: Talos, CompareVolumeConfigs.
+// requestsOf returns a config's volumes in the order in which Talos creates them. Source: Talos, CompareVolumeConfigs.
 func requestsOf(c config.Config) []request {
 	var requests []request
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -45,13 +46,11 @@ type Status struct {
 	// Unmounted is true for a user volume that is not at its mount point.
 	Unmounted bool `json:"unmounted,omitempty"`
 
-	// Disk is the path of the disk that holds the volume. It is empty for a directory, and until Talos has found or
-	// created the volume.
+	// Disk is the path of the volume's disk. It is empty for a directory, and until Talos has found or created the volume.
 	Disk string `json:"-"`
 	Size uint64 `json:"-"`
 
-	// UUID and DiskName are as in Identity, or empty if they are unknown. Copies are the other disks with a partition of
-	// the volume's name.
+	// UUID and DiskName are as in Identity, or empty if unknown. Copies are the other disks with a partition of this name.
 	UUID     string   `json:"-"`
 	DiskName string   `json:"-"`
 	Copies   []string `json:"-"`
@@ -94,27 +93,14 @@ func (s Statuses) Of(id string) Status {
 
 // Select returns the status of each of the volumes.
 func (s Statuses) Select(ids []string) Statuses {
-	selected := make(Statuses, len(ids))
-	for i, id := range ids {
-		selected[i] = s.Of(id)
-	}
-
-	return selected
+	return xslices.Map(ids, s.Of)
 }
 
-// Unready returns the volumes that cannot be used, the failed ones first. Talos creates no volume while an earlier one fails.
+// Unready returns the unusable volumes, the failed ones first. Talos creates no volume while an earlier one fails.
 func (s Statuses) Unready() Statuses {
-	var failed, pending Statuses
+	pending := xslices.Filter(s, func(each Status) bool { return !each.Failed() && each.Problem() != "" })
 
-	for _, each := range s {
-		if each.Failed() {
-			failed = append(failed, each)
-		} else if each.Problem() != "" {
-			pending = append(pending, each)
-		}
-	}
-
-	return append(failed, pending...)
+	return append(xslices.Filter(s, Status.Failed), pending...)
 }
 
 // Failed reports whether any volume has.
@@ -122,10 +108,5 @@ func (s Statuses) Failed() bool { return slices.ContainsFunc(s, Status.Failed) }
 
 // Problem describes the volumes that cannot be used, or returns "".
 func (s Statuses) Problem() string {
-	var problems []string
-	for _, each := range s.Unready() {
-		problems = append(problems, each.Problem())
-	}
-
-	return prose.InOrder(problems)
+	return prose.InOrder(xslices.Map(s.Unready(), Status.Problem))
 }
