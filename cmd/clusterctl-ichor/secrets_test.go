@@ -268,8 +268,11 @@ func TestReferencesAreResolvedFromFiles(t *testing.T) {
 	files := plainCluster + "---\n" + patch("documents: [{kind: WireguardConfig, wireguardConfig: {name: wg0, privateKeySecretRef: {name: wg, key: private}}}]")
 
 	for _, args := range [][]string{{"render"}, {"render", "-o", "json"}, {"explain", "--machine", "w-1"}, {"explain", "--machine", "w-1", "-o", "yaml"}, {"validate"}} {
-		got := run(files+secret, append(args, "-f", "-", "-v")...).exits(g, cli.ExitFine)
-		g.Expect(got.out + got.errOut).NotTo(ContainSubstring(key))
+		t.Run(strings.Join(args, " "), func(t *testing.T) {
+			g := NewWithT(t)
+			got := run(files+secret, append(args, "-f", "-", "-v")...).exits(g, cli.ExitFine)
+			g.Expect(got.out + got.errOut).NotTo(ContainSubstring(key))
+		})
 	}
 
 	g.Expect(run(files+secret, "render", "-f", "-", "--show-secrets").out).To(ContainSubstring("privateKey: " + key))

@@ -17,14 +17,8 @@ import (
 	"time"
 
 	. "github.com/onsi/gomega"
-	"github.com/siderolabs/talos/pkg/machinery/config/machine"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
-	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -37,20 +31,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 	"github.com/maesh-dev/ichor/test/framework/etcdfile"
-	"github.com/maesh-dev/ichor/test/framework/storagetest"
-	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
-
-const (
-	volumeKey    = "/registry/longhorn.io/volumes/longhorn-system/data"
-	replicaKey   = "/registry/longhorn.io/replicas/longhorn-system/data-r"
-	storedVolume = `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data"}}`
-)
-
-func replicaOn(node string) string {
-	return `{"apiVersion": "longhorn.io/v1beta2", "metadata": {"name": "data-r"},
-		"spec": {"volumeName": "data", "nodeID": "` + node + `", "active": true, "healthyAt": "earlier"}}`
-}
 
 // restoreTest is a fixture for the etcd restore command: a Cluster with one control-plane Machine, and no controllers.
 type restoreTest struct {
@@ -114,12 +95,17 @@ func (r *restoreTest) machines() []clusterv1.Machine {
 	return list.Items
 }
 
-// run runs the etcd restore command, and interrupts it at its first wait.
-func (r *restoreTest) run() error {
-	ctx, cancel := context.WithTimeout(r.t.Context(), 50*time.Millisecond)
-	defer cancel()
+// run runs the etcd restore command, and interrupts it at its first wait. It uses virtual time, which passes only while
+// the command waits, so the load of the computer cannot move the interruption.
+func (r *restoreTest) run() (err error) {
+	synctest.Test(r.t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
 
-	return r.runUntil(ctx)
+		err = r.runUntil(ctx)
+	})
+
+	return err
 }
 
 func (r *restoreTest) runUntil(ctx context.Context) error {
@@ -250,7 +236,8 @@ func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	old.Finalizers = nil
 	r.Expect(r.client.Update(t.Context(), old)).To(Succeed())
 
-	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	// An idle connection would keep virtual time from passing.
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Connection", "close") }))
 	defer server.Close()
 
 	kubeconfig := "{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '" + server.URL + "'}}]}"
@@ -289,80 +276,6 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 	}
 
 	r.Expect(skipped).To(Equal(map[string]string{"idle": "ichor-etcd-restore", "operating": "ichor-etcd-restore", "pinned": "by the user"}))
-}
-
-// The restore command warns about Longhorn volumes that have no replica on a worker. It reads them from the etcd
-// snapshot, because the workload cluster's API is unreachable when etcd has no quorum.
-func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testing.T) {
-	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
-
-	for name, test := range map[string]struct {
-		replica    string
-		noMachines bool
-		want       string
-	}{
-		"on a worker":                    {replica: replicaOn("worker"), want: "--confirm="},
-		"on the control plane":           {replica: replicaOn("old"), want: "still on a worker: data;"},
-		"on a worker that was deleted":   {replica: replicaOn("gone"), want: "still on a worker: data;"},
-		"the control plane is lost":      {replica: replicaOn("old"), noMachines: true, want: "still on a worker: data;"},
-		"encrypted":                      {replica: "k8s:enc:secretbox:v1:key2:abc", want: "are unknown: " + replicaKey + " is encrypted"},
-		"in another version of Longhorn": {replica: `{"apiVersion": "longhorn.io/v1beta1"}`, want: "are unknown: " + replicaKey + " has API version"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRestoreTest(t, bundle)
-			r.write(r.ca, map[string]string{volumeKey: storedVolume, replicaKey: test.replica})
-
-			worker := newControlPlaneMachine("worker")
-			worker.Status.NodeRef.Name = "worker"
-			delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
-			r.Expect(r.client.Create(t.Context(), worker)).To(Succeed())
-
-			next := "--confirm="
-			if test.noMachines {
-				next = "has not finished"
-
-				r.Expect(r.client.Delete(t.Context(), newControlPlaneMachine("old"))).To(Succeed())
-			}
-
-			r.Expect(r.run()).To(MatchError(ContainSubstring(test.want)))
-			r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
-
-			r.options.AcceptVolumeLoss = true
-			r.Expect(r.run()).To(MatchError(ContainSubstring(next)))
-		})
-	}
-}
-
-func TestEtcdRestoreNeedsConsentIfTheControlPlaneStoresOtherData(t *testing.T) {
-	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
-	codec := protobuf.NewSerializer(clientgoscheme.Scheme, clientgoscheme.Scheme)
-	stored := func(object runtime.Object) string {
-		return runtime.EncodeOrDie(clientgoscheme.Codecs.EncoderForVersion(codec, schema.GroupVersions{corev1.SchemeGroupVersion, appsv1.SchemeGroupVersion}), object)
-	}
-	localVolume := func(node string) map[string]string {
-		volume, claim := storagetest.LocalVolume("db", node)
-
-		return map[string]string{"/registry/persistentvolumes/pv-db": stored(volume), "/registry/persistentvolumeclaims/default/db": stored(claim)}
-	}
-
-	for want, values := range map[string]map[string]string{
-		"--confirm=":                  localVolume("worker"),
-		"may store claim default/db;": localVolume("old"),
-		"may store Ceph's mon.a;":     {"/registry/deployments/rook-ceph/mon-a": stored(storagetest.Monitor("a", "old")[0])},
-		"pv-db is encrypted":          {"/registry/persistentvolumes/pv-db": "k8s:enc:secretbox:v1:key2:abc"},
-	} {
-		t.Run(want, func(t *testing.T) {
-			r := newRestoreTest(t, bundle)
-			values["/registry/minions/old"] = stored(storagetest.Node("old"))
-			r.write(r.ca, values)
-
-			r.Expect(r.run()).To(MatchError(ContainSubstring(want)))
-			r.Expect(r.controlPlane().Annotations).To(HaveLen(1))
-
-			r.options.AcceptVolumeLoss = true
-			r.Expect(r.run()).To(MatchError(ContainSubstring("--confirm=")))
-		})
-	}
 }
 
 func TestEtcdRestoreAddsWhatTheManifestsOfAClusterLack(t *testing.T) {
@@ -428,35 +341,6 @@ func TestRollbackOnHostsActivatesNothingAndLastsUntilTheOldNodesAreDeleted(t *te
 
 	r.Expect(r.run()).To(MatchError(ContainSubstring("the Nodes of the old control plane remain")))
 	r.Expect(r.controlPlane().Annotations).To(HaveKey(controlplanev1.EtcdRestoreAnnotation))
-}
-
-// Git has the Machines of adopted workers. They claim their hosts during the outage, but get no Node.
-func TestEtcdRestoreCountsTheReplicasOfAWorkerWithoutANode(t *testing.T) {
-	simulated := newSimulatedCluster(NewWithT(t))
-	r := newRestoreTest(t, simulated.Bundle())
-	r.write(r.ca, map[string]string{volumeKey: storedVolume, replicaKey: replicaOn("w1")})
-
-	world := talossim.ForTest(t, talossim.Options{})
-	address := ""
-
-	for _, role := range []machine.Type{machine.TypeControlPlane, machine.TypeWorker} {
-		config, err := simulated.Config(role)
-		r.Expect(err).NotTo(HaveOccurred())
-
-		node, err := world.Start(t.Context(), talossim.NodeOptions{Name: role.String()[:1] + "1"}, config)
-		r.Expect(err).NotTo(HaveOccurred())
-
-		address = node.Address()
-	}
-
-	r.Expect(r.run()).To(MatchError(ContainSubstring("still on a worker: data;")))
-
-	worker := newControlPlaneMachine("worker")
-	worker.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: address}}
-	delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
-	r.Expect(r.client.Create(t.Context(), worker)).To(Succeed())
-
-	r.Eventually(r.runUntil).WithArguments(t.Context()).Within(time.Minute).Should(MatchError(ContainSubstring("--confirm=")))
 }
 
 func TestEtcdRestoreKeepsAnUnreachableWorkerThatTheUserHasMarked(t *testing.T) {

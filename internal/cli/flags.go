@@ -32,7 +32,6 @@ Without -f, these kinds are read from a namespace of the management cluster, sel
 
 const kustomizeHelp = "directory of a kustomization to build, without remote bases or plugins"
 
-// addInputFlags adds the flags of commands that read manifests.
 func addInputFlags(command *cobra.Command, o *input.Options) {
 	flags := command.Flags()
 	flags.StringArrayVarP(&o.Files, "file", "f", nil, `manifest, directory, or "-" for standard input; may be repeated`)
@@ -104,8 +103,7 @@ func addConnectionFlags(command *cobra.Command) input.Connection {
 	return input.Connection{ConfigFlags: flags}
 }
 
-// targetFlags returns the flags with which another command reaches the same Cluster. It leaves out those that may hold
-// credentials.
+// targetFlags returns the flags that lead another command to the same Cluster, except those that may hold credentials.
 func targetFlags(command *cobra.Command) []string {
 	if command.Flags().Changed("dir") {
 		return givenFlags(command, "dir")

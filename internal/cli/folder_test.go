@@ -29,8 +29,11 @@ func TestOfflineCommandsSkipOtherYAMLInAFolder(t *testing.T) {
 	g.Expect(messages).To(MatchRegexp(`^note: skipped 5 files without Kubernetes objects: .*Chart.yaml.*\n$`))
 
 	for _, strict := range [][]string{{"up", root}, {"validate", "-f", root + "/values.yaml"}} {
-		_, messages = exits(g, 2, strict...)
-		g.Expect(messages).To(MatchRegexp("values.yaml.*want a Kubernetes object"))
+		t.Run(strict[0], func(t *testing.T) {
+			g := NewWithT(t)
+			_, messages := exits(g, 2, strict...)
+			g.Expect(messages).To(MatchRegexp("values.yaml.*want a Kubernetes object"))
+		})
 	}
 }
 

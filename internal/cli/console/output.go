@@ -104,7 +104,7 @@ func Width(out io.Writer) int {
 	return math.MaxInt
 }
 
-// PrintMessages writes lines such as "note: ..." to stderr. Write errors are ignored, because there is nowhere to report them.
+// PrintMessages writes lines such as "note: ..." to stderr. It ignores write errors, which it could not report.
 func PrintMessages(stderr io.Writer, severity string, messages ...string) {
 	for _, message := range messages {
 		_, _ = fmt.Fprintf(stderr, "%s: %s\n", severity, prose.Printable(message))

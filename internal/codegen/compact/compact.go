@@ -17,8 +17,7 @@ const documents = ".spec.documents.*"
 // standard are the prefixes of Kubernetes' own fields, which Kubernetes describes.
 var standard = []string{".apiVersion", ".kind", ".spec.clusterSelector.", ".spec.machineSelector.", ".status.conditions."}
 
-// Schema compacts the root of a schema in place. It returns the original of each description that it removes or
-// shortens, by path.
+// Schema compacts the root of a schema in place, and returns the originals of the descriptions that it cuts, by path.
 func Schema(root *apiextensionsv1.JSONSchemaProps) map[string]string {
 	originals := map[string]string{}
 	compact(root, "", originals)

@@ -92,7 +92,7 @@ func imports(scalars []*model.Scalar) []string {
 	return nil
 }
 
-// goType returns a field's Go type. Optional fields other than lists and maps are pointers, to distinguish zero from unset.
+// goType returns a field's Go type. Optional fields other than lists and maps are pointers, to tell zero from unset.
 func goType(f *model.Field) string {
 	name := typeName(f.Type)
 

@@ -121,7 +121,7 @@ func scalarMarkers(s *model.Scalar) []string {
 	return out
 }
 
-// secretRule returns a rule for a value that may be secret. The reason FieldValueForbidden keeps the value out of the error.
+// secretRule returns a rule for a possible secret. The reason FieldValueForbidden keeps the value out of the error.
 func secretRule(rule, message string) string {
 	return fmt.Sprintf("%sXValidation:rule=%q,message=%q,reason=%q", validation, rule, message, "FieldValueForbidden")
 }

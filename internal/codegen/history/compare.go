@@ -103,7 +103,6 @@ func (c *comparison) fail(format string, args ...any) {
 	c.errs = append(c.errs, fmt.Errorf(format, args...))
 }
 
-// step compares a release with its predecessor.
 func (c *comparison) step(before, next *Release) {
 	for _, kind := range slices.Sorted(maps.Keys(before.Documents)) {
 		if next.Documents[kind] == nil {
@@ -158,7 +157,8 @@ func (c *comparison) changed(kind, pointer, from, to string, next *Release) {
 		return
 	}
 
-	if c.used[i] = true; c.changes[i].Items != 0 {
+	c.used[i] = true
+	if c.changes[i].Items != 0 {
 		set(c.table.FirstFields, kind, pointer+"/*", c.changes[i].Items)
 	}
 }

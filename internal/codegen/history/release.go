@@ -114,7 +114,6 @@ func (r *Release) registered(s *source, p *pkg) error {
 	return errors.Join(errs...)
 }
 
-// addDocument adds the document of one registration.
 func (r *Release) addDocument(s *source, p *pkg, call *ast.CallExpr) error {
 	kind, typ, err := registration(p, call)
 	if err != nil {
@@ -150,7 +149,7 @@ func (s *source) registers(file *ast.File, call *ast.CallExpr) bool {
 	return ok && importOf(file, name.Name) == s.module+"/"+registryPath
 }
 
-// registration reads the kind and the type's name from a call: Register(Kind, func(...) ... { ... return &Type{} ... }).
+// registration reads the kind and the type from a call: Register(Kind, func(...) ... { ... return &Type{} ... }).
 func registration(p *pkg, call *ast.CallExpr) (kind, typ string, err error) {
 	if len(call.Args) != 2 {
 		return "", "", errors.New("a registration must have a kind and a function as its arguments")

@@ -10,6 +10,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // Forms of non-leaf fields.
@@ -242,7 +244,7 @@ func (w *walker) add(p place, form string) {
 var readers = []string{"UnmarshalJSON", "UnmarshalText", "UnmarshalYAML"}
 
 func readsItself(methods map[string]bool) []string {
-	return slices.DeleteFunc(slices.Clone(readers), func(name string) bool { return !methods[name] })
+	return xslices.Filter(readers, func(name string) bool { return methods[name] })
 }
 
 // embeds reports whether a struct embeds something that is not inlined.

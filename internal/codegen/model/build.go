@@ -133,7 +133,7 @@ func (b *builder) document(kind load.Kind, row OfferedKind) *Document {
 // referenceAddress is where Talos documents its kinds: <address><package>/<kind in lower case>.
 var referenceAddress = "https://docs.siderolabs.com/talos/v1." + strings.Split(gendata.VersionTag, ".")[1] + "/reference/configuration/"
 
-// isNamed reports whether machinery keys documents of a type by their name: it does if the type has the method Name() string.
+// isNamed reports whether machinery keys documents of a type by their name: it does if it has the method Name() string.
 func isNamed(named *types.Named) bool {
 	fn := methodOf(named, "Name")
 	if fn == nil {

@@ -94,7 +94,9 @@ func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 	}
 
 	if row, overridden := lookup[Override](b.rows, inOverrides, key); row.As.Type != "" {
-		if b.upstreamForm(f, row.As.Type, at); f.Type.Shape == 0 {
+		b.upstreamForm(f, row.As.Type, at)
+
+		if f.Type.Shape == 0 {
 			return nil
 		}
 	} else if overridden {
@@ -115,7 +117,6 @@ func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 	return f
 }
 
-// overrideType returns the type specified by an override.
 func (b *builder) overrideType(form Form, at string) Type {
 	scalar := Type{Shape: ScalarRef, Scalar: b.namedScalar(form.Name, "form "+form.Name, form.Scalar, at)}
 	if form.Map {

@@ -20,8 +20,7 @@ const (
 	// Pod is a pod or list of pods, which is too large for the schema. The field is rejected, and its sibling podFrom or
 	// podsFrom selects the keys.
 	Pod
-	// Configuration is an object whose schema covers only some uses. The field stays, and <field>From names a key that
-	// holds any object.
+	// Configuration is an object whose schema covers only some uses. It stays, and <field>From can supply any object.
 	Configuration
 )
 

@@ -114,8 +114,7 @@ func (b *builder) decide(f *Field) (Decision, string) {
 	return "", ""
 }
 
-// hasSecret reports whether a type has a field with a secret-like name at any depth. It uses the Go name of a field
-// that has no wire name.
+// hasSecret reports whether a type has a field at any depth whose wire name, or else Go name, looks like a secret's.
 func hasSecret(t types.Type, seen []types.Type) bool {
 	t = elementType(t)
 

@@ -145,7 +145,7 @@ type Override struct {
 
 // Form is a replacement type: a scalar, a map of scalars, or a struct from another module.
 type Form struct {
-	// Type is an upstream type, "import/path.Type", or the name of a MergedRow. If it is set, the other fields are ignored.
+	// Type is an upstream type, "import/path.Type", or the name of a MergedRow. If set, the other fields are ignored.
 	Type string
 	Map  bool
 	// Name is the Go name of the scalar.

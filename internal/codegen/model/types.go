@@ -98,7 +98,8 @@ func (b *builder) namedType(named *types.Named, key, at string) (Type, bool) {
 
 func (b *builder) scalar(named *types.Named, row ScalarRow, at string) *Scalar {
 	// An upgrade of machinery may have added a value to an enum.
-	if values, listed := len(constants(named)), len(row.Enum)+len(row.Refused); len(row.Enum) > 0 && values > 0 && values != listed {
+	values := len(constants(named))
+	if listed := len(row.Enum) + len(row.Refused); len(row.Enum) > 0 && values > 0 && values != listed {
 		b.fail("%s: %s%s: the row lists %d values, machinery has %d", at, inScalars, row.Go, listed, values)
 	}
 

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // UpstreamPackage is a third-party package whose types replace free-form fields in machinery. Field names come from
@@ -176,7 +178,6 @@ func (b *builder) typeMetaFields(owner *types.Named, at string) []*Field {
 	return []*Field{field("apiVersion", row.APIVersions), field("kind", []string{row.Kind})}
 }
 
-// merge builds the struct for a MergedRow.
 func (b *builder) merge(row MergedRow, at string) *Struct {
 	source := "merged " + row.Name
 
@@ -215,11 +216,7 @@ func (b *builder) mergeField(s *Struct, f *Field) {
 			b.fail("%s: field %s is wanted for %s and for %s", s.Source, f.JSON, have.Part, f.Part)
 		}
 
-		for _, value := range f.Enum {
-			if !slices.Contains(have.Enum, value) {
-				have.Enum = append(have.Enum, value)
-			}
-		}
+		have.Enum = xslices.Deduplicate(slices.Concat(have.Enum, f.Enum), func(value string) string { return value })
 
 		return
 	}
@@ -293,7 +290,6 @@ func (b *builder) packageName(named *types.Named) (goPrefix, file string) {
 	return goName(base), base
 }
 
-// mirrorName is the Go name of a type's mirror.
 func (b *builder) mirrorName(named *types.Named) string {
 	prefix, _ := b.packageName(named)
 	name := upperFirst(named.Obj().Name())

@@ -143,7 +143,7 @@ type listRule struct {
 	items bool
 }
 
-// listRules mirrors the merge package's rules, by Go type, for lists that neither append nor have machinery's replace tag.
+// listRules mirrors package merge's rules, by Go type, for lists that neither append nor have machinery's replace tag.
 var listRules = map[string]listRule{
 	"config/types/v1alpha1.NetworkDeviceList":         {words: "items merge by `interface`, else `deviceSelector`", items: true},
 	"config/types/v1alpha1.VlanList":                  {words: "items merge by `vlanId`", items: true},

@@ -30,7 +30,7 @@ type rowBuilder struct {
 	shared map[string]*model.Struct
 }
 
-// fields adds a row for each field of a struct. path is the displayed path, and pointer is the key in the history table.
+// fields adds a row for each field of a struct. path is the displayed path, and pointer the key in the history table.
 func (r *rowBuilder) fields(s *model.Struct, path, pointer string, withItem bool) {
 	for _, f := range s.Fields {
 		r.field(f, strings.TrimPrefix(path+"."+f.JSON, "."), pointer+"/"+f.JSON, withItem)

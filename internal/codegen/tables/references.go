@@ -108,7 +108,7 @@ func objects() []model.ObjectRow {
 	}
 }
 
-// admissionPlugins lets any admission plugin take its configuration by reference. Only PodSecurity also has a typed form.
+// admissionPlugins lets any admission plugin be configured by reference. Only PodSecurity also has a typed form.
 func admissionPlugins() []model.ReferenceRow {
 	const reason = "each plugin has its own schema"
 

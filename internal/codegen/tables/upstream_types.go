@@ -7,7 +7,7 @@ import "github.com/maesh-dev/ichor/internal/codegen/model"
 // quantityPattern matches a Kubernetes quantity. It is kept short because the schema repeats it about 20 times.
 const quantityPattern = `^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$`
 
-// upstreamScalars substitutes special upstream types. They have no descriptions, because their root field documents them.
+// upstreamScalars substitutes special upstream types. They have no descriptions: their root field documents them.
 func upstreamScalars() []model.ScalarRow {
 	const (
 		duration = `(\d+(\.\d+)?([num]?s|m|h))+`

@@ -26,7 +26,7 @@ import (
 
 // clusterValue is a Talos setting that Ichor takes from the Cluster.
 type clusterValue struct {
-	// legacy is the pointer in the legacy document. Its last token is also the field's name in documents of the given kind.
+	// legacy is the pointer in the legacy document. Its last token is also the field's name in documents of the kind.
 	legacy, kind string
 	// field is the path in the Cluster.
 	field string

@@ -106,7 +106,7 @@ type Result struct {
 	inCluster []clusterPlace
 }
 
-// Convert turns documents into a patch, preserving their order. On failure, it returns an *Error that lists every problem.
+// Convert turns documents into a patch, preserving their order. On failure, it returns an *Error with every problem.
 func Convert(documents []Document, options Options) (*Result, error) {
 	c := &converter{options: options, secret: newValueStore(options), out: &Result{}}
 
@@ -128,9 +128,7 @@ func Convert(documents []Document, options Options) (*Result, error) {
 		return nil, errorf(Place{}, "there are %d documents, and a TalosConfigPatch holds 128, with as many deletions: convert them in several parts", nonEmpty)
 	}
 
-	sources := c.dropRepetitions(c.parse(documents))
-
-	sources = c.translateJSONPatches(sources)
+	sources := c.translateJSONPatches(c.dropRepetitions(c.parse(documents)))
 
 	c.reduceWholeConfig(sources)
 
@@ -171,7 +169,7 @@ type converter struct {
 	values int
 }
 
-// parse reads the YAML of each non-empty document. The documents of one machine config replace all MachineConfig resources.
+// parse reads each non-empty document. The documents of one machine config replace all MachineConfig resources.
 func (c *converter) parse(documents []Document) []*source {
 	var (
 		before, after []*source
@@ -211,7 +209,6 @@ func (c *converter) limitSize(s *source) *source {
 	return s
 }
 
-// add converts one document.
 func (c *converter) add(s *source) {
 	c.sources = append(c.sources, s)
 
@@ -290,16 +287,8 @@ func (c *converter) result() (*Result, error) {
 		result.Patch.Annotations = map[string]string{bootstrapv1.AllowAnnotation: strings.Join(ids, ",")}
 	}
 
-	// Drop duplicate deletions.
-	seen := map[bootstrapv1.PatchDeletion]bool{}
-
-	for _, each := range c.removals {
-		if !seen[each.converted] {
-			seen[each.converted] = true
-			result.Patch.Spec.Deletions = append(result.Patch.Spec.Deletions, each.converted)
-			result.deletions = append(result.deletions, each)
-		}
-	}
+	result.deletions = xslices.Deduplicate(c.removals, func(r removal) bootstrapv1.PatchDeletion { return r.converted })
+	result.Patch.Spec.Deletions = xslices.Map(result.deletions, func(r removal) bootstrapv1.PatchDeletion { return r.converted })
 
 	if result.Empty() && len(result.Notes) == 0 && !c.exact {
 		return nil, errorf(c.sources[0].place, "the documents set nothing and delete nothing")
@@ -308,7 +297,7 @@ func (c *converter) result() (*Result, error) {
 	return result, result.checkSize()
 }
 
-// Empty reports whether nothing is left for the patch, because the input had only defaults and values that belong on the Cluster.
+// Empty reports whether nothing is left for the patch, because the input had only defaults and values for the Cluster.
 func (r *Result) Empty() bool { return len(r.Patch.Spec.Documents)+len(r.Patch.Spec.Deletions) == 0 }
 
 const largeManifestAdvice = "a whole machine config must fit in a Secret of 1 MiB, so install large manifests from a URL " +

@@ -28,7 +28,6 @@ func (r removal) at() Place {
 	return Place{File: r.place.File, Index: r.place.Index, Line: r.Line, Document: r.id.String(), Pointer: r.pointer()}
 }
 
-// deletion converts the removal to its API form.
 func (r removal) deletion() (bootstrapv1.PatchDeletion, error) {
 	deletion := bootstrapv1.PatchDeletion{Kind: r.id.Kind, Name: r.id.Name, Path: r.pointer()}
 	if r.Key == "" {

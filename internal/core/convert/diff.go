@@ -19,8 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// differ reduces a document to the patch that produces it from the corresponding base document, and collects the
-// necessary deletions.
+// differ reduces a document to the patch that produces it from its base document, and collects the needed deletions.
 type differ struct {
 	document config.Document
 	id       merge.ID
@@ -86,7 +85,10 @@ func (d *differ) node(base, want *yaml.Node, tokens []string) bool {
 // fields reduces a map. The keys in keep identify it and always stay.
 func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) (needed bool) {
 	for pair := range slices.Chunk(base.Content, 2) {
-		if _, value := yamlsyntax.Child(want, pair[0].Value); (value == nil || (yamlsyntax.IsNull(value) && !sameValue(pair[1], emptyString))) && !slices.Contains(keep, pair[0].Value) {
+		_, value := yamlsyntax.Child(want, pair[0].Value)
+		missing := value == nil || (yamlsyntax.IsNull(value) && !sameValue(pair[1], emptyString))
+
+		if missing && !slices.Contains(keep, pair[0].Value) {
 			d.remove(want, pair[1], below(tokens, pair[0].Value))
 		}
 	}
@@ -134,16 +136,14 @@ func (d *differ) remove(at, value *yaml.Node, tokens []string) {
 	}
 }
 
-// equalsAbsent reports whether a value is an empty list or map that Talos does not tell from a missing one. Inside a
-// free-form value, it does.
+// equalsAbsent reports whether a value is an empty list or map, which Talos treats as missing outside free-form values.
 func (d *differ) equalsAbsent(value *yaml.Node, tokens []string) bool {
 	parent := tokens[:max(len(tokens)-1, 0)]
 
 	return value.Kind != yaml.ScalarNode && len(value.Content) == 0 && !merge.IsFreeForm(d.document, parent)
 }
 
-// items reduces a list that patches append to: it deletes the base items that want does not start with, and keeps the
-// rest of want.
+// items reduces a list that patches append to: it deletes base items that want does not start with, and keeps the rest.
 func (d *differ) items(base, want *yaml.Node, tokens []string) {
 	kept := 0
 
@@ -151,7 +151,7 @@ func (d *differ) items(base, want *yaml.Node, tokens []string) {
 		switch {
 		case len(want.Content) > 0 && sameValue(item, want.Content[0]):
 			want.Content = want.Content[1:]
-			kept = kept + 1
+			kept++
 		case item.Value == "" || item.Value == sampleHost: // the real cluster has another host in its certSANs
 			d.add(want, below(tokens, strconv.Itoa(kept)))
 		default:

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	machineryconfig "github.com/siderolabs/talos/pkg/machinery/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/encoder"
 	"go.yaml.in/yaml/v4"
@@ -79,12 +80,9 @@ func treesOf(provider machineryconfig.Provider) ([]*yaml.Node, error) {
 		return nil, err
 	}
 
-	roots, err := Parse(data)
-	for i, document := range roots {
-		roots[i] = document.Content[0]
-	}
+	documents, err := Parse(data)
 
-	return roots, err
+	return xslices.Map(documents, func(document *yaml.Node) *yaml.Node { return document.Content[0] }), err
 }
 
 const sampleHost = "endpoint.invalid"

@@ -93,12 +93,10 @@ func fieldsOf(t reflect.Type) fields {
 }
 
 func (f fields) has(name string) bool {
-	_, ok := f.byName[name]
-
-	return ok
+	return f.byName[name].Type != nil
 }
 
-// documentFields returns the fields of the struct at a path in a document of the kind. It is empty if there is no such struct.
+// documentFields returns the fields of the struct at a path in a document of the kind. It is empty if there is none.
 func documentFields(kind string, tokens ...string) fields {
 	return fieldsAt(documentType(kind), tokens)
 }
@@ -123,7 +121,6 @@ func fieldsAt(t reflect.Type, tokens []string) fields {
 	return fields{}
 }
 
-// typeAt returns the type at a path below a type.
 func typeAt(t reflect.Type, tokens []string) reflect.Type {
 	switch t = dereference(t); {
 	case len(tokens) == 0:
@@ -145,7 +142,7 @@ func dereference(t reflect.Type) reflect.Type {
 	return t
 }
 
-// explainReference describes an invalid reference in terms of the field that the user wrote, not the key that its value moved to.
+// explainReference describes an invalid reference in terms of the field that the user wrote, not the key it moved to.
 func explainReference(fault machineconfigv1alpha1.ReferenceFault) string {
 	if fault.Err == nil {
 		return "cannot come from a Secret: " + fault.Message

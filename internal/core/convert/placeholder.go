@@ -71,7 +71,7 @@ func (s *source) secretValues() map[string]*yaml.Node {
 	return values
 }
 
-// replacePlaceholders makes the secrets of a complete config equal to those of placeholderBundle if any of them is a placeholder.
+// replacePlaceholders makes the secrets of a complete config equal those of placeholderBundle if one is a placeholder.
 func (c *converter) replacePlaceholders(file []*source) {
 	parsed := slices.DeleteFunc(slices.Clone(file), func(s *source) bool { return s.done })
 

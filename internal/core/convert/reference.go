@@ -72,7 +72,9 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 
 	credentials := len(w.plain)
 
-	if w.forget(pointer); len(w.plain) == credentials {
+	w.forget(pointer)
+
+	if len(w.plain) == credentials {
 		out[name] = w.publish(string(data), pointer)
 	} else if moved, ok := w.put(string(data), node.Line, pointer); ok {
 		out[name] = map[string]any{"secretKeyRef": moved}

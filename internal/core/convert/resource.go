@@ -47,7 +47,7 @@ func resourceType(root *yaml.Node) string {
 	return ""
 }
 
-// resourcesOf returns the resources of a document that consists of MachineConfigs: one, a list, or several without a separator.
+// resourcesOf returns the resources of a document of MachineConfigs: one, a list, or several without a separator.
 func resourcesOf(s *source) []resource {
 	if s.root == nil || describeEncrypted(s.root) != "" {
 		return nil
@@ -134,7 +134,7 @@ func nodesOf(resources []resource) []string {
 	return sets.List(sets.New(xslices.Map(resources, func(r resource) string { return r.node })...))
 }
 
-// activeResources omits the other resources of each node that has an active config. It warns about a saved config that differs.
+// activeResources omits the other resources of each node with an active config. It warns about a differing saved one.
 func (c *converter) activeResources(resources []resource) []resource {
 	var kept []resource
 
@@ -184,7 +184,8 @@ func (c *converter) documentsOf(r resource) []*source {
 		s := inner
 		s.done = !s.setRoot(root)
 
-		if sources = append(sources, c.limitSize(&s)); c.values > maxValues {
+		sources = append(sources, c.limitSize(&s))
+		if c.values > maxValues {
 			break
 		}
 	}

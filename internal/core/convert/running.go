@@ -24,7 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// normalizeRunning rewrites a running config, without changing its meaning, so that a patch for the base config can express it.
+// normalizeRunning rewrites a running config, without changing its meaning, so that a patch can express it.
 func normalizeRunning(file []*source, running, base machineryconfig.Provider) {
 	for _, s := range file {
 		s.pruned = true
@@ -105,8 +105,7 @@ func boolean(value bool) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!bool", Value: strconv.FormatBool(value)}
 }
 
-// dropUnknownPodFields removes the fields of a static pod that the kubelet ignores. The conversion reports any other
-// problem of the pod.
+// dropUnknownPodFields removes the static pod fields that the kubelet ignores. The conversion reports other problems.
 func dropUnknownPodFields(pod *yaml.Node) {
 	if pod == nil {
 		return
@@ -122,7 +121,7 @@ func dropUnknownPodFields(pod *yaml.Node) {
 	}
 }
 
-// maxInline is the size in bytes above which a file or manifest of a running config would bury the other settings of its patch.
+// maxInline is the size in bytes above which a file or manifest of a running config would bury the rest of its patch.
 const maxInline = 2 << 10
 
 var errSuspect = errors.New("appears to be a credential, and cannot move to a Secret: to write it to the manifests as it is, pass --allow " +

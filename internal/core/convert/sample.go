@@ -14,8 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// sampleFormats holds the strings that Talos parses while it decodes a document. Each takes a number that makes the
-// sample distinct.
+// sampleFormats holds the strings that Talos parses while decoding. Each takes a number that makes the sample distinct.
 var sampleFormats = map[reflect.Type]string{
 	reflect.TypeFor[machineconfigv1alpha1.MetaAddr]():                       "198.18.%d.1",
 	reflect.TypeFor[machineconfigv1alpha1.NetipAddr]():                      "198.18.%d.1",
@@ -58,7 +57,7 @@ func sampleOf(t reflect.Type, text string, serial int) any {
 	}
 }
 
-// withSamples returns a copy of the document in which samples replace the placeholders of values that Talos could not decode.
+// withSamples returns a copy of the document in which samples replace the placeholders that Talos cannot read.
 func (s *source) withSamples() *yaml.Node {
 	tree := yamlsyntax.Clone(s.root)
 	for node, pointer := range pointersOf(tree) {

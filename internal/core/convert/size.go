@@ -30,7 +30,7 @@ func (c *converter) checkLimits(s *source) bool {
 	return c.values <= maxValues
 }
 
-// countValues adds the scalars below a node to c.values. It returns false at the first list or map with too many entries.
+// countValues adds the scalars below a node to c.values. It returns false at the first list or map with excess entries.
 func (c *converter) countValues(s *source, node *yaml.Node, pointer string) bool {
 	entries := len(node.Content)
 
@@ -67,7 +67,8 @@ func (r *Result) checkLargest() error {
 	for _, s := range r.documents {
 		for _, leaf := range merge.LeavesOf(s.document) {
 			size := len(leaf.Value.Reveal())
-			if total += size; size <= largest {
+			total += size
+			if size <= largest {
 				continue
 			}
 

@@ -287,7 +287,7 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 	}
 }
 
-// reportPlaceholders finds placeholders: template braces, masked values, and the YAML tags of other tools, which Talos ignores.
+// reportPlaceholders finds template braces, masked values, and the YAML tags of other tools, which Talos ignores.
 func (s *source) reportPlaceholders(node *yaml.Node, pointer string) {
 	switch tag := node.ShortTag(); {
 	case strings.HasPrefix(tag, "!") && !strings.HasPrefix(tag, "!!") && tag != "!":

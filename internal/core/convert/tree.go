@@ -81,8 +81,7 @@ func (e *expander) withoutContent(node *yaml.Node) *yaml.Node {
 	return out
 }
 
-// Parse returns the non-empty document nodes of a YAML stream, with their comments and without aliases. An error never
-// quotes a value.
+// Parse returns the non-empty documents of a YAML stream, with comments and without aliases. No error quotes a value.
 func Parse(data []byte) ([]*yaml.Node, error) {
 	s := &source{}
 	e := expander{keepComments: true}

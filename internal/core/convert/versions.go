@@ -38,7 +38,7 @@ func contractOf(provider machineryconfig.Provider) version.Contract {
 
 var minorTag = regexp.MustCompile(`:(v1\.\d+)\.\d+[^/]*$`)
 
-// installedMinor returns the newest contract that the Talos in the tag of the installer image reads, or zero if it is unknown.
+// installedMinor returns the newest contract that the Talos in the installer's tag reads, or zero if it is unknown.
 func installedMinor(provider machineryconfig.Provider) version.Contract {
 	image := provider.Machine().Install().Image()
 	if install, ok := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](provider.Documents()); ok {

@@ -52,9 +52,8 @@ func (s *source) isWholeConfig() bool {
 	return machine != nil && has(machine, "type", "token", "ca") && yamlsyntax.Find(s.root, "/cluster/token") != nil
 }
 
-// reduceWholeConfig reduces the file that holds a complete machine config to its differences from the base config that
-// Ichor generates. The base is generated with the file's own secrets, so that a secret that the bundle cannot reproduce
-// remains and is reported.
+// reduceWholeConfig reduces a complete machine config to its differences from Ichor's base config. The base is
+// generated with the file's own secrets, so that one that the bundle cannot reproduce remains and is reported.
 func (c *converter) reduceWholeConfig(sources []*source) {
 	index := slices.IndexFunc(sources, (*source).isWholeConfig)
 	if index < 0 {
@@ -99,7 +98,7 @@ func (c *converter) reduceFile(legacy *source, file []*source, order int) bool {
 	return err == nil
 }
 
-// dropRepetitions keeps one copy of a complete config that the input repeats, as the spec of talosctl get machineconfig does.
+// dropRepetitions keeps one copy of a complete config that the input repeats, as talosctl get machineconfig does.
 func (c *converter) dropRepetitions(sources []*source) []*source {
 	copies := len(xslices.Filter(sources, (*source).isWholeConfig))
 	if copies < 2 || len(sources)%copies != 0 {
@@ -119,7 +118,7 @@ func (c *converter) dropRepetitions(sources []*source) []*source {
 	return first
 }
 
-// lacksSeparator reports whether a legacy config follows a document without a separator, as in the output of jq -r .spec.
+// lacksSeparator reports whether a legacy config follows a document without a separator, as from jq -r .spec.
 func (s *source) lacksSeparator() bool {
 	return s.root != nil && yamlsyntax.Find(s.root, "/kind") != nil && yamlsyntax.Find(s.root, "/version") != nil && yamlsyntax.Find(s.root, "/machine") != nil
 }
@@ -181,8 +180,7 @@ func (c *converter) reduce(legacy *source, file []*source, documents []config.Do
 	return c.subtract(base, provider, legacy, file, order)
 }
 
-// subtract removes from the documents of a config what the base config has, and records deletions for what only the
-// base config has.
+// subtract removes what the base config has from a config's documents, and records deletions for what only it has.
 func (c *converter) subtract(base, provider machineryconfig.Provider, legacy *source, file []*source, order int) error {
 	if c.options.Running {
 		normalizeRunning(file, provider, base)
@@ -307,8 +305,7 @@ func (c *converter) bundleOf(provider machineryconfig.Provider, place Place) (*s
 	return bundle, err
 }
 
-// extractEncryptionKey completes a bundle from a KubeEtcdEncryptionConfig whose first provider is not secretbox, which
-// machinery skips.
+// extractEncryptionKey completes a bundle, because machinery skips a KubeEtcdEncryptionConfig without secretbox first.
 func extractEncryptionKey(bundle *secrets.Bundle, provider machineryconfig.Provider) {
 	document, found := merge.Find[*k8s.KubeEtcdEncryptionConfigV1Alpha1](provider.Documents())
 	if !found || bundle.Secrets.SecretboxEncryptionSecret != "" {

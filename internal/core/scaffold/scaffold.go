@@ -22,8 +22,7 @@ import (
 type Options struct {
 	Name, Namespace string
 
-	// VIP is a virtual IP for the control plane, and Endpoint the host of a load balancer. A single control-plane host
-	// needs neither.
+	// VIP is the control plane's virtual IP, and Endpoint a load balancer's host. One control-plane host needs neither.
 	VIP      netip.Addr
 	Endpoint string
 
@@ -78,7 +77,7 @@ type cluster struct {
 	Platform              string
 	Container, SecureBoot bool
 
-	// BootVersion is set if a host has an older Talos installed than TalosVersion. Contract is the format that all hosts accept.
+	// BootVersion is set if a host has an older Talos than TalosVersion. Contract is the format that all hosts accept.
 	BootVersion string
 	Contract    version.Contract
 
@@ -92,7 +91,7 @@ type cluster struct {
 	// ProxyTalosAPI is true if the endpoint is the address of the only control-plane host.
 	ProxyTalosAPI bool
 
-	// DiskKey is the key of the hosts' value that selects the install disk. It is empty if they need different fields, or no disk.
+	// DiskKey is the hosts' value key that selects the install disk. It is empty if they need different fields or no disk.
 	DiskKey string
 
 	// SharedStorage is true if all storage nodes keep Longhorn's data on the system disk. A TalosStorage takes no values.
@@ -239,8 +238,7 @@ func (c *cluster) chooseVersions(found []Host) error {
 	return nil
 }
 
-// defaultTalos returns the newest good patch release, if all hosts install it anyway. A pre-release is taken for a
-// deliberate choice.
+// defaultTalos returns the newest good patch release, if all hosts install it anyway. A pre-release counts as chosen.
 func defaultTalos(found []Host, booted version.Talos) version.Talos {
 	good := version.Recommended(booted.Minor())
 	if slices.ContainsFunc(found, keepsItsTalos) || booted.PreRelease() || good.Compare(booted) < 0 {

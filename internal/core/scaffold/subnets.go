@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// The candidates for the pod and service subnets, starting with Talos' defaults. The last IPv4 ones are reserved for benchmarks.
+// The candidate pod and service subnets, starting with Talos' defaults. The last IPv4 ones are reserved for benchmarks.
 var (
 	podSubnets     = []string{"10.244.0.0/16", "172.28.0.0/16", "198.18.0.0/16", "fc00:db8:10::/56", "fd00:10:244::/56"}
 	serviceSubnets = []string{"10.96.0.0/12", "172.29.0.0/16", "198.19.0.0/16", "fc00:db8:20::/112", "fd00:10:96::/112"}

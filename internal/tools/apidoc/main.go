@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command apidoc generates docs/api.md from the CRDs, and docs/annotations.md from the API packages. Run it from the
-// repository root.
+// Command apidoc writes docs/api.md from the CRDs and docs/annotations.md from the APIs. Run it in the repository root.
 package main
 
 import (

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command featuregates writes the table of removed and locked Kubernetes feature gates. `make update-feature-gates`
-// runs it. It downloads the oldest and the newest release of each minor version, because a patch release can add a
-// gate.
+// Command featuregates writes the table of removed and locked Kubernetes feature gates, for `make
+// update-feature-gates`. It downloads each minor version's oldest and newest release, because a patch can add a gate.
 package main
 
 import (
@@ -96,7 +95,7 @@ func oldestAndNewest(versions []string, number uint64) []string {
 	return slices.Compact([]string{releases[0], releases[len(releases)-1]})
 }
 
-// table has a column for each minor version but the first, and a row for each gate that one of them has removed or locked.
+// table has a column for each minor version but the first, and a row for each gate that one has removed or locked.
 func table(minors []minor) string {
 	var out strings.Builder
 

@@ -35,10 +35,10 @@ type Etcd struct {
 	// Out receives the progress.
 	Out io.Writer
 
-	// Flags are those with which another command reaches the same Cluster. Kubectl are those of kubectl for its management cluster.
+	// Flags lead another command to the same Cluster, and Kubectl leads kubectl to its management cluster.
 	Flags, Kubectl []string
 
-	// Folder is that of up, if it keeps the management cluster. ForTarget completes the commands in a message, and may be nil.
+	// Folder is that of up, if it keeps the management cluster. ForTarget completes a message's commands, and may be nil.
 	Folder    string
 	ForTarget func(message string) string
 
@@ -105,7 +105,7 @@ func save(ctx context.Context, file string, content io.Reader) error {
 	return snapshot.Directory{Root: filepath.Dir(file), Path: "."}.Put(ctx, filepath.Base(file), content)
 }
 
-// upCommand returns the command line that runs the controllers of a folder. The restore installs hosts, about which that asks.
+// upCommand returns the command line that runs a folder's controllers. That asks before the restore installs hosts.
 func (e *Etcd) upCommand() string {
 	if e.Unattended {
 		return prose.ShellWords("clusterctl-ichor", "up", e.Folder, "--watch", "--yes")
@@ -114,7 +114,6 @@ func (e *Etcd) upCommand() string {
 	return prose.ShellWords("clusterctl-ichor", "up", e.Folder, "--watch")
 }
 
-// restoreCommand returns the command line that restores a file.
 func (e *Etcd) restoreCommand(file string, flags ...string) string {
 	return prose.ShellWords(slices.Concat([]string{"clusterctl-ichor", "etcd", "restore", file}, e.Flags, flags)...)
 }

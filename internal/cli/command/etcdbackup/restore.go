@@ -45,20 +45,20 @@ type RestoreOptions struct {
 // restoration is one run of etcd restore. Its progress is in EtcdRestoreAnnotation, so that another run can continue:
 //
 //   - With controlplane.RestoreHold(checksum), the controller takes no action, and the command deletes the Machines.
-//   - With the checksum alone, the controller creates a Machine and runs all its checks for a bootstrap, but leaves the call to the command.
+//   - With the checksum alone, the controller creates a Machine and runs all its checks for a bootstrap, but leaves
+//     the call to the command.
 //   - The command removes the annotation once an API server serves the data.
 type restoration struct {
-	*Etcd
 	RestoreOptions
 
+	etcd *Etcd
 	pool *talos.Pool
 
 	source   source
 	file     *snapshot.File
 	checksum string
 
-	// recreated is true if the restore begins while no Machine has a Node, as in a Cluster that was created again from its
-	// manifests.
+	// recreated is true if no Machine has a Node as the restore begins, as in a Cluster recreated from its manifests.
 	recreated bool
 
 	// survivors are the workers that such a Cluster has no Machines for, under the names of their TalosHosts.
@@ -68,7 +68,7 @@ type restoration struct {
 	uploadedInBoot, uploadedTo string
 }
 
-// Restore replaces the control plane with one that is restored from the named snapshot, or continues an interrupted restore.
+// Restore replaces the control plane with one from the named snapshot, or continues an interrupted restore.
 func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions) error {
 	from, err := e.fetch(ctx, name)
 	defer from.remove()
@@ -91,7 +91,7 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	pool := talos.NewPool(talos.Options{})
 	defer pool.Close()
 
-	r := &restoration{Etcd: e, RestoreOptions: options, pool: pool, source: from, file: file, checksum: hex.EncodeToString(hash.Sum(nil))}
+	r := &restoration{etcd: e, RestoreOptions: options, pool: pool, source: from, file: file, checksum: hex.EncodeToString(hash.Sum(nil))}
 
 	if err := r.findSurvivors(ctx); err != nil {
 		return err
@@ -114,10 +114,10 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 	}
 
 	if r.uploadedInBoot == "" {
-		r.report("An earlier run had already uploaded this snapshot, so nothing was rolled back now")
+		e.report("An earlier run had already uploaded this snapshot, so nothing was rolled back now")
 	}
 
-	r.report("Restored etcd of Cluster %s. Controllers that kept running on the workers may need a restart, because their caches are newer", r.Cluster.Name)
+	e.report("Restored etcd of Cluster %s. Controllers that kept running on the workers may need a restart, because their caches are newer", e.Cluster.Name)
 
 	r.reportFormerMembers()
 
@@ -126,12 +126,12 @@ func (e *Etcd) Restore(ctx context.Context, name string, options RestoreOptions)
 
 // reportFormerMembers names the hosts that the restore could not wipe. Other providers have deleted their machines.
 func (r *restoration) reportFormerMembers() {
-	members, _ := former.Read(r.ControlPlane.Annotations) // The controller reports an invalid list.
+	members, _ := former.Read(r.etcd.ControlPlane.Annotations) // The controller reports an invalid list.
 
 	for _, m := range members {
 		if m.Restore && m.Host != "" {
-			r.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster, "+
-				"or overwrite the restored data. To reuse it, %s", m, m.Remedy(r.Cluster.Name))
+			r.etcd.report("Keep %s off: it has the old etcd data. Ichor shuts it down if it responds, but while Ichor is not running, it can form a second cluster, "+
+				"or overwrite the restored data. To reuse it, %s", m, m.Remedy(r.etcd.Cluster.Name))
 		}
 	}
 }
@@ -141,12 +141,12 @@ func (r *restoration) adviceIfUnfinished() string {
 		return "run the command again"
 	}
 
-	return "check " + r.forTarget(prose.Talosctl(r.uploadedTo, "logs", "etcd")) + ", and run the command again"
+	return "check " + r.etcd.forTarget(prose.Talosctl(r.uploadedTo, "logs", "etcd")) + ", and run the command again"
 }
 
 // begin leads to a control plane without its old Machines, whose etcd is declared lost.
 func (r *restoration) begin(ctx context.Context) error {
-	machines, err := r.controlPlaneMachines(ctx)
+	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (r *restoration) begin(ctx context.Context) error {
 			return err
 		}
 	case r.apiServerResponds(ctx):
-		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds, although it has no control-plane Machines. Nothing was changed", r.Cluster.Name)
+		return fmt.Errorf("etcd of Cluster %s is alive: its API server responds, although it has no control-plane Machines. Nothing was changed", r.etcd.Cluster.Name)
 	case r.progress() != r.checksum:
 		if err := r.checkRestorable(ctx, nil); err != nil {
 			return err
@@ -177,8 +177,8 @@ func (r *restoration) begin(ctx context.Context) error {
 	}
 
 	// The snapshot names the manager of its time, which may be a Cluster that no longer exists.
-	if err := r.annotate(ctx, r.Cluster, controlplanev1.RestoredAnnotation, string(r.Cluster.UID)); err != nil {
-		return fmt.Errorf("annotate Cluster %s: %w", r.Cluster.Name, err)
+	if err := r.annotate(ctx, r.etcd.Cluster, controlplanev1.RestoredAnnotation, string(r.etcd.Cluster.UID)); err != nil {
+		return fmt.Errorf("annotate Cluster %s: %w", r.etcd.Cluster.Name, err)
 	}
 
 	return r.declareEtcdLost(ctx)
@@ -187,27 +187,27 @@ func (r *restoration) begin(ctx context.Context) error {
 // declareEtcdLost lets the controller create a Machine for the snapshot. It also adds the annotations that a control
 // plane gets at its creation or adoption, which its manifest lacks.
 func (r *restoration) declareEtcdLost(ctx context.Context) error {
-	record, err := r.bootstrapRecord(ctx)
+	record, err := r.etcd.bootstrapRecord(ctx)
 	if err != nil {
 		return err
 	}
 
-	before := r.ControlPlane.DeepCopy()
-	metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdLostAnnotation, cmp.Or(record.Machine, r.ControlPlane.Name))
-	metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, r.checksum)
+	before := r.etcd.ControlPlane.DeepCopy()
+	metav1.SetMetaDataAnnotation(&r.etcd.ControlPlane.ObjectMeta, controlplanev1.EtcdLostAnnotation, cmp.Or(record.Machine, r.etcd.ControlPlane.Name))
+	metav1.SetMetaDataAnnotation(&r.etcd.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, r.checksum)
 
 	switch {
-	case r.ControlPlane.Spec.Origin == controlplanev1.OriginAdopted:
-		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.AdoptedAnnotation, "true")
-	case r.recreated && !metav1.HasAnnotation(r.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation):
-		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
+	case r.etcd.ControlPlane.Spec.Origin == controlplanev1.OriginAdopted:
+		metav1.SetMetaDataAnnotation(&r.etcd.ControlPlane.ObjectMeta, controlplanev1.AdoptedAnnotation, "true")
+	case r.recreated && !metav1.HasAnnotation(r.etcd.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation):
+		metav1.SetMetaDataAnnotation(&r.etcd.ControlPlane.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 	}
 
-	return r.Client.Patch(ctx, r.ControlPlane, client.MergeFrom(before))
+	return r.etcd.Client.Patch(ctx, r.etcd.ControlPlane, client.MergeFrom(before))
 }
 
 func (r *restoration) annotate(ctx context.Context, object client.Object, key, value string) error {
-	return r.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, key, value)))
+	return r.etcd.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, key, value)))
 }
 
 // advance uploads the snapshot once in each boot of the node, because a reboot loses an acknowledged request.
@@ -216,10 +216,10 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 
-	record, err := r.bootstrapRecord(ctx)
-	newRecord := record.Machine != "" && record.Machine != r.ControlPlane.Annotations[controlplanev1.EtcdLostAnnotation]
+	record, err := r.etcd.bootstrapRecord(ctx)
+	newRecord := record.Machine != "" && record.Machine != r.etcd.ControlPlane.Annotations[controlplanev1.EtcdLostAnnotation]
 
-	switch plan := r.ControlPlane.Status.Plan; {
+	switch plan := r.etcd.ControlPlane.Status.Plan; {
 	case err != nil:
 		return false, err
 	case newRecord && record.Done:
@@ -227,12 +227,12 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 	case plan.Reason == controlplanev1.PlanControlPlaneLostReason, plan.Reason == controlplanev1.PlanWaitingForRestoreReason && !newRecord:
 		return false, nil // the controller has not seen the annotations yet
 	case plan.Reason != controlplanev1.PlanWaitingForRestoreReason:
-		r.report("%s", plan.Message)
+		r.etcd.report("%s", plan.Message)
 
 		return false, nil
 	}
 
-	nodes, err := analysis.ConnectNodes(ctx, r.Client, r.pool, r.Cluster)
+	nodes, err := analysis.ConnectNodes(ctx, r.etcd.Client, r.pool, r.etcd.Cluster)
 	if err != nil {
 		return false, err
 	}
@@ -248,16 +248,15 @@ func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 
 	r.uploadedInBoot = node.BootID
 	r.uploadedTo = node.Address
-	r.report("Uploaded the snapshot to Machine %s", record.Machine)
+	r.etcd.report("Uploaded the snapshot to Machine %s", record.Machine)
 
 	return false, nil
 }
 
-// outageLimit is how long the management cluster may be unreachable. up has another port after a restart, so waiting
-// could last for ever.
+// outageLimit bounds the wait for an unreachable management cluster, because up has another port after a restart.
 const outageLimit = 20 * time.Second
 
-// poll repeats a step until it is done. It retries every error except errRestoreChanged, while the management cluster responds.
+// poll repeats a step until it is done. While the management cluster responds, only errRestoreChanged ends it early.
 func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFunc) error {
 	responded := time.Now()
 
@@ -274,7 +273,7 @@ func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFu
 		}
 
 		if err != nil {
-			r.report("Retrying: %v", err)
+			r.etcd.report("Retrying: %v", err)
 		}
 
 		return done && err == nil, nil
@@ -282,7 +281,7 @@ func (r *restoration) poll(ctx context.Context, step wait.ConditionWithContextFu
 }
 
 func (r *restoration) managementResponds(ctx context.Context) bool {
-	return !utilnet.IsConnectionRefused(r.Client.Get(ctx, client.ObjectKeyFromObject(r.Cluster), &clusterv1.Cluster{}))
+	return !utilnet.IsConnectionRefused(r.etcd.Client.Get(ctx, client.ObjectKeyFromObject(r.etcd.Cluster), &clusterv1.Cluster{}))
 }
 
 func (r *restoration) outageError() error {
@@ -292,11 +291,11 @@ func (r *restoration) outageError() error {
 	}
 
 	start := "Once it runs again"
-	if r.Folder != "" {
-		start = "Unless it runs again, start it in another terminal with " + r.upCommand() + ". Then"
+	if r.etcd.Folder != "" {
+		start = "Unless it runs again, start it in another terminal with " + r.etcd.upCommand() + ". Then"
 	}
 
-	return fmt.Errorf("the management cluster has stopped. %s, continue with: %s", start, r.restoreCommand(r.source.name, flags...))
+	return fmt.Errorf("the management cluster has stopped. %s, continue with: %s", start, r.etcd.restoreCommand(r.source.name, flags...))
 }
 
 var errRestoreChanged = errors.New("the restore was canceled, or another command has taken it over")
@@ -304,35 +303,36 @@ var errRestoreChanged = errors.New("the restore was canceled, or another command
 // refresh reads the TalosControlPlane, and verifies that the restore is still where this run left it.
 func (r *restoration) refresh(ctx context.Context, progress string) error {
 	current := &controlplanev1.TalosControlPlane{}
-	if err := r.Client.Get(ctx, client.ObjectKeyFromObject(r.ControlPlane), current); err != nil {
+	if err := r.etcd.Client.Get(ctx, client.ObjectKeyFromObject(r.etcd.ControlPlane), current); err != nil {
 		return err
 	}
 
-	if r.ControlPlane = current; r.progress() != progress {
-		return fmt.Errorf("annotation %s of TalosControlPlane %s has changed: %w", controlplanev1.EtcdRestoreAnnotation, r.ControlPlane.Name, errRestoreChanged)
+	r.etcd.ControlPlane = current
+	if r.progress() != progress {
+		return fmt.Errorf("annotation %s of TalosControlPlane %s has changed: %w", controlplanev1.EtcdRestoreAnnotation, r.etcd.ControlPlane.Name, errRestoreChanged)
 	}
 
 	return nil
 }
 
 func (r *restoration) progress() string {
-	return r.ControlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation]
+	return r.etcd.ControlPlane.Annotations[controlplanev1.EtcdRestoreAnnotation]
 }
 
 // setProgress removes the annotation if the value is empty.
 func (r *restoration) setProgress(ctx context.Context, value string) error {
-	before := r.ControlPlane.DeepCopy()
-	delete(r.ControlPlane.Annotations, controlplanev1.EtcdRestoreAnnotation)
+	before := r.etcd.ControlPlane.DeepCopy()
+	delete(r.etcd.ControlPlane.Annotations, controlplanev1.EtcdRestoreAnnotation)
 
 	if value != "" {
-		metav1.SetMetaDataAnnotation(&r.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, value)
+		metav1.SetMetaDataAnnotation(&r.etcd.ControlPlane.ObjectMeta, controlplanev1.EtcdRestoreAnnotation, value)
 	}
 
-	return r.Client.Patch(ctx, r.ControlPlane, client.MergeFrom(before))
+	return r.etcd.Client.Patch(ctx, r.etcd.ControlPlane, client.MergeFrom(before))
 }
 
 func (r *restoration) apiServerResponds(ctx context.Context) bool {
-	return workload.CheckReady(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster)) == nil
+	return workload.CheckReady(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster)) == nil
 }
 
 // bootstrapRecord reads the copy on the secrets bundle, which the controller writes first.

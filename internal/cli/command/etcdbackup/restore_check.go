@@ -5,6 +5,7 @@ package etcdbackup
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
@@ -23,15 +24,15 @@ import (
 
 // checkRestorable returns an error if the restore is known to fail after the Machines have been deleted.
 func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.Machine) error {
-	if annotations.IsPaused(r.Cluster, r.ControlPlane) {
-		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.Cluster.Name, r.ControlPlane.Name)
+	if annotations.IsPaused(r.etcd.Cluster, r.etcd.ControlPlane) {
+		return fmt.Errorf("unpause Cluster %s and TalosControlPlane %s first", r.etcd.Cluster.Name, r.etcd.ControlPlane.Name)
 	}
 
 	if err := r.checkClusterConfig(ctx); err != nil {
 		return err
 	}
 
-	bundle, rotation, err := analysis.ReadBundle(ctx, r.Client, r.Cluster)
+	bundle, rotation, err := analysis.ReadBundle(ctx, r.etcd.Client, r.etcd.Cluster)
 	if err != nil {
 		return err
 	}
@@ -53,58 +54,54 @@ func (r *restoration) checkRestorable(ctx context.Context, machines []clusterv1.
 
 // checkClusterConfig requires that new Machines can be created.
 func (r *restoration) checkClusterConfig(ctx context.Context) error {
-	config, err := talos.ClusterConfig(ctx, r.Client, r.Cluster)
+	config, err := talos.ClusterConfig(ctx, r.etcd.Client, r.etcd.Cluster)
 	if err != nil {
 		return err
 	}
 
-	return machineconfig.LostClusterConfig(r.Cluster, config)
+	return machineconfig.LostClusterConfig(r.etcd.Cluster, config)
 }
 
 // checkNotSelfHosted compares the Cluster's CA with the one that the management cluster publishes in every namespace.
 func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
 	published := &corev1.ConfigMap{}
-	if err := r.Client.Get(ctx, client.ObjectKey{Namespace: r.Cluster.Namespace, Name: "kube-root-ca.crt"}, published); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("check whether Cluster %s manages itself: %w", r.Cluster.Name, err)
+	if err := r.etcd.Client.Get(ctx, client.ObjectKey{Namespace: r.etcd.Cluster.Namespace, Name: "kube-root-ca.crt"}, published); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("check whether Cluster %s manages itself: %w", r.etcd.Cluster.Name, err)
 	}
 
 	same, err := snapshot.HasCA(strings.NewReader(published.Data["ca.crt"]), ca)
 	if same {
-		return fmt.Errorf("the management cluster is Cluster %s itself, and would be deleted with its Machines; restore it with talosctl instead, as docs/how-to/etcd-backup.md describes", r.Cluster.Name)
+		return fmt.Errorf("the management cluster is Cluster %s itself, and would be deleted with its Machines; restore it with talosctl instead, as docs/how-to/etcd-backup.md describes", r.etcd.Cluster.Name)
 	}
 
 	return err
 }
 
 // checkSnapshotCA also accepts a snapshot from before a rotation. No CA encrypts or signs what etcd stores.
-func (r *restoration) checkSnapshotCA(ca []byte, former [][]byte) error {
+func (r *restoration) checkSnapshotCA(current []byte, former [][]byte) error {
 	if r.SkipCACheck {
 		return nil
 	}
 
-	own, err := snapshot.HasCA(r.file.Content(), ca)
-	if own || err != nil {
-		return err
-	}
+	for i, ca := range slices.Concat([][]byte{current}, former) {
+		own, err := snapshot.HasCA(r.file.Content(), ca)
+		if own && i > 0 {
+			r.etcd.report("The snapshot predates a rotation of the Kubernetes CA. The cluster keeps the new CA: after the restore, restart the pods that use the Kubernetes API")
+		}
 
-	for _, ca := range former {
-		if own, err := snapshot.HasCA(r.file.Content(), ca); err != nil {
+		if own || err != nil {
 			return err
-		} else if own {
-			r.report("The snapshot predates a rotation of the Kubernetes CA. The cluster keeps the new CA: after the restore, restart the pods that use the Kubernetes API")
-
-			return nil
 		}
 	}
 
 	return fmt.Errorf("%s does not contain the Kubernetes CA of Cluster %s, so it is probably from another cluster; "+
-		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.source.name, r.Cluster.Name)
+		"use another snapshot, or --skip-ca-check if the cluster encrypts ConfigMaps", r.source.name, r.etcd.Cluster.Name)
 }
 
 // checkTalosAPI verifies that this host could upload the snapshot. That is possible only while the cluster is up:
 // otherwise all nodes may be off.
 func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Machine) error {
-	nodes, err := analysis.ConnectNodes(ctx, r.Client, r.pool, r.Cluster)
+	nodes, err := analysis.ConnectNodes(ctx, r.etcd.Client, r.pool, r.etcd.Cluster)
 	if err != nil || !r.apiServerResponds(ctx) {
 		return err
 	}
@@ -121,24 +118,24 @@ func (r *restoration) checkTalosAPI(ctx context.Context, machines []clusterv1.Ma
 // checkConfirmed requires a value that depends on the snapshot and on the current etcd cluster. A finished restore
 // invalidates it, so repeating the command line cannot roll the cluster back again.
 func (r *restoration) checkConfirmed(ctx context.Context, machines []clusterv1.Machine) error {
-	record, err := r.bootstrapRecord(ctx)
+	record, err := r.etcd.bootstrapRecord(ctx)
 	if err != nil {
 		return err
 	}
 
-	confirmation := r.Cluster.Name + "-" + nodeops.Digest(string(r.Cluster.UID), record.Machine, r.checksum)[:8]
+	confirmation := r.etcd.Cluster.Name + "-" + nodeops.Digest(string(r.etcd.Cluster.UID), record.Machine, r.checksum)[:8]
 	if r.Confirm == confirmation {
 		return nil
 	}
 
-	r.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s",
-		r.Cluster.Name, prose.Names(xslices.Map(machines, withHost)))
-	r.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
-	r.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
-	r.report("A control-plane node that is off now must stay off, because it could form a second cluster with the old data")
-	r.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")
+	r.etcd.report("The snapshot is intact. The restore deletes all control-plane Machines of Cluster %s without draining them: %s",
+		r.etcd.Cluster.Name, prose.Names(xslices.Map(machines, withHost)))
+	r.etcd.report("The Kubernetes API is down until the restore ends, and everything written after the snapshot is lost")
+	r.etcd.report("Volumes that only these Machines store are lost for good. Longhorn also forgets every replica that it created after the snapshot")
+	r.etcd.report("A control-plane node that is off now must stay off, because it could form a second cluster with the old data")
+	r.etcd.report("Check that new Machines boot a Talos image whose etcd is at least as recent as the snapshot's")
 
-	return fmt.Errorf("to proceed, run: %s", r.restoreCommand(r.source.name, append(r.consentFlags(), "--confirm="+confirmation)...))
+	return fmt.Errorf("to proceed, run: %s", r.etcd.restoreCommand(r.source.name, append(r.consentFlags(), "--confirm="+confirmation)...))
 }
 
 // consentFlags returns the flags that the user has already given.

@@ -23,6 +23,6 @@ func TestRestoreIsRejectedWhileNoMachineCanBeCreated(t *testing.T) {
 	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "lab"}}
 	cluster.Annotations = map[string]string{bootstrapv1.ClusterConfigAnnotation: "pruned"}
 
-	r := &restoration{Etcd: &Etcd{Client: fake.NewClientBuilder().WithScheme(scheme).Build(), Cluster: cluster, ControlPlane: &controlplanev1.TalosControlPlane{}}}
+	r := &restoration{etcd: &Etcd{Client: fake.NewClientBuilder().WithScheme(scheme).Build(), Cluster: cluster, ControlPlane: &controlplanev1.TalosControlPlane{}}}
 	g.Expect(r.checkRestorable(t.Context(), nil)).To(MatchError(ContainSubstring("TalosClusterConfig pruned is gone")))
 }

@@ -44,13 +44,13 @@ func (r *restoration) discardControlPlane(ctx context.Context, machines []cluste
 	return nil
 }
 
-// oldAPIServerStopped keeps the hold while a node outlives its Machine. The controller would take it for another control plane.
+// oldAPIServerStopped keeps the hold while a node outlives its Machine, or it would look like another control plane.
 func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
 	if !r.apiServerResponds(ctx) {
 		return true, ctx.Err() // an interrupted request proves nothing
 	}
 
-	r.report("Waiting for the old API server at %s to stop. Shut down any old control-plane node that still runs", r.Cluster.Spec.ControlPlaneEndpoint)
+	r.etcd.report("Waiting for the old API server at %s to stop. Shut down any old control-plane node that still runs", r.etcd.Cluster.Spec.ControlPlaneEndpoint)
 
 	return false, nil
 }
@@ -86,7 +86,7 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 
 	return errors.Join(
 		fmt.Errorf("no Machine was deleted, because the control-plane manager did not report that it can replace them; "+
-			"check that it runs and is up to date. TalosControlPlane %s reports: %s", r.ControlPlane.Name, r.ControlPlane.Status.Plan.Message),
+			"check that it runs and is up to date. TalosControlPlane %s reports: %s", r.etcd.ControlPlane.Name, r.etcd.ControlPlane.Status.Plan.Message),
 		r.setProgress(undoing, previous))
 }
 
@@ -94,13 +94,12 @@ func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.M
 func (r *restoration) held(ctx context.Context) (bool, error) {
 	err := r.refresh(ctx, controlplane.RestoreHold(r.checksum))
 
-	return r.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
+	return r.etcd.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
 }
 
-// deleteMachines verifies the hold after listing the Machines. It can therefore never delete one that was created for
-// the restore.
+// deleteMachines verifies the hold after listing the Machines, so it never deletes one created for the restore.
 func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error) {
-	machines, err := r.controlPlaneMachines(ctx)
+	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -122,7 +121,7 @@ func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error)
 		}
 	}
 
-	r.report("Waiting for the deletion of Machine %s. %s", machines[0].Name, conditions.GetMessage(&machines[0], clusterv1.MachineDeletingCondition))
+	r.etcd.report("Waiting for the deletion of Machine %s. %s", machines[0].Name, conditions.GetMessage(&machines[0], clusterv1.MachineDeletingCondition))
 
 	return false, nil
 }
@@ -138,7 +137,7 @@ func (r *restoration) deleteWithoutDrain(ctx context.Context, machine *clusterv1
 		return err
 	}
 
-	return r.Client.Delete(ctx, machine, client.Preconditions{UID: &machine.UID})
+	return r.etcd.Client.Delete(ctx, machine, client.Preconditions{UID: &machine.UID})
 }
 
 // release removes Ichor's hooks, which would wait for etcd and Longhorn. The hooks of other controllers stay.
@@ -157,5 +156,5 @@ func (r *restoration) saveAnnotations(ctx context.Context, before, machine *clus
 		return nil
 	}
 
-	return r.Client.Patch(ctx, machine, client.MergeFrom(before))
+	return r.etcd.Client.Patch(ctx, machine, client.MergeFrom(before))
 }

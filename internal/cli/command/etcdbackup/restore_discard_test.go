@@ -38,7 +38,7 @@ func TestMachineIsExcludedFromTheDrainBeforeItIsDeleted(t *testing.T) {
 		},
 	}).Build()
 
-	r := &restoration{Etcd: &Etcd{Client: c, Cluster: &clusterv1.Cluster{ObjectMeta: meta}, ControlPlane: tcp, Out: io.Discard}, checksum: "sum"}
+	r := &restoration{etcd: &Etcd{Client: c, Cluster: &clusterv1.Cluster{ObjectMeta: meta}, ControlPlane: tcp, Out: io.Discard}, checksum: "sum"}
 	g.Expect(r.deleteMachines(t.Context())).To(BeFalse())
 	g.Expect(deleted.Annotations).To(And(HaveKey(clusterv1.ExcludeNodeDrainingAnnotation), HaveKey(clusterv1.ExcludeWaitForNodeVolumeDetachAnnotation)))
 }

@@ -45,18 +45,18 @@ func (r *restoration) updateNodes(ctx context.Context) error {
 	if err := r.poll(limited, r.deleteOldNodes); err != nil {
 		if r.onHosts() {
 			return fmt.Errorf("etcd is restored, but the Nodes of the old control plane remain; check that you can reach %s, and run the command again: %w",
-				r.Cluster.Spec.ControlPlaneEndpoint, err)
+				r.etcd.Cluster.Spec.ControlPlaneEndpoint, err)
 		}
 
-		r.report("Failed to delete the Nodes of the old control-plane Machines; delete them with kubectl")
+		r.etcd.report("Failed to delete the Nodes of the old control-plane Machines; delete them with kubectl")
 	}
 
 	if err := r.awaitCurrentCA(ctx); err != nil {
-		r.report("Pods may start with a Kubernetes CA that has been replaced; restart those that use the Kubernetes API: %v", err)
+		r.etcd.report("Pods may start with a Kubernetes CA that has been replaced; restart those that use the Kubernetes API: %v", err)
 	}
 
 	if err := r.restartKubelets(ctx); err != nil {
-		r.report("Failed to restart kubelets: %v", err)
+		r.etcd.report("Failed to restart kubelets: %v", err)
 	}
 
 	return nil
@@ -65,7 +65,7 @@ func (r *restoration) updateNodes(ctx context.Context) error {
 // deleteOldNodes deletes the control-plane Nodes that no Machine runs. It is done after a pass that finds none, because
 // Cluster API may still link one while it is deleted.
 func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
-	config, err := restconfig.Read(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster))
+	config, err := restconfig.Read(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster))
 	if err != nil {
 		return false, err
 	}
@@ -97,7 +97,7 @@ func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
 			return false, fmt.Errorf("delete Node %s: %w", node.Name, err)
 		}
 
-		r.report("Deleted Node %s of the old control plane", node.Name)
+		r.etcd.report("Deleted Node %s of the old control plane", node.Name)
 
 		done = false
 	}
@@ -105,16 +105,15 @@ func (r *restoration) deleteOldNodes(ctx context.Context) (done bool, _ error) {
 	return done, nil
 }
 
-// linkControlPlane returns the Node names of the control-plane Machines. A reinstalled host keeps its provider ID but
-// may get another hostname, so Cluster API can link its Machine to a Node from the snapshot. It never corrects a link,
-// so this does.
+// linkControlPlane returns the Node names of the control-plane Machines, and corrects links, as Cluster API never does.
+// A reinstalled host keeps its provider ID but may get another hostname, so it can be linked to a Node of the snapshot.
 func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
-	machines, err := r.controlPlaneMachines(ctx)
+	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	known := analysis.Locate(ctx, r.Client, machines)
+	known := analysis.Locate(ctx, r.etcd.Client, machines)
 	for i, m := range known {
 		known[i] = talos.Machine{Name: m.Name, Addresses: m.KnownAddresses(), ControlPlane: true}
 	}
@@ -131,7 +130,7 @@ func (r *restoration) linkControlPlane(ctx context.Context) ([]string, error) {
 			m.Status.NodeRef.Name = name
 			m.Status.NodeInfo = nil
 
-			if err := r.Client.Status().Patch(ctx, m, client.MergeFrom(before)); err != nil {
+			if err := r.etcd.Client.Status().Patch(ctx, m, client.MergeFrom(before)); err != nil {
 				return nil, fmt.Errorf("set status.nodeRef of Machine %s to %s: %w", m.Name, name, err)
 			}
 		}
@@ -147,17 +146,17 @@ func (r *restoration) awaitCurrentCA(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
 
-	_, rotation, err := analysis.ReadBundle(ctx, r.Client, r.Cluster)
+	_, rotation, err := analysis.ReadBundle(ctx, r.etcd.Client, r.etcd.Cluster)
 	if err != nil || len(rotation.FormerKubernetesCAs) == 0 {
 		return err
 	}
 
-	server, err := workload.NewAPIServer(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster), "")
+	server, err := workload.NewAPIServer(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster), "")
 	if err != nil {
 		return err
 	}
 
-	r.report("Waiting for the controller manager to publish the current Kubernetes CA")
+	r.etcd.report("Waiting for the controller manager to publish the current Kubernetes CA")
 
 	return r.poll(ctx, func(ctx context.Context) (bool, error) {
 		pods := server.SystemPods(ctx)
@@ -169,7 +168,7 @@ func (r *restoration) awaitCurrentCA(ctx context.Context) error {
 // restartKubelets makes the workers read the restored state. A running kubelet waits for revisions that are newer than
 // its cache, and never registers its Node again.
 func (r *restoration) restartKubelets(ctx context.Context) error {
-	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
+	machines, err := analysis.ListMachines(ctx, r.etcd.Client, r.etcd.Cluster)
 	if err != nil {
 		return err
 	}
@@ -177,9 +176,9 @@ func (r *restoration) restartKubelets(ctx context.Context) error {
 	machines = slices.DeleteFunc(machines, func(m clusterv1.Machine) bool {
 		return slices.ContainsFunc(r.survivors, func(s talos.Machine) bool { return s.Name == m.Labels[infrastructurev1.HostLabel] })
 	})
-	known := append(analysis.Locate(ctx, r.Client, machines), r.survivors...)
+	known := append(analysis.Locate(ctx, r.etcd.Client, machines), r.survivors...)
 
-	nodes, err := analysis.Connect(ctx, r.Client, r.pool, r.Cluster, known)
+	nodes, err := analysis.Connect(ctx, r.etcd.Client, r.pool, r.etcd.Cluster, known)
 	if err != nil {
 		return err
 	}

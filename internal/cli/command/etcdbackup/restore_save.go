@@ -31,9 +31,9 @@ func (r *restoration) saveCurrent(ctx context.Context) error {
 
 	switch {
 	case err == nil:
-		r.report("Saved the members' current data as %s, beside the snapshot to restore", name)
+		r.etcd.report("Saved the members' current data as %s, beside the snapshot to restore", name)
 	case errors.Is(err, talos.ErrNoHealthyMember) && !local && ctx.Err() == nil:
-		r.report("No member's data can be read, so none is saved")
+		r.etcd.report("No member's data can be read, so none is saved")
 	default:
 		return fmt.Errorf("no Machine was deleted, because the members' current data could not be saved; to discard it, add --skip-snapshot: %w", err)
 	}
@@ -42,7 +42,7 @@ func (r *restoration) saveCurrent(ctx context.Context) error {
 }
 
 func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
-	info, err := r.describe(ctx)
+	info, err := r.etcd.describe(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -55,7 +55,7 @@ func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
 	}
 	defer os.RemoveAll(scratch) //nolint:errcheck // The result does not depend on it.
 
-	quiet := *r.Etcd
+	quiet := *r.etcd
 	path := filepath.Join(scratch, "current")
 	quiet.Out = io.Discard
 
@@ -72,30 +72,29 @@ func (r *restoration) storeCurrent(ctx context.Context) (string, error) {
 	return info.Name(), r.source.store.Put(ctx, info.Name(), file)
 }
 
-// claimSecrets gives the Cluster the Secrets that its predecessor has left. Restoring with them is the user's request
-// to reuse them.
+// claimSecrets gives the Cluster the Secrets of its predecessor. Restoring with them is the request to reuse them.
 func (r *restoration) claimSecrets(ctx context.Context) error {
-	for _, name := range secrets.LastingNames(r.Cluster.Name) {
+	for _, name := range secrets.LastingNames(r.etcd.Cluster.Name) {
 		secret := &corev1.Secret{}
-		if err := r.Client.Get(ctx, client.ObjectKey{Namespace: r.Cluster.Namespace, Name: name}, secret); client.IgnoreNotFound(err) != nil {
+		if err := r.etcd.Client.Get(ctx, client.ObjectKey{Namespace: r.etcd.Cluster.Namespace, Name: name}, secret); client.IgnoreNotFound(err) != nil {
 			return fmt.Errorf("read Secret %s: %w", name, err)
 		}
 
-		if !secrets.Outlives(secret) || secrets.OwnedBy(secret, r.Cluster) {
+		if !secrets.Outlives(secret) || secrets.OwnedBy(secret, r.etcd.Cluster) {
 			continue
 		}
 
 		claimed := secret.DeepCopy()
 
 		if secrets.IsKept(secret) {
-			secrets.Keep(claimed, r.Cluster)
+			secrets.Keep(claimed, r.etcd.Cluster)
 		} else {
 			claimed.OwnerReferences = append(claimed.OwnerReferences,
-				metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: r.Cluster.Name, UID: r.Cluster.UID})
+				metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: r.etcd.Cluster.Name, UID: r.etcd.Cluster.UID})
 		}
 
-		if err := r.Client.Patch(ctx, claimed, client.MergeFrom(secret)); err != nil {
-			return fmt.Errorf("give Secret %s to Cluster %s: %w", name, r.Cluster.Name, secrets.RedactAPIError(err))
+		if err := r.etcd.Client.Patch(ctx, claimed, client.MergeFrom(secret)); err != nil {
+			return fmt.Errorf("give Secret %s to Cluster %s: %w", name, r.etcd.Cluster.Name, secrets.RedactAPIError(err))
 		}
 	}
 

@@ -31,7 +31,7 @@ func (r *restoration) checkVolumes(ctx context.Context, machines []clusterv1.Mac
 	return errors.Join(r.checkLonghorn(ctx, machines), r.checkOtherStorage(ctx, machines))
 }
 
-// checkLonghorn evaluates the replicas that the snapshot lists, because Longhorn treats all others as orphans after the restore.
+// checkLonghorn evaluates the snapshot's replicas, because Longhorn treats all others as orphans after the restore.
 func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Machine) error {
 	stored, err := snapshot.Values(r.file.Name(), longhornapi.IsVolumeKey)
 	if err != nil {
@@ -48,7 +48,7 @@ func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Ma
 		return err
 	}
 
-	current := workload.ReadStorage(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster))
+	current := workload.ReadStorage(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster))
 
 	if lost := restored.LostByRestore(remaining, current); len(lost) > 0 {
 		return fmt.Errorf("the restore would lose the Longhorn volumes of which the snapshot lists no replica that is still on a worker: %s; "+
@@ -64,12 +64,12 @@ func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Ma
 
 // checkOtherStorage also applies the checks that only warn, because a restore erases all its nodes at once.
 func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv1.Machine) error {
-	selected := append(checks.Enforced(r.ControlPlane).OfDeletions(), checks.Advisory(r.ControlPlane)...)
+	selected := append(checks.Enforced(r.etcd.ControlPlane).OfDeletions(), checks.Advisory(r.etcd.ControlPlane)...)
 	if len(selected) == 0 || len(machines) == 0 {
 		return nil
 	}
 
-	lost, err := lostWith(machines, selected, workload.ConnectStorage(ctx, r.Client, client.ObjectKeyFromObject(r.Cluster)))
+	lost, err := lostWith(machines, selected, workload.ConnectStorage(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster)))
 	if err != nil {
 		lost, err = lostWith(machines, selected, snapshot.Source{File: r.file.Name()})
 	}

@@ -21,7 +21,7 @@ import (
 // findSurvivors looks for free TalosHosts that respond as workers of the cluster. If the Cluster still has its
 // Machines, such a host was removed on purpose, unless the user or an earlier run has marked it.
 func (r *restoration) findSurvivors(ctx context.Context) error {
-	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
+	machines, err := analysis.ListMachines(ctx, r.etcd.Client, r.etcd.Cluster)
 	r.recreated = r.progress() == "" && !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })
 
 	if err != nil || !r.onHosts() {
@@ -29,7 +29,7 @@ func (r *restoration) findSurvivors(ctx context.Context) error {
 	}
 
 	list := &infrastructurev1.TalosHostList{}
-	if err := r.Client.List(ctx, list, client.InNamespace(r.Cluster.Namespace)); err != nil {
+	if err := r.etcd.Client.List(ctx, list, client.InNamespace(r.etcd.Cluster.Namespace)); err != nil {
 		return fmt.Errorf("list TalosHosts: %w", err)
 	}
 
@@ -38,7 +38,7 @@ func (r *restoration) findSurvivors(ctx context.Context) error {
 	marked := map[string]bool{}
 
 	for _, host := range list.Items {
-		marked[host.Name] = host.Annotations[infrastructurev1.SurvivorAnnotation] == r.Cluster.Name
+		marked[host.Name] = host.Annotations[infrastructurev1.SurvivorAnnotation] == r.etcd.Cluster.Name
 
 		if hosts.MayHaveSurvived(&host) && (r.recreated || marked[host.Name]) {
 			free = append(free, talos.Machine{Name: host.Name, Addresses: []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: host.Spec.Address}}})
@@ -57,13 +57,12 @@ func (r *restoration) findSurvivors(ctx context.Context) error {
 }
 
 func (r *restoration) onHosts() bool {
-	return r.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind == infrastructurev1.TalosHostMachineTemplateKind
+	return r.etcd.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind == infrastructurev1.TalosHostMachineTemplateKind
 }
 
-// nodeNames returns the name that each node reports for its Node, or "" unless it responds with the cluster's CA and in
-// the given role.
+// nodeNames returns the Node name that each node reports, or "" unless it responds with the cluster's CA, in its role.
 func (r *restoration) nodeNames(ctx context.Context, known []talos.Machine) ([]string, error) {
-	nodes, err := analysis.Connect(ctx, r.Client, r.pool, r.Cluster, known)
+	nodes, err := analysis.Connect(ctx, r.etcd.Client, r.pool, r.etcd.Cluster, known)
 	if err != nil {
 		return nil, err
 	}
@@ -80,16 +79,15 @@ func (r *restoration) nodeNames(ctx context.Context, known []talos.Machine) ([]s
 	return names, nil
 }
 
-// markSurvivors must precede the first control-plane Machine, after which Cluster API creates workers that would claim
-// spare hosts.
+// markSurvivors must precede the first control-plane Machine, after which new workers would claim spare hosts.
 func (r *restoration) markSurvivors(ctx context.Context) error {
 	for _, survivor := range r.survivors {
-		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Namespace: r.Cluster.Namespace, Name: survivor.Name}}
-		if err := r.annotate(ctx, host, infrastructurev1.SurvivorAnnotation, r.Cluster.Name); err != nil {
+		host := &infrastructurev1.TalosHost{ObjectMeta: metav1.ObjectMeta{Namespace: r.etcd.Cluster.Namespace, Name: survivor.Name}}
+		if err := r.annotate(ctx, host, infrastructurev1.SurvivorAnnotation, r.etcd.Cluster.Name); err != nil {
 			return fmt.Errorf("annotate TalosHost %s: %w", host.Name, err)
 		}
 
-		r.report("TalosHost %s still runs a worker of the cluster. The next worker Machine that selects it adopts it, without a reset", host.Name)
+		r.etcd.report("TalosHost %s still runs a worker of the cluster. The next worker Machine that selects it adopts it, without a reset", host.Name)
 	}
 
 	return nil

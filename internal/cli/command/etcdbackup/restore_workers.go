@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/cli/inspect/analysis"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -52,20 +53,17 @@ func (r *restoration) reportProtectedWorkers(ctx context.Context) error {
 		return m.Annotations[clusterv1.MachineSkipRemediationAnnotation] == skippedForRestore
 	})
 	if len(protected) > 0 {
-		r.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run in the management cluster: %s",
-			prose.ShellWords(slices.Concat([]string{"kubectl", "annotate"}, r.Kubectl, []string{"-n", r.Cluster.Namespace, "machines." + clusterv1.GroupVersion.Group},
-				machineNames(protected), []string{clusterv1.MachineSkipRemediationAnnotation + "-"})...))
+		names := xslices.Map(protected, func(m clusterv1.Machine) string { return m.Name })
+		annotate := slices.Concat([]string{"kubectl", "annotate"}, r.etcd.Kubectl, []string{"-n", r.etcd.Cluster.Namespace, "machines." + clusterv1.GroupVersion.Group})
+		r.etcd.report("Remediation of the workers is suspended. Once their Nodes and volumes are back, run in the management cluster: %s",
+			prose.ShellWords(slices.Concat(annotate, names, []string{clusterv1.MachineSkipRemediationAnnotation + "-"})...))
 	}
 
 	return err
 }
 
-func machineNames(machines []clusterv1.Machine) []string {
-	return xslices.Map(machines, func(m clusterv1.Machine) string { return m.Name })
-}
-
 func (r *restoration) workers(ctx context.Context) ([]clusterv1.Machine, error) {
-	machines, err := analysis.ListMachines(ctx, r.Client, r.Cluster)
+	machines, err := analysis.ListMachines(ctx, r.etcd.Client, r.etcd.Cluster)
 
 	return slices.DeleteFunc(machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) }), err
 }
@@ -90,11 +88,8 @@ func (r *restoration) workerNodes(ctx context.Context) (names []string, _ error)
 		}
 	}
 
-	for _, survivor := range r.survivors {
-		names = append(names, survivor.NodeName)
-	}
-
-	reported, err := r.nodeNames(ctx, analysis.Locate(ctx, r.Client, unlinked))
+	names = append(names, xslices.Map(r.survivors, func(m talos.Machine) string { return m.NodeName })...)
+	reported, err := r.nodeNames(ctx, analysis.Locate(ctx, r.etcd.Client, unlinked))
 
 	return slices.DeleteFunc(append(names, reported...), func(name string) bool { return name == "" }), err
 }

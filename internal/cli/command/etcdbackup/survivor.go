@@ -24,8 +24,7 @@ type database struct {
 	applied uint64
 }
 
-// copySurvivor saves the most advanced database as a snapshot. It compares the copies, because etcd may not run to
-// report its index.
+// copySurvivor saves the most advanced database as a snapshot. It compares copies, because etcd may not be running.
 func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string) error {
 	machines, err := e.controlPlaneMachines(ctx)
 	if err != nil {

@@ -51,7 +51,7 @@ func (e *Etcd) describe(ctx context.Context) (snapshot.Info, error) {
 	return snapshot.InfoOf(bundle, record.Machine, e.ControlPlane, time.Now()), nil
 }
 
-// List prints the snapshots in the Cluster's target, and the command that restores the latest one for which it has the secrets.
+// List prints the snapshots in the Cluster's target, and the command that restores the latest one with its secrets.
 func (e *Etcd) List(ctx context.Context) error {
 	store, err := e.target(ctx)
 	if err != nil {
@@ -93,7 +93,7 @@ func (e *Etcd) List(ctx context.Context) error {
 	return nil
 }
 
-// latestFor returns the name of the latest snapshot that the cluster's secrets may open, and that no restore has discarded.
+// latestFor names the latest snapshot that the cluster's secrets may open, and that no restore has discarded.
 func latestFor(stored []snapshot.Stored, own snapshot.Origin) string {
 	for _, s := range slices.Backward(stored) {
 		if !s.Info.Discarded && (s.Info.Keys == own.Keys || s.Info.Keys == "") {
@@ -127,8 +127,7 @@ type source struct {
 	scratch string
 }
 
-// fetch downloads a snapshot from the target unless a file has its name, because the checks need random access. Remove
-// the source.
+// fetch downloads a snapshot, for random access, unless a file has its name. The caller removes the source.
 func (e *Etcd) fetch(ctx context.Context, name string) (s source, err error) {
 	s = source{name: name, path: name, store: snapshot.Directory{Root: filepath.Dir(name), Path: "."}}
 

@@ -92,7 +92,9 @@ func (o *AdoptOptions) readFiles() (nodes []adopt.Node, _ error) {
 		}
 
 		own := addresses[key]
-		if delete(addresses, key); len(own) == 0 {
+		delete(addresses, key)
+
+		if len(own) == 0 {
 			own = []string{""}
 		}
 

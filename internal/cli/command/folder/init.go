@@ -48,13 +48,12 @@ type InitOptions struct {
 }
 
 func (o *InitOptions) validateNames() error {
-	var known bool
-
-	o.Encryption, known = keySources[o.KeySource]
-
 	if err := checkNewCluster(o.Name, o.Namespace); err != nil {
 		return err
 	}
+
+	encryption, known := keySources[o.KeySource]
+	o.Encryption = encryption
 
 	switch {
 	case !known:

@@ -49,15 +49,12 @@ func erasedDisksTable(erased []scaffold.Erasure) string {
 		return "That erases no disk.\n"
 	}
 
-	var text strings.Builder
-
-	text.WriteString("That ERASES these disks:\n\n")
-
+	text := "That ERASES these disks:\n\n"
 	for _, each := range erased {
-		fmt.Fprintf(&text, "  %s\tfor %s\t%s\n", each.Host.Address, each.Purpose, describeDisk(each.Host, each.Disk))
+		text += fmt.Sprintf("  %s\tfor %s\t%s\n", each.Host.Address, each.Purpose, describeDisk(each.Host, each.Disk))
 	}
 
-	return console.AlignColumns(text.String(), 2)
+	return console.AlignColumns(text, 2)
 }
 
 // describeDisk returns the columns of a disk, separated by tabs.

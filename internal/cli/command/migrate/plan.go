@@ -50,8 +50,7 @@ type Plan struct {
 	// Machines are the names of those that are migrated.
 	Machines []string `json:"machines"`
 
-	// Manifests are the new objects without the Secrets and the Machines' TalosConfigs, for review. They and the notes are
-	// not stored.
+	// Manifests are the new objects to review, without Secrets and the Machines' TalosConfigs. Neither field is stored.
 	Manifests []byte   `json:"-"`
 	Notes     []string `json:"-"`
 }
@@ -170,7 +169,7 @@ func pause(object client.Object) {
 	object.SetAnnotations(annotations)
 }
 
-// stopOldProviders pauses the old objects for good, because their controllers keep working after the references have changed.
+// stopOldProviders pauses the old objects for good, because their controllers keep working once references change.
 func (p *planner) stopOldProviders() {
 	p.change(p.controlPlane, "pause the old %s", func() { pause(p.controlPlane) })
 	p.plan.Old = append(p.plan.Old, refTo(p.controlPlane))
@@ -204,7 +203,7 @@ func (p *planner) stopOldProviders() {
 
 // members returns the nodes of a MachineDeployment, or of the control plane if the name is empty.
 func (p *planner) members(pool string) []*adopt.Member {
-	return slices.DeleteFunc(slices.Clone(p.model.Members), func(m *adopt.Member) bool { return m.Pool != pool || m.ControlPlane != (pool == "") })
+	return xslices.Filter(p.model.Members, func(m *adopt.Member) bool { return m.Pool == pool && m.ControlPlane == (pool == "") })
 }
 
 func (p *planner) configSpec(nodes []*adopt.Member) bootstrapv1.TalosConfigSpec {
@@ -214,7 +213,7 @@ func (p *planner) configSpec(nodes []*adopt.Member) bootstrapv1.TalosConfigSpec 
 	return spec
 }
 
-// templateSpec returns the spec for the new Machines of a MachineDeployment, or of the control plane if the name is empty.
+// templateSpec returns the spec for new Machines of a MachineDeployment, or of the control plane if the name is empty.
 func (p *planner) templateSpec(pool string) bootstrapv1.TalosConfigSpec {
 	spec := p.configSpec(p.members(pool))
 	spec.ConfigContract = p.model.ContractOf(p.members(pool))
@@ -304,8 +303,7 @@ func (p *planner) switchMachines() {
 	p.reparent(secret.Name(p.cluster.Name, secret.Kubeconfig), p.cluster)
 }
 
-// checkVersion accepts a node that talosctl has upgraded, together with its group. An edit of the old objects would
-// replace the Machines.
+// checkVersion accepts a node that talosctl has upgraded with its group, since editing old objects replaces Machines.
 func (p *planner) checkVersion(machine *clusterv1.Machine, node, first *adopt.Member) {
 	switch {
 	case !node.Kubernetes.Equal(first.Kubernetes):

@@ -107,8 +107,7 @@ func (s *source) readNodes(ctx context.Context) ([]adopt.Node, error) {
 	return nodes, errors.Join(errs...)
 }
 
-// endpointAmong returns the control-plane endpoint if that is the address of the only control-plane Machine. Ichor must
-// then be told to dial it.
+// endpointAmong returns the endpoint if it is the only control-plane Machine's address. Ichor must be told to dial it.
 func (s *source) endpointAmong(machine *clusterv1.Machine) string {
 	host := s.cluster.Spec.ControlPlaneEndpoint.Host
 	isEndpoint := slices.ContainsFunc(machine.Status.Addresses, func(a clusterv1.MachineAddress) bool { return a.Address == host })

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -76,11 +77,9 @@ func readSource(ctx context.Context, c client.Client, cluster *clusterv1.Cluster
 		machines:    slices.DeleteFunc(machines.Items, func(m clusterv1.Machine) bool { return !isOld(m.Spec.Bootstrap.ConfigRef) }),
 		sets:        slices.DeleteFunc(sets.Items, func(m clusterv1.MachineSet) bool { return !isOld(m.Spec.Template.Spec.Bootstrap.ConfigRef) }),
 		deployments: slices.DeleteFunc(deployments.Items, func(m clusterv1.MachineDeployment) bool { return !isOld(m.Spec.Template.Spec.Bootstrap.ConfigRef) }),
-		secrets:     map[string]*corev1.Secret{},
-	}
-
-	for i := range own.Items {
-		s.secrets[own.Items[i].Name] = &own.Items[i]
+		secrets:     xslices.ToMap(own.Items, func(s corev1.Secret) (string, *corev1.Secret) { return s.Name, &s }),
+		configs:     map[string]*unstructured.Unstructured{},
+		templates:   map[string]*unstructured.Unstructured{},
 	}
 
 	if err := s.readOldObjects(ctx, c); err != nil {
@@ -101,8 +100,6 @@ func (s *source) readOldObjects(ctx context.Context, c client.Client) error {
 	}
 
 	s.controlPlane = get(s.cluster.Spec.ControlPlaneRef)
-	s.configs = map[string]*unstructured.Unstructured{}
-	s.templates = map[string]*unstructured.Unstructured{}
 
 	for i := range s.machines {
 		s.configs[s.machines[i].Name] = get(s.machines[i].Spec.Bootstrap.ConfigRef)
@@ -219,8 +216,8 @@ func deploymentProblem(deployment *clusterv1.MachineDeployment, machines []clust
 	status := &deployment.Status
 	want := ptr.Deref(deployment.Spec.Replicas, 1)
 
-	current := slices.DeleteFunc(slices.Clone(machines), func(m clusterv1.Machine) bool {
-		return m.Labels[clusterv1.MachineDeploymentNameLabel] != deployment.Name || !matchesTemplate(&m)
+	current := xslices.Filter(machines, func(m clusterv1.Machine) bool {
+		return m.Labels[clusterv1.MachineDeploymentNameLabel] == deployment.Name && matchesTemplate(&m)
 	})
 
 	if status.ObservedGeneration < deployment.Generation || len(current) != int(want) || ptr.Deref(status.Replicas, 0) != want {
@@ -241,7 +238,7 @@ func matchesTemplate(machine *clusterv1.Machine) bool {
 }
 
 func (s *source) controlPlaneMachines() []clusterv1.Machine {
-	return slices.DeleteFunc(slices.Clone(s.machines), func(m clusterv1.Machine) bool { return !util.IsControlPlaneMachine(&m) })
+	return xslices.Filter(s.machines, func(m clusterv1.Machine) bool { return util.IsControlPlaneMachine(&m) })
 }
 
 func (s *source) infrastructureTemplate() clusterv1.ContractVersionedObjectReference {

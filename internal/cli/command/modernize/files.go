@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
@@ -102,11 +103,8 @@ func editDocument(text []byte, kind string, change editor) ([]byte, error) {
 
 func commentsIn(node *yaml.Node) []string {
 	lines := strings.FieldsFunc(node.HeadComment+"\n"+node.LineComment+"\n"+node.FootComment, func(r rune) bool { return r == '\n' })
-	for _, child := range node.Content {
-		lines = append(lines, commentsIn(child)...)
-	}
 
-	return lines
+	return append(lines, xslices.FlatMap(node.Content, commentsIn)...)
 }
 
 // Write replaces the files. It writes all of them under another name first, so that a failed write changes none.

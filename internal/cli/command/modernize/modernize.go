@@ -165,7 +165,7 @@ func (v *verifier) verify(files Files) (*manifest.Set, error) {
 	return set, nil
 }
 
-// formAccessors match what Talos reads differently from the two forms of a setting. docs/how-to/modernize.md lists the effects.
+// formAccessors are what Talos reads differently in a setting's two forms. docs/how-to/modernize.md lists the effects.
 var formAccessors = regexp.MustCompile(`^/(` + strings.Join([]string{
 	`Cluster/Discovery/`, `DiscoveryServiceConfigs/`, `NetworkStaticHostConfig/`, `NetworkKubeSpanConfig/Filters$`, `K8sProxyConfig/UseConfigFile`,
 	`K8sAPIServerConfig/(ExtraVolumes/\d+:ca-roots|InjectDefaultAuthorizers|UseAuthenticationConfig)`,
@@ -189,7 +189,6 @@ func (c config) differences(other config) []string {
 	})
 }
 
-// renderConfigs returns the config of each machine.
 func renderConfigs(set *manifest.Set, renderer *inventory.Renderer) (map[manifest.Ref]config, error) {
 	subjects, _, err := inventory.Subjects(set)
 	if err != nil {

@@ -5,6 +5,7 @@ package modernize
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"go.yaml.in/yaml/v4"
 
 	machineconfigv1alpha1 "github.com/maesh-dev/ichor/api/machineconfig/v1alpha1"
@@ -38,7 +39,9 @@ func moveSection(section modern.Section) editor {
 				return false, err
 			}
 
-			if changed = true; len(legacy.Content) > 0 {
+			changed = true
+
+			if len(legacy.Content) > 0 {
 				documents = append(documents, document)
 			}
 		}
@@ -61,16 +64,8 @@ func moveSection(section modern.Section) editor {
 
 		section.Guard(&moved)
 
-		for _, document := range moved.Documents {
-			documents = append(documents, documentItem(document))
-		}
-
-		for _, deletion := range moved.Deletions {
-			deletions = append(deletions, deletionItem(deletion))
-		}
-
-		setItems(patch, documentsField, documents)
-		setItems(patch, deletionsField, deletions)
+		setItems(patch, documentsField, append(documents, xslices.Map(moved.Documents, documentItem)...))
+		setItems(patch, deletionsField, append(deletions, xslices.Map(moved.Deletions, deletionItem)...))
 
 		return changed, nil
 	}

@@ -62,16 +62,14 @@ type ConvertOptions struct {
 	layerSet bool
 }
 
-// complete applies defaults.
 func (o *ConvertOptions) complete() {
 	o.layerSet = o.Layer != ""
 
-	if o.Layer == "" {
-		o.Layer = string(bootstrapv1.PatchLayerCluster)
-		if o.MachineType != "" {
-			o.Layer = string(bootstrapv1.PatchLayerRole)
-		}
+	if !o.layerSet && o.MachineType != "" {
+		o.Layer = string(bootstrapv1.PatchLayerRole)
 	}
+
+	o.Layer = cmp.Or(o.Layer, string(bootstrapv1.PatchLayerCluster))
 
 	for _, layer := range Layers {
 		if strings.EqualFold(layer, o.Layer) {
@@ -84,7 +82,6 @@ func (o *ConvertOptions) complete() {
 	}
 }
 
-// objectNameOf derives an object name from a file name.
 func objectNameOf(file string) string {
 	base := filepath.Base(filepath.Clean(file))
 	stem := strings.ToLower(strings.TrimSuffix(base, filepath.Ext(base)))
@@ -265,7 +262,6 @@ func (o *ConvertOptions) printConversionErrors(errs []convert.Fault) error {
 	return o.PrintFindings(found)
 }
 
-// errorAt returns an error finding at an input location.
 func errorAt(place convert.Place, message string) analysis.Finding {
 	finding := analysis.Finding{Severity: analysis.SeverityError, Document: place.Document, Field: place.Pointer, Message: message}
 	if place.File != "" {
@@ -275,7 +271,6 @@ func errorAt(place convert.Place, message string) analysis.Finding {
 	return finding
 }
 
-// warningAt returns a warning at an input location.
 func warningAt(place convert.Place, message string) analysis.Finding {
 	finding := errorAt(place, message)
 	finding.Severity = analysis.SeverityWarning

@@ -67,8 +67,7 @@ func (o *ConvertOptions) readRepository(read []manifest.Document) (*repository, 
 	return r, nil
 }
 
-// isPlainPart reports whether an overlay patches no old field, and is compared as a part of another. Alone, it may lack
-// its Cluster.
+// isPlainPart reports whether an overlay patches no old field and is compared within another, which has its Cluster.
 func (r *repository) isPlainPart(part overlay) bool {
 	path := kustomize.Resolved(part.file)
 	isPart := func(in kustomize.Input) bool { return in.Edits && kustomize.Resolved(in.File) == path }

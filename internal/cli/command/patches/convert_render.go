@@ -26,7 +26,7 @@ import (
 // trialCluster is the cluster name and namespace used to test-render a converted patch.
 const trialCluster = "trial"
 
-// renderPatchAlone renders new machines with the patch and nothing else: one of the given type, or one of each if that is empty.
+// renderPatchAlone renders new machines with only the patch: one of the given type, or one of each if that is empty.
 func renderPatchAlone(result *convert.Result, contract version.Contract, onlyType string, found *analysis.Findings) error {
 	kubernetes, err := version.NewestKubernetes(contract.Talos())
 	if err != nil {

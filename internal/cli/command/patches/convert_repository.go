@@ -26,7 +26,7 @@ import (
 const runningClusterWarning = "do not apply or merge the result for a running cluster: that replaces its Machines, and pruning the old " +
 	"TalosControlPlane deletes every control-plane Machine; hand a running cluster over with 'clusterctl ichor migrate'"
 
-// convertRepository converts the objects of Sidero's providers among the documents. Nothing is written if one of them fails.
+// convertRepository converts the objects of Sidero's providers among the documents. Nothing is written if one fails.
 func (o *ConvertOptions) convertRepository(read []manifest.Document) error {
 	options, err := o.repositoryOptions()
 	if err != nil {
@@ -48,7 +48,8 @@ func (o *ConvertOptions) convertRepository(read []manifest.Document) error {
 	}
 
 	// An overlay that renames a Cluster or replaces its patches does not do the same to a generated TalosClusterConfig.
-	if options.KeepInstallers = true; len(result.faults) > 0 && len(r.overlays) > 0 {
+	options.KeepInstallers = true
+	if len(result.faults) > 0 && len(r.overlays) > 0 {
 		if plain, err := r.convert(options); err == nil && len(plain.faults) == 0 {
 			o.PrintNote("the installer images stay in the patches, because a generated TalosClusterConfig would not follow " + result.faults[0].File)
 			result = plain

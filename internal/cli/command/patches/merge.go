@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/container"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -38,19 +40,12 @@ func (o *MergeOptions) validate() error {
 		return errors.New("-p is required: specify at least one patch")
 	}
 
-	stdin := 0
-
-	for _, name := range append([]string{o.Base}, o.Patches...) {
-		if name == manifest.Stdin {
-			stdin++
-		}
-
-		if isInlinePatch(name) {
-			return errors.New("-p takes the name of a file: write the patch to a file, or pass it on standard input with -p -")
-		}
+	names := append([]string{o.Base}, o.Patches...)
+	if slices.ContainsFunc(names, isInlinePatch) {
+		return errors.New("-p takes the name of a file: write the patch to a file, or pass it on standard input with -p -")
 	}
 
-	if stdin > 1 {
+	if stdin := xslices.Filter(names, func(name string) bool { return name == manifest.Stdin }); len(stdin) > 1 {
 		return errors.New("standard input was specified more than once")
 	}
 
@@ -128,10 +123,9 @@ func (o *MergeOptions) readBase() (*merge.Config, error) {
 		return nil, inFile(o.Base, err)
 	}
 
-	var (
-		documents []config.Document
-		seen      = map[merge.ID]int{}
-	)
+	var documents []config.Document
+
+	seen := map[merge.ID]int{}
 
 	for _, document := range loaded.Documents() {
 		if len(document.Deletions) > 0 {

@@ -18,8 +18,7 @@ import (
 
 func newRequest() *string { return new(time.Now().UTC().Format(time.RFC3339Nano)) }
 
-// annotate changes no annotation that a manifest specifies, because applying that again would undo the request, or
-// count as another one.
+// annotate changes no annotation that a manifest specifies, because the next apply would undo or repeat the request.
 func annotate(ctx context.Context, c client.Client, object client.Object, key string, value *string) error {
 	if manager := applierOf(object, key); manager != "" {
 		return rejectf("annotation %s of %s comes from a manifest that %s applies: change it there", key, object.GetName(), manager)

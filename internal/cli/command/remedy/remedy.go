@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package remedy stores a user's requests to the controllers of a Cluster, as the annotations and deletions that they act on.
+// Package remedy stores a user's requests to a Cluster's controllers, as the annotations and deletions they act on.
 //
 // It is not pure, and only the CLI imports it.
 package remedy
@@ -33,7 +33,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// WebhookRetry covers the moments until the API server has the new ports of local webhooks, and their caches are filled.
+// WebhookRetry covers the time until the API server has the new ports of local webhooks, and their caches are filled.
 var WebhookRetry = wait.Backoff{Duration: 250 * time.Millisecond, Steps: 80}
 
 // Cluster is the target of requests. Each method takes the command's argument, and returns what it has done.
@@ -65,8 +65,7 @@ func (c *Cluster) Abort(ctx context.Context, host string) (string, error) {
 	return "Requested an abort of the operation on " + host, annotate(ctx, c.Client, m, controlplanev1.AbortOperationAnnotation, new(""))
 }
 
-// AcceptDisks gives up the lost volumes of a host for which Talos has created replacements, or else the volumes with
-// the given UUIDs.
+// AcceptDisks gives up a host's lost volumes that Talos has replaced, or else the volumes with the given UUIDs.
 func (c *Cluster) AcceptDisks(ctx context.Context, host string, erase []string) (string, error) {
 	m, err := c.machine(ctx, host)
 	if err != nil {
@@ -219,7 +218,7 @@ func (c *Cluster) checkReplaceable(ctx context.Context, m *clusterv1.Machine) er
 	return err
 }
 
-// hasNode is false for a Machine that is not linked if the workload cluster does not respond, which is why it is being replaced.
+// hasNode is false for an unlinked Machine if the workload cluster does not respond, which is why it is being replaced.
 func (c *Cluster) hasNode(ctx context.Context, m *clusterv1.Machine) bool {
 	if m.Status.NodeRef.IsDefined() {
 		return true

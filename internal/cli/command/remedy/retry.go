@@ -152,8 +152,7 @@ func whatRetryDoes(host string, state nodeops.State) (sentences []string) {
 	return sentences
 }
 
-// bootFailed reports whether an operation is stuck after its reboot, or has ended with a control-plane node and the
-// Kubernetes API down.
+// bootFailed reports whether an operation is stuck after its reboot, or has left a control-plane node and the API down.
 func bootFailed(m *clusterv1.Machine, state nodeops.State) bool {
 	stuck := state.Record.Stuck && state.Record.AwaitsReadiness()
 	leftDown := state.CleanupPending() && util.IsControlPlaneMachine(m) && !state.Record.Work.Urgent() && state.Record.Step != nodeops.StepAfterHook

@@ -71,7 +71,7 @@ func (c DiffComment) overview() string {
 	return strings.Join(blocks, "\n\n")
 }
 
-// bySeverity returns the lines of the messages with errors first and notes last, so that the size limit cuts the least important.
+// bySeverity returns the lines with errors first and notes last, so that the size limit cuts the least important.
 func bySeverity(messages string) []string {
 	var errors, warnings, notes []string
 

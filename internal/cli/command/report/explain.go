@@ -169,9 +169,7 @@ func parseConfigPath(path string) (configPath, error) {
 }
 
 func (p configPath) covers(leaf machineconfig.Leaf) bool {
-	if p.document != "" && leaf.Document != p.document && !strings.HasPrefix(leaf.Document, p.document+"/") {
-		return false
-	}
+	inDocument := p.document == "" || leaf.Document == p.document || strings.HasPrefix(leaf.Document, p.document+"/")
 
-	return merge.Within(leaf.Path, p.pointer)
+	return inDocument && merge.Within(leaf.Path, p.pointer)
 }

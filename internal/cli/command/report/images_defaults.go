@@ -18,8 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// defaultImages returns a lookup of the default images of a release: in the user's list, else in Ichor's table, else on
-// a node that runs it.
+// defaultImages returns a lookup of a release's default images: in the user's list, Ichor's table, or else on a node.
 func (o *ImagesOptions) defaultImages(ctx context.Context, set *manifest.Set) (func(release string) version.Images, error) {
 	listed, err := readReleaseImages(o.ReleaseImages)
 	found := map[string]version.Images{}
@@ -64,7 +63,7 @@ func readReleaseImages(arguments []string) (map[string]version.Images, error) {
 	return listed, nil
 }
 
-// imagesOnNodes asks the control-plane nodes that report a release, or else one worker. What they do not show stays unknown.
+// imagesOnNodes asks the control-plane nodes that report a release, or else one worker. What they lack stays unknown.
 func (o *ImagesOptions) imagesOnNodes(ctx context.Context, set *manifest.Set, release string) version.Images {
 	pool := talos.NewPool(talos.Options{})
 	images := version.Images{}

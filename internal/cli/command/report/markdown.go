@@ -31,7 +31,7 @@ func delimiter(backticks, text string) string {
 	return backticks
 }
 
-// codeList returns a list with one code span for each item. Its length is at most limit, plus the markup of one more item.
+// codeList returns a list with a code span per item. Its length is at most limit, plus the markup of one more item.
 func codeList(items []string, limit int) string {
 	lines := make([]string, len(items))
 
@@ -43,7 +43,7 @@ func codeList(items []string, limit int) string {
 	return joinWithin(lines, limit, "- and %d more")
 }
 
-// codeBlock returns a fenced block. Its length is at most limit, plus the fences and a line that counts the omitted ones.
+// codeBlock returns a fenced block. It is at most limit long, plus the fences and a line that counts the omitted ones.
 func codeBlock(lines []string, limit int) string {
 	content := joinWithin(xslices.Map(lines, printableLine), limit, "... and %d more lines")
 
@@ -53,7 +53,8 @@ func codeBlock(lines []string, limit int) string {
 // joinWithin joins the lines that fit into limit bytes. more is the format of a last line that counts the others.
 func joinWithin(lines []string, limit int, more string) string {
 	for i, line := range lines {
-		if limit -= len(line) + 1; limit < 0 {
+		limit -= len(line) + 1
+		if limit < 0 {
 			return strings.Join(append(lines[:i:i], fmt.Sprintf(more, len(lines)-i)), "\n")
 		}
 	}

@@ -44,7 +44,7 @@ const extensionInterval = time.Minute
 // fleetInterval is how often a watch reads several Clusters, which takes a request for each.
 const fleetInterval = 3 * time.Second
 
-// Run prints the plan of a Cluster, or a row for each of several. With Watch, it prints each change until the context ends.
+// Run prints the plan of a Cluster, or a row for each of several. With Watch, it prints each change until ctx ends.
 func (o *PlanOptions) Run(ctx context.Context) error {
 	c, namespace, err := o.Connection.Connect()
 	if err != nil {

@@ -15,17 +15,7 @@ func fleetText(fleet *analysis.Fleet, width int, forTarget func(string) string) 
 		return "No Cluster has a TalosControlPlane\n"
 	}
 
-	var lines []string
-
-	clusters := map[string][]string{}
-	add := func(row analysis.FleetRow, message string) {
-		if clusters[message] == nil {
-			lines = append(lines, message)
-		}
-
-		clusters[message] = append(clusters[message], row.Namespace+"/"+row.Cluster)
-	}
-
+	messages := groupedMessages{names: map[string][]string{}}
 	table := [][]string{{"NAMESPACE", "CLUSTER", "STATE", "REASON", "UP-TO-DATE", "TALOS", "KUBERNETES"}}
 
 	for _, row := range fleet.Clusters {
@@ -33,16 +23,13 @@ func fleetText(fleet *analysis.Fleet, width int, forTarget func(string) string) 
 			row.Namespace, row.Cluster, string(row.State), row.Reason, fmt.Sprintf("%d/%d", row.UpToDate, row.Total), row.TalosVersion, row.KubernetesVersion,
 		})
 
-		add(row, row.Message)
+		name := row.Namespace + "/" + row.Cluster
+		messages.add(row.Message, name)
 
 		for _, warning := range row.Warnings {
-			add(row, "Warning: "+warning)
+			messages.add("Warning: "+warning, name)
 		}
 	}
 
-	for i, message := range lines {
-		lines[i] = prose.Names(clusters[message]) + ": " + message
-	}
-
-	return prose.JoinNonEmpty("\n", fitted(table, width, "KUBERNETES", "TALOS"), wrapped(lines, width, forTarget)) + "\n"
+	return prose.JoinNonEmpty("\n", fitted(table, width, "KUBERNETES", "TALOS"), wrapped(messages.lines(), width, forTarget)) + "\n"
 }

@@ -28,13 +28,8 @@ func planText(p *analysis.ClusterPlan, width int, forTarget func(string) string)
 
 	lines := []string{fmt.Sprintf("Cluster %s/%s: %d of %d nodes %s up to date", p.Namespace, p.Cluster, p.UpToDate, p.Total, verb), p.Headline()}
 
-	if watch := p.Watch(time.Now()); watch != "" {
-		lines = append(lines, watch)
-	}
-
-	if remark := p.Remark(); remark != "" {
-		lines = append(lines, remark)
-	}
+	remarks := []string{p.Watch(time.Now()), p.Remark()}
+	lines = append(lines, slices.DeleteFunc(remarks, func(line string) bool { return line == "" })...)
 
 	if path := p.Path.String(); path != "" {
 		lines = append(lines, "Upgrade path: "+path)
@@ -67,9 +62,7 @@ func wrapped(lines []string, width int, forTarget func(string) string) string {
 
 // blockerLines groups the Machines by what they wait for, without the one that the headline is about.
 func blockerLines(p *analysis.ClusterPlan) []string {
-	var lines []string
-
-	machines := map[string][]string{}
+	blockers := groupedMessages{names: map[string][]string{}}
 
 	for _, row := range p.Nodes {
 		if strings.Contains(p.Headline(), "Machine "+row.Machine+":") {
@@ -78,22 +71,30 @@ func blockerLines(p *analysis.ClusterPlan) []string {
 			row.Message = "the same as above"
 		}
 
-		if row.Message = row.Wait(time.UTC); row.Message == "" {
-			continue
+		if wait := row.Wait(time.UTC); wait != "" {
+			blockers.add(wait, row.Machine)
 		}
-
-		if machines[row.Message] == nil {
-			lines = append(lines, row.Message)
-		}
-
-		machines[row.Message] = append(machines[row.Message], row.Machine)
 	}
 
-	for i, message := range lines {
-		lines[i] = prose.Names(machines[message]) + ": " + message
+	return blockers.lines()
+}
+
+// groupedMessages collects each message once, with the names of the objects that it is about.
+type groupedMessages struct {
+	messages []string
+	names    map[string][]string
+}
+
+func (g *groupedMessages) add(message, name string) {
+	if g.names[message] == nil {
+		g.messages = append(g.messages, message)
 	}
 
-	return lines
+	g.names[message] = append(g.names[message], name)
+}
+
+func (g *groupedMessages) lines() []string {
+	return xslices.Map(g.messages, func(message string) string { return prose.Names(g.names[message]) + ": " + message })
 }
 
 func planTable(rows []schedule.Row, width int) string {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/cli-runtime/pkg/genericiooptions"
@@ -91,15 +92,9 @@ func (o *Options) complete() error {
 }
 
 func (o *Options) selectChecks() error {
-	var known []string
-
-	for _, c := range checks.All(controlplanev1.StorageChecks{DisposableStorageClasses: o.Disposable}) {
-		known = append(known, c.Field)
-
-		if !slices.Contains(o.Ignored, c.Field) {
-			o.selected = append(o.selected, c)
-		}
-	}
+	all := checks.All(controlplanev1.StorageChecks{DisposableStorageClasses: o.Disposable})
+	known := xslices.Map(all, func(c checks.Check) string { return c.Field })
+	o.selected = xslices.Filter(all, func(c checks.Check) bool { return !slices.Contains(o.Ignored, c.Field) })
 
 	for _, name := range o.Ignored {
 		if !slices.Contains(known, name) {

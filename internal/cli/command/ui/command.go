@@ -89,11 +89,9 @@ func (o *CommandOptions) Run(ctx context.Context) error {
 
 func (o *CommandOptions) readFiles(ctx context.Context) (_ *fleet.Files, err error) {
 	options := fleet.FilesOptions{
-		Manifests: manifest.Files{Names: o.Files, Recursive: o.Recursive, RecursiveFlag: "-R", SkipForeign: true, Note: o.PrintNote},
+		Manifests: manifest.Files{Names: o.Files, Kustomizations: o.Kustomizations, Recursive: o.Recursive, RecursiveFlag: "-R", SkipForeign: true, Note: o.PrintNote},
 		Namespace: o.Namespace, Rules: admission.Embedded(),
 	}
-
-	options.Manifests.Kustomizations = o.Kustomizations
 
 	for _, name := range o.Files {
 		if info, err := os.Stat(name); err == nil && !info.IsDir() && !info.Mode().IsRegular() {

@@ -67,7 +67,8 @@ func (s *server) explain(r *request, m machine) explanation {
 		found.Add(analysis.Finding{Severity: analysis.SeverityWarning, Object: &missing.Ref, Path: missing.Field, Message: missing.Message}, "")
 	}
 
-	if result.findings = found.All(); err != nil {
+	result.findings = found.All()
+	if err != nil {
 		return result
 	}
 
@@ -159,7 +160,9 @@ func newConfigView(r *request, explained explanation) configView {
 			continue
 		}
 
-		if view.Shown++; len(view.Documents) == 0 || view.Documents[len(view.Documents)-1].Name != value.Document {
+		view.Shown++
+
+		if len(view.Documents) == 0 || view.Documents[len(view.Documents)-1].Name != value.Document {
 			view.Documents = append(view.Documents, documentView{Name: value.Document})
 		}
 

@@ -117,7 +117,7 @@ func plannedRow(cluster *clusterv1.Cluster, index int, planned schedule.Row) nod
 	return row
 }
 
-// nodeRows returns the nodes of the plan in its order, then the other Machines, then the machines that templates would create.
+// nodeRows returns the plan's nodes in order, then the other Machines, then the machines that templates would create.
 func nodeRows(r *request, plan clusterPlan) []nodeRow {
 	rows := make([]nodeRow, 0, len(plan.Nodes))
 	index := map[string]int{}
@@ -216,8 +216,7 @@ func pools(r *request, rows []nodeRow) ([]poolView, pager) {
 	return slices.DeleteFunc(all, func(pool poolView) bool { return len(pool.Nodes) == 0 }), nodePager
 }
 
-// eventRows returns the latest events of the Cluster's objects. If the namespace has no other Cluster, those of deleted
-// objects count too.
+// eventRows returns the latest events of the Cluster's objects, also of deleted ones if it has the namespace to itself.
 func eventRows(r *request, events []*corev1.Event) []eventRow {
 	shared := slices.ContainsFunc(r.Set.Clusters, func(other *clusterv1.Cluster) bool {
 		return other != r.cluster && other.Namespace == r.cluster.Namespace
@@ -276,14 +275,9 @@ func objectsOf(r *request) map[string]bool {
 }
 
 func lastSeen(event *corev1.Event) time.Time {
-	switch {
-	case event.Series != nil:
+	if event.Series != nil {
 		return event.Series.LastObservedTime.Time
-	case !event.LastTimestamp.IsZero():
-		return event.LastTimestamp.Time
-	case !event.EventTime.IsZero():
-		return event.EventTime.Time
-	default:
-		return event.CreationTimestamp.Time
 	}
+
+	return cmp.Or(event.LastTimestamp.Time, event.EventTime.Time, event.CreationTimestamp.Time)
 }

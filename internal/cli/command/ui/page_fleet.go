@@ -99,9 +99,9 @@ func (s *server) fleetPage(r *request) page {
 
 	clusters, clusterPager := paginate(r, "clusters", r.Set.Clusters, rowsPerPage)
 	view.Clusters = xslices.Map(clusters, func(cluster *clusterv1.Cluster) clusterSummary { return summarize(r, readPlan(r, cluster)) })
+	view.ClusterPager = clusterPager
 
 	hosts := hostRows(r)
-	view.ClusterPager = clusterPager
 	view.Phases = countPhases(hosts)
 	view.Hosts, view.HostPager = paginate(r, "hosts", hosts, rowsPerPage)
 
@@ -201,8 +201,7 @@ func clusterStatus(plan clusterPlan, state analysis.FleetRow) status {
 	return classStatus(state.State, state.Reason)
 }
 
-// talosChange returns the oldest version that a node runs and the versions that nodes are going to. Without a plan, it
-// has the spec's.
+// talosChange returns the oldest version that a node runs and the nodes' targets. Without a plan, it has the spec's.
 func talosChange(r *request, plan clusterPlan) change {
 	if config := r.Set.ClusterConfigOf(plan.cluster); config != nil && plan.TalosVersion == "" {
 		return r.change("", config.Spec.Talos.Version)
@@ -258,19 +257,12 @@ func hostRows(r *request) []hostRow {
 }
 
 func countPhases(hosts []hostRow) []phaseCount {
-	var counts []phaseCount
-
+	counts := map[status]int{}
 	for _, host := range hosts {
-		i := slices.IndexFunc(counts, func(count phaseCount) bool { return count.Phase == host.Phase })
-		if i < 0 {
-			i = len(counts)
-			counts = append(counts, phaseCount{Phase: host.Phase})
-		}
-
-		counts[i].Count++
+		counts[host.Phase]++
 	}
 
-	slices.SortFunc(counts, func(a, b phaseCount) int { return cmp.Compare(a.Phase.Text, b.Phase.Text) })
+	phases := slices.SortedFunc(maps.Keys(counts), func(a, b status) int { return cmp.Compare(a.Text, b.Text) })
 
-	return counts
+	return xslices.Map(phases, func(phase status) phaseCount { return phaseCount{Phase: phase, Count: counts[phase]} })
 }

@@ -5,6 +5,7 @@ package ui
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,7 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// sourceView is what one object contributes to a machine's config. It has no manifest, whose free-form values could be secrets.
+// sourceView is what one object adds to a machine's config. It has no manifest, whose free-form values may be secrets.
 type sourceView struct {
 	Kind, Name string
 	Machine    link
@@ -36,7 +37,7 @@ type contribution struct {
 	// Field is the place in the object, and File that in the input files, if any.
 	Field, File string
 
-	// Winner is the setting of a later layer that is in effect, and Conflict the warning about a document with the same setting.
+	// Winner is the later layer's setting in effect, and Conflict the warning about a document with the same setting.
 	Status   status
 	Winner   *setting
 	Conflict string
@@ -69,20 +70,28 @@ func (s *server) sourcePage(r *request) page {
 	return page{Template: "source", Title: view.Kind + " " + view.Name, Tab: "nodes", View: view}
 }
 
+func (v *sourceView) is(origin analysis.Origin) bool {
+	return origin.Kind == v.Kind && origin.Name == v.Name
+}
+
 // add adds the object's last setting of a value, if it has any.
 func (v *sourceView) add(value analysis.ExplainedValue, shown valueView, warnings []string) {
 	origin := value.SetBy
 	each := contribution{ID: shown.ID, Document: value.Document, Path: value.Path, setting: shown.setting}
 
-	for i := 0; origin.Kind != v.Kind || origin.Name != v.Name; i++ {
-		if i == len(value.Covered) {
+	if !v.is(origin) {
+		i := slices.IndexFunc(value.Covered, func(covered analysis.CoveredValue) bool { return v.is(covered.SetBy) })
+		if i < 0 {
 			return
 		}
 
-		origin, each.setting, each.Winner = value.Covered[i].SetBy, shown.Overrode[i], &shown.setting
+		origin = value.Covered[i].SetBy
+		each.setting = shown.Overrode[i]
+		each.Winner = &shown.setting
 	}
 
-	if each.Field = origin.Path; origin.Location != nil {
+	each.Field = origin.Path
+	if origin.Location != nil {
 		each.File = fmt.Sprintf("%s:%d", origin.Location.File, origin.Location.Line)
 	}
 
@@ -101,8 +110,7 @@ func (v *sourceView) add(value analysis.ExplainedValue, shown valueView, warning
 // conflictWarning captures the legacy field of a warning about a setting in both forms.
 var conflictWarning = regexp.MustCompile(` (/machine/\S+): .*` + string(rules.ConflictingForms))
 
-// conflictOf returns the warning about a legacy value that a document also sets, or "". The node combines these, so no
-// layer overrides it.
+// conflictOf returns the warning about a legacy value that a document also sets, or "". Only the node combines the two.
 func conflictOf(value analysis.ExplainedValue, warnings []string) string {
 	for _, warning := range warnings {
 		if found := conflictWarning.FindStringSubmatch(warning); found != nil && value.Document == merge.LegacyKind && strings.HasPrefix(value.Path+"/", found[1]+"/") {

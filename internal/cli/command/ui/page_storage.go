@@ -20,8 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// storageColumns is the number of nodes on a page. They fit 1,024 pixels, and a deletion verdict takes time in
-// proportion to all nodes.
+// storageColumns is the number of nodes on a page: they fit 1,024 pixels, and each deletion verdict visits all nodes.
 const storageColumns = 8
 
 type storageView struct {
@@ -160,12 +159,8 @@ func countHealth(volumes []longhorn.VolumeOverview) []phaseCount {
 
 // filter returns the matching nodes with their volumes, and the matching volumes with their nodes.
 func (v *storageView) filter(overview longhorn.Overview) (nodes []longhorn.NodeOverview, volumes []*longhorn.VolumeOverview) {
-	named := map[string]bool{}
+	named := xslices.ToMap(overview.Nodes, func(node longhorn.NodeOverview) (string, bool) { return node.Name, matches(v.Search, node.Name) })
 	hasReplica := map[string]bool{}
-
-	for _, node := range overview.Nodes {
-		named[node.Name] = matches(v.Search, node.Name)
-	}
 
 	for i := range overview.Volumes {
 		volume := &overview.Volumes[i]
@@ -209,8 +204,7 @@ func (v *storageView) volumeRow(volume *longhorn.VolumeOverview, column map[stri
 	return row
 }
 
-// evaluate makes the requests that the controllers would: with each Machine's policy and annotations, and the holders
-// of the lease.
+// evaluate makes the controllers' requests: with each Machine's policy and annotations, and the holders of the lease.
 func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longhorn.NodeOverview) []storageNode {
 	var operated []string
 
@@ -288,7 +282,7 @@ func lacksData(notice fleet.Notice) bool {
 	return notice.Kind == fleet.Unavailable || notice.Kind == fleet.Loading
 }
 
-// newVerdictView gives no advice while Machines have an operation, which cordons nodes and degrades volumes for a while.
+// newVerdictView gives no advice while an operation runs, which cordons nodes and degrades volumes for a while.
 func newVerdictView(verdict storage.Verdict, operated []string) verdictView {
 	view := verdictView{Status: verdictStatus(verdict)}
 

@@ -4,10 +4,11 @@ package ui
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/util/sets"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 
@@ -65,8 +66,7 @@ func readPlan(r *request, cluster *clusterv1.Cluster) clusterPlan {
 	return plan
 }
 
-// queueKubernetesUpgrades corrects the rows of Machines whose spec still has the old version, because Cluster API
-// updates one at a time.
+// queueKubernetesUpgrades corrects the rows of Machines that Cluster API, which updates one at a time, has yet to edit.
 func (p clusterPlan) queueKubernetesUpgrades() {
 	for i := range p.Nodes {
 		row := &p.Nodes[i]
@@ -157,15 +157,7 @@ func (r *request) change(from, to string) change {
 
 // targetsOf joins the versions that nodes are going to.
 func targetsOf(changes []change) string {
-	var targets []string
+	targets := xslices.Map(xslices.Filter(changes, change.pending), func(each change) string { return each.To })
 
-	for _, each := range changes {
-		if each.pending() {
-			targets = append(targets, each.To)
-		}
-	}
-
-	slices.Sort(targets)
-
-	return strings.Join(slices.Compact(targets), ", ")
+	return strings.Join(sets.List(sets.New(targets...)), ", ")
 }

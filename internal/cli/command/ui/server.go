@@ -100,7 +100,6 @@ type request struct {
 	cluster *clusterv1.Cluster
 }
 
-// wait returns a context for waiting on a source.
 func (r *request) wait(limit time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(r.Context(), limit)
 }
@@ -138,7 +137,9 @@ func (s *server) serve(build func(*request) page) http.Handler {
 		r.Snapshot = s.Source.Snapshot(ctx)
 
 		p := build(r)
-		if p.Scope = s.Scope; r.cluster != nil {
+		p.Scope = s.Scope
+
+		if r.cluster != nil {
 			p.Cluster = &link{r.cluster.Name, clusterURL(r.cluster)}
 		}
 
@@ -158,7 +159,6 @@ func (s *server) serve(build func(*request) page) http.Handler {
 	})
 }
 
-// inCluster looks up the Cluster of a page.
 func inCluster(build func(*request) page) func(*request) page {
 	return func(r *request) page {
 		namespace, name := r.PathValue("namespace"), r.PathValue("cluster")

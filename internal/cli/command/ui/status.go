@@ -84,7 +84,7 @@ var activities = []string{
 	clusterv1.ScalingUpCondition, clusterv1.ScalingDownCondition, clusterv1.RemediatingCondition,
 }
 
-// conditionStatus treats every other false condition as a failure, including informational ones such as ExtensionsPresent.
+// conditionStatus treats every other false condition as a failure, even informational ones such as ExtensionsPresent.
 func conditionStatus(condition metav1.Condition) status {
 	isTrue := condition.Status == metav1.ConditionTrue
 	isActivity := slices.Contains(activities, condition.Type)

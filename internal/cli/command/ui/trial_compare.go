@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/apimachinery/pkg/util/validation"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -66,7 +68,7 @@ func allButFirst(group []*inventory.Subject) []*inventory.Subject { return group
 // compareEach compares the selected machines. Each side has subjects of its own, because the comparison modifies them.
 func compareEach(before, after *manifest.Set, cluster *clusterv1.Cluster, selected func(*inventory.Subject) bool) comparison {
 	side := func(set *manifest.Set) analysis.Side {
-		subjects := slices.DeleteFunc(subjectsIn(set, cluster), func(subject *inventory.Subject) bool { return !selected(subject) })
+		subjects := xslices.Filter(subjectsIn(set, cluster), selected)
 
 		return analysis.Side{Findings: analysis.NewFindings(withOnlyMachines(set, subjects)), Subjects: subjects}
 	}
@@ -77,19 +79,14 @@ func compareEach(before, after *manifest.Set, cluster *clusterv1.Cluster, select
 	return comparison{subjects: later.Subjects, diffs: diffs, findings: later.Findings.All()}
 }
 
-// withOnlyMachines omits the TalosConfigs and TalosHosts of other machines. Checking them is slow, and a patch does not
-// change the result.
+// withOnlyMachines omits the TalosConfigs and TalosHosts of other machines, whose slow checks no patch affects.
 func withOnlyMachines(set *manifest.Set, subjects []*inventory.Subject) *manifest.Set {
-	configs := map[*bootstrapv1.TalosConfig]bool{}
-	hosts := map[*infrastructurev1.TalosHost]bool{}
-	for _, subject := range subjects {
-		configs[subject.TalosConfig] = true
-		hosts[subject.Host(set)] = true
-	}
+	configs := sets.New(xslices.Map(subjects, func(s *inventory.Subject) *bootstrapv1.TalosConfig { return s.TalosConfig })...)
+	hosts := sets.New(xslices.Map(subjects, func(s *inventory.Subject) *infrastructurev1.TalosHost { return s.Host(set) })...)
 
 	own := *set
-	own.TalosConfigs = slices.DeleteFunc(slices.Clone(set.TalosConfigs), func(config *bootstrapv1.TalosConfig) bool { return !configs[config] })
-	own.TalosHosts = slices.DeleteFunc(slices.Clone(set.TalosHosts), func(host *infrastructurev1.TalosHost) bool { return !hosts[host] })
+	own.TalosConfigs = xslices.Filter(set.TalosConfigs, configs.Has)
+	own.TalosHosts = xslices.Filter(set.TalosHosts, hosts.Has)
 
 	return &own
 }

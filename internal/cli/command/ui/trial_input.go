@@ -91,19 +91,17 @@ func (t *trial) read() *bootstrapv1.TalosConfigPatch {
 func (t *trial) readTarget() *bootstrapv1.TalosConfigPatch {
 	value := func(input string) string { return strings.TrimSpace(t.PostForm.Get(input)) }
 
+	layer, role, _ := strings.Cut(value("layer"), "/")
 	patch := &bootstrapv1.TalosConfigPatch{
 		TypeMeta:   metav1.TypeMeta{APIVersion: bootstrapv1.GroupVersion.String(), Kind: fleet.KindPatch},
 		ObjectMeta: metav1.ObjectMeta{Namespace: t.cluster.Namespace, Name: value("name")},
+		Spec:       bootstrapv1.TalosConfigPatchSpec{Layer: bootstrapv1.PatchLayer(layer), Role: bootstrapv1.MachineRole(role)},
 	}
+	patch.Spec.ClusterName = t.cluster.Name
 
 	if patch.Name == "" {
 		t.fail("name", "The name must be set")
 	}
-
-	layer, role, _ := strings.Cut(value("layer"), "/")
-	patch.Spec.ClusterName = t.cluster.Name
-	patch.Spec.Layer = bootstrapv1.PatchLayer(layer)
-	patch.Spec.Role = bootstrapv1.MachineRole(role)
 
 	if text := value("priority"); text != "" {
 		priority, err := strconv.ParseInt(text, 10, 32)
@@ -126,7 +124,6 @@ func (t *trial) readTarget() *bootstrapv1.TalosConfigPatch {
 	return patch
 }
 
-// readForm returns the document of the form for a kind.
 func (t *trial) readForm(kind string) map[string]any {
 	schema := t.server.kindSchema(kind)
 	if schema == nil {
@@ -146,12 +143,9 @@ func (t *trial) readForm(kind string) map[string]any {
 		// The path starts with spec.documents[0].someKind.
 		tokens := yamlsyntax.PathTokens(path)
 		tokens = tokens[min(4, len(tokens)):]
+		inDocument := xslices.Map(strings.Split(pointer, "/")[1:], jsonpointer.Unescape)
 
-		for _, token := range strings.Split(pointer, "/")[1:] {
-			tokens = append(tokens, jsonpointer.Unescape(token))
-		}
-
-		return place{Input: submission.NameOf(tokens)}
+		return place{Input: submission.NameOf(append(tokens, inDocument...))}
 	}
 
 	return map[string]any{"kind": kind, machineconfigv1alpha1.DocumentKind(kind).FieldName(): submission.Object}

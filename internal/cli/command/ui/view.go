@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/maesh-dev/ichor/internal/cli/command/ui/fleet"
@@ -47,13 +48,10 @@ type noticeView struct {
 var noticeTones = map[fleet.NoticeKind]tone{fleet.Loading: toneBusy, fleet.Unavailable: toneBad, fleet.Stale: toneWarn, fleet.Note: toneInfo}
 
 func shownNotices(notices []fleet.Notice) []noticeView {
-	var shown []noticeView
-
-	for _, notice := range notices {
-		if !slices.ContainsFunc(shown, func(other noticeView) bool { return other.Message == notice.Message }) {
-			shown = append(shown, noticeView{notice, status{noticeTones[notice.Kind], string(notice.Kind)}})
-		}
-	}
+	unique := xslices.Deduplicate(notices, func(notice fleet.Notice) string { return notice.Message })
+	shown := xslices.Map(unique, func(notice fleet.Notice) noticeView {
+		return noticeView{notice, status{noticeTones[notice.Kind], string(notice.Kind)}}
+	})
 
 	if rest := len(shown) - maxNotices; rest > 1 {
 		shown = shown[:maxNotices+1]

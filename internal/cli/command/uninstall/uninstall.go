@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -111,17 +112,16 @@ func (o *Options) remove(ctx context.Context, c client.Client, key client.Object
 
 // Hooks returns the annotations of Ichor's deletion hooks that a Machine has.
 func Hooks(machine *clusterv1.Machine) []string {
-	return slices.DeleteFunc([]string{
+	return xslices.Filter([]string{
 		controlplanev1.GatesHookAnnotation, controlplanev1.StoragePreDrainHookAnnotation,
 		controlplanev1.StoragePreTerminateHookAnnotation, controlplanev1.PreTerminateHookAnnotation, controlplanev1.AfterRebootHookAnnotation,
-	}, func(hook string) bool { return !metav1.HasAnnotation(machine.ObjectMeta, hook) })
+	}, func(hook string) bool { return metav1.HasAnnotation(machine.ObjectMeta, hook) })
 }
 
 // extensionService is the Service of the control-plane manager, which serves the runtime extension.
 const extensionService = "ichor-controlplane-webhook-service"
 
-// unregisterExtension deletes the ExtensionConfigs that point to Ichor. Cluster API's core manager does not start while
-// one is unreachable.
+// unregisterExtension deletes Ichor's ExtensionConfigs. Cluster API's core manager cannot start if one is unreachable.
 func (o *Options) unregisterExtension(ctx context.Context, c client.Client, out io.Writer) error {
 	list := &unstructured.UnstructuredList{}
 	list.SetAPIVersion("runtime.cluster.x-k8s.io/v1beta2")

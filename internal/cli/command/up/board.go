@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// blockedPeriod is how long a blocker must last. A status can be from the previous run, or can precede the first probe
-	// of a host.
+	// blockedPeriod is how long a blocker must last. A status can be from the last run, or precede a host's first probe.
 	blockedPeriod = 20 * time.Second
 
 	// stuckPeriod applies during an operation, and to an unreachable node. An operation that passed its deadline between
@@ -127,7 +126,7 @@ func (b *board) remaining() string {
 	return ""
 }
 
-// unloggedLines returns the lines that the log lacks. A wait for a turn is among them only if no node has had one for a while.
+// unloggedLines returns the lines that the log lacks. A wait for a turn is one only if no node has had one for a while.
 func (b *board) unloggedLines(now time.Time) progress {
 	var lines progress
 
@@ -146,7 +145,8 @@ func (b *board) unloggedLines(now time.Time) progress {
 			continue
 		}
 
-		if b.logged[l.name] = l; l.operating {
+		b.logged[l.name] = l
+		if l.operating {
 			l.step += b.remaining()
 		}
 

@@ -30,8 +30,7 @@ var errUnserved = errors.New("a local management cluster has no kind")
 
 // changes compares a folder with the management cluster.
 type changes struct {
-	// stored holds the objects that exist, of the folder and of earlier runs. accepted holds what the API server makes of
-	// the changed ones.
+	// stored holds the existing objects of the folder and earlier runs, and accepted the dry-run results of changed ones.
 	stored, accepted map[manifest.Ref]*unstructured.Unstructured
 
 	changed []object
@@ -90,7 +89,8 @@ func (c *changes) addRemaining(ctx context.Context, reader client.Reader, remain
 			continue
 		}
 
-		if c.entries = append(c.entries, entry); !entry.Keep {
+		c.entries = append(c.entries, entry)
+		if !entry.Keep {
 			c.left = append(c.left, entry)
 		}
 	}

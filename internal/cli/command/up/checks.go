@@ -79,7 +79,7 @@ func inspectAll(ctx context.Context, inspect Inspector, all []*infrastructurev1.
 	return found
 }
 
-// addInstalls adds the disks of the hosts that are in maintenance mode now. The guard asks for any other host once it is.
+// addInstalls adds the disks of hosts that are in maintenance mode now. The guard asks for any other host once it is.
 func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
 	all := xslices.Map(p.installs, func(subject *inventory.Subject) *infrastructurev1.TalosHost { return subject.Host(p.after) })
 	renderer := inventory.NewPreviewRenderer(p.after)
@@ -126,7 +126,7 @@ func (o Options) pausedElsewhere(now snapshot) bool {
 	return ptr.Deref(now.cluster.Spec.Paused, false) && o.Folder.Cluster.Spec.Paused == nil && !pausedByIchor
 }
 
-// isMovingOrDeleting reports whether applying the folder could bring back objects that a move or a deletion has removed.
+// isMovingOrDeleting reports whether applying the folder could recreate objects that a move or a deletion has removed.
 func (o Options) isMovingOrDeleting(now snapshot) bool {
 	return now.cluster != nil && (o.pausedElsewhere(now) || now.deleting())
 }

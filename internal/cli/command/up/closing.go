@@ -31,13 +31,13 @@ func (f *follower) explain(ctx context.Context, lines progress) string {
 
 	parts := []string{withCauses.String()}
 
-	if m, state := f.latest.stoppedMachine(); m != nil {
-		parts = append(parts, f.Folder.describeOrigins(f.originsOf(ctx, m, state)), f.remedies(m, state))
+	if m, state := f.run.latest.stoppedMachine(); m != nil {
+		parts = append(parts, f.run.Folder.describeOrigins(f.originsOf(ctx, m, state)), f.remedies(m, state))
 	}
 
 	if slices.ContainsFunc(lines, func(l line) bool { return l.manual }) {
 		parts = append(parts, fmt.Sprintf("To change a label or an annotation that is not in the folder, run '%s', "+
-			"and use kubectl with the kubeconfig that it prints", prose.ShellWords("clusterctl-ichor", "up", f.Folder.Path, "--watch")))
+			"and use kubectl with the kubeconfig that it prints", prose.ShellWords("clusterctl-ichor", "up", f.run.Folder.Path, "--watch")))
 	}
 
 	return prose.JoinNonEmpty("\n", parts...)
@@ -57,7 +57,7 @@ func (s snapshot) stoppedMachine() (*clusterv1.Machine, nodeops.State) {
 
 // remedies lists the ways out of a failure, the least destructive first. The line of a stuck operation has its own.
 func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
-	up := prose.ShellWords("clusterctl-ichor", "up", f.Folder.Path)
+	up := prose.ShellWords("clusterctl-ichor", "up", f.run.Folder.Path)
 	if state.Record.Stuck {
 		return "Ichor takes no further step until you run '" + up + "' again"
 	}
@@ -72,14 +72,14 @@ func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 
 	lines = append(lines, "If you have fixed the cause elsewhere, run "+state.Failure.RetryAdvice(consent.HostOf(m)))
 
-	if id := f.latest.plan.InsistID; id != "" {
+	if id := f.run.latest.plan.InsistID; id != "" {
 		lines = append(lines, "As a last resort, to apply the change whatever it breaks, run "+prose.Command("insist", id))
 	}
 
-	return f.forFolder(strings.Join(lines, "\n  - "))
+	return f.run.forFolder(strings.Join(lines, "\n  - "))
 }
 
-// originsOf returns the objects that have led to a Machine's failed or stuck operation, as far as they can be determined.
+// originsOf returns the objects that have led to a Machine's failed or stuck operation, as far as they are known.
 func (f *follower) originsOf(ctx context.Context, m *clusterv1.Machine, state nodeops.State) []manifest.Ref {
 	kind := state.Failure.Kind
 	goal := state.Failure.Goal
@@ -90,7 +90,7 @@ func (f *follower) originsOf(ctx context.Context, m *clusterv1.Machine, state no
 
 	switch {
 	case kind == nodeops.KindUpgrade:
-		if config := f.Folder.Set.ClusterConfigOf(f.Folder.Cluster); config != nil {
+		if config := f.run.Folder.Set.ClusterConfigOf(f.run.Folder.Cluster); config != nil {
 			return []manifest.Ref{manifest.RefTo(machineconfig.KindTalosClusterConfig, config)}
 		}
 	case goal == state.History.Trial.Goal:
@@ -105,14 +105,14 @@ func (f *follower) originsOfTrial(ctx context.Context, m *clusterv1.Machine, tri
 	kept := &corev1.Secret{}
 	ignore := func(string) {}
 
-	set, err := manifest.LoadLive(ctx, f.reader, m.Namespace, ignore)
-	if err != nil || f.reader.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: nodeops.KeptSecretName(m.Name)}, kept) != nil {
+	set, err := manifest.LoadLive(ctx, f.run.reader, m.Namespace, ignore)
+	if err != nil || f.run.reader.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: nodeops.KeptSecretName(m.Name)}, kept) != nil {
 		return nil
 	}
 
 	for _, subject := range analysis.NewFindings(set).Subjects(ignore) {
 		for _, config := range kept.Data {
-			if f.latest.machineOf(subject.Ref) == m && nodeops.Hash(config) == trial.Previous {
+			if f.run.latest.machineOf(subject.Ref) == m && nodeops.Hash(config) == trial.Previous {
 				return analysis.Origins(set, subject, config, trial.Inputs)
 			}
 		}

@@ -46,7 +46,7 @@ func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 	w.must(w.api.Create(t.Context(), &corev1.Secret{ObjectMeta: inNamespace(nodeops.KeptSecretName("on-worker")), Data: map[string][]byte{"value": previous.Bytes}}))
 
 	f := &follower{run: &run{reader: w.api, latest: healthy(), Options: Options{Folder: &Folder{Path: "lab", Set: set, Cluster: set.Clusters[0]}}}}
-	m := &f.latest.machines[worker]
+	m := &f.run.latest.machines[worker]
 	m.Namespace = "ns"
 	m.Annotations = map[string]string{}
 

@@ -64,7 +64,8 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 		return fmt.Errorf("%s is not a folder: create one with init or adopt", directory)
 	}
 
-	if o.Input.Files = []string{directory}; o.SecretsFile != "" {
+	o.Input.Files = []string{directory}
+	if o.SecretsFile != "" {
 		o.Input.Files = append(o.Input.Files, o.SecretsFile)
 	}
 
@@ -108,8 +109,7 @@ func (o *CommandOptions) complete(ctx context.Context, directory string) (err er
 	return nil
 }
 
-// withoutStored leaves out the findings about a missing object that an earlier run has stored from the secrets file.
-// state may be nil.
+// withoutStored omits findings about a missing object that a run has stored from the secrets file. state may be nil.
 func withoutStored(findings []*analysis.Finding, state *local.State) []*analysis.Finding {
 	return slices.DeleteFunc(slices.Clone(findings), func(finding *analysis.Finding) bool {
 		return state != nil && slices.ContainsFunc(state.Objects, func(entry local.Entry) bool { return entry.Keep && entry.Ref == finding.Absent })

@@ -34,8 +34,7 @@ type Connection struct {
 	Writes, Cancels bool
 }
 
-// Run calls run with the path of the management cluster's kubeconfig. Unless up is running, it starts the API server
-// for that call.
+// Run calls run with the path of the management cluster's kubeconfig, and starts the API server unless up is running.
 func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error) error {
 	cluster, state, err := c.findState()
 	if err != nil {

@@ -79,7 +79,6 @@ func changesSince(before, after snapshot) []string {
 	return hostLines(changed)
 }
 
-// hostLines returns a line for each change, with its hosts.
 func hostLines(changed map[string][]string) []string {
 	return xslices.Map(slices.Sorted(maps.Keys(changed)), func(change string) string {
 		return change + ": " + strings.Join(slices.Sorted(slices.Values(changed[change])), ", ")

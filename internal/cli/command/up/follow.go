@@ -36,7 +36,7 @@ var errStopped = errors.New("the management cluster stopped: run the command aga
 
 // follower prints the progress of a cluster.
 type follower struct {
-	*run
+	run *run
 
 	started time.Time
 	printed map[string]string
@@ -56,7 +56,7 @@ type follower struct {
 	// podsAwaited is since when only the system pods have been missing.
 	podsAwaited time.Time
 
-	// complete is true if the last two snapshots had nothing pending. One could combine objects from before and after a change.
+	// complete is true if the last two snapshots had nothing pending. One could mix data from before and after a change.
 	complete bool
 }
 
@@ -83,7 +83,7 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 			return err
 		}
 
-		f.State.RotateLogs()
+		r.State.RotateLogs()
 
 		interval := busyInterval
 		if forever && f.complete {
@@ -99,20 +99,20 @@ func (r *run) follow(ctx context.Context, forever bool) error {
 
 // askForPending asks for the disruptions that the controllers have attempted without consent. They retry by themselves.
 func (f *follower) askForPending(ctx context.Context) error {
-	wanted := f.guard.Wanted()
+	wanted := f.run.guard.Wanted()
 	if len(wanted) == 0 {
 		return nil
 	}
 
 	f.closeScreen()
-	wanted.AddResets(f.latest.machines, f.latest.hosts, f.latest.deleting())
+	wanted.AddResets(f.run.latest.machines, f.run.latest.hosts, f.run.latest.deleting())
 
-	stored, err := manifest.LoadLive(ctx, f.client, f.Folder.Cluster.Namespace, func(string) {})
+	stored, err := manifest.LoadLive(ctx, f.run.client, f.run.Folder.Cluster.Namespace, func(string) {})
 	if err != nil {
 		stored = nil // The question then names no disks.
 	}
 
-	if err := f.askWithDisks(ctx, "\nTo continue, this run also:", wanted, stored); err != nil {
+	if err := f.run.askWithDisks(ctx, "\nTo continue, this run also:", wanted, stored); err != nil {
 		return fmt.Errorf("stopped before that, and the next run asks again unless you remove its cause: %w", err)
 	}
 
@@ -125,19 +125,19 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	reading, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 
-	s, err := f.observe(reading)
+	s, err := f.run.observe(reading)
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
 
 	if err != nil {
-		f.print(f.Folder.Cluster.Name, "Retrying: "+err.Error())
+		f.print(f.run.Folder.Cluster.Name, "Retrying: "+err.Error())
 
 		return false, f.checkStalled(ctx)
 	}
 
-	deleted := s.cluster == nil && f.latest.deleting() && !f.forever
-	if f.latest = s; deleted {
+	deleted := s.cluster == nil && f.run.latest.deleting() && !f.forever
+	if f.run.latest = s; deleted {
 		return true, nil
 	}
 
@@ -145,7 +145,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	if s.cluster == nil {
 		f.last = nil
 		f.complete = true
-		f.print(f.Folder.Cluster.Name, "The Cluster was moved or deleted. Once that command has finished, press Ctrl-C")
+		f.print(f.run.Folder.Cluster.Name, "The Cluster was moved or deleted. Once that command has finished, press Ctrl-C")
 
 		return false, f.checkStalled(ctx)
 	}
@@ -157,9 +157,9 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 
 	for i := range current {
 		l := &current[i]
-		l.step = f.forFolder(l.step)
-		l.detail = f.forFolder(l.detail)
-		l.cause = f.forFolder(l.cause)
+		l.step = f.run.forFolder(l.step)
+		l.detail = f.run.forFolder(l.detail)
+		l.cause = f.run.forFolder(l.cause)
 	}
 
 	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last)
@@ -185,23 +185,23 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 }
 
 func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool, err error) {
-	watchEnds := f.watchEnds(s)
+	watchEnds := f.run.watchEnds(s)
 	blockers := f.last.blockers()
 	isBlocked := f.board.blockedFor(s.blockedPeriod(), time.Now())
 
 	switch {
 	case (f.complete || isBlocked) && time.Now().Before(watchEnds):
-		f.print(f.Folder.Cluster.Name, fmt.Sprintf(
+		f.print(f.run.Folder.Cluster.Name, fmt.Sprintf(
 			"Watching the config change until %s, to take it back if the cluster suffers. Ctrl-C skips that", watchEnds.Local().Format(time.TimeOnly)))
 
 		return false, nil
 	case f.complete:
-		f.print(f.Folder.Cluster.Name, "All nodes are up to date")
+		f.print(f.run.Folder.Cluster.Name, "All nodes are up to date")
 
 		return true, nil
 	case isBlocked && f.forever:
 		if m, state := s.stoppedMachine(); m != nil && !state.Record.Stuck {
-			f.print(f.Folder.Cluster.Name, f.remedies(m, state))
+			f.print(f.run.Folder.Cluster.Name, f.remedies(m, state))
 		}
 
 		return false, nil
@@ -211,18 +211,18 @@ func (f *follower) checkFinished(ctx context.Context, s snapshot) (finished bool
 			f.show(watchEnds)
 		}
 
-		return false, refusef("Cluster %s is blocked:%s", f.Folder.Cluster.Name, f.explain(ctx, blockers))
+		return false, refusef("Cluster %s is blocked:%s", f.run.Folder.Cluster.Name, f.explain(ctx, blockers))
 	default:
 		return false, f.checkStalled(ctx)
 	}
 }
 
 func (f *follower) checkStalled(ctx context.Context) error {
-	if f.forever || time.Since(f.changed) < f.Timeout {
+	if f.forever || time.Since(f.changed) < f.run.Timeout {
 		return nil
 	}
 
-	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.Folder.Cluster.Name, f.Timeout, f.explain(ctx, f.last.pending()))
+	return refusef("Cluster %s has made no progress for %s; run the command again to continue:%s", f.run.Folder.Cluster.Name, f.run.Timeout, f.explain(ctx, f.last.pending()))
 }
 
 // showIfCurrent shows nothing that may be left from the previous run: any status before the first plan, and a failure
@@ -233,7 +233,7 @@ func (f *follower) showIfCurrent(s snapshot) {
 	})
 
 	if (s.plan.Reason != "" && !unconfirmed) || s.deleting() {
-		f.show(f.watchEnds(s))
+		f.show(f.run.watchEnds(s))
 	}
 }
 
@@ -245,7 +245,7 @@ func (f *follower) show(watchEnds time.Time) {
 
 	f.printWarnings()
 
-	if !f.Live {
+	if !f.run.Live {
 		if !f.forever {
 			f.board.omitDetails(f.last.blockers())
 		}
@@ -258,15 +258,15 @@ func (f *follower) show(watchEnds time.Time) {
 	}
 
 	if f.screen == nil {
-		f.screen = newScreen(f.Out)
+		f.screen = newScreen(f.run.Out)
 	}
 
 	f.screen.draw(newFrame(f.board.rows, f.started, watchEnds, time.Now()))
 }
 
 func (f *follower) printWarnings() {
-	for _, warning := range f.newWarnings() {
-		f.print("Warning", f.forFolder(warning))
+	for _, warning := range f.run.newWarnings() {
+		f.print("Warning", f.run.forFolder(warning))
 	}
 }
 
@@ -283,7 +283,7 @@ func (f *follower) print(name, text string) {
 		return
 	}
 
-	out := f.Out
+	out := f.run.Out
 	if f.screen != nil {
 		out = f.screen
 	}
@@ -292,29 +292,29 @@ func (f *follower) print(name, text string) {
 	_, _ = fmt.Fprintf(out, "%7s  %s: %s\n", time.Since(f.started).Round(time.Second), name, prose.Printable(text))
 }
 
-// writeCredentials does not wait for the cluster: without a CNI, its Nodes are ready only after the user has installed one.
+// writeCredentials does not wait for the cluster: without a CNI, its Nodes are ready only after the user installs one.
 func (f *follower) writeCredentials(ctx context.Context) error {
-	cluster := f.Folder.Cluster
+	cluster := f.run.Folder.Cluster
 
 	for _, credentials := range []struct{ file, secret, key string }{
 		{local.KubeconfigFile, secret.Name(cluster.Name, secret.Kubeconfig), secret.KubeconfigDataName},
 		{local.TalosconfigFile, secrets.TalosconfigName(cluster.Name), secrets.TalosconfigKey},
 	} {
 		stored := &corev1.Secret{}
-		if f.reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: credentials.secret}, stored) != nil {
+		if f.run.reader.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: credentials.secret}, stored) != nil {
 			continue
 		}
 
-		path := f.State.Path(credentials.file)
+		path := f.run.State.Path(credentials.file)
 		if written, _ := os.ReadFile(path); bytes.Equal(written, stored.Data[credentials.key]) {
 			continue
 		}
 
-		if err := f.State.Write(credentials.file, stored.Data[credentials.key]); err != nil {
+		if err := f.run.State.Write(credentials.file, stored.Data[credentials.key]); err != nil {
 			return err
 		}
 
-		f.print(credentials.file, "Wrote "+path+f.validity(credentials.file))
+		f.print(credentials.file, "Wrote "+path+f.run.validity(credentials.file))
 	}
 
 	return nil

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/upstate/consent"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -22,14 +24,14 @@ func (f *follower) interrupted(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pollTimeout)
 	defer cancel()
 
-	stopErr := f.server.StopManagers()
-	if s, err := f.observe(ctx); err == nil {
-		f.latest = s
+	stopErr := f.run.server.StopManagers()
+	if s, err := f.run.observe(ctx); err == nil {
+		f.run.latest = s
 	}
 
 	message := "interrupted: run the command again to continue"
 
-	if left := f.latest.leftovers(f.started); len(left) > 0 {
+	if left := f.run.latest.leftovers(f.started); len(left) > 0 {
 		message += "\nUntil then:" + left.String()
 	}
 
@@ -40,8 +42,7 @@ func (f *follower) interrupted(ctx context.Context) error {
 	return errors.Join(refusef("%s", message), stopErr)
 }
 
-// leftovers returns a line for each effect of an unfinished rollout, with its hosts. It omits finished changes from
-// before a time.
+// leftovers returns a line for each effect of an unfinished rollout, with its hosts. It omits changes done by since.
 func (s snapshot) leftovers(since time.Time) progress {
 	states := make([]nodeops.State, len(s.machines))
 	failed := map[string]bool{}
@@ -51,15 +52,15 @@ func (s snapshot) leftovers(since time.Time) progress {
 		failed[states[i].Failure.Rollout] = true
 	}
 
-	var (
-		effects []string
-		lines   progress
-	)
+	var effects []string
 
 	hostsOf := map[string][]string{}
 
 	for i := range states {
-		for _, effect := range []string{configLeft(&states[i], failed, since), imageLeft(&states[i]), cordonLeft(cmp.Or(states[i].History.DeferredCleanup, &states[i].Record))} {
+		state := &states[i]
+		record := cmp.Or(state.History.DeferredCleanup, &state.Record)
+
+		for _, effect := range []string{configLeft(state, failed, since), imageLeft(state), cordonLeft(record)} {
 			if effect != "" && hostsOf[effect] == nil {
 				effects = append(effects, effect)
 			}
@@ -68,11 +69,7 @@ func (s snapshot) leftovers(since time.Time) progress {
 		}
 	}
 
-	for _, effect := range effects {
-		lines = append(lines, line{name: prose.Names(hostsOf[effect]), detail: effect})
-	}
-
-	return lines
+	return xslices.Map(effects, func(effect string) line { return line{name: prose.Names(hostsOf[effect]), detail: effect} })
 }
 
 func configLeft(state *nodeops.State, failedRollouts map[string]bool, since time.Time) string {

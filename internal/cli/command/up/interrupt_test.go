@@ -98,14 +98,14 @@ func TestNewClusterIsDoneOnlyOnceItsSystemPodsRun(t *testing.T) {
 			lines, err := f.withSystemPods(t.Context(), s, assessProgress(s))
 			g.Expect(err).NotTo(HaveOccurred())
 			g.Expect(lines.pending().String()).To(Equal(test.want), name)
-			g.Expect(f.State.Starting).To(Equal(test.want != ""), "the next run must wait too: "+name)
+			g.Expect(f.run.State.Starting).To(Equal(test.want != ""), "the next run must wait too: "+name)
 
 			if test.want != "" {
-				f.podsAwaited = f.podsAwaited.Add(-f.Timeout)
+				f.podsAwaited = f.podsAwaited.Add(-f.run.Timeout)
 
 				_, err = f.withSystemPods(t.Context(), s, assessProgress(s))
 				g.Expect(err).To(MatchError(ContainSubstring("its system pods still wait: ")))
-				g.Expect(f.State.Starting).To(BeFalse())
+				g.Expect(f.run.State.Starting).To(BeFalse())
 			}
 		})
 	}

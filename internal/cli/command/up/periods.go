@@ -14,8 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// stoppedPeriod replaces blockedPeriod for a failure of a node that this run has assessed. The manager clears an
-// outdated one at once.
+// stoppedPeriod replaces blockedPeriod for a failure that this run has assessed. The manager clears old ones at once.
 const stoppedPeriod = 2 * time.Second
 
 // blockedPeriod returns how long a blocker must last to end the run.
@@ -34,8 +33,7 @@ func (s snapshot) blockedPeriod() time.Duration {
 	}
 }
 
-// mayGetRepair reports whether work may start on a failed Machine, once the manager has seen for long enough whether
-// the API serves.
+// mayGetRepair reports whether work may start on a failed Machine once the manager has watched the API for long enough.
 func mayGetRepair(m clusterv1.Machine) bool {
 	state, _ := nodeops.StateOf(&m) // The plan reports an unreadable state.
 

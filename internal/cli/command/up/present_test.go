@@ -41,7 +41,7 @@ func TestRunAfterAFailedOnePrintsNothingOfItOnceItsCauseIsGone(t *testing.T) {
 		assessed := nodeops.Assessment{Current: nodeops.System{Version: "v1.14.1"}, Goals: map[nodeops.Kind]nodeops.Goal{nodeops.KindConfig: nodeops.Goal(desired)}}
 		for _, m.Assessment = range []nodeops.Assessment{{}, assessed} {
 			s.plan = schedule.NewPlan([]schedule.Admission{{Machine: m}})
-			f.latest = s
+			f.run.latest = s
 			f.last = assessProgress(s)
 			f.board.update(f.last, time.Now().Add(-stepDelay))
 			f.showIfCurrent(s)

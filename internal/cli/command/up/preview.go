@@ -51,8 +51,7 @@ type preview struct {
 	inPlace map[string]bool
 }
 
-// newPreview compares the stored objects with those that the API server has accepted. pending is how the nodes differ
-// from the stored ones.
+// newPreview compares the stored objects with the accepted ones. pending is how the nodes differ from the stored ones.
 func newPreview(c *changes, prune bool, now snapshot, pending []analysis.MachineDiff) (*preview, error) {
 	p := &preview{disruptions: consent.Set{}, inPlace: map[string]bool{}}
 
@@ -137,21 +136,22 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 	var shown []analysis.MachineDiff
 
 	for _, diff := range diffs {
-		if m := now.machineOf(diff.Object); m != nil {
+		m := now.machineOf(diff.Object)
+		if m != nil {
 			p.compared = append(p.compared, consent.HostOf(m))
 		}
 
-		// The note of a scale-down advises an annotation. Here, removing a host's file chooses the Machine, and the question names it.
+		// A scale-down's note advises an annotation, but here a removed host file chooses the Machine for the question.
 		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
 
 		if scalesDown || diff.Effect == analysis.EffectCreated || (diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate) {
 			continue
 		}
 
-		m := now.machineOf(diff.Object)
 		node, _ := nodeDiff(pending, m)
+		shown = append(shown, diff.WithoutApplied(node))
 
-		if shown = append(shown, diff.WithoutApplied(node)); m == nil {
+		if m == nil {
 			continue
 		}
 
@@ -178,14 +178,11 @@ func (p *preview) addRetemplated(host, effect string) {
 }
 
 func groupedLines(diffs []analysis.MachineDiff) []string {
-	var lines []string
-
-	for _, group := range analysis.GroupDiffs(diffs) {
+	return xslices.FlatMap(analysis.GroupDiffs(diffs), func(group []analysis.MachineDiff) []string {
 		names := strings.Join(xslices.Map(group, nameOf), ", ")
-		lines = append(append(lines, ""), group[0].LinesFor(names)...)
-	}
 
-	return lines
+		return append([]string{""}, group[0].LinesFor(names)...)
+	})
 }
 
 // unfinishedLines describes what a run has to do for a folder that is already applied, or returns nil.
@@ -325,7 +322,9 @@ func (p *preview) addUnfinished(m *clusterv1.Machine, now snapshot) {
 	host := consent.HostOf(m)
 	state, _ := nodeops.StateOf(m) // The plan reports an unreadable state.
 
-	if p.disruptions.AddOperation(m); !m.DeletionTimestamp.IsZero() {
+	p.disruptions.AddOperation(m)
+
+	if !m.DeletionTimestamp.IsZero() {
 		p.disruptions.AddDeletion(m, now.host(host), false)
 
 		return
@@ -356,7 +355,7 @@ func (p *preview) addOutage(now snapshot) {
 	}
 }
 
-// text describes the edits, or else what is still pending, and then the outage. It is empty if the run has nothing to do.
+// text describes the edits, or else what is still pending, and then the outage. It is empty if nothing is to do.
 func (p *preview) text(folder string, now snapshot, pending []analysis.MachineDiff) string {
 	lines := p.lines
 	if len(lines) == 0 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -58,7 +59,7 @@ func (p *preview) addPruned(left []local.Entry, now snapshot) snapshot {
 	return staying
 }
 
-// addPools compares each pool with the Machines that exist. That includes what an earlier run has stored and not carried out.
+// addPools compares each pool with its existing Machines. That covers what an earlier run stored and not carried out.
 func (p *preview) addPools(after analysis.Side, now snapshot) {
 	for _, each := range poolsOf(p.after) {
 		var machines, installed int
@@ -122,7 +123,9 @@ func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 	p.inPlace[consent.HostOf(m)] = false
 
 	host := now.host(consent.HostOf(m))
-	if p.disruptions.AddDeletion(m, host, false); host == nil {
+	p.disruptions.AddDeletion(m, host, false)
+
+	if host == nil {
 		return
 	}
 
@@ -184,15 +187,14 @@ func checkAddresses(after *manifest.Set, now snapshot, pending []analysis.Machin
 
 // freeHosts returns the hosts that the pool can install.
 func freeHosts(of pool, after analysis.Side, now snapshot) []*inventory.Subject {
-	return slices.DeleteFunc(slices.Clone(after.Subjects), func(subject *inventory.Subject) bool {
+	return xslices.Filter(after.Subjects, func(subject *inventory.Subject) bool {
 		ofPool := subject.Owner().Kind == of.kind && subject.Owner().Name == of.name
 
-		return !ofPool || subject.Ref.Kind != kindHost || now.isInstalled(subject.Ref.Name)
+		return ofPool && subject.Ref.Kind == kindHost && !now.isInstalled(subject.Ref.Name)
 	})
 }
 
-// isInstalled reports whether a host has its config, and keeps it. The host of a deleted Machine is reset, and can be
-// installed again.
+// isInstalled reports whether a host has its config and keeps it. A deleted Machine's host is reset for a new install.
 func (s snapshot) isInstalled(name string) bool {
 	host := s.host(name)
 	machine := s.machineOn(name)

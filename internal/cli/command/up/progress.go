@@ -51,7 +51,7 @@ type line struct {
 	// detail comes from a controller. It may give advice that is wrong while the state can still pass by itself.
 	detail string
 
-	// cause is why the node's operation has failed. It is printed when it appears and at the end, and is not part of the text.
+	// cause is why the operation failed. It is printed when it appears and at the end, and is not part of the text.
 	cause string
 
 	// removing is true if the line disappears once its step is over.
@@ -85,22 +85,18 @@ func (l line) sameState(other line) bool {
 }
 
 func (l line) text() string {
-	if l.step == "" || l.detail == "" {
-		return l.step + l.detail
-	}
-
-	return l.step + ": " + l.detail
+	return prose.JoinNonEmpty(": ", l.step, l.detail)
 }
 
 // progress has a line for each node, each retained host, and each pool that is not complete.
 type progress []line
 
 func (p progress) with(wanted activity) progress {
-	return slices.DeleteFunc(slices.Clone(p), func(l line) bool { return l.activity != wanted })
+	return xslices.Filter(p, func(l line) bool { return l.activity == wanted })
 }
 
 func (p progress) pending() progress {
-	return slices.DeleteFunc(slices.Clone(p), func(l line) bool { return l.activity == done })
+	return xslices.Filter(p, func(l line) bool { return l.activity != done })
 }
 
 // blockers returns nothing as long as anything else is moving.
@@ -137,11 +133,7 @@ func assessProgress(s snapshot) progress {
 	}
 
 	for i := range s.hosts {
-		host := &s.hosts[i]
-		deleting := !host.DeletionTimestamp.IsZero()
-		hasMachine := s.machineOn(host.Name) != nil
-
-		if deleting && !hasMachine {
+		if host := &s.hosts[i]; !host.DeletionTimestamp.IsZero() && s.machineOn(host.Name) == nil {
 			add(host.Name, releaseStatus(host))
 		}
 	}
@@ -198,7 +190,7 @@ func (s snapshot) machineStatus(m *clusterv1.Machine) line {
 	}
 }
 
-// claimStatus has no step while a claim takes its ordinary course. The user would otherwise see the same node under two names.
+// claimStatus has no step while a claim takes its ordinary course, or the user would see one node under two names.
 func claimStatus(m *clusterv1.Machine) line {
 	const infrastructure = clusterv1.MachineInfrastructureReadyCondition
 
@@ -281,7 +273,7 @@ func isRetained(host *infrastructurev1.TalosHost) bool {
 	return host != nil && conditions.GetReason(host, infrastructurev1.ReadyCondition) == infrastructurev1.RetainedReason
 }
 
-// isAdopting reports whether a running node is being linked to its Machine. Only such a Machine names its host before the claim.
+// isAdopting reports whether a Machine is being linked to a running node. Only then does it name an unclaimed host.
 func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
 	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
 	hasNode := m.Status.NodeRef.IsDefined()

@@ -127,7 +127,7 @@ func TestBlockerMessageSuggestsACommandForTheFolder(t *testing.T) {
 			s.plan.Nodes[worker].Reason = reason
 			s.machines[worker].OwnerReferences = []metav1.OwnerReference{{Controller: new(true)}}
 
-			NewWithT(t).Expect(f.forFolder(f.explain(t.Context(), assessProgress(s).blockers()))).To(ContainSubstring(want))
+			NewWithT(t).Expect(f.run.forFolder(f.explain(t.Context(), assessProgress(s).blockers()))).To(ContainSubstring(want))
 		})
 	}
 }
@@ -196,7 +196,7 @@ func TestDeletionShowsWhyStorageHoldsIt(t *testing.T) {
 func TestEachWarningOfThePlanIsPrintedOnce(t *testing.T) {
 	out := &strings.Builder{}
 	f := &follower{run: &run{Options: Options{Folder: &Folder{}, Out: out}}, printed: map[string]string{}}
-	f.latest.plan.Warnings = []string{"local volumes", "Ceph"}
+	f.run.latest.plan.Warnings = []string{"local volumes", "Ceph"}
 
 	f.show(time.Time{})
 	f.show(time.Time{})

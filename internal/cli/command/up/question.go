@@ -43,8 +43,7 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 	return nil
 }
 
-// confirm keeps a CI runner from rotating the Kubernetes CA by accident, because the cluster's only keys would be
-// discarded with it.
+// confirm keeps a CI runner, which discards the cluster's only keys, from rotating the Kubernetes CA by accident.
 func (r *run) confirm(ctx context.Context, disruptions consent.Set) error {
 	if len(disruptions.Subjects(consent.Revokes)) == 0 {
 		return r.Confirm(ctx)
@@ -92,7 +91,7 @@ func (r *run) askWithDisks(ctx context.Context, heading string, disruptions cons
 	return nil
 }
 
-// checkFailingVolumes lets only a user who reads the question accept a volume without a disk, which may be attached later.
+// checkFailingVolumes lets only an interactive user accept a volume without a disk, which may be attached later.
 func (o Options) checkFailingVolumes(failing []string) error {
 	if !o.Yes || o.DryRun || len(failing) == 0 {
 		return nil
@@ -101,7 +100,7 @@ func (o Options) checkFailingVolumes(failing []string) error {
 	return refusef("--yes does not accept a volume that would fail: correct it, attach its disk, or omit --yes:\n  %s", prose.Printable(strings.Join(failing, "\n  ")))
 }
 
-// cancelHints returns a line for each disruption that a command has requested. No edit of the folder would end the question.
+// cancelHints returns a line for each disruption that a command requested. No folder edit would end the question.
 func (s snapshot) cancelHints(disruptions consent.Set) (lines string) {
 	for i := range s.machines {
 		m := &s.machines[i]

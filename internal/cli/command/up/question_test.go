@@ -27,7 +27,7 @@ func TestDeletionPromptDuringARunListsTheDisksToBeErased(t *testing.T) {
 		Folder: &Folder{Cluster: s.cluster}, Out: &shown, Confirm: func(context.Context) error { return nil },
 	}}}
 
-	w.Expect(f.guard.Admits(&s.machines[cp], nil)).To(BeFalse())
+	w.Expect(f.run.guard.Admits(&s.machines[cp], nil)).To(BeFalse())
 	w.must(f.askForPending(t.Context()))
 	w.Expect(shown.String()).To(And(MatchRegexp("ERASES, to reset cp .*system disk"), MatchRegexp("ERASES, to reset cp .*/dev/sdb"), Not(ContainSubstring("worker"))))
 }

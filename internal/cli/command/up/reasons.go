@@ -35,8 +35,7 @@ func replaceable(m *clusterv1.Machine) bool {
 	return metav1.GetControllerOf(m) != nil && !hasEtcd
 }
 
-// controlPlaneLine returns the line for the control plane's own plan. It advises a replacement only while etcd has no
-// data to lose.
+// controlPlaneLine returns the line for the control plane's own plan. It advises replacing only while etcd is empty.
 func controlPlaneLine(tcp *controlplanev1.TalosControlPlane, machines []*clusterv1.Machine) line {
 	plan := tcp.Status.Plan
 	l := lineFor("", plan.Reason, plan.Message, nil)

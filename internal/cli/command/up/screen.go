@@ -46,13 +46,14 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 		}
 
 		if r.activity == done && !r.pool {
-			f.done = f.done + 1
+			f.done++
 			elapsed = ""
 		}
 
 		// A blocker without its detail may still pass by itself. A retained host holds nothing up, but is no success either.
 		mark := marks[r.activity]
-		if (r.activity >= down && r.detail == "" && !r.factual) || (r.activity == done && r.pool) {
+		mayPass := r.activity >= down && r.detail == "" && !r.factual
+		if retained := r.activity == done && r.pool; mayPass || retained {
 			mark = marks[waiting]
 		}
 

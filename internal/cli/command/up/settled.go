@@ -26,8 +26,7 @@ import (
 )
 
 // finishIfSettled ends a run that has nothing to do, from the cluster's copy of the state. Otherwise, it returns why
-// the run needs a management cluster. Any uncertainty leaves the decision to the controllers, which also report any
-// error.
+// the run needs a management cluster. In case of doubt, the controllers decide, and also report any error.
 //
 //nolint:nilerr // See above.
 func (r *run) finishIfSettled(ctx context.Context) (work string, err error) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/secret"
@@ -95,7 +96,9 @@ func (r *run) hold(ctx context.Context) error {
 
 	const cannotKnow = "Cluster %s cannot confirm that this state is the latest (%v), and "
 
-	switch name, remedy := r.Folder.Cluster.Name, remedyForOldState(standing); {
+	name := r.Folder.Cluster.Name
+
+	switch remedy := remedyForOldState(standing); {
 	case alone && !standing.LastHolder && !r.Share.TakeOver:
 		return errors.Join(refusef(cannotKnow+"another computer has used it after this one: %s", name, unreachable, remedy), r.Share.Abandon())
 	case alone && len(changed) > 0 && !r.Share.TakeOver:
@@ -123,8 +126,7 @@ func remedyForOldState(standing share.Standing) string {
 	return "run the command on the computer that ran it last. If that is not possible and no other run is active, add --take-over"
 }
 
-// unknownConfigs returns, by host, the hashes of the configs that nodes run although this state has not given them to
-// those nodes.
+// unknownConfigs returns, by host, the hashes of the running configs that this state has not given to their nodes.
 func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, considered func(nodeops.State) bool) map[string]string {
 	if !r.State.Created {
 		return nil
@@ -194,7 +196,7 @@ func (r *run) changedElsewhere(ctx context.Context) []string {
 	return slices.Sorted(maps.Keys(unknown))
 }
 
-// supplyCA gives a cluster without secrets the Kubernetes CA of its secrets file, with which other computers then reach it.
+// supplyCA gives a cluster without secrets the Kubernetes CA of its secrets file, with which others then reach it.
 func (r *run) supplyCA(ctx context.Context) error {
 	key := r.Share.Given
 	cluster := r.Folder.Cluster
@@ -205,7 +207,7 @@ func (r *run) supplyCA(ctx context.Context) error {
 	}
 
 	err := r.client.Get(ctx, client.ObjectKey{Namespace: cluster.Namespace, Name: secrets.BundleName(cluster.Name)}, &corev1.Secret{})
-	if err == nil || client.IgnoreNotFound(err) != nil {
+	if !apierrors.IsNotFound(err) {
 		return secrets.RedactAPIError(err)
 	}
 

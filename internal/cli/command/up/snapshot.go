@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -127,7 +128,5 @@ func (s snapshot) adopted() bool {
 func (s snapshot) deleting() bool { return s.cluster != nil && !s.cluster.DeletionTimestamp.IsZero() }
 
 func (s snapshot) adoptionComplete() bool {
-	_, complete := s.controlPlane.Annotations[controlplanev1.AdoptedAnnotation]
-
-	return complete
+	return metav1.HasAnnotation(s.controlPlane.ObjectMeta, controlplanev1.AdoptedAnnotation)
 }

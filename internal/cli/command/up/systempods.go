@@ -13,7 +13,7 @@ import (
 // withSystemPods adds a line while only the system pods of a new cluster are missing. An adopted cluster is not new.
 // The wait ends once for all runs, because the pods may need something that the user installs later.
 func (f *follower) withSystemPods(ctx context.Context, s snapshot, lines progress) (progress, error) {
-	if !f.State.Starting || len(lines.pending()) > 0 {
+	if !f.run.State.Starting || len(lines.pending()) > 0 {
 		return lines, nil
 	}
 
@@ -21,22 +21,22 @@ func (f *follower) withSystemPods(ctx context.Context, s snapshot, lines progres
 
 	if !s.adopted() {
 		var err error
-		if awaited, err = f.SystemPods(ctx, f.client, client.ObjectKeyFromObject(s.cluster)); err != nil {
+		if awaited, err = f.run.SystemPods(ctx, f.run.client, client.ObjectKeyFromObject(s.cluster)); err != nil {
 			awaited = err.Error()
 		}
 	}
 
 	f.podsAwaited = cmp.Or(f.podsAwaited, time.Now())
 
-	if awaited != "" && time.Since(f.podsAwaited) < f.Timeout {
+	if awaited != "" && time.Since(f.podsAwaited) < f.run.Timeout {
 		return append(lines, line{name: s.cluster.Name, step: "Waiting for its system pods", detail: awaited, factual: true, activity: working}), nil
 	}
 
-	f.State.Starting = false
+	f.run.State.Starting = false
 
-	if err := f.State.Save(); err != nil || awaited == "" {
+	if err := f.run.State.Save(); err != nil || awaited == "" {
 		return lines, err
 	}
 
-	return lines, refusef("the nodes of Cluster %s are ready, but after %s its system pods still wait: %s", s.cluster.Name, f.Timeout, awaited)
+	return lines, refusef("the nodes of Cluster %s are ready, but after %s its system pods still wait: %s", s.cluster.Name, f.run.Timeout, awaited)
 }

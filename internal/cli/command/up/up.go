@@ -110,7 +110,7 @@ type run struct {
 	// lose ends the run because something else changes the cluster.
 	lose func(error)
 
-	// unknown has, by host, the configs that nodes had from elsewhere when the run began. overwritten names those that need consent.
+	// unknown has, by host, the configs from elsewhere that nodes had at the start. overwritten ones need consent.
 	unknown     map[string]string
 	overwritten []string
 
@@ -168,7 +168,7 @@ func Run(ctx context.Context, o Options) (err error) {
 	return r.runAsHolder(ctx)
 }
 
-// runAsHolder runs until the end, or until something else turns out to change the cluster. It then hands the cluster back.
+// runAsHolder runs until the end, or until something else changes the cluster. It then hands the cluster back.
 func (r *run) runAsHolder(interruptible context.Context) error {
 	ctx, lose := context.WithCancelCause(interruptible)
 	defer lose(nil)
@@ -231,8 +231,7 @@ func (r *run) run(ctx context.Context) error {
 	return r.finish(ctx, now)
 }
 
-// applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects that cannot be
-// pruned yet.
+// applyFolder shows the changes, asks if they disrupt anything, and stores them. It returns the objects to prune later.
 func (r *run) applyFolder(ctx context.Context, now snapshot) (pruneLater []local.Entry, err error) {
 	conflicting, ageErr := r.checkAge(ctx)
 	c, compareErr := r.compare(ctx, now.adoptionComplete())

@@ -19,7 +19,8 @@ func (model *Model) findAddresses() {
 	var controlPlanes []string
 
 	for _, m := range model.Members {
-		if m.Address = cmp.Or(m.Address, model.staticAddress(m)); m.ControlPlane && m.Address != "" {
+		m.Address = cmp.Or(m.Address, model.staticAddress(m))
+		if m.ControlPlane && m.Address != "" {
 			controlPlanes = append(controlPlanes, m.Address)
 		}
 	}

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/k8s"
 
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// componentKinds hold an image or a network that only a contract with these documents derives from the Machine or the Cluster.
+// componentKinds hold an image or a network that only a contract with these documents derives from Machine or Cluster.
 var componentKinds = []string{
 	k8s.KubeletConfig, k8s.KubeAPIServerConfig, k8s.KubeControllerManagerConfig, k8s.KubeSchedulerConfig, k8s.KubeProxyConfig, k8s.KubeNetworkConfig,
 }
@@ -50,25 +51,14 @@ func (m *Member) fits(contract version.Contract) bool {
 
 // widestContracts returns the contracts that fit the node and the most of the others.
 func (m *Member) widestContracts(others []*Member) []version.Contract {
-	var (
-		widest []version.Contract
-		most   int
-	)
-
-	for _, contract := range contractsUpTo(m.talos.Contract()) {
-		fitting := len(slices.DeleteFunc(slices.Clone(others), func(other *Member) bool { return !other.fits(contract) }))
-
-		switch {
-		case !m.fits(contract) || fitting < most:
-		case fitting > most:
-			widest = []version.Contract{contract}
-			most = fitting
-		default:
-			widest = append(widest, contract)
-		}
+	counted := func(contract version.Contract) int {
+		return len(xslices.Filter(others, func(other *Member) bool { return other.fits(contract) }))
 	}
 
-	return widest
+	candidates := xslices.Filter(contractsUpTo(m.talos.Contract()), m.fits)
+	most := slices.Max(append(xslices.Map(candidates, counted), 0))
+
+	return xslices.Filter(candidates, func(contract version.Contract) bool { return counted(contract) == most })
 }
 
 // closestContract returns the candidate that the config was most likely generated with: the one whose defaults need the

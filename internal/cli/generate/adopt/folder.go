@@ -59,7 +59,7 @@ func (f *Folder) manifests() []byte {
 	return stream
 }
 
-// add adds a file. Each ConfigMap gets a file of its own, because it holds what is too long to read among the other objects.
+// add adds a file. Each ConfigMap gets its own file, because it holds what is too long to read among the other objects.
 func (f *Folder) add(name, comment string, objects ...any) error {
 	var (
 		others []any
@@ -134,14 +134,12 @@ func (model *Model) ControlPlane(name string, template clusterv1.ContractVersion
 	nodes := withRole(model.Members, true)
 
 	controlPlane := &controlplanev1.TalosControlPlane{TypeMeta: TypeOf(controlplanev1.GroupVersion, inventory.KindTalosControlPlane), ObjectMeta: model.Meta(name)}
-
-	spec := &controlPlane.Spec
-	spec.Origin = controlplanev1.OriginAdopted
-	spec.Replicas = new(int32(len(nodes)))
-	spec.Version = nodes[0].Kubernetes.String()
-	spec.MachineTemplate.Spec.InfrastructureRef = template
-	spec.TalosConfigSpec.Platform = Platform(nodes)
-	spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
+	controlPlane.Spec.Origin = controlplanev1.OriginAdopted
+	controlPlane.Spec.Replicas = new(int32(len(nodes)))
+	controlPlane.Spec.Version = nodes[0].Kubernetes.String()
+	controlPlane.Spec.MachineTemplate.Spec.InfrastructureRef = template
+	controlPlane.Spec.TalosConfigSpec.Platform = Platform(nodes)
+	controlPlane.Spec.Rollout.Strategy.Type = controlplanev1.InPlaceRollout
 
 	return controlPlane
 }
@@ -156,12 +154,10 @@ func (model *Model) cluster(controlPlanes []*Member) []any {
 
 	template := ReferenceTo(infrastructurev1.GroupVersion, infrastructurev1.TalosHostMachineTemplateKind, name)
 
-	controlPlane := model.ControlPlane(name, template)
-
-	return []any{cluster, model.ClusterConfig, controlPlane, model.hostTemplate(name, controlPlanes[0])}
+	return []any{cluster, model.ClusterConfig, model.ControlPlane(name, template), model.hostTemplate(name, controlPlanes[0])}
 }
 
-// ContractOf returns the contract that the shared patches of some nodes are written for. It is empty if that is the cluster's.
+// ContractOf returns the contract that some nodes' shared patches are written for. It is empty for the cluster's.
 func (model *Model) ContractOf(nodes []*Member) string {
 	if own := nodes[0].Contract.String(); own != model.ClusterConfig.Spec.Talos.ConfigContract {
 		return own

@@ -50,8 +50,7 @@ func (model *Model) addSecret(suffix string, data map[string]string) *corev1.Loc
 	return &corev1.LocalObjectReference{Name: secret.Name}
 }
 
-// acceptedCAs returns the certificates that a control-plane node trusts besides those that it issues from, by their key
-// in the Secret.
+// acceptedCAs returns, by key in the Secret, the CAs that a control-plane node trusts but does not issue from.
 func (m *Member) acceptedCAs() map[string]string {
 	data := map[string]string{}
 
@@ -69,7 +68,7 @@ func (m *Member) acceptedCAs() map[string]string {
 	return data
 }
 
-// keyDocuments returns the data of a Secret with the encryption and service account settings that differ from the generated ones.
+// keyDocuments returns Secret data: the encryption and service account settings that differ from the generated ones.
 func (model *Model) keyDocuments(m *Member) (map[string]string, error) {
 	base, err := model.base(m)
 	if err != nil {

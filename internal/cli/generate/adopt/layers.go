@@ -74,7 +74,9 @@ func (model *Model) assignLayers() error {
 	}
 
 	// What a whole role has in common needs no values. Machines from templates have no TalosHost.
-	if takeWidest(); !model.FromTemplates {
+	takeWidest()
+
+	if !model.FromTemplates {
 		model.useValues()
 		takeWidest()
 	}
@@ -217,7 +219,9 @@ func (model *Model) patches(name string, nodes []*Member, settings []setting, sp
 		return model.patch(name, nodes, settings, first)
 	}
 
-	switch first.MachineSelector = spec.MachineSelector; spec.Role {
+	first.MachineSelector = spec.MachineSelector
+
+	switch spec.Role {
 	case bootstrapv1.MachineRoleControlPlane:
 		first.MachineSelector = matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpExists)
 	case bootstrapv1.MachineRoleWorker:

@@ -32,7 +32,7 @@ type Options struct {
 	// NodeLabel is the label whose value is a Machine's name, for patches that select one node.
 	NodeLabel string
 
-	// FromTemplates is true if the configs were rendered from templates. A setting of a pool's only node then belongs to the pool.
+	// FromTemplates is true if the configs come from templates. A setting of a pool's only node then belongs to the pool.
 	FromTemplates bool
 
 	// TalosVersion is that of the nodes that report none. It defaults to the tag of their installer image.
@@ -147,7 +147,9 @@ func (model *Model) reduce() error {
 			err = m.errorf("has placeholders instead of the cluster's secrets: pass the rendered config, or read the nodes with --talosconfig")
 		}
 
-		if errs = append(errs, err); err == nil && i == 0 {
+		errs = append(errs, err)
+
+		if err == nil && i == 0 {
 			model.setClusterValues(result)
 		}
 	}

@@ -199,9 +199,7 @@ func checkCluster(members []*Member) error {
 func checkMembers(members []*Member) error {
 	errs := []error{checkDistinct(members), checkEtcd(withRole(members, true)), checkEndpoints(members)}
 
-	errs = append(errs, xslices.Map(members, (*Member).checkManageable)...)
-
-	return errors.Join(errs...)
+	return errors.Join(append(errs, xslices.Map(members, (*Member).checkManageable)...)...)
 }
 
 func checkDistinct(members []*Member) error {
@@ -264,5 +262,5 @@ func checkEtcd(controlPlanes []*Member) error {
 }
 
 func withRole(members []*Member, controlPlane bool) []*Member {
-	return slices.DeleteFunc(slices.Clone(members), func(m *Member) bool { return m.ControlPlane != controlPlane })
+	return xslices.Filter(members, func(m *Member) bool { return m.ControlPlane == controlPlane })
 }

@@ -15,8 +15,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// recordErrors annotates the patches that cause errors in the nodes' configs. An error can hide others, so it repeats
-// until nothing is added.
+// recordErrors annotates the patches that cause config errors. One can hide others, so it repeats until none is added.
 func (p *verifier) recordErrors() {
 	for added := true; added; {
 		added = false
@@ -56,8 +55,7 @@ func (p *verifier) recordWarnings(findings []*analysis.Finding) (added bool) {
 	return added
 }
 
-// patchFor returns the patch that allows a finding: its source, or else the narrowest patch of the node. It is empty if
-// there is none.
+// patchFor returns the patch that allows a finding: its source, or else the node's narrowest patch, or "".
 func (m *Member) patchFor(source machineconfig.Source) string {
 	switch {
 	case source.Kind == machineconfig.KindTalosConfigPatch:
@@ -69,8 +67,7 @@ func (m *Member) patchFor(source machineconfig.Source) string {
 	}
 }
 
-// record adds a rule to an annotation of a patch, both in the model and in the loaded manifests. It reports whether
-// that changed anything.
+// record adds a rule to a patch's annotation, in the model and the loaded manifests, and reports whether it was new.
 func (p *verifier) record(name, annotation string, rule rules.ID) (added bool) {
 	if rule.Severity() == rules.SeverityProtected || rule == rules.PlaintextSecret {
 		return false
@@ -91,8 +88,7 @@ func annotate(patch *bootstrapv1.TalosConfigPatch, annotation string, rule rules
 		return false
 	}
 
-	listed = append(listed, string(rule))
-	slices.Sort(listed)
+	listed = slices.Sorted(slices.Values(append(listed, string(rule))))
 	metav1.SetMetaDataAnnotation(&patch.ObjectMeta, annotation, strings.Join(listed, ","))
 
 	return true

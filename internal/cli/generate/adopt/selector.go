@@ -7,16 +7,14 @@ import (
 
 	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// selector returns one for exactly the nodes, by role or pool if it can, so that it also covers their successors. It is
-// nil for all nodes.
+// selector selects exactly the nodes, by role or pool if it can, to cover their successors. It is nil for all nodes.
 func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
-	pools := xslices.Map(nodes, func(m *Member) string { return m.Pool })
-	slices.Sort(pools)
-
-	inPools := xslices.Filter(model.Members, func(m *Member) bool { return m.Pool != "" && slices.Contains(pools, m.Pool) })
+	pools := sets.New(xslices.Map(nodes, func(m *Member) string { return m.Pool })...)
+	inPools := xslices.Filter(model.Members, func(m *Member) bool { return m.Pool != "" && pools.Has(m.Pool) })
 
 	switch {
 	case len(nodes) == len(model.Members):
@@ -26,7 +24,7 @@ func (model *Model) selector(nodes []*Member) *metav1.LabelSelector {
 	case slices.Equal(nodes, withRole(model.Members, false)):
 		return matching(clusterv1.MachineControlPlaneLabel, metav1.LabelSelectorOpDoesNotExist)
 	case slices.Equal(nodes, inPools):
-		return matching(clusterv1.MachineDeploymentNameLabel, metav1.LabelSelectorOpIn, slices.Compact(pools)...)
+		return matching(clusterv1.MachineDeploymentNameLabel, metav1.LabelSelectorOpIn, sets.List(pools)...)
 	default:
 		return model.selectorOfNames(nodes)
 	}

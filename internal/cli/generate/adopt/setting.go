@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/convert"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
@@ -59,7 +61,7 @@ func settingsOf(result *convert.Result) ([]setting, error) {
 	s := &splitter{result: result}
 
 	for _, kind := range orderedKinds {
-		if all := slices.DeleteFunc(slices.Clone(documents), func(d map[string]any) bool { return d["kind"] != kind }); len(all) > 0 {
+		if all := xslices.Filter(documents, func(d map[string]any) bool { return d["kind"] == kind }); len(all) > 0 {
 			s.add(kind, all...)
 		}
 	}

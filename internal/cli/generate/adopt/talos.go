@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/types/runtime"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -51,8 +52,6 @@ func (m *Member) customInstaller() bool { return m.running.InstallerImage() != "
 
 // talosSpec specifies the most common system for the cluster, and a pool for each other one.
 func (model *Model) talosSpec() bootstrapv1.TalosSpec {
-	var systems []system
-
 	groups := map[system][]*Member{}
 
 	for _, m := range model.Members {
@@ -60,12 +59,10 @@ func (model *Model) talosSpec() bootstrapv1.TalosSpec {
 			model.note("a patch keeps the custom installer image of the nodes: to upgrade Talos, change its tag, and any digest, together with spec.talos.version")
 		}
 
-		each := m.system()
-		if groups[each] = append(groups[each], m); len(groups[each]) == 1 {
-			systems = append(systems, each)
-		}
+		groups[m.system()] = append(groups[m.system()], m)
 	}
 
+	systems := xslices.Map(xslices.Deduplicate(model.Members, (*Member).system), (*Member).system)
 	slices.SortStableFunc(systems, func(a, b system) int { return len(groups[b]) - len(groups[a]) })
 
 	common := systems[0]
@@ -116,7 +113,7 @@ func (model *Model) schematic(m *Member, id string) (string, bootstrapv1.Schemat
 
 // findLonghorn adds a TalosStorage for the nodes that are prepared for Longhorn, so that its volumes are protected.
 func (model *Model) findLonghorn() {
-	prepared := slices.DeleteFunc(slices.Clone(model.Members), func(m *Member) bool { return !slices.ContainsFunc(m.settings, preparesLonghorn) })
+	prepared := xslices.Filter(model.Members, func(m *Member) bool { return slices.ContainsFunc(m.settings, preparesLonghorn) })
 
 	if len(prepared) == 0 {
 		if slices.ContainsFunc(model.Members, (*Member).mayRunLonghorn) {
@@ -135,7 +132,7 @@ func (model *Model) findLonghorn() {
 	model.Shared = append(model.Shared, storage)
 }
 
-// mayRunLonghorn is false only for a node that is known to lack the iSCSI initiator. A file does not show the extensions.
+// mayRunLonghorn is false only for a node known to lack the iSCSI initiator. A file does not show the extensions.
 func (m *Member) mayRunLonghorn() bool {
 	return m.Reported.Version == "" || slices.Contains(m.Reported.Extensions, "iscsi-tools")
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/values"
 )
 
-// valueKeys are the fields of host-specific settings that can take a value of the TalosHost, each with the key of that value.
+// valueKeys are the fields of host-specific settings that can take a value of the TalosHost, each with its key.
 var valueKeys = map[string]string{
 	"hostname": "hostname", "certSANs": "san", "address": "address", "addresses": "address", "cidr": "address", "gateway": "gateway",
 	"interface": "link", "interfaces": "link", "link": "link", "links": "link", "parent": "link",
@@ -46,7 +46,7 @@ type variant struct {
 	texts   []string
 }
 
-// useValues moves the strings in which the nodes' settings differ to their TalosHosts, so that patches can share those settings.
+// useValues moves the strings in which the nodes' settings differ to their TalosHosts, so that patches can share them.
 func (model *Model) useValues() {
 	// A patch with values would replace the config's own text too.
 	if slices.ContainsFunc(model.Members, func(m *Member) bool { return len(values.In(string(m.Config))) > 0 }) {
@@ -74,8 +74,7 @@ func (model *Model) useValues() {
 	}
 }
 
-// variants groups the host-specific settings that are equal except for strings that can take a value. A group has one
-// for each node.
+// variants groups the host-specific settings, one of each node, that differ only in strings that can take a value.
 func (model *Model) variants() [][]variant {
 	var groups [][]variant
 
@@ -153,7 +152,7 @@ func (s setting) keyFor(field string) string {
 	}
 }
 
-// sharedText returns the text that stands for one string of each variant, and gives their hosts the value that it needs.
+// sharedText returns the text that stands for one string of each variant, and gives their hosts the needed value.
 func sharedText(group []variant, position int, key string) string {
 	for _, generalize := range []func(m *Member, text string) string{keepText, byHostName, byHostAddress} {
 		if shared, ok := commonForm(group, position, generalize); ok {

@@ -78,8 +78,7 @@ func (model *Model) Verify(manifests []byte, accepted []string, schemas *admissi
 	return p.check(accepted)
 }
 
-// VerifiedFolder returns a Folder that passes Verify and the validate command. What a rule finds in the nodes' configs
-// is recorded as accepted.
+// VerifiedFolder returns a Folder that passes Verify and validate. It records findings in the configs as accepted.
 func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
 	draft, err := model.folder()
 	if err != nil {
@@ -113,7 +112,7 @@ func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) 
 	return folder, err
 }
 
-// validate returns the folder as it is now, with the result of the validate command. Errors in that are returned as such.
+// validate returns the current folder, with the result of the validate command. Errors in that are returned as such.
 func (model *Model) validate(schemas *admission.Rules) (*Folder, analysis.ValidateResult, error) {
 	folder, err := model.folder()
 	if err != nil {
@@ -209,9 +208,11 @@ func (d *differences) compare(m *Member, rendered []byte) error {
 		}
 
 		each := difference{change.String(), change.Type, change.Effect}
-		if d.nodes[each] = append(d.nodes[each], m.Source); len(d.nodes[each]) == 1 {
+		if d.nodes[each] == nil {
 			d.all = append(d.all, each)
 		}
+
+		d.nodes[each] = append(d.nodes[each], m.Source)
 	}
 
 	return nil

@@ -64,8 +64,7 @@ func Collect(ctx context.Context, management client.Client, cluster *clusterv1.C
 
 	c.addList(ctx, infrastructurev1.GroupVersion.WithKind(infrastructurev1.TalosHostKind), c.mayRunOn)
 
-	slices.Sort(c.Secrets)
-	c.Secrets = slices.Compact(c.Secrets)
+	c.Secrets = slices.Compact(slices.Sorted(slices.Values(c.Secrets)))
 
 	return &c.Result, errors.Join(c.errs...)
 }
@@ -112,7 +111,9 @@ func (c *collector) add(ctx context.Context, object *unstructured.Unstructured) 
 
 func (c *collector) addReferenced(ctx context.Context, ref clusterv1.ContractVersionedObjectReference) {
 	object, err := external.GetObjectFromContractVersionedRef(ctx, c.client, ref, c.cluster.Namespace)
-	if c.errs = append(c.errs, err); err == nil {
+	c.errs = append(c.errs, err)
+
+	if err == nil {
 		c.add(ctx, object)
 	}
 }
@@ -133,7 +134,9 @@ func (c *collector) noteReferences(ctx context.Context, object *unstructured.Uns
 		c.hostRequests = append(c.hostRequests, hosts.Request{HostSelection: as[infrastructurev1.TalosHostMachineTemplate](c, object).Spec.Template.Spec})
 	case machineconfig.KindTalosClusterConfig:
 		config := as[bootstrapv1.TalosClusterConfig](c, object)
-		if c.Secrets = append(c.Secrets, machineconfig.SecretNames(config)...); config.Spec.SecretsRef != nil {
+		c.Secrets = append(c.Secrets, machineconfig.SecretNames(config)...)
+
+		if config.Spec.SecretsRef != nil {
 			c.Secrets = append(c.Secrets, config.Spec.SecretsRef.Name)
 		}
 	case machineconfig.KindTalosConfigPatch:
@@ -153,7 +156,9 @@ func (c *collector) addValues(ctx context.Context, keys []machineconfig.ObjectKe
 		configMap.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(key.Kind))
 
 		err := c.client.Get(ctx, client.ObjectKey{Namespace: c.cluster.Namespace, Name: key.Name}, configMap)
-		if c.errs = append(c.errs, err); err == nil {
+		c.errs = append(c.errs, err)
+
+		if err == nil {
 			c.add(ctx, configMap)
 		}
 	}

@@ -52,7 +52,7 @@ func HostnameSource(old string) bootstrapv1.HostnameSource {
 	}[old]
 }
 
-// infrastructurePointers locate the infrastructure template in the versions of a control plane's spec. The first is also Ichor's.
+// infrastructurePointers locate the infrastructure template in each control-plane version. The first is also Ichor's.
 var infrastructurePointers = []string{"/machineTemplate/spec/infrastructureRef", "/machineTemplate/infrastructureRef", "/infrastructureTemplate"}
 
 // InfrastructureTemplate reads the reference from the spec of a control plane, in any version of the old API.

@@ -29,8 +29,7 @@ type group struct {
 	fits bool
 }
 
-// planImages gives a TalosClusterConfig to each Cluster whose images it can specify. The others keep their installers
-// in the patches.
+// planImages gives a TalosClusterConfig to each Cluster whose images fit one. Others keep their installers in patches.
 func (c *conversion) planImages() {
 	var all []group
 
@@ -96,8 +95,7 @@ func (c *conversion) hasClusterConfig(cluster *object) bool {
 	}).name() != ""
 }
 
-// talosSpecOf returns the image that all groups share. Otherwise, each image gets a pool, so that no group inherits
-// another's schematic.
+// talosSpecOf returns the image of all groups, or else a pool for each image, so that none inherits another schematic.
 func talosSpecOf(groups []group) (talos bootstrapv1.TalosSpec, ok bool) {
 	withImage := xslices.Filter(groups, func(g group) bool { return g.image.Version != "" })
 	if len(withImage) == 0 {

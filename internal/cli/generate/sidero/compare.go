@@ -6,13 +6,13 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
 
+	xmaps "github.com/siderolabs/gen/maps"
 	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	sigsyaml "sigs.k8s.io/yaml"
 
@@ -97,12 +97,7 @@ func (objects output) inline(namespace, field string, value any) any {
 			return objects.inline(namespace, "", target)
 		}
 
-		fields := map[string]any{}
-		for name, each := range value {
-			fields[name] = objects.inline(namespace, name, each)
-		}
-
-		return fields
+		return xmaps.Map(value, func(name string, each any) (string, any) { return name, objects.inline(namespace, name, each) })
 	default:
 		return value
 	}
@@ -134,10 +129,7 @@ func (objects output) resolve(namespace, field string, ref map[string]any) (targ
 
 // firstDifference returns the keys that lead to a value which differs, or nil. An empty map equals a missing one.
 func firstDifference(want, got map[string]any) []string {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(want)), maps.Keys(got))
-	slices.Sort(keys)
-
-	for _, key := range slices.Compact(keys) {
+	for _, key := range sets.List(sets.KeySet(want).Union(sets.KeySet(got))) {
 		a, aIsMap := want[key].(map[string]any)
 		b, bIsMap := got[key].(map[string]any)
 		areMaps := (aIsMap || want[key] == nil) && (bIsMap || got[key] == nil)

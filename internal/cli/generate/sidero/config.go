@@ -270,7 +270,8 @@ func (c *conversion) translateFor(o *object, contract version.Contract) (*transl
 		return nil, err
 	}
 
-	if t.result.Patch.Name = name; !t.result.Empty() {
+	t.result.Patch.Name = name
+	if !t.result.Empty() {
 		t.spec.PatchRefs = []bootstrapv1.PatchReference{{Name: name}}
 	}
 

@@ -26,8 +26,7 @@ import (
 
 // Options are the choices of the user.
 type Options struct {
-	// Contract is for the objects whose talosVersion is missing, a variable or newer. If it is zero, one is chosen that
-	// fits their patches.
+	// Contract is for objects whose talosVersion is missing, a variable or newer. Zero selects one that fits the patches.
 	Contract version.Contract
 
 	// Secrets allows moving credentials to Secrets. Otherwise, they are errors.
@@ -41,7 +40,7 @@ type Options struct {
 
 // Result holds the manifests for Ichor.
 type Result struct {
-	// Documents has the text that replaces each input document, without its leading newlines. It may have several documents.
+	// Documents has the text that replaces each input document, without leading newlines. It may have several documents.
 	Documents [][]byte
 
 	// Secrets is a YAML stream with the credentials, or empty.
@@ -79,8 +78,7 @@ type object struct {
 	text string
 	root *yaml.Node
 
-	// talos is what the TalosClusterConfig specifies for the machines of an old object. clusterConfig is written after a
-	// control plane.
+	// talos is the TalosClusterConfig's spec for an old object's machines. clusterConfig is written after a control plane.
 	talos         *bootstrapv1.TalosSpec
 	clusterConfig *bootstrapv1.TalosClusterConfig
 }
@@ -90,8 +88,8 @@ func (o *object) kind() string                { return o.field("/kind") }
 func (o *object) name() string                { return o.field("/metadata/name") }
 func (o *object) namespace() string           { return o.field("/metadata/namespace") }
 
-// Convert replaces the objects of the old providers with Ichor's, and switches the references to them. If any object cannot be
-// converted, it returns a *convert.Error with every problem. What Ichor's validation finds in an equivalent result is a warning.
+// Convert replaces the old providers' objects with Ichor's, and switches the references to them. If that fails, it
+// returns a *convert.Error with every problem. What Ichor's validation finds in an equivalent result is a warning.
 func Convert(documents []convert.Document, options Options) (*Result, error) {
 	bundle, err := secrets.New(clock.RealClock{}, version.Newest(), secrets.WithECDSAServiceAccountKey())
 	if err != nil {
@@ -147,7 +145,8 @@ func (c *conversion) read(position int, document convert.Document) {
 		return
 	}
 
-	if o.root = parsed[0].Content[0]; o.kind() != "CustomResourceDefinition" {
+	o.root = parsed[0].Content[0]
+	if o.kind() != "CustomResourceDefinition" {
 		c.objects = append(c.objects, o)
 	}
 }

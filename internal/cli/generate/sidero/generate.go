@@ -71,8 +71,7 @@ func (t *translation) applyPatches(spec *yaml.Node) error {
 	return err
 }
 
-// settleClusterValues compares what the patches set with the Cluster, from which Ichor takes these values. The base
-// config has samples.
+// settleClusterValues compares the patches with the Cluster, which supplies these values. The base config has samples.
 func (t *translation) settleClusterValues() error {
 	_, base := merge.Legacy(t.base.Documents())
 	_, patched := merge.Legacy(t.patched.Documents())

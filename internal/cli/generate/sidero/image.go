@@ -22,8 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// installerField returns where the old config has its installer image. Without an install section, the result is not
-// part of the config.
+// installerField returns where the old config has its installer image, or a detached node if it has no install section.
 func (t *translation) installerField() *string {
 	if document, found := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](t.patched.Documents()); found {
 		return &document.Installer.Image
@@ -102,8 +101,7 @@ func factoryImage(factory *yaml.Node, release string) (bootstrapv1.TalosSpec, er
 	return talos, nil
 }
 
-// carryImage lets the TalosClusterConfig and spec.install supply the installer. They become part of the base config, so
-// the patch omits it.
+// carryImage lets the TalosClusterConfig and spec.install put the installer into the base config, instead of the patch.
 func (t *translation) carryImage(o *object) error {
 	own, err := t.imageOf(o)
 

@@ -17,8 +17,7 @@ var (
 	oldField = regexp.MustCompile(`(?m)^[^#\n]*?(?:\b(controlPlaneConfig|configPatches|strategicPatches|generateType|infrastructureTemplate)|` +
 		`spec[./](talosVersion|rolloutStrategy|machineNamingStrategy|imageFactory))\b`)
 
-	// oldGroup matches an API group that is not the prefix of an annotation. Other providers share it, so it counts only
-	// with anyOldKind.
+	// oldGroup matches an API group that is no annotation's prefix. Other providers share it, so it needs anyOldKind.
 	oldGroup   = regexp.MustCompile(`(?m)^[^#\n]*(bootstrap|controlplane)\.cluster\.x-k8s\.io([^/]|/v\d|/[^a-z]|$)`)
 	anyOldKind = regexp.MustCompile(`Talos(Config|ControlPlane)|talos(configs|configtemplate|controlplane)`)
 

@@ -19,7 +19,7 @@ func groupOf(ref *yaml.Node) string {
 	return cmp.Or(yamlsyntax.Text(ref, "/apiVersion"), yamlsyntax.Text(ref, "/apiGroup"), yamlsyntax.Text(ref, "/group"))
 }
 
-// switchReferences points references and selectors at Ichor's kinds. It edits the text, so that everything else keeps its bytes.
+// switchReferences points references and selectors at Ichor's kinds. It edits the text, so the rest keeps its bytes.
 func (c *conversion) switchReferences(o *object) string {
 	type edit struct {
 		at    *yaml.Node

@@ -50,7 +50,8 @@ func (t *translation) verify(o *object) error {
 	config, err := machineconfig.Render(in)
 
 	for _, each := range machineconfig.Errors(err) {
-		if each.Source = (machineconfig.Source{}); !t.dependsOnVariable(each) {
+		each.Source = machineconfig.Source{}
+		if !t.dependsOnVariable(each) {
 			t.rejections = append(t.rejections, each.Error())
 		}
 	}
@@ -65,9 +66,9 @@ func (s surroundings) withRealNetwork(sample *clusterv1.Cluster) *clusterv1.Clus
 	literal := func(field string) []string { return slices.DeleteFunc(s.network(field), token.MatchString) }
 
 	cluster := sample.DeepCopy()
-	network := &cluster.Spec.ClusterNetwork
-	network.Pods.CIDRBlocks, network.Services.CIDRBlocks = literal("pods/cidrBlocks"), literal("services/cidrBlocks")
-	network.ServiceDomain = strings.Join(literal("serviceDomain"), "")
+	cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = literal("pods/cidrBlocks")
+	cluster.Spec.ClusterNetwork.Services.CIDRBlocks = literal("services/cidrBlocks")
+	cluster.Spec.ClusterNetwork.ServiceDomain = strings.Join(literal("serviceDomain"), "")
 
 	return cluster
 }

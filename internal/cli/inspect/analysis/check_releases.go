@@ -16,13 +16,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// releasedInstaller matches the installer that Talos' releases had up to lastWithInstaller. Source: Talos' CHANGELOG.md.
+// releasedInstaller matches the installer of Talos' releases up to lastWithInstaller. Source: Talos' CHANGELOG.md.
 var releasedInstaller = regexp.MustCompile(`image: (ghcr\.io/siderolabs/installer):(v[\d.]+)[@\s]`)
 
 const lastWithInstaller = 13
 
-// checkReleases warns of the settings that are known to fail with a machine's Talos release, or with a hop that its
-// upgrade path names.
+// checkReleases warns of settings that are known to fail with a machine's Talos release or a hop of its upgrade path.
 func (fs *Findings) checkReleases(subject *inventory.Subject, rendered inventory.Result) {
 	if match := releasedInstaller.FindSubmatch(rendered.Bytes); match != nil {
 		if talos, err := version.ParseTalos(string(match[2])); err == nil && talos.Contract().AtLeast(lastWithInstaller+1) {

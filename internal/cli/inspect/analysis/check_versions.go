@@ -18,7 +18,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// checkVersions warns about versions that a machine cannot reach although its config renders. rendered must have its provenance.
+// checkVersions warns of versions that a machine cannot reach although its config renders. rendered needs provenance.
 func (fs *Findings) checkVersions(subject *inventory.Subject, rendered inventory.Result) {
 	settings, settingsErr := machineconfig.TalosFor(rendered.ClusterConfig, subject.Machine.Labels)
 	config, configErr := configchange.Parse(rendered.Bytes)

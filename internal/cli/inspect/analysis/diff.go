@@ -20,11 +20,11 @@ import (
 type MachineDiff struct {
 	Object manifest.Ref `json:"object"`
 
-	// Effect is the strongest effect of the changes, or Unchanged, NewMachinesOnly, Created, Deleted, Replaced, Reset or Unknown.
+	// Effect is the changes' strongest one, or Unchanged, NewMachinesOnly, Created, Deleted, Replaced, Reset or Unknown.
 	Effect string `json:"effect"`
 	Reboot bool   `json:"reboot"`
 
-	// Replaced and Deleted count the Machines that a group loses. They are omitted for a TalosHost, and if replicas is not set.
+	// Replaced and Deleted count the Machines that a group loses. They are omitted for a TalosHost, or without replicas.
 	Replaced int `json:"replaced,omitempty"`
 	Deleted  int `json:"deleted,omitempty"`
 

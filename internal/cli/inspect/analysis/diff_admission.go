@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -43,8 +44,7 @@ func edited[S any, T interface {
 	return refs
 }
 
-// rejections describes the updates of a machine's objects that the API server would reject. contract is that of the
-// running machine.
+// rejections lists the updates of a machine's objects that the API server would reject. contract is the running one.
 func (c *fileComparison) rejections(old, subject *inventory.Subject, contract string) []string {
 	notes := rejected(manifest.RefTo(machineconfig.KindCluster, subject.Cluster), changeOfTopology(old, subject))
 
@@ -89,12 +89,10 @@ func dependsOn(subject *inventory.Subject, template manifest.Ref) bool {
 	return template == manifest.Ref{Kind: inventory.KindTalosConfigTemplate, Namespace: subject.Ref.Namespace, Name: subject.Template}
 }
 
-func rejected(object manifest.Ref, errs field.ErrorList) (notes []string) {
-	for _, err := range errs {
-		notes = append(notes, fmt.Sprintf("the update of %s is rejected: %s: %s", object, err.Field, err.Detail))
-	}
-
-	return notes
+func rejected(object manifest.Ref, errs field.ErrorList) []string {
+	return xslices.Map(errs, func(err *field.Error) string {
+		return fmt.Sprintf("the update of %s is rejected: %s: %s", object, err.Field, err.Detail)
+	})
 }
 
 // changeOfTopology applies the rules of Cluster API's webhook for a new version.

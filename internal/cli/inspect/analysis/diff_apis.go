@@ -28,8 +28,7 @@ func apiRemovalOf(subject *inventory.Subject, running string) controlplane.APIRe
 	return controlplane.APIRemovalOf(&subject.ControlPlane.Spec, running, subject.ControlPlane.Spec.Version)
 }
 
-// checkManifestAPIs rejects an upgrade that removes an API of the inline manifests. The types of client-go tell when
-// each is removed.
+// checkManifestAPIs rejects an upgrade that, according to client-go's types, removes an API of the inline manifests.
 func (m *MachineDiff) checkManifestAPIs(removal controlplane.APIRemoval, rendered []byte) {
 	if !removal.NeedsCheck() {
 		return

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/utils/ptr"
 
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
@@ -76,7 +77,7 @@ func renderSide(renderer *inventory.Renderer, subject *inventory.Subject) (diffS
 	return side, errors.Join(maskErr, settingsErr, err)
 }
 
-// diffFrom reports what the controller would do to bring a node to this state. previous supplies the old values to print.
+// diffFrom reports what the controller would do to bring a node to this state. previous has the old values to print.
 func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous configchange.Config) MachineDiff {
 	running.Input = s.input
 	running.InputErr = s.renderErr
@@ -106,9 +107,7 @@ func (s diffSide) diffFrom(object manifest.Ref, running assess.Subject, previous
 		diff.Notes = append(diff.Notes, s.rebootWaits...)
 	}
 
-	for _, problem := range forecast.Problems {
-		diff.Notes = append(diff.Notes, problem.Message)
-	}
+	diff.Notes = append(diff.Notes, xslices.Map(forecast.Problems, func(problem nodeops.Blocker) string { return problem.Message })...)
 
 	// A rejected upgrade already names the image, if that is the cause.
 	if len(forecast.Problems) == 0 {

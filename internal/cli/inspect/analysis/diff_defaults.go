@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -15,8 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// changedDefaults are the changes of a Talos minor version that reach a node although its config stays. Source: Talos'
-// release notes.
+// changedDefaults are a Talos minor version's changes that reach a node whose config stays. Source: its release notes.
 var changedDefaults = []struct {
 	minor   uint64
 	affects func(config.Config) bool
@@ -62,11 +62,7 @@ func isControlPlane(c config.Config) bool { return c.Machine().Type().IsControlP
 
 // hasNameserversOfOneFamily holds only in a dual-stack cluster.
 func hasNameserversOfOneFamily(c config.Config) bool {
-	families := map[bool]bool{}
-	for _, resolver := range c.NetworkResolverConfig().Resolvers() {
-		families[resolver.Addr.Is4()] = true
-	}
-
+	families := xslices.ToSetFunc(c.NetworkResolverConfig().Resolvers(), func(r config.NetworkResolver) bool { return r.Addr.Is4() })
 	network := c.K8sNetworkConfig()
 
 	return len(families) == 1 && network != nil && len(network.PodCIDRs()) > 1

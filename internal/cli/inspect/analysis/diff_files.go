@@ -76,8 +76,7 @@ type Side struct {
 	Findings *Findings
 	Subjects []*inventory.Subject
 
-	// Node returns the result of CompareWithNodes for a machine, which tells the image and the volumes that it really has.
-	// It may be nil.
+	// Node, which may be nil, returns a machine's result of CompareWithNodes, with its actual image and volumes.
 	Node func(manifest.Ref) MachineDiff
 
 	// ServedWorkers returns the Machines of a MachineDeployment. Only a caller that runs the runtime extension sets it.
@@ -102,8 +101,7 @@ func CompareFiles(before, after Side, complete bool) []MachineDiff {
 	return diffs
 }
 
-// keepEndpoints ignores a new endpoint of an infrastructure cluster, because Cluster API copies only the first one to
-// the Cluster.
+// keepEndpoints ignores a new endpoint of an infrastructure cluster: Cluster API copies only the first to the Cluster.
 func (c *fileComparison) keepEndpoints() {
 	for _, cluster := range c.after.set.Clusters {
 		source := c.after.set.ResolutionOf(cluster).EndpointFrom
@@ -223,12 +221,10 @@ func (c *fileComparison) changed(old, subject *inventory.Subject, all []*invento
 }
 
 func uncheckedTopologyChanges(old, subject *inventory.Subject) bool {
-	if !old.Resolution.Partial && !subject.Resolution.Partial {
-		return false
-	}
+	partial := old.Resolution.Partial || subject.Resolution.Partial
+	sameTopology := equality.Semantic.DeepEqual(old.Cluster.Spec.Topology, subject.Cluster.Spec.Topology)
 
-	return !equality.Semantic.DeepEqual(old.Cluster.Spec.Topology, subject.Cluster.Spec.Topology) ||
-		!equality.Semantic.DeepEqual(old.Resolution.Class, subject.Resolution.Class)
+	return partial && (!sameTopology || !equality.Semantic.DeepEqual(old.Resolution.Class, subject.Resolution.Class))
 }
 
 // noteGaps reports the changes to what the rendered configs lack.
@@ -277,7 +273,7 @@ func (c *fileComparison) created(subject *inventory.Subject) MachineDiff {
 	return diff
 }
 
-// installed returns the image that a node runs if it was installed from this state. The version is empty if spec.talos has none.
+// installed returns the image of a node that was installed from this state. It has no version if spec.talos has none.
 func (s diffSide) installed() nodeops.System {
 	system := nodeops.System{Version: s.talos.Version, Schematic: s.talos.SchematicID}
 	if s.pinned.Image == "" {

@@ -5,10 +5,12 @@ package analysis
 import (
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/cli/load/inventory"
 )
 
-// checkFiles runs the checks of validate that need no rendered config. The subjects may be incomplete if a machine was named.
+// checkFiles runs validate's checks that need no rendered config. The subjects are incomplete if a machine was named.
 func (fs *Findings) checkFiles(renderer *inventory.Renderer, subjects []*inventory.Subject, complete bool) {
 	fs.checkObjects()
 	fs.checkCopiedHosts()
@@ -26,10 +28,7 @@ func (fs *Findings) checkFiles(renderer *inventory.Renderer, subjects []*invento
 
 // addIntroduced adds the findings that a change introduces, and those that it extends to more machines.
 func (fs *Findings) addIntroduced(before, after *Findings) {
-	known := map[string][]string{}
-	for _, each := range before.all {
-		known[each.identity()] = each.Machines
-	}
+	known := xslices.ToMap(before.all, func(f *Finding) (string, []string) { return f.identity(), f.Machines })
 
 	for _, each := range after.all {
 		earlier, existed := known[each.identity()]

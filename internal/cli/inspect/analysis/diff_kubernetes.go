@@ -71,7 +71,7 @@ func checkInPlaceSkew(controlPlane *inventory.Subject, all []*inventory.Subject)
 	return nil
 }
 
-// checkWorkerStep checks a worker against the version that its control plane will run. A kubelet may skip minor versions.
+// checkWorkerStep checks a worker against the version that its control plane will run. A kubelet may skip minors.
 func checkWorkerStep(before, after *inventory.Subject) (warning string, err error) {
 	apiServer := after.ControlPlane.Spec.Version
 	if _, rejected := checkControlPlaneStep(before, after); rejected != nil {

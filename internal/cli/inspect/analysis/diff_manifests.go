@@ -30,7 +30,7 @@ func (s diffSide) manifestNotes(node nodeops.Node) []string {
 	return configchange.ManifestNotes(running, s.parsed, talos, s.prunes)
 }
 
-// addObjects adds the changed objects of inline manifests. oldSecrets are the values that the node's config has from Secrets.
+// addObjects adds the changed objects of inline manifests. oldSecrets are the node config's values from Secrets.
 func (m *MachineDiff) addObjects(s diffSide, node nodeops.Node, oldSecrets []string) {
 	if !changesManifests(m.Changes) {
 		return

@@ -7,6 +7,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -23,7 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// CompareWithNodes compares the desired config of each Machine with what its node runs. An unreachable node becomes a finding.
+// CompareWithNodes compares each Machine's desired config with what its node runs. An unreachable node is a finding.
 func CompareWithNodes(ctx context.Context, c client.Reader, subjects []*inventory.Subject, found *Findings) ([]MachineDiff, error) {
 	renderer := inventory.NewRenderer(found.set)
 
@@ -117,11 +118,8 @@ func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) Mach
 	}
 
 	active, _ := configchange.Parse(running.Node.Active) // It has changes, so it is readable.
-	diff.running = map[string]any{}
-
-	for _, change := range s.diffFrom(object, running, active).Changes {
-		diff.running[change.Path] = change.From
-	}
+	changes := s.diffFrom(object, running, active).Changes
+	diff.running = xslices.ToMap(changes, func(change FieldDiff) (string, any) { return change.Path, change.From })
 
 	return diff
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// noteOverriddenEdits names the new values of a patch that never reach the machine, because a later patch has other ones.
+// noteOverriddenEdits names the new values of a patch that never reach the machine, because a later patch has others.
 func (m *MachineDiff) noteOverriddenEdits(before, after *machineconfig.Provenance) {
 	type override struct{ patch, by string }
 
@@ -27,9 +27,11 @@ func (m *MachineDiff) noteOverriddenEdits(before, after *machineconfig.Provenanc
 				continue
 			}
 
-			if fields[each] = append(fields[each], leaf.Document+":"+leaf.Path); len(fields[each]) == 1 {
+			if fields[each] == nil {
 				overrides = append(overrides, each)
 			}
+
+			fields[each] = append(fields[each], leaf.Document+":"+leaf.Path)
 		}
 	}
 

@@ -41,7 +41,7 @@ func machineCount(replicas int32) string {
 	return prose.Plural(int(replicas), "Machine")
 }
 
-// contractOfNew returns the config contract of a new Machine in the existing cluster, or "" if rendering will report an error.
+// contractOfNew returns the config contract of a new Machine in the existing cluster, or "" if rendering will fail.
 func (c *fileComparison) contractOfNew(subject *inventory.Subject, before diffSide) string {
 	ofCluster, err := machineconfig.SelectContract(&bootstrapv1.TalosConfig{}, before.input.ClusterConfig, machineconfig.Pins{})
 	if err != nil {
@@ -53,8 +53,7 @@ func (c *fileComparison) contractOfNew(subject *inventory.Subject, before diffSi
 	return contract.String()
 }
 
-// forNewMachine drops from a forecast what only a running node would go through. A new one must still be able to join
-// the cluster.
+// forNewMachine drops from a forecast what only a running node goes through. A new one must still be able to join.
 func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Forecast {
 	from, _ := version.ParseTalos(running.Node.Version)
 	to, _ := version.ParseTalos(forecast.Target.Version)
@@ -137,7 +136,7 @@ func (c *fileComparison) addEditedInfrastructure(diff *MachineDiff, old, subject
 	}
 }
 
-// addLostInfrastructure reports an infrastructure cluster that leaves the files. Deleting a TalosHostCluster affects no host.
+// addLostInfrastructure reports an infrastructure cluster that is removed. Deleting a TalosHostCluster affects no host.
 func (c *fileComparison) addLostInfrastructure(diff *MachineDiff, old *inventory.Subject) {
 	ref := old.Cluster.Spec.InfrastructureRef
 	isIn := func(side fileSide) bool {
@@ -191,7 +190,7 @@ func (c *fileComparison) deleted(old *inventory.Subject) MachineDiff {
 	return diff
 }
 
-// addKeptMachines adds the changes that reach Machines which keep their earlier template, such as those of a shared patch.
+// addKeptMachines adds the changes that reach Machines which keep their earlier template, as from a shared patch.
 func (c *fileComparison) addKeptMachines(diff *MachineDiff, old, subject *inventory.Subject, before diffSide) {
 	kept := *subject
 	kept.Machine.KubernetesVersion = old.Machine.KubernetesVersion

@@ -79,8 +79,7 @@ func yamlLines(value any) []string {
 	return strings.Split(strings.TrimSuffix(string(encoded), "\n"), "\n")
 }
 
-// WithoutApplied drops the changes whose result a node already runs, as after a take-back. node is its result of
-// CompareWithNodes.
+// WithoutApplied drops the changes that a node already runs, as after a take-back. node comes from CompareWithNodes.
 func (m MachineDiff) WithoutApplied(node MachineDiff) MachineDiff {
 	remaining := slices.DeleteFunc(slices.Clone(m.Changes), func(change FieldDiff) bool {
 		value, differs := node.running[change.Path]

@@ -122,7 +122,7 @@ func (o Origin) object() string {
 	return text
 }
 
-// Explain describes one value of a config that was rendered with its provenance. Secrets are masked unless showSecrets is set.
+// Explain describes one value of a config rendered with provenance. Secrets are masked unless showSecrets is set.
 func Explain(set *manifest.Set, subject *inventory.Subject, leaf machineconfig.Leaf, rendered *inventory.Result, showSecrets bool) ExplainedValue {
 	show := func(value merge.Value) string {
 		if showSecrets {

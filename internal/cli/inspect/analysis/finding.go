@@ -247,7 +247,6 @@ func (fs *Findings) Count(severity Severity) int {
 	return len(xslices.Filter(fs.all, func(each *Finding) bool { return each.Severity == severity }))
 }
 
-// warn adds a warning about an object.
 func (fs *Findings) warn(ref manifest.Ref, path, machine, format string, args ...any) {
 	fs.Add(Finding{Severity: SeverityWarning, Object: &ref, Path: path, Message: fmt.Sprintf(format, args...)}, machine)
 }
@@ -264,7 +263,7 @@ func (fs *Findings) AddWarnings(subject *inventory.Subject, rendered inventory.R
 	}
 }
 
-// warnByRule adds a warning about an object that depends on a machine's config, and that a patch of the machine can accept.
+// warnByRule adds a warning about an object that depends on a machine's config, and that one of its patches can accept.
 func (fs *Findings) warnByRule(subject *inventory.Subject, rendered inventory.Result, rule rules.ID, ref manifest.Ref, path, message string) {
 	warned := machineconfig.Warned{Rule: rule, Source: machineconfig.Source{Kind: ref.Kind, Name: ref.Name}}
 

@@ -44,8 +44,7 @@ func PathsOfMachines(set *manifest.Set) Paths {
 	return paths
 }
 
-// PathsBetween computes the paths for nodes that run what the earlier set specifies. It uses all machines, whichever
-// are selected.
+// PathsBetween computes the paths of all machines, selected or not, whose nodes run what the earlier set specifies.
 func PathsBetween(before, after *manifest.Set) Paths {
 	paths := Paths{}
 
@@ -146,8 +145,7 @@ func (p Paths) describe(diff *MachineDiff, subject *inventory.Subject) {
 	}
 }
 
-// earlyRollout returns a warning if Cluster API would give the machines of a template a Kubernetes version before the
-// path gets there.
+// earlyRollout warns if Cluster API would give a template's machines a Kubernetes version before the path gets there.
 func (p Paths) earlyRollout(subject *inventory.Subject) string {
 	path := p.of(subject)
 

@@ -91,8 +91,7 @@ func (p *ClusterPlan) Watch(now time.Time) string {
 // leaseMargin allows for this computer's clock, and for the restart of an API server.
 const leaseMargin = 45 * time.Second
 
-// Staleness reports that the manager that published a plan no longer runs, or returns "". A manager at rest writes only
-// its Lease.
+// Staleness reports that a plan's manager no longer runs, or returns "". A manager at rest writes only its Lease.
 func Staleness(ctx context.Context, c client.Reader, leader string, now time.Time) (string, error) {
 	namespace, name, elected := strings.Cut(leader, "/")
 	if !elected {

@@ -133,7 +133,7 @@ func enablesExtension(set *manifest.Set, namespace string) bool {
 	})
 }
 
-// keepsInfrastructure is false if Cluster API needs new infrastructure machines, whatever the runtime extension answers.
+// keepsInfrastructure is false if Cluster API needs new infrastructure machines, whatever the runtime extension says.
 func (c *fileComparison) keepsInfrastructure(old, subject *inventory.Subject) bool {
 	sameSpec, _ := c.sameInfrastructureSpec(old, subject)
 
@@ -160,7 +160,7 @@ func (c *fileComparison) extensionAccepts(old, subject *inventory.Subject, all [
 		}
 	}
 
-	// Files do not show whether node operations are activated. If they are not, no more Machines are replaced than predicted.
+	// Files do not show whether node operations are activated. If not, no more Machines are replaced than predicted.
 	activated := subject.ControlPlane.DeepCopy()
 	metav1.SetMetaDataAnnotation(&activated.ObjectMeta, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 
@@ -179,7 +179,7 @@ func (c *fileComparison) sameInfrastructureSpec(old, subject *inventory.Subject)
 	return equality.Semantic.DeepEqual(was.Unstructured().Object["spec"], is.Unstructured().Object["spec"]), true
 }
 
-// needsSurge reports whether no Machine may be unavailable. Cluster API's defaults are a maxSurge of 1 and a maxUnavailable of 0.
+// needsSurge reports whether no Machine may be unavailable. By default, maxSurge is 1 and maxUnavailable is 0.
 func needsSurge(limits clusterv1.MachineDeploymentRolloutStrategyRollingUpdate, replicas int32) bool {
 	scale := func(limit *intstr.IntOrString, unset int32, roundUp bool) int {
 		// Cluster API rejects an invalid percentage.

@@ -59,9 +59,8 @@ func (r ValidateResult) ErrorMessages() []string {
 	return xslices.Map(errs, (*Finding).String)
 }
 
-// Validate runs admission's checks on every object, and renders and checks the config of every machine. What blocks
-// only a new machine is an error in a live set, where the controller would reject it, and a warning in files, which do
-// not show what nodes run.
+// Validate runs admission's checks on every object, and renders and checks every machine's config. What blocks only new
+// machines is an error in a live set, as in the controller, and a warning in files, which do not show what nodes run.
 func Validate(set *manifest.Set, notes Notes) ValidateResult {
 	found := &Findings{set: set}
 	found.AddProblems()

@@ -78,7 +78,7 @@ func (c *Checker) Add(rendered []byte, images []string) error {
 	return nil
 }
 
-// Run returns the unavailable images, sorted. It downloads no image, and never contacts a registry that is not configured.
+// Run returns the unavailable images, sorted. It downloads no image, and never contacts an unconfigured registry.
 func (c *Checker) Run(ctx context.Context) []Unavailable {
 	results := make([]Unavailable, len(c.lookups))
 
@@ -195,7 +195,7 @@ func (l lookup) head(ctx context.Context, endpoint *url.URL, image name.Referenc
 	return response.StatusCode, response.Body.Close()
 }
 
-// atEndpoint keeps the library to the configured scheme and API root. It would otherwise fall back to HTTP, and probe /v2/.
+// atEndpoint keeps the library to the configured scheme and API root. It would otherwise try HTTP, and probe /v2/.
 type atEndpoint struct {
 	endpoint *url.URL
 	next     http.RoundTripper

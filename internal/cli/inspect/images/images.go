@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package images finds the container images that a machine config needs, and looks them up in its mirrors. Only the CLI
-// imports it.
+// Package images finds the container images that a machine config needs, and looks them up in its mirrors, for the CLI.
 package images
 
 import (
@@ -44,7 +43,7 @@ func NewList(defaults func(release string) version.Images) List {
 	return List{sets.New[string](), sets.New[string](), sets.New[Unknown](), defaults}
 }
 
-// Add adds the images of a rendered config, for the Talos version that the machine boots and the one that it should run.
+// Add adds the images of a rendered config, for the Talos version that the machine boots and the one it should run.
 func (l List) Add(rendered []byte, cluster *bootstrapv1.TalosClusterConfig, machineLabels map[string]string) error {
 	c, err := load(rendered)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	structuralschema "k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
@@ -158,11 +159,8 @@ func (r *Rules) Check(object map[string]any) ([]Finding, error) {
 		return nil, fmt.Errorf("%s: invalid CRD: %w", u.GroupVersionKind(), err)
 	}
 
-	var findings []Finding
-
-	for _, path := range pruning.PruneWithOptions(u.Object, v.structural, true, structuralschema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true}) {
-		findings = append(findings, Finding{path, unknownField(v.structural, path)})
-	}
+	unknown := pruning.PruneWithOptions(u.Object, v.structural, true, structuralschema.UnknownFieldPathOptions{TrackUnknownFieldPaths: true})
+	findings := xslices.Map(unknown, func(path string) Finding { return Finding{path, unknownField(v.structural, path)} })
 
 	errs := validation.ValidateObjectMetaAccessor(u, k.namespaced, validation.NameIsDNSSubdomain, field.NewPath("metadata"))
 	errs = append(errs, schemavalidation.ValidateCustomResource(nil, u.Object, v.schema)...)

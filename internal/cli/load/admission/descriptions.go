@@ -11,7 +11,7 @@ import (
 	bootstrapcrd "github.com/maesh-dev/ichor/config/bootstrap/crd"
 )
 
-// restoreDescriptions adds the descriptions that the kind's CRD has no room for. Error messages and the web view show them.
+// restoreDescriptions adds the descriptions that the kind's CRD has no room for. Errors and the web view show them.
 func restoreDescriptions(kind string, root *apiextensions.JSONSchemaProps) error {
 	var byKind map[string]map[string]string
 	if err := json.Unmarshal(bootstrapcrd.Descriptions(), &byKind); err != nil {

@@ -109,7 +109,7 @@ func stringRemedy(text string) string {
 	}
 }
 
-// typeMessage explains a type error, with hints for YAML's implicit typing. The text is the field's value, if that is a string.
+// typeMessage explains a type error, with hints for YAML's implicit typing. text is the field's string value, if any.
 func typeMessage(detail, text string) string {
 	if before, ok := strings.CutSuffix(detail, `: "null"`); ok {
 		_, want, _ := strings.Cut(before, "must be of type ")
@@ -145,7 +145,6 @@ func typeMessage(detail, text string) string {
 	}
 }
 
-// typeName returns the user-facing name of a schema type.
 func typeName(t string) string { return cmp.Or(typeNames[t], t) }
 
 var typeNames = map[string]string{

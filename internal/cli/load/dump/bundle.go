@@ -60,7 +60,7 @@ func isUnusedResource(name string) bool {
 	return resourceFile.MatchString(name) && usedResource(name) == "" && path.Base(name) != bundlePods
 }
 
-// readErrorLog finds resources that the bundle failed to collect. They have no file, just like resources without objects.
+// readErrorLog finds resources that the bundle failed to collect. They have no file, like resources without objects.
 func (l *loader) readErrorLog(log io.Reader) error {
 	lines := bufio.NewScanner(log)
 	lines.Buffer(nil, maxObjectSize)

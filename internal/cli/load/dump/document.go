@@ -33,12 +33,11 @@ type document struct {
 	// items is the number of items so far.
 	items int
 
-	// untyped holds the JSON of items without apiVersion and kind, as in the API server's NodeList. They get both from the list.
+	// untyped holds the JSON of items without apiVersion and kind, as in the API server's NodeList. The list has both.
 	untyped     [][]byte
 	untypedSize int
 }
 
-// addItems adds a sequence of items.
 func (d *document) addItems(value any) error {
 	items, ok := value.([]any)
 	if !ok && value != nil {
@@ -76,7 +75,8 @@ func (d *document) hold(item *unstructured.Unstructured) error {
 		return err
 	}
 
-	if d.untypedSize += len(data); d.untypedSize > maxUntypedSize {
+	d.untypedSize += len(data)
+	if d.untypedSize > maxUntypedSize {
 		return errUnnamed
 	}
 
@@ -123,7 +123,9 @@ func (d *document) finishList(list *unstructured.Unstructured) error {
 		return err
 	}
 
-	if clearNulls(list.Object["metadata"]); list.GetContinue() != "" {
+	clearNulls(list.Object["metadata"])
+
+	if list.GetContinue() != "" {
 		return errors.New("metadata.continue is set, so this is only one page of a list; dump all pages")
 	}
 

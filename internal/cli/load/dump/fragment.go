@@ -39,7 +39,6 @@ func (f *fragment) readLine(s *stream) (err error) {
 	return err
 }
 
-// parse returns the fragment's value.
 func (f *fragment) parse() (any, error) {
 	if err := f.rejectAnchors(); err != nil {
 		return nil, err

@@ -42,7 +42,7 @@ func (l *loader) reserve(size int64) error {
 	return nil
 }
 
-// measure returns the content of r with its size, or errTooLarge. The caller must call release when it has read the content.
+// measure returns the content of r with its size, or errTooLarge. The caller must call release after reading it.
 func measure(r io.Reader, limit int64) (content *io.SectionReader, release func(), err error) {
 	if file, ok := r.(*os.File); ok {
 		switch info, err := file.Stat(); {

@@ -37,7 +37,7 @@ type stream struct {
 	line int
 }
 
-// decode passes each object of a file to add. The file has any number of YAML or JSON documents, each an object or a list.
+// decode passes each object of a file to add. It has any number of YAML or JSON documents, each an object or a list.
 func decode(r io.Reader, add addFunc) error {
 	// PowerShell redirects output as UTF-16 with a byte order mark.
 	text := transform.NewReader(r, unicode.BOMOverride(transform.Nop))

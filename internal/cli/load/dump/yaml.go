@@ -17,8 +17,7 @@ var (
 // yamlReader splits one YAML document by indentation, because YAML libraries parse only whole documents. Each item of a
 // list in block style is parsed by itself. All other lines are parsed together at the end.
 //
-// A wrong split, which needs a quoted string or flow collection that is not indented, leaves that value unclosed and is
-// a syntax error.
+// A wrong split, which needs an unindented quoted string or flow collection, leaves it unclosed and is a syntax error.
 type yamlReader struct {
 	document *document
 
@@ -56,8 +55,7 @@ func readYAML(s *stream, d *document) error {
 	}
 }
 
-// endsBefore reports whether line belongs to the next document. Output that was appended with >> has no marker, and
-// repeats a key instead.
+// endsBefore reports whether line belongs to the next document. Output appended with >> has a repeated key, no marker.
 func (r *yamlReader) endsBefore(line []byte) bool {
 	if !isTopLevel(line) {
 		return false

@@ -36,8 +36,7 @@ func (c Connection) Connect() (client.WithWatch, string, error) {
 	config.QPS = -1
 	config.WarningHandler = rest.NoWarnings{}
 
-	// The user agent names the field manager. It would be the name of the program, and Flux removes every field that
-	// kubectl-ichor has set.
+	// The user agent names the field manager. It defaults to the binary's name, and Flux removes kubectl-ichor's fields.
 	config.UserAgent = "clusterctl-ichor"
 
 	namespace, _, err := c.ToRawKubeConfigLoader().Namespace()

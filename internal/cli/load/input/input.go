@@ -57,9 +57,10 @@ func (o *Options) Load(ctx context.Context) (*manifest.Set, error) {
 		return manifest.LoadLive(ctx, c, namespace, o.PrintNote)
 	}
 
-	files := manifest.Files{Names: o.Files, Recursive: o.Recursive, RecursiveFlag: "-R", Stdin: o.In, Note: o.PrintNote}
-	files.Kustomizations = o.Kustomizations
-	files.SkipForeign = !o.OnlyManifests
+	files := manifest.Files{
+		Names: o.Files, Kustomizations: o.Kustomizations, SkipForeign: !o.OnlyManifests,
+		Recursive: o.Recursive, RecursiveFlag: "-R", Stdin: o.In, Note: o.PrintNote,
+	}
 
 	set, err := manifest.Load(files, o.Namespace, admission.Embedded())
 	if err != nil {
@@ -191,7 +192,7 @@ func joinRefs(subjects []*inventory.Subject) string {
 	return strings.Join(xslices.Map(subjects, func(subject *inventory.Subject) string { return subject.Ref.String() }), ", ")
 }
 
-// PrintFindings writes the findings to the error stream, errors last, and returns console.ErrFindings when there are errors.
+// PrintFindings writes the findings to the error stream, errors last, and returns console.ErrFindings for any error.
 func (o *Options) PrintFindings(found *analysis.Findings) error {
 	for _, severity := range []analysis.Severity{analysis.SeverityWarning, analysis.SeverityError} {
 		for _, each := range found.All() {

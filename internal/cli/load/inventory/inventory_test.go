@@ -147,9 +147,12 @@ spec:
 		{machineconfig.KindMachine, "spec.taints", "spec.machineTemplate.spec.taints"},
 		{machineconfig.KindMachine, "metadata.labels", "spec.machineTemplate.metadata.labels"},
 	} {
-		ref, path := subject.Object(machineconfig.Source{Kind: tc.kind, Name: "cp-template", Path: tc.path})
-		g.Expect(ref.String()).To(Equal("TalosControlPlane default/cp"))
-		g.Expect(path).To(Equal(tc.want))
+		t.Run(tc.path, func(t *testing.T) {
+			g := NewWithT(t)
+			ref, path := subject.Object(machineconfig.Source{Kind: tc.kind, Name: "cp-template", Path: tc.path})
+			g.Expect(ref.String()).To(Equal("TalosControlPlane default/cp"))
+			g.Expect(path).To(Equal(tc.want))
+		})
 	}
 
 	_, err = inventory.NewRenderer(set).Render(subject, false)

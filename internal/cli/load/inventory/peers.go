@@ -44,9 +44,8 @@ func linkPeers(subjects []*Subject) {
 	}
 }
 
-// completeClusterStatus fills in what the status of a Cluster from a file would say about its size: the control plane's
-// replicas, and whether there is a worker. It writes only what is missing, because the web view shares a Cluster
-// between requests.
+// completeClusterStatus fills in the status of a Cluster from a file: the control plane's replicas, and whether there
+// is a worker. It writes only what is missing, because the web view shares a Cluster between requests.
 func (s *Subject) completeClusterStatus() {
 	if s.ControlPlane == nil {
 		return
@@ -75,7 +74,6 @@ func (s *Subject) IsTemplate() bool {
 	return s.Ref == s.owner && s.Ref.Kind != machineconfig.KindMachine
 }
 
-// membersOf returns the Machines of a cluster.
 func membersOf(set *manifest.Set, cluster *clusterv1.Cluster) []inputs.Member {
 	var members []inputs.Member
 

@@ -26,8 +26,7 @@ type missingReference struct {
 	digest string
 }
 
-// renderWithPlaceholders renders with the placeholders of missing objects, and omits the documents whose placeholders
-// Talos rejects.
+// renderWithPlaceholders uses placeholders for missing objects, and omits the documents in which Talos rejects them.
 func (r *Renderer) renderWithPlaceholders(render func(machineconfig.Input) (machineconfig.Config, error), input machineconfig.Input, refs []missingReference, result *Result) error {
 	var omitted []machineconfig.ObjectKey
 
@@ -140,10 +139,9 @@ func referencesTo(object machineconfig.ObjectKey, observed inputs.Observed) []mi
 	return refs
 }
 
-// failingReferences returns the references whose placeholders may have caused a warning or an error. If an error names
-// none, all are suspects.
+// failingReferences returns the references whose placeholders may have caused a finding, or all if an error names none.
 func failingReferences(filled []missingReference, warnings []string, err error) []missingReference {
-	suspects := slices.DeleteFunc(slices.Clone(filled), func(each missingReference) bool {
+	suspects := xslices.Filter(filled, func(each missingReference) bool {
 		failed := slices.ContainsFunc(machineconfig.Errors(err), func(fault *machineconfig.Error) bool {
 			return fault.Source.Kind == each.source.Kind && fault.Source.Name == each.source.Name && fault.Source.Path == each.source.Path
 		})
@@ -151,7 +149,7 @@ func failingReferences(filled []missingReference, warnings []string, err error) 
 			return strings.Contains(warning, " "+each.source.Name+" "+each.source.Path) && strings.Contains(warning, each.field)
 		})
 
-		return !failed && !warned
+		return failed || warned
 	})
 
 	if err != nil && len(suspects) == 0 {

@@ -38,8 +38,7 @@ type Renderer struct {
 	// they show neither which machines exist nor what those run, and the controller decides by both.
 	FirstInstall bool
 
-	// Placeholders keeps the documents that refer to a missing object, with a placeholder value if Talos accepts one. It
-	// needs AllowMissing.
+	// Placeholders keeps the documents that refer to a missing object, if Talos accepts a sample. It needs AllowMissing.
 	Placeholders bool
 
 	// counterpart is the other side of a comparison. It supplies the Secrets and ConfigMaps that only it has.
@@ -109,7 +108,7 @@ func NewPreviewRenderer(set *manifest.Set) *Renderer {
 	return r
 }
 
-// Pair makes two renderers share secrets bundles and referenced objects, so that placeholders do not show up as a difference.
+// Pair makes two renderers share secrets bundles and referenced objects, so that placeholders cause no difference.
 func (r *Renderer) Pair(other *Renderer) {
 	r.bundles = other.bundles
 	r.counterpart, other.counterpart = other.set, r.set

@@ -207,7 +207,7 @@ func origins(set *manifest.Set) []origin {
 	return all
 }
 
-// UsesTemplate reports whether an object refers to a TalosConfigTemplate, even if it has no host to create a machine on.
+// UsesTemplate reports whether an object refers to a TalosConfigTemplate, even without a host to create a machine on.
 func UsesTemplate(set *manifest.Set, template *bootstrapv1.TalosConfigTemplate) bool {
 	inClass := slices.ContainsFunc(set.ClusterClasses, func(class *clusterv1.ClusterClass) bool {
 		return topology.Uses(class, KindTalosConfigTemplate, template.Namespace, template.Name)
@@ -281,15 +281,14 @@ func templated(kind string, owner metav1.Object, clusterName string, template cl
 	}
 }
 
-// templateName names the machine that stands for an owner's Machines. Like theirs, the name is shortened to fit a hostname.
+// templateName names the machine that stands for an owner's Machines. Like theirs, it is shortened to fit a hostname.
 func templateName(owner string) string {
 	const suffix = "-template"
 
 	return owner[:min(len(owner), validation.DNS1123LabelMaxLength-len(suffix))] + suffix
 }
 
-// applyMachineDefaults adds what Cluster API sets on every machine: the cluster's label, those of the owner, and the
-// "v" of the version.
+// applyMachineDefaults adds what Cluster API does: the labels of the cluster and the owner, and the version's "v".
 func applyMachineDefaults(labels *map[string]string, spec *clusterv1.MachineSpec, clusterName string, more map[string]string) {
 	if *labels == nil {
 		*labels = map[string]string{}
@@ -361,8 +360,7 @@ func (o origin) subject(set *manifest.Set) (*Subject, *MissingError) {
 // optionally prefixed with the kind or namespace: "worker-1", "MachineDeployment/workers", "default/worker-1". A
 // generated name matches without its suffix too.
 func (s *Subject) Matches(name string) bool {
-	prefix, rest, ok := strings.Cut(name, "/")
-	if ok {
+	if prefix, rest, ok := strings.Cut(name, "/"); ok {
 		name = rest
 		if !strings.EqualFold(prefix, s.Ref.Kind) && prefix != s.Ref.Namespace {
 			return false
@@ -417,9 +415,8 @@ func inTemplate(path string) string {
 	return "spec.template." + path
 }
 
-// versionOf returns the Kubernetes version that a Machine is to run. That is the version of its TalosControlPlane if it
-// has none of its own, and for the control-plane Machines in the files of an adopted cluster, which are applied only
-// once.
+// versionOf returns the Kubernetes version that a Machine is to run. That is its TalosControlPlane's if it has none,
+// and for the control-plane Machines in the files of an adopted cluster, which are applied only once.
 func versionOf(set *manifest.Set, machine *clusterv1.Machine) string {
 	cluster := manifest.Find(set.Clusters, machine.Namespace, machine.Spec.ClusterName)
 	if cluster == nil {

@@ -60,7 +60,7 @@ func (b Builder) Build(directory string) ([]byte, error) {
 
 var errBuild = errors.New("it has an error, or needs a plugin or Helm, which are not run")
 
-// localFiles withholds each file that would make kustomize fetch another, because the library has no option against that.
+// localFiles withholds each file that would make kustomize fetch another, because the library cannot disable that.
 type localFiles struct {
 	filesys.FileSystem
 

@@ -21,8 +21,7 @@ var (
 	sopsConfigNames    = []string{".sops.yaml", ".sops.yml"}
 )
 
-// listing holds the files to read, the subdirectories that were not entered, the manifests with capitals in their
-// extension, and the rest.
+// listing holds the files to read, the skipped subdirectories, the manifests with uppercase extensions, and the rest.
 type listing struct{ files, skipped, misnamed, others []string }
 
 // expand resolves a file or directory name to a list of files.
@@ -131,7 +130,7 @@ func isToolConfig(file string) bool {
 	return kustomize.IsKustomization(name) || slices.Contains(sopsConfigNames, name)
 }
 
-// Others returns the kustomizations among the inputs, and the other files in their directories that are not read as manifests.
+// Others returns the kustomizations among the inputs, and the files in their directories that are no manifests.
 func (f Files) Others() (kustomizations, others []string) {
 	f.Note = nil
 

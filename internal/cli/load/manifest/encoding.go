@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// normalize converts file content to UTF-8 without a byte order mark and with line feeds, so that it can be split by lines.
+// normalize converts content to UTF-8 without a byte order mark and with line feeds, so that it can be split by lines.
 func normalize(data []byte) []byte {
 	// UTF-16 with an odd length is damaged, which the parser reports.
 	if decoded, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data); err == nil && len(data)%2 == 0 {
@@ -22,7 +22,8 @@ func normalize(data []byte) []byte {
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
 
-	if data = bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")); json.Valid(data) {
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	if json.Valid(data) {
 		return jsonAsYAML(data)
 	}
 

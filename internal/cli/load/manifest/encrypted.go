@@ -22,7 +22,7 @@ func (o *Object) hidesContent() bool {
 	return hasCiphertext(o.content) || (o.sealed && mayBeSecret)
 }
 
-// isEncrypted also checks the values, because the items of a List have no metadata of SOPS, and a tool may have dropped it.
+// isEncrypted also checks the values, because List items have no SOPS metadata, and a tool may have dropped it.
 func isEncrypted(content map[string]any) bool {
 	_, hasMetadata := content["sops"].(map[string]any)
 
@@ -42,7 +42,7 @@ func hasCiphertext(value any) bool {
 	}
 }
 
-// objects parses a file. If it is encrypted, it returns the decrypted objects, or else the encrypted ones with the cause.
+// objects parses a file. If it is encrypted, it returns the decrypted objects, or the encrypted ones with the cause.
 func (f file) objects(namespace string) ([]*Object, error) {
 	objects, err := f.parse(namespace)
 	if !slices.ContainsFunc(objects, (*Object).Encrypted) {
@@ -59,7 +59,8 @@ func (f file) objects(namespace string) ([]*Object, error) {
 		object.DecryptError = cause
 
 		// sops adds its metadata to every document of a file, and removes it when it decrypts.
-		if _, object.sealed = object.content["sops"].(map[string]any); object.sealed {
+		_, object.sealed = object.content["sops"].(map[string]any)
+		if object.sealed {
 			delete(object.content, "sops")
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/convert"
 )
 
@@ -81,14 +83,9 @@ type Files struct {
 // Read splits all files into documents, in the order given. For a directory, it reads the .yaml, .yml and .json files
 // in name order. Every error is an UnreadableError.
 func (f Files) Read() ([]Document, error) {
-	var documents []Document
-
 	built, buildErr := f.build()
 	files, err := f.read()
-
-	for _, each := range slices.Concat(built, files) {
-		documents = append(documents, Split(each.name, each.data)...)
-	}
+	documents := xslices.FlatMap(slices.Concat(built, files), func(each file) []Document { return Split(each.name, each.data) })
 
 	return documents, errors.Join(buildErr, err)
 }
@@ -272,7 +269,7 @@ func separator(line string) (string, bool) {
 	return "   " + rest, true
 }
 
-// splitJSON splits a chunk that starts with JSON objects into one chunk per object. Anything else is left for the YAML parser.
+// splitJSON splits a chunk that starts with JSON objects into one chunk per object. The rest is for the YAML parser.
 func splitJSON(c chunk) []chunk {
 	var parts []chunk
 
@@ -291,7 +288,7 @@ func splitJSON(c chunk) []chunk {
 
 		end := int(decoder.InputOffset())
 		parts = append(parts, chunk{c.line + strings.Count(rest[:end-len(value)], "\n"), []string{string(jsonAsYAML(value))}, c.commented})
-		c.line = c.line + strings.Count(rest[:end], "\n")
+		c.line += strings.Count(rest[:end], "\n")
 		rest = rest[end:]
 	}
 }

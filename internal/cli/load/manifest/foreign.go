@@ -16,18 +16,17 @@ import (
 // ownGroup matches the apiVersion of an object of Cluster API or Ichor.
 var ownGroup = regexp.MustCompile(`(cluster\.x-k8s\.io|ichor\.maesh\.dev)/v\d`)
 
-// isForeign reports whether a file that does not parse belongs to another tool, such as Helm values. One that the user
-// has named never does.
+// isForeign reports whether an unparsable file that the user has not named is another tool's, such as Helm values.
 func (f Files) isForeign(input file) bool {
 	return f.SkipForeign && !slices.Contains(f.Names, input.name) && !slices.ContainsFunc(Split(input.name, input.data), Document.resemblesManifest)
 }
 
-// resemblesManifest is also true for a manifest with a mistake, and false for a template that defines no part of a cluster.
+// resemblesManifest is also true for a faulty manifest, and false for a template that defines no part of a cluster.
 func (d Document) resemblesManifest() bool {
 	var content any
 
-	invalid := yamlsyntax.CheckAliases(d.Data) != nil || sigsyaml.Unmarshal(d.Data, &content) != nil
-	if isTemplate := bytes.Contains(d.Data, []byte("{{")); invalid {
+	isTemplate := bytes.Contains(d.Data, []byte("{{"))
+	if yamlsyntax.CheckAliases(d.Data) != nil || sigsyaml.Unmarshal(d.Data, &content) != nil {
 		return ownGroup.Match(d.Data) || (!isTemplate && bytes.Contains(d.Data, []byte("apiVersion")))
 	}
 
@@ -38,13 +37,15 @@ func (d Document) resemblesManifest() bool {
 	return resemblesObject(content)
 }
 
-// resemblesObject needs two signs, because a chart has an apiVersion, its values may have a kind, and a Talos document has both.
+// resemblesObject needs two signs: a chart has an apiVersion, its values may have a kind, and a Talos document both.
 func resemblesObject(content any) bool {
 	fields, _ := content.(map[string]any)
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return fields[name] != nil })
 	}
 
-	return (has("apiVersion", "kind") && has("metadata", "spec", "items")) || (has("metadata") && has("spec", "data", "stringData")) ||
-		ownGroup.MatchString(fmt.Sprint(fields["apiVersion"]))
+	isObject := has("apiVersion", "kind") && has("metadata", "spec", "items")
+	lacksType := has("metadata") && has("spec", "data", "stringData")
+
+	return isObject || lacksType || ownGroup.MatchString(fmt.Sprint(fields["apiVersion"]))
 }

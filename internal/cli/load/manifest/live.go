@@ -31,7 +31,7 @@ var liveKinds = []struct {
 	{corev1.SchemeGroupVersion, []string{"Secret", "ConfigMap"}},
 }
 
-// LoadLive reads a namespace of a management cluster. If Secrets may not be listed, it calls note and treats them as absent.
+// LoadLive reads a management cluster's namespace. If it may not list Secrets, it calls note and treats them as absent.
 func LoadLive(ctx context.Context, c client.Reader, namespace string, note func(message string)) (*Set, error) {
 	set := &Set{Live: true, generations: map[Ref]int64{}}
 

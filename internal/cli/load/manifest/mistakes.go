@@ -12,7 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/suggest"
 )
 
-// This file finds the mistakes that would make a part of a cluster look like another provider's, and so leave it unchecked.
+// This file finds the mistakes that make a part of a cluster look like another provider's, and so leave it unchecked.
 
 var referenceFields = []string{
 	"spec.controlPlaneRef", "spec.infrastructureRef", "spec.bootstrap.configRef", "spec.template.spec.infrastructureRef", "spec.template.spec.bootstrap.configRef",

@@ -143,8 +143,7 @@ func (d Document) decode() (*yaml.Node, []byte, error) {
 	return node, data, nil
 }
 
-// decodeUnpadded has the result of decode. Scanning the padding of each document takes quadratic time, and only an
-// error needs it.
+// decodeUnpadded is decode without scanning the padding, which takes quadratic time and matters only for an error.
 func (d Document) decodeUnpadded() (*yaml.Node, []byte, error) {
 	padding := d.Line - 1
 

@@ -66,7 +66,7 @@ func (s *Set) resolve(rules *admission.Rules) error {
 	return nil
 }
 
-// expand adds the objects of a topology, unless the input is a dump that already has them. They are located at spec.topology.
+// expand adds the objects of a topology, unless the input is a dump that has them. They are located at spec.topology.
 func (s *Set) expand(cluster *clusterv1.Cluster, rules *admission.Rules) (Resolution, error) {
 	controlPlane := cluster.Spec.ControlPlaneRef
 	if !cluster.Spec.Topology.IsDefined() || s.Referenced(controlPlane.GroupKind(), cluster.Namespace, controlPlane.Name) != nil {
@@ -134,7 +134,7 @@ func (s *Set) templatesIn(namespace string) topology.Lookup {
 	}
 }
 
-// inheritEndpoint copies the endpoint of the infrastructure cluster to a Cluster that has none. It returns the source, or nil.
+// inheritEndpoint copies the infrastructure cluster's endpoint to a Cluster without one. It returns the source, or nil.
 func (s *Set) inheritEndpoint(cluster *clusterv1.Cluster) *Object {
 	ref := cluster.Spec.InfrastructureRef
 

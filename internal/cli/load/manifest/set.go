@@ -104,15 +104,14 @@ func (s *Set) Locate(ref Ref, path string) *Location {
 	return nil
 }
 
-// ClusterConfigOf returns the TalosClusterConfig of a Cluster, or nil. It ignores a selection error, which rendering reports.
+// ClusterConfigOf returns a Cluster's TalosClusterConfig, or nil. Rendering reports a selection error.
 func (s *Set) ClusterConfigOf(cluster *clusterv1.Cluster) *bootstrapv1.TalosClusterConfig {
 	config, _ := machineconfig.SelectClusterConfig(cluster, In(s.TalosClusterConfigs, cluster.Namespace))
 
 	return config
 }
 
-// Ciphertext returns a digest of the encrypted objects that may be the referenced one, because they have its name or an
-// encrypted name.
+// Ciphertext returns a digest of the encrypted objects that have the referenced name or an encrypted one.
 func (s *Set) Ciphertext(ref Ref) string {
 	digest := sha256.New()
 

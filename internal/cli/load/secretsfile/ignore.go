@@ -15,8 +15,7 @@ import (
 
 var specialToGit = regexp.MustCompile(`[\\*?[ ]`)
 
-// setIgnored adds a file to the .gitignore beside it, or removes it. It does not look for a repository, which may be
-// created later.
+// setIgnored adds a file to the .gitignore beside it, or removes it, even if the repository does not exist yet.
 func setIgnored(name string, ignored bool) error {
 	list := filepath.Join(filepath.Dir(name), ".gitignore")
 	pattern := "/" + specialToGit.ReplaceAllString(filepath.Base(name), `\$0`)

@@ -16,8 +16,7 @@ import (
 // exitNoKey is the exit status of sops when none of the user's keys fits.
 const exitNoKey = 128
 
-// plaintexts holds the result for each ciphertext. Some commands load their input repeatedly, and a key may need a
-// touch or a passphrase.
+// plaintexts caches results by ciphertext: commands reload their input, and a key may need a touch or a passphrase.
 var plaintexts sync.Map
 
 // IsCiphertext reports whether sops has encrypted a value.

@@ -38,8 +38,7 @@ func (e *expansion) blueprint() *scope.ClusterBlueprint {
 	return blueprint
 }
 
-// template returns a placeholder for a missing template. Its spec holds the name, so that another reference counts as
-// other content.
+// template returns a placeholder for a missing template. Its spec holds the name, so that another name is a change.
 func (e *expansion) template(ref clusterv1.ClusterClassTemplateReference) *unstructured.Unstructured {
 	if found := e.lookup(ref); found != nil {
 		return found

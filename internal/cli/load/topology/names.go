@@ -22,7 +22,7 @@ import (
 // SampleSuffix stands for the random part of a generated name.
 const SampleSuffix = "xxxxx"
 
-// nameWithSamples removes the randomness from a class's naming templates, so that two sets of files yield the same names.
+// nameWithSamples removes randomness from a class's naming templates, so that two sets of files yield the same names.
 func nameWithSamples(class *clusterv1.ClusterClass) {
 	replace := func(template *string, defaultInfix string) {
 		*template = cmp.Or(*template, "{{ .cluster.name }}"+defaultInfix+"-{{ .random }}")
@@ -65,8 +65,7 @@ func (n *naming) add(object client.Object, group string) {
 	}
 }
 
-// addTemplates names a group's templates after their specs, because Cluster API creates a new template exactly if the
-// spec changes.
+// addTemplates names a group's templates after their specs, because Cluster API creates one exactly for each new spec.
 func (n *naming) addTemplates(group string, templates ...*unstructured.Unstructured) {
 	// A patch can copy the random names into a spec.
 	pairs := slices.Clone(n.pairs)

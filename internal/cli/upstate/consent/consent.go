@@ -118,8 +118,7 @@ func (s Set) AddVolume(host *infrastructurev1.TalosHost, placement string) {
 	s.Add(Claims, fmt.Sprintf("%s (%s): %s", host.Name, host.Spec.Address, placement))
 }
 
-// AddDeletion adds the deletion of a Machine, and the reset that follows. host may be nil. teardown is true if the
-// Cluster is deleted too.
+// AddDeletion adds a Machine's deletion and the reset of its host, which may be nil. teardown deletes the Cluster too.
 func (s Set) AddDeletion(m *clusterv1.Machine, host *infrastructurev1.TalosHost, teardown bool) {
 	if m.DeletionTimestamp.IsZero() {
 		s.Add(Deletes, describeMachine(m))

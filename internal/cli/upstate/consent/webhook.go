@@ -32,14 +32,13 @@ import (
 
 const path = "/consent"
 
-// timeoutSeconds is the longest that the API server allows. Announcer may have to wait for a cluster that does not respond.
+// timeoutSeconds is the longest that the API server allows. Announcer may have to wait for an unresponsive cluster.
 const timeoutSeconds = 30
 
 // Announcer receives each record that the guard admits, before it is stored. An error rejects the write.
 type Announcer func(ctx context.Context, key string, content []byte) error
 
-// Serve enforces the guard in a management cluster until ctx is done. The API server rejects the same writes while
-// nothing serves it.
+// Serve enforces the guard in a management cluster until ctx is done. Afterwards, the API server rejects those writes.
 func (g *Guard) Serve(ctx context.Context, cluster *management.Cluster, scheme *runtime.Scheme, announce Announcer) error {
 	address, err := cluster.NewWebhookServer()
 	if err != nil {
@@ -92,8 +91,7 @@ func (g *Guard) handler(decoder runtime.Decoder, announce Announcer) admission.H
 	}
 }
 
-// changesRecord reports whether a write deletes an object, or changes the annotations or the data that hold a
-// controller's records.
+// changesRecord reports whether a write deletes an object, or changes annotations or data with a controller's records.
 func changesRecord(before, after runtime.Object) bool {
 	old := before.(client.Object)
 

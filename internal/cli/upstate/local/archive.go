@@ -21,8 +21,7 @@ type Archive struct {
 	Objects Objects
 }
 
-// Encode returns a tar file in Zstandard, whose window spans the configs of many nodes. It has state.json, and a file
-// for each object.
+// Encode returns a tar of state.json and a file for each object, in Zstandard, whose window spans many nodes' configs.
 func (a *Archive) Encode() ([]byte, error) {
 	record, err := json.Marshal(a.Record)
 	if err != nil {

@@ -16,8 +16,7 @@ import (
 // ComponentsDirectory is next to the CLI's executable.
 const ComponentsDirectory = "ichor-components"
 
-// provider names a manager, and its manifest in ComponentsDirectory. The CLI's own executable runs Ichor's managers
-// under these names.
+// provider names a manager and its manifest in ComponentsDirectory. The CLI runs Ichor's managers under these names.
 type provider struct{ manager, manifest string }
 
 var (

@@ -18,7 +18,7 @@ const (
 	leastFreeSpace = 150 << 20
 )
 
-// RotateLogs moves the content of each large log to NAME.log.1. The processes append, so they continue at the start of the file.
+// RotateLogs moves the content of each large log to NAME.log.1. The processes append, so they continue at its start.
 func (s *State) RotateLogs() {
 	entries, _ := os.ReadDir(s.Path(LogDirectory))
 

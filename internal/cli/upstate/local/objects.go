@@ -99,8 +99,7 @@ func (s *State) Replace(a *Archive) error {
 	return s.Save()
 }
 
-// pendingImport returns the objects that must be put into an empty etcd, and empties it. It returns none unless Replace
-// was called.
+// pendingImport empties etcd and returns the objects to put into it, but only if Replace was called.
 func (s *State) pendingImport() (Objects, error) {
 	content, err := os.ReadFile(s.Path(importFile))
 	if errors.Is(err, fs.ErrNotExist) {

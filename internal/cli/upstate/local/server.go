@@ -60,8 +60,7 @@ type Server struct {
 	managers      []*process.Process
 }
 
-// Start starts etcd and the API server of a locked State, and no controller. namespace is the Cluster's, and port 0
-// selects a free one.
+// Start starts only etcd and the API server of a locked State. namespace is the Cluster's. Port 0 selects a free one.
 func Start(ctx context.Context, state *State, components Components, namespace string, port int) (*Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

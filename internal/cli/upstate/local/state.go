@@ -46,8 +46,7 @@ type Record struct {
 	// Version is that of the last Ichor that used the state.
 	Version string `json:"version,omitempty"`
 
-	// Created is set once the Cluster exists, and before any TalosHost does. If the Cluster is missing later, it was moved
-	// or deleted.
+	// Created is set after the Cluster is stored and before any TalosHost. If it is missing then, it was moved or deleted.
 	Created bool `json:"created,omitempty"`
 
 	// Starting is true from then until a run has found the system pods of the new cluster available.
@@ -186,8 +185,7 @@ func (s *State) Settle() error {
 // IsSettled reports whether that still holds. Another version of Ichor may have work of its own.
 func (s *State) IsSettled() bool { return s.Settled != "" && s.Settled == s.version }
 
-// isNewerRelease compares minor versions. Patch releases add no fields, and builds between releases have no meaningful
-// patch version.
+// isNewerRelease ignores patch versions, which add no fields, and mean nothing in builds between releases.
 func isNewerRelease(stored, own string) bool {
 	storedVersion, storedErr := semver.Parse(strings.TrimPrefix(stored, "v"))
 	ownVersion, ownErr := semver.Parse(strings.TrimPrefix(own, "v"))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package share keeps an encrypted copy of up's state in the workload cluster, so that computers can take turns with it.
+// Package share keeps an encrypted copy of up's state in the workload cluster, so that computers take turns with it.
 //
 // The copy and the record of its holder are one Secret. A run replaces it only by compare-and-swap, and only if it
 // knows the version that it replaces. It does that every few seconds, and before each record with which a controller

@@ -78,9 +78,8 @@ type announcement struct {
 	replaced []byte
 }
 
-// Hold begins a run that may change the state. It writes the copy, and keeps doing so until Release. If another holder
-// appears, it calls lose. An UnreachableError leaves the run active, so the caller decides whether it may continue
-// alone.
+// Hold begins a run that may change the state, and keeps writing the copy until Release. If another holder appears, it
+// calls lose. An UnreachableError leaves the run active, so the caller decides whether it may continue alone.
 func (s *Session) Hold(ctx context.Context, export func(context.Context) (local.Objects, error), lose func(error)) error {
 	s.export = export
 	s.lose = lose
@@ -273,7 +272,7 @@ func (s *Session) write(ctx context.Context, active bool) error {
 	return s.store(ctx, c, held, active)
 }
 
-// store writes the next version. It saves its ID first, so that this directory recognizes the write if the reply is lost.
+// store writes the next version. It saves its ID first, so this directory recognizes the write if the reply is lost.
 func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Holding, active bool) error {
 	s.attempt = cmp.Or(s.attempt, rand.Text())
 	s.position.Pending = s.attempt
@@ -338,7 +337,7 @@ func (s *Session) admit(held *workload.Holding, self holder.Manager) error {
 	return nil
 }
 
-// takesOver is false once a take-over has succeeded, and never discards a newer state that this computer could continue from.
+// takesOver is false once a take-over has succeeded, and never discards a newer state that this computer could resume.
 func (s *Session) takesOver(held *workload.Holding, self holder.Manager) bool {
 	unreadable := s.found != nil && !s.HasCopy() && held.Run.Version == s.found.Run.Version
 
@@ -391,7 +390,7 @@ func (s *Session) announced(stored local.Objects) local.Objects {
 	return pending
 }
 
-// seal returns no copy of a state without a Cluster, or of one that does not fit. The record then keeps other computers out.
+// seal returns no copy of a state without a Cluster, or of one too large. The record then keeps other computers out.
 func (s *Session) seal(archive *local.Archive) ([]byte, error) {
 	encoded, err := archive.Encode()
 	if err != nil || s.gone {

@@ -15,7 +15,7 @@ import (
 
 const positionFile = "copy.json"
 
-// position is how a state directory relates to the cluster's copy. It is the zero value for a state that has never been shared.
+// position is how a state directory relates to the cluster's copy. It is zero for a state that was never shared.
 type position struct {
 	// Manager is the ID of the holder, and Version that of the last copy that this directory has read or written.
 	Manager string         `json:"manager,omitempty"`
@@ -30,11 +30,10 @@ type position struct {
 	// Ahead is true while this directory may have changes that the copy lacks.
 	Ahead bool `json:"ahead,omitempty"`
 
-	// Prevails is true if those changes include installing or resetting a host. No copy can describe the cluster then,
-	// however new it is.
+	// Prevails is true if those changes install or reset a host. No copy, however new, can describe the cluster then.
 	Prevails bool `json:"prevails,omitempty"`
 
-	// Ended identifies the holder from which this state took over. The restore of an etcd snapshot can bring that record back.
+	// Ended identifies the holder from which this state took over. An etcd restore can bring that record back.
 	Ended string `json:"ended,omitempty"`
 }
 

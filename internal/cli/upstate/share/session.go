@@ -64,7 +64,7 @@ type Session struct {
 	key      *statekey.Key
 	position position
 
-	// access reaches all API servers. It differs from the key's CA during a rotation, and if the key is older than the last one.
+	// access reaches all API servers. It differs from the key's CA during a rotation, or if the key predates the last one.
 	access statekey.CA
 
 	// found is what the cluster had before this command wrote to it. It is nil if that is unknown.
@@ -240,15 +240,14 @@ func (s *Session) checkOtherRun(ctx context.Context, writes bool) error {
 	return nil
 }
 
-// deletedElsewhere reports whether another computer that shared this state has deleted the Cluster. Its last write
-// removes the copy.
+// deletedElsewhere reports whether another computer with this state has deleted the Cluster, and so removed the copy.
 func (s *Session) deletedElsewhere() bool {
 	deleted := s.found != nil && s.found.Released && len(s.found.State) == 0
 
 	return deleted && s.found.ID == s.position.Manager && !s.position.covers(s.found.Record)
 }
 
-// awaitTurn returns an error if the run on another computer is active. Comparing clocks could not tell that from a killed run.
+// awaitTurn returns an error if the run on another computer is active. Clocks could not tell that from a killed run.
 func (s *Session) awaitTurn(ctx context.Context) error {
 	last := s.found.Record
 	s.notef("The run of %s has not ended. Waiting up to %s to see whether it is still active", last.Name, silence)
@@ -296,7 +295,7 @@ func (s *Session) pull() error {
 	return s.position.save(s.State)
 }
 
-// Current returns the state's objects and a client for the workload cluster, if the cluster's copy is known to equal the state.
+// Current returns the state's objects and a client for the workload cluster, if its copy is known to equal the state.
 func (s *Session) Current() (objects local.Objects, cluster client.Client, known bool) {
 	if !s.HasCopy() || s.found.Run.Active || s.position.Ahead || !s.position.isAt(s.found.Record) {
 		return nil, nil, false

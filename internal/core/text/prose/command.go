@@ -11,7 +11,7 @@ import (
 // Command quotes a command of the CLI for a message. Pass that through ForCluster or WithFlags before a user sees it.
 func Command(words ...string) string { return "'clusterctl ichor " + ShellWords(words...) + "'" }
 
-// Talosctl quotes a command for one node. Without the address, it would reach the default nodes of the user's talosconfig.
+// Talosctl quotes a command for one node. Without the address, it would reach the talosconfig's default nodes.
 func Talosctl(address string, words ...string) string {
 	return "'talosctl " + ShellWords(words...) + " " + ShellWords("--nodes", address) + "'"
 }
@@ -23,7 +23,7 @@ var (
 	kubectlCommand  = regexp.MustCompile(`(: |; |&& )kubectl `)
 )
 
-// ForCluster makes each Command in a message name its namespace, and its Cluster if that is known. Repeating it changes nothing.
+// ForCluster makes each Command in a message name its namespace, and its Cluster if that is known. It is idempotent.
 func ForCluster(message, namespace, cluster string) string {
 	var flags []string
 

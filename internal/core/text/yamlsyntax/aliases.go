@@ -69,12 +69,12 @@ func (b *AliasBudget) Spend(text []byte) (err error) {
 	return ErrAliasesTooLarge
 }
 
-// hasAmbiguousAnchor finds an anchor such as &a?b, which the parser of Kubernetes reads as the anchor a of the value ?b.
+// hasAmbiguousAnchor finds an anchor such as &a?b, which Kubernetes' parser reads as the anchor a of the value ?b.
 func hasAmbiguousAnchor(node *yaml.Node) bool {
 	return strings.Contains(node.Anchor, "?") || slices.ContainsFunc(node.Content, hasAmbiguousAnchor)
 }
 
-// mayHaveAlias reports whether a * and a & are followed by the same character. Most scripts and manifests then need no parsing.
+// mayHaveAlias reports whether a * and a & are followed by the same character. Most files then need no parsing.
 func mayHaveAlias(text []byte) bool {
 	var startsAnchor [256]bool
 

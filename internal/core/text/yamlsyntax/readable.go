@@ -120,8 +120,7 @@ var (
 	indentedStart = regexp.MustCompile(`^\n*[ \t]`)
 )
 
-// Dump encodes a document without folding its lines, and keeps a block with trailing spaces a block. With compact,
-// lists are not indented.
+// Dump encodes a document without folding lines, and keeps blocks with trailing spaces. compact does not indent lists.
 func Dump(root *yaml.Node, compact bool) ([]byte, error) {
 	space := hiddenSpace
 	if contains(root, hiddenSpace) {

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-containerregistry/pkg/authn"
 	"github.com/google/go-containerregistry/pkg/name"
-	"github.com/google/go-containerregistry/pkg/v1"
+	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
@@ -26,8 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/tools/release"
 )
 
-// WriteImages writes a multi-platform OCI layout for each manager. With push, it also uploads them, using Docker's or
-// Podman's credentials.
+// WriteImages writes a multi-platform OCI layout for each manager. push uploads them with Docker's or Podman's login.
 func WriteImages(ctx context.Context, binaries string, o release.Options, push bool) error {
 	if push && o.Registry == "" {
 		return errors.New("no registry to push to: set REGISTRY, for example to registry.example.com/ichor")

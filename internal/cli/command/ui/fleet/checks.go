@@ -26,7 +26,7 @@ type Checks struct{ Reboot, Delete Check }
 // Check has the verdict of the systems that can hold a disruption, and that of those that only warn.
 type Check struct{ Enforced, Advisory storage.Verdict }
 
-// Doubted are the nodes that the plan reports as unknown or unhealthy. A storage system may take a minute to notice a dead node.
+// Doubted are the nodes that the plan reports as unknown or unhealthy. Storage may take a minute to notice a dead node.
 type Doubted []string
 
 // Evaluate returns the verdict of a check, or an unknown one if the check would pass only with the doubted nodes.

@@ -76,7 +76,9 @@ func getAll[S any, T interface {
 			return object, nil
 		})
 
-		if *notices = append(*notices, reading.Notices...); reading.Value != nil {
+		*notices = append(*notices, reading.Notices...)
+
+		if reading.Value != nil {
 			objects = append(objects, reading.Value)
 		}
 	}

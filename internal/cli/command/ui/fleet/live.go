@@ -60,12 +60,11 @@ type Live struct {
 	mu      sync.Mutex
 	objects *Objects
 
-	// version is the sum of the mirrors' versions from which objects was built.
+	// versions are those of the mirrors from which objects was built.
 	versions map[string]string
 }
 
-// Watch starts to watch a namespace, or all if it is empty, until ctx is done. It watches no Secrets: it gets those
-// that a page needs.
+// Watch watches a namespace, or all if it is empty, until ctx is done. It gets Secrets only when a page needs them.
 func Watch(ctx context.Context, c client.WithWatch, namespace string) *Live {
 	l := &Live{
 		client: c, mirrors: map[string]*mirror{}, longhorn: longhornapi.NewCache(idleTimeout), nodes: talos.NewPool(talos.Options{}),

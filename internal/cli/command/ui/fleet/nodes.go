@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -68,11 +69,9 @@ func etcdOf(nodes map[string]talos.Node, nodeName func(machine string) string) E
 		}
 	}
 
-	for _, member := range newest.Members {
-		result.Members = append(result.Members, EtcdMember{
-			ID: member.ID, Name: member.Name, Leader: member.ID == newest.Leader, Learner: member.Learner, Problem: "No Machine reports this member",
-		})
-	}
+	result.Members = xslices.Map(newest.Members, func(member etcd.Member) EtcdMember {
+		return EtcdMember{ID: member.ID, Name: member.Name, Leader: member.ID == newest.Leader, Learner: member.Learner, Problem: "No Machine reports this member"}
+	})
 
 	for _, machine := range machines {
 		view := nodes[machine].Etcd
@@ -90,10 +89,7 @@ func etcdOf(nodes map[string]talos.Node, nodeName func(machine string) string) E
 		result.Members[i].Problem = view.Problem
 	}
 
-	for _, alarm := range newest.Alarms {
-		result.Alarms = append(result.Alarms, alarm.Of()+": "+alarm.Type)
-	}
-
+	result.Alarms = xslices.Map(newest.Alarms, func(alarm etcd.Alarm) string { return alarm.Of() + ": " + alarm.Type })
 	slices.SortFunc(result.Members, func(a, b EtcdMember) int { return cmp.Or(cmp.Compare(a.Machine, b.Machine), cmp.Compare(a.ID, b.ID)) })
 
 	return result

@@ -89,7 +89,7 @@ type poll[T any] struct {
 	running chan struct{}
 }
 
-// get starts a read if the value is due. It waits for the read, until ctx is done, only if it has nothing recent to return.
+// get starts a read if the value is due. It waits for that, until ctx is done, only if it has nothing recent to return.
 func (p *poll[T]) get(ctx context.Context, read func(context.Context) (T, error)) Reading[T] {
 	if running, overdue := p.start(read); overdue {
 		select {
@@ -139,7 +139,10 @@ func (p *poll[T]) refresh(read func(context.Context) (T, error)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if p.err, p.checked = err, time.Now(); err == nil {
+	p.err = err
+	p.checked = time.Now()
+
+	if err == nil {
 		p.value = value
 		p.read = p.checked
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/labels"
@@ -93,12 +94,7 @@ func (s Snapshot) Staleness(ctx context.Context, leader string) Reading[string] 
 
 // Notices returns why objects of the kinds are missing or stale.
 func (s Snapshot) Notices(kinds ...string) []Notice {
-	notices := slices.Clone(s.notices[""])
-	for _, kind := range kinds {
-		notices = append(notices, s.notices[kind]...)
-	}
-
-	return notices
+	return slices.Concat(s.notices[""], xslices.FlatMap(kinds, func(kind string) []Notice { return s.notices[kind] }))
 }
 
 // ControlPlane returns the TalosControlPlane of a Cluster, or nil.
@@ -108,8 +104,8 @@ func (o *Objects) ControlPlane(cluster *clusterv1.Cluster) *controlplanev1.Talos
 
 // MachinesOf returns the Machines of a Cluster.
 func (o *Objects) MachinesOf(cluster *clusterv1.Cluster) []*clusterv1.Machine {
-	return slices.DeleteFunc(slices.Clone(o.Machines), func(machine *clusterv1.Machine) bool {
-		return machine.Spec.ClusterName != cluster.Name || machine.Namespace != cluster.Namespace
+	return xslices.Filter(o.Machines, func(machine *clusterv1.Machine) bool {
+		return machine.Spec.ClusterName == cluster.Name && machine.Namespace == cluster.Namespace
 	})
 }
 
@@ -158,7 +154,7 @@ func (o *Objects) List(_ context.Context, into client.ObjectList, options ...cli
 	return nil
 }
 
-// SubjectsOf returns the machines of a Cluster. It omits the template of a pool that has Machines, because they represent it.
+// SubjectsOf returns a Cluster's machines. It omits the template of a pool with Machines, because they represent it.
 func SubjectsOf(all []*inventory.Subject, cluster *clusterv1.Cluster) []*inventory.Subject {
 	subjects := slices.DeleteFunc(slices.Clone(all), func(subject *inventory.Subject) bool { return subject.Cluster != cluster })
 	populated := map[string]bool{}

@@ -37,7 +37,7 @@ const (
 	staleAfter        = heartbeatInterval + grace
 )
 
-// heartbeat records when the API server last responded. A watch cannot tell a server that hangs from one without changes.
+// heartbeat records when the API server last responded. A watch cannot tell a hanging server from one without changes.
 type heartbeat struct{ last atomic.Pointer[time.Time] }
 
 func startHeartbeat(ctx context.Context, c client.Reader, namespace string) *heartbeat {
@@ -177,7 +177,9 @@ func (m *mirror) status() (version string, notices []Notice) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	switch what, asOf := flect.Pluralize(m.kind), m.lastCurrent(); {
+	what := flect.Pluralize(m.kind)
+
+	switch asOf := m.lastCurrent(); {
 	case m.err != nil:
 		notices = []Notice{failure(what, m.err, asOf)}
 	case asOf.IsZero():

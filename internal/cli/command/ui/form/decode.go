@@ -68,8 +68,7 @@ func (in *input) items() []*input {
 	})
 }
 
-// Decode reads the values of the form for an object's schema. Empty inputs are unset. It checks only types: the
-// schema's rules remain.
+// Decode reads the form's values for an object's schema. Empty inputs are unset. It checks types, but no other rules.
 func Decode(schema *apiextensions.JSONSchemaProps, values map[string][]string) *Submission {
 	root := &input{name: Root}
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apiextensions-apiserver/pkg/apis/apiextensions"
 	"k8s.io/utils/ptr"
 )
@@ -56,7 +57,7 @@ type Field struct {
 	Fields     []Field
 	MayBeEmpty bool
 
-	// Item is the template for the items of a List or the values of a Map. Its names contain Marker in place of the item's number.
+	// Item is the template for a List's items or a Map's values. Its names contain Marker in place of the item's number.
 	Item   *Field
 	Marker string
 }
@@ -102,8 +103,11 @@ func fieldsOf(schema *apiextensions.JSONSchemaProps, name string, depth int) []F
 		}
 	}
 
+	// The rank is the position of the first criterion that a field meets.
 	rank := func(field Field) int {
-		return slices.Index([]bool{field.Label == "name", field.Required, field.Item == nil && field.Control != Object, true}, true)
+		isSingle := field.Item == nil && field.Control != Object
+
+		return slices.Index([]bool{field.Label == "name", field.Required, isSingle, true}, true)
 	}
 
 	slices.SortStableFunc(fields, func(a, b Field) int { return cmp.Compare(rank(a), rank(b)) })
@@ -144,13 +148,7 @@ func optionsOf(schema *apiextensions.JSONSchemaProps) []string {
 		return []string{"true", "false"}
 	}
 
-	var options []string
+	options := xslices.Map(schema.Enum, func(value apiextensions.JSON) string { return fmt.Sprint(value) })
 
-	for _, value := range schema.Enum {
-		if option := fmt.Sprint(value); option != "" {
-			options = append(options, option)
-		}
-	}
-
-	return options
+	return xslices.Filter(options, func(option string) bool { return option != "" })
 }

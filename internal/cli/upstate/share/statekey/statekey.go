@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package statekey defines the Secret with which any computer can read the copy of up's state: a Kubernetes CA to reach
-// the cluster, and the key of the copy. init and adopt write it to the secrets file. A rotation of the Kubernetes CA
-// replaces both.
+// Package statekey defines the Secret with which any computer reads the copy of up's state: a Kubernetes CA to reach
+// the cluster, and the copy's key. init and adopt write it to the secrets file. Rotating that CA replaces both.
 package statekey
 
 import (
