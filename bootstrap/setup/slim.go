@@ -57,7 +57,7 @@ func (s slimmer) machine(in any) (any, error) {
 	s.reference(&spec.InfrastructureRef, machine.Name)
 
 	if name := spec.Bootstrap.DataSecretName; name != nil && *name == machine.Name {
-		*name = machine.Name
+		*name = machine.Name // equal, but now shares its memory
 	}
 
 	// Control-plane addresses are the endpoints of the talosconfig.
@@ -95,10 +95,11 @@ func (s slimmer) talosConfig(in any) (any, error) {
 	status.Inputs = slices.Clone(status.Inputs)
 	for i := range status.Inputs {
 		input := &status.Inputs[i]
-		input.Kind, input.Layer = s.Text(input.Kind), s.Text(input.Layer)
+		input.Kind = s.Text(input.Kind)
+		input.Layer = s.Text(input.Layer)
 
 		if input.Name == config.Name {
-			input.Name = config.Name
+			input.Name = config.Name // equal, but now shares its memory
 		} else {
 			input.Name = s.Text(input.Name)
 		}
@@ -107,7 +108,8 @@ func (s slimmer) talosConfig(in any) (any, error) {
 	status.Conditions = slices.Clone(status.Conditions)
 	for i := range status.Conditions {
 		condition := &status.Conditions[i]
-		condition.Type, condition.Reason = s.Text(condition.Type), s.Text(condition.Reason)
+		condition.Type = s.Text(condition.Type)
+		condition.Reason = s.Text(condition.Reason)
 		condition.Status = metav1.ConditionStatus(s.Text(string(condition.Status)))
 	}
 

@@ -21,8 +21,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 )
 
-// CanUpdateMachine returns patches if the changes can be made in place. Cluster API replaces the Machine if they do not
-// cover everything.
+// CanUpdateMachine returns patches for in-place changes. Cluster API replaces the Machine if they miss a change.
 func (e *Extension) CanUpdateMachine(ctx context.Context, request *hooksv1.CanUpdateMachineRequest, response *hooksv1.CanUpdateMachineResponse) {
 	var current, desired bootstrapv1.TalosConfig
 

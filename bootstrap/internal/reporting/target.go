@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/siderolabs/gen/xslices"
+
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
@@ -19,11 +21,7 @@ func NoCluster(target bootstrapv1.ClusterTargeting, namespace string, clusters [
 		return fmt.Sprintf("spec.clusterSelector selects none of the %d Clusters in namespace %s", len(clusters), namespace)
 	}
 
-	names := make([]string, len(clusters))
-	for i := range clusters {
-		names[i] = clusters[i].Name
-	}
-
+	names := xslices.Map(clusters, func(cluster clusterv1.Cluster) string { return cluster.Name })
 	message := fmt.Sprintf("spec.clusterName: Cluster %q does not exist in namespace %s", target.ClusterName, namespace)
 
 	if near := cmp.Or(suggest.Nearest(target.ClusterName, names), suggest.Longer(target.ClusterName, names)); near != "" {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/cluster-api/util/predicates"
@@ -33,12 +35,7 @@ func (forObject MapFunc) requests(ctx context.Context, object client.Object) []r
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to map an object to reconcile requests", "object", client.ObjectKeyFromObject(object))
 	}
 
-	requests := make([]reconcile.Request, len(keys))
-	for i, key := range keys {
-		requests[i] = reconcile.Request{NamespacedName: key}
-	}
-
-	return requests
+	return xslices.Map(keys, func(key client.ObjectKey) reconcile.Request { return reconcile.Request{NamespacedName: key} })
 }
 
 // Enqueue adds the requests to the queue at once.

@@ -84,8 +84,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return r.report(cluster, next, err)
 }
 
-// recordClusterConfig names the TalosClusterConfig on its Cluster, so that its loss is not taken for a request for
-// Talos' defaults.
+// recordClusterConfig names the TalosClusterConfig on its Cluster, so that its loss does not select Talos' defaults.
 func (r *Reconciler) recordClusterConfig(ctx context.Context, cluster *clusterv1.Cluster) error {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := r.Client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {

@@ -120,7 +120,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	// A labeling failure must not block the status update.
 	result, err := r.writer.Write(ctx, before, config)
-	if result.IsZero() && (!registered || !found.notices.Empty() || slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })) {
+	again := slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })
+	if result.IsZero() && (!registered || !found.notices.Empty() || again) {
 		result.RequeueAfter = recheckInterval
 	}
 

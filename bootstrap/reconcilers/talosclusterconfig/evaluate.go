@@ -100,10 +100,8 @@ func (r *Reconciler) evaluateObject(ctx context.Context, seen observation) (obje
 		return last.found, nil
 	}
 
-	var found objectEvaluation
-
 	warnings, err := machineconfig.CheckClusterConfig(seen.config)
-	found.warnings = warnings
+	found := objectEvaluation{warnings: warnings}
 
 	_, resolveErr := r.Inputs.Live(ctx, seen.config.Namespace).Credentials(seen.config)
 	if resolveErr != nil && machineconfig.ReasonOf(resolveErr) == "" {

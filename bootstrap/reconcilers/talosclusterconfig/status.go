@@ -27,9 +27,9 @@ func report(config *bootstrapv1.TalosClusterConfig, seen observation, found eval
 
 	bundle, bundleFault := bundleCondition(seen, found)
 
-	for _, each := range []metav1.Condition{registries, bundle, readyCondition(seen, found, bundleFault)} {
-		conditions.Set(config, each)
-	}
+	conditions.Set(config, registries)
+	conditions.Set(config, bundle)
+	conditions.Set(config, readyCondition(seen, found, bundleFault))
 }
 
 // bundleCondition merges the bundle results, using the worst. The fault is empty unless rendering is blocked.

@@ -215,8 +215,7 @@ func (r *Reconciler) createSecret(ctx context.Context, seen observation, again b
 	return available(secret), nil
 }
 
-// renderSlots limits the concurrent renders to the number of processors. A render makes no request, so more would only
-// hold more memory.
+// renderSlots limits renders to one per processor. A render makes no request, so more would only hold more memory.
 var renderSlots = semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))
 
 // renderConfig renders the config of resolved inputs.

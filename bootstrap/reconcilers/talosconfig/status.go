@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/siderolabs/gen/xslices"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -262,14 +264,9 @@ func rootCauses(config *bootstrapv1.TalosConfig) []string {
 		counting = []string{bootstrapv1.TalosConfigDataSecretAvailableCondition, bootstrapv1.TalosConfigConfigRenderedCondition}
 	}
 
-	var faults []string
-
-	for _, conditionType := range counting {
-		if condition := conditions.Get(config, conditionType); condition != nil && condition.Status == metav1.ConditionFalse && !isConsequence(config, condition) {
-			faults = append(faults, conditionType)
-		}
-	}
-
+	faults := xslices.Filter(counting, func(conditionType string) bool {
+		return conditions.IsFalse(config, conditionType) && !isConsequence(config, conditions.Get(config, conditionType))
+	})
 	if len(faults) > 0 {
 		return faults
 	}
@@ -279,10 +276,5 @@ func rootCauses(config *bootstrapv1.TalosConfig) []string {
 
 // faultMessage joins the errors into a deterministic message of limited length.
 func faultMessage(faults []*machineconfig.Error) string {
-	messages := make([]string, len(faults))
-	for i, fault := range faults {
-		messages[i] = fault.Error()
-	}
-
-	return prose.Named(messages)
+	return prose.Named(xslices.Map(faults, (*machineconfig.Error).Error))
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
@@ -159,20 +161,21 @@ func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([
 	}
 
 	bundle := client.ObjectKey{Namespace: object.GetNamespace(), Name: secrets.BundleName(cluster)}
-	if err := r.Client.Get(ctx, bundle, &corev1.Secret{}, client.UnsafeDisableDeepCopy); client.IgnoreNotFound(err) != nil || err == nil {
+	if err := r.Client.Get(ctx, bundle, &corev1.Secret{}, client.UnsafeDisableDeepCopy); !apierrors.IsNotFound(err) {
 		return nil, err
 	}
 
 	return r.configs(ctx, object.GetNamespace(), cluster, isWaiting)
 }
 
-// forSecretMetadata handles Secrets that the manager's cache may not have, and those that TalosClusterConfigs and
-// patches refer to.
+// forSecretMetadata handles Secrets that may be uncached, and those that TalosClusterConfigs and patches refer to.
 func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
+	namespace := object.GetNamespace()
+	name := object.GetName()
+
 	var (
-		namespace, name = object.GetNamespace(), object.GetName()
-		keys            []client.ObjectKey
-		errs            []error
+		keys []client.ObjectKey
+		errs []error
 	)
 
 	// The manager's cache reports labeled Secrets once it has the change.

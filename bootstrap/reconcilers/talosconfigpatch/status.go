@@ -5,7 +5,8 @@ package talosconfigpatch
 import (
 	"fmt"
 	"slices"
-	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -45,15 +46,12 @@ func report(patch *bootstrapv1.TalosConfigPatch, found *findings, unread string,
 
 func validCondition(found *findings, unread string) metav1.Condition {
 	of := func(status metav1.ConditionStatus, reason string, messages ...string) metav1.Condition {
-		messages = slices.DeleteFunc(append(messages, unread, found.unrendered()), func(message string) bool { return message == "" })
+		message := prose.JoinNonEmpty("; ", append(messages, unread, found.unrendered())...)
 
-		return reporting.Condition(bootstrapv1.TalosConfigPatchValidCondition, status, reason, strings.Join(messages, "; "))
+		return reporting.Condition(bootstrapv1.TalosConfigPatchValidCondition, status, reason, message)
 	}
 
-	var alone []string
-	for _, fault := range machineconfig.Errors(found.parsed.Check()) {
-		alone = append(alone, fault.Error())
-	}
+	alone := xslices.Map(machineconfig.Errors(found.parsed.Check()), (*machineconfig.Error).Error)
 
 	switch {
 	case len(alone) > 0:
@@ -86,13 +84,11 @@ func effectiveCondition(patch *bootstrapv1.TalosConfigPatch, found *findings, un
 		return reporting.Condition(bootstrapv1.TalosConfigPatchEffectiveCondition, status, reason, message)
 	}
 
-	if found.selected == 0 && found.groups+found.skipped == 0 && unread == "" {
+	switch {
+	case found.selected == 0 && found.groups+found.skipped == 0 && unread == "":
 		reason, message := unselected(patch, clusters)
 
 		return of(metav1.ConditionUnknown, reason, message)
-	}
-
-	switch {
 	case len(found.ineffective) > 0:
 		return of(metav1.ConditionFalse, bootstrapv1.TalosConfigPatchIneffectiveReason, "Changes nothing on "+prose.Names(found.ineffective))
 	case unread != "":

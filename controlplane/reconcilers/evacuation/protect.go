@@ -70,8 +70,7 @@ func (r *Reconciler) syncHooks(ctx context.Context, seen *observation) error {
 	return errors.Join(errs...)
 }
 
-// setHooks adds or removes hooks. The patch is unconditional, because Cluster API writes to a new Machine too often to
-// win a race.
+// setHooks adds or removes hooks. It uses no lock, because Cluster API's frequent writes to a new Machine would win.
 func setHooks(ctx context.Context, c client.Client, machine *clusterv1.Machine, present bool, hooks ...string) error {
 	if !slices.ContainsFunc(hooks, func(hook string) bool { return metav1.HasAnnotation(machine.ObjectMeta, hook) != present }) {
 		return nil

@@ -54,8 +54,7 @@ var storageWaitBegins predicate.Predicate = objects.Updated(func(before, after *
 
 var machineEvents = objects.OnEvent(enqueueCluster)
 
-// enqueueCluster merges the events of Machines, because each reconcile reads them all. A deletion may need a hook, and
-// does not wait.
+// enqueueCluster merges Machine events, as each reconcile reads all Machines. A deletion may need a hook at once.
 func enqueueCluster(ctx context.Context, machine client.Object, q objects.Queue) {
 	for _, request := range objects.LabeledCluster(ctx, machine) {
 		if machine.GetDeletionTimestamp().IsZero() {

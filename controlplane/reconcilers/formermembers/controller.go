@@ -158,8 +158,7 @@ func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, 
 	return reported
 }
 
-// save reads the TalosControlPlane again, because its status has often changed during the probes, and their evidence is
-// gone by the next pass.
+// save rereads the TalosControlPlane: its status often changes during the probes, whose evidence lasts only one pass.
 func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten []string, report string) error {
 	return clientretry.RetryOnConflict(clientretry.DefaultBackoff, func() error {
 		tcp := &controlplanev1.TalosControlPlane{}

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -69,10 +71,7 @@ func (r *Reconciler) newWatch(ctx context.Context, cluster *clusterv1.Cluster, t
 	}
 
 	// An address that a current Machine has too is not dialed.
-	var known []talos.Machine
-	for i := range w.machines {
-		known = append(known, talos.MachineOf(&w.machines[i]))
-	}
+	known := xslices.Map(w.machines, func(machine clusterv1.Machine) talos.Machine { return talos.MachineOf(&machine) })
 
 	for _, m := range members {
 		if !w.hasMachine(m) {
@@ -218,8 +217,7 @@ func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []stri
 	return host.Spec.Release.WipeDisks, "", age
 }
 
-// checkAPIServers needs no Talos API. The restore has deleted the member's Node, so one that is older can only be the
-// old cluster's.
+// checkAPIServers needs no Talos API. The restore deleted the member's Node, so an older one is the old cluster's.
 func (w *watch) checkAPIServers(ctx context.Context, m former.Member) string {
 	if m.NodeName != "" {
 		if created, _ := workload.NodeCreated(ctx, w.client, client.ObjectKeyFromObject(w.cluster), m.NodeName); !created.IsZero() && created.Before(m.Since) {

@@ -60,8 +60,7 @@ type Reconciler struct {
 	// claims holds the pendingClaim of each waiting copy.
 	claims sync.Map
 
-	// arrivals holds the UID of each copy that was seen paused by someone else, as the target of a move is. After a
-	// restart, it waits.
+	// arrivals holds the UID of each copy seen paused by someone else, like a move's target. After a restart, it waits.
 	arrivals sync.Map
 }
 

@@ -22,8 +22,7 @@ import (
 // checksToObject is how many of its periodic checks a holder has to object to a copy.
 const checksToObject = 3
 
-// pendingClaim is since when a copy has found its claim in the record. It is not stored: an outage or a restart begins
-// the wait again.
+// pendingClaim is since when a copy has seen its claim recorded. It is not stored, so an outage or restart resets it.
 type pendingClaim struct {
 	cluster types.UID
 	since   time.Time
@@ -73,9 +72,8 @@ func (r *Reconciler) endsMove(held *workload.Holding, cluster *clusterv1.Cluster
 	return arrivedPaused && !holder.WasRefused(cluster) && held.Yields(holder.ManagerOf(cluster, ""))
 }
 
-// whilePaused keeps the record of a holder that its user has paused. A move deletes the kubeconfig before the Cluster,
-// so the pause is the source's only chance to spare the target its wait. A holder whose control plane alone is paused
-// still objects.
+// whilePaused keeps the record of a holder that its user paused. A move deletes the kubeconfig before the Cluster, so
+// only the pause lets the source spare the target its wait. A holder whose control plane alone is paused still objects.
 func (r *Reconciler) whilePaused(ctx context.Context, cluster *clusterv1.Cluster) ctrl.Result {
 	if id, _ := holder.LastKnown(cluster); id != string(cluster.UID) {
 		r.arrivals.Store(cluster.UID, true)

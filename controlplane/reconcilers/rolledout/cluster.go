@@ -24,9 +24,8 @@ import (
 
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters/status,verbs=patch
 
-// ClusterReconciler copies the RolledOut condition of a TalosControlPlane to its Cluster, if that has a ClusterClass.
-// The TalosControlPlane is then not in Git, and Cluster API's own conditions cannot tell a stopped rollout from a
-// running one.
+// ClusterReconciler copies the RolledOut condition of a TalosControlPlane to its Cluster, if it has a ClusterClass. The
+// former is then not in Git, and Cluster API's conditions cannot tell a stopped rollout from a running one.
 type ClusterReconciler struct {
 	Client    client.Client
 	APIReader client.Reader

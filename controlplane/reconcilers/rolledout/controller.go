@@ -222,8 +222,7 @@ func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]
 	return found, nil
 }
 
-// reasonOf returns RolloutPendingReason only for a state that ends without another change, because Argo CD's next sync
-// wave waits for it.
+// reasonOf returns RolloutPendingReason only for a state that ends by itself, because Argo CD's next sync wave waits.
 func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, plan schedule.Summary, revision string) string {
 	reason := controlplanev1.RolloutInProgressReason
 	if plan.Settings == revision {

@@ -69,15 +69,14 @@ func setCondition(of conditioned, condition metav1.Condition, most int) {
 }
 
 func initializedCondition(seen *observation, decision controlplane.Decision) metav1.Condition {
-	if seen.initialized() {
+	switch {
+	case seen.initialized():
 		return trueCondition(controlplanev1.InitializedCondition, controlplanev1.InitializedReason, "")
-	}
-
-	if decision.Reason == controlplanev1.PlanServedElsewhereReason {
+	case decision.Reason == controlplanev1.PlanServedElsewhereReason:
 		return falseCondition(controlplanev1.InitializedCondition, controlplanev1.ServedElsewhereReason, decision.Message)
+	default:
+		return falseCondition(controlplanev1.InitializedCondition, controlplanev1.NotInitializedReason, "The Kubernetes API server has not responded yet")
 	}
-
-	return falseCondition(controlplanev1.InitializedCondition, controlplanev1.NotInitializedReason, "The Kubernetes API server has not responded yet")
 }
 
 func certificatesCondition(seen *observation) metav1.Condition {

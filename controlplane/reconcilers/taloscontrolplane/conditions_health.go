@@ -28,8 +28,8 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 
 	if members.Agreement != etcd.Agreed {
 		// While all Machines still count as healthy, the nodes are only briefly unreachable.
-		if before := conditions.Get(seen.controlPlane, condition); before != nil && before.Status == metav1.ConditionTrue && seen.allTrue(controlplanev1.MachineEtcdMemberHealthyCondition) {
-			return *before
+		if conditions.IsTrue(seen.controlPlane, condition) && seen.allTrue(controlplanev1.MachineEtcdMemberHealthyCondition) {
+			return *conditions.Get(seen.controlPlane, condition)
 		}
 
 		if members.Agreement == etcd.NoMembers || members.Agreement == etcd.NoQuorum {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -43,7 +45,7 @@ func rollingOutCondition(machines []*clusterv1.Machine) metav1.Condition {
 	slices.Sort(lines)
 
 	isVersion := func(line string) bool { return strings.HasPrefix(line, "* Version") }
-	versions := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !isVersion(line) })
+	versions := xslices.Filter(lines, isVersion)
 	lines = append(versions, slices.DeleteFunc(lines, isVersion)...)
 
 	message := strings.Join(append([]string{fmt.Sprintf("Rolling out %d not up-to-date replicas", count)}, slices.Compact(lines)...), "\n")
@@ -157,8 +159,8 @@ func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.D
 			continue
 		}
 
-		if c := conditions.Get(machine, controlplanev1.MachineOwnerRemediatedCondition); c != nil && c.Status == metav1.ConditionFalse {
-			message := c.Message
+		if conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition) {
+			message := conditions.GetMessage(machine, controlplanev1.MachineOwnerRemediatedCondition)
 			if note := decision.Remediation; note != nil && note.Machine == machine.Name {
 				message = note.Message
 			}

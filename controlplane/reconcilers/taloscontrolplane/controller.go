@@ -146,8 +146,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return result, nil
 }
 
-// retryDelay is the longest wait after the first failure. Each further one doubles it, up to the interval at which
-// nodes are polled.
+// retryDelay is the longest wait after the first failure. Each further one doubles it, up to the poll interval.
 const retryDelay = time.Second
 
 // newRetries returns an exponential backoff capped at longest.
@@ -229,7 +228,7 @@ func (r *Reconciler) decide(ctx context.Context, seen *observation) controlplane
 	decision := controlplane.Plan(seen.snapshot)
 
 	if controlplane.Acts(decision.Action) && !seen.fresh {
-		r.prober().inspect(ctx, seen, true)
+		seen.record(r.prober().inspect(ctx, seen, true), r.GracePeriod)
 
 		decision = controlplane.Plan(seen.snapshot)
 	}

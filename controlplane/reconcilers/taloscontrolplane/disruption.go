@@ -73,12 +73,17 @@ func (r actor) acquireLease(ctx context.Context, seen *observation, action contr
 
 // releaseUnusedEntry releases the entry of a defragmentation, and a Deletion entry whose Machine was not deleted after all.
 func releaseUnusedEntry(ctx context.Context, c client.Client, live client.Reader, seen *observation) error {
+	if seen.lease == nil {
+		return nil
+	}
+
 	for _, m := range seen.machines {
-		if seen.lease != nil && seen.lease.Entries[m.object.Name].Operation == disruption.Defragmentation {
+		operation := seen.lease.Entries[m.object.Name].Operation
+		if operation == disruption.Defragmentation {
 			return seen.lease.Release(ctx, c, m.object.Name)
 		}
 
-		if seen.lease == nil || seen.lease.Entries[m.object.Name].Operation != disruption.Deletion || !m.object.DeletionTimestamp.IsZero() {
+		if operation != disruption.Deletion || !m.object.DeletionTimestamp.IsZero() {
 			continue
 		}
 
@@ -114,7 +119,7 @@ func (r *Reconciler) checkStorage(ctx context.Context, seen *observation, decisi
 
 	// A large Longhorn takes long to read, and the verdict on etcd must not expire because of that.
 	if expiry.Age(began, r.Clock.Now()) > expiry.Recent {
-		r.prober().inspect(ctx, seen, true)
+		seen.record(r.prober().inspect(ctx, seen, true), r.GracePeriod)
 	}
 
 	return controlplane.Plan(seen.snapshot)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -69,7 +71,8 @@ func (o *observation) evaluateHealth(gracePeriod time.Duration) {
 		last, asked := o.plane.views[m.object.UID]
 		asked = asked && o.nodes != nil
 		node := o.lastObservation(last, asked)
-		now := health(out.Name, node, members, ready > 0 && (ready > 1 || !node.KubernetesReady()))
+		othersReady := ready > 1 || (ready == 1 && !node.KubernetesReady())
+		now := health(out.Name, node, members, othersReady)
 		out.Steady = node.Steady()
 		out.ComponentsStarting = node.ComponentsStarting()
 		out.ServiceError = node.ServiceError()
@@ -153,12 +156,9 @@ func health(name string, node talos.Node, members etcd.Cluster, othersReady bool
 	if node.Err != nil {
 		message := capitalize(prose.Shorten(node.Err.Error()))
 
-		out := make([]metav1.Condition, 0, len(readinessGates))
-		for _, gate := range readinessGates {
-			out = append(out, unknownCondition(gate.ConditionType, controlplanev1.MachineNotInspectedReason, message))
-		}
-
-		return out
+		return xslices.Map(readinessGates, func(gate clusterv1.MachineReadinessGate) metav1.Condition {
+			return unknownCondition(gate.ConditionType, controlplanev1.MachineNotInspectedReason, message)
+		})
 	}
 
 	return []metav1.Condition{
@@ -197,17 +197,15 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	condition := controlplanev1.MachineEtcdMemberHealthyCondition
 	own := members.MembersOf(name)
 
-	at := slices.IndexFunc(own, func(m etcd.MemberState) bool { return m.Evidence == etcd.BySelf })
-	if at < 0 && len(own) > 0 {
-		at = 0
-	}
+	// The member that the node itself reports takes precedence.
+	at := max(slices.IndexFunc(own, func(m etcd.MemberState) bool { return m.Evidence == etcd.BySelf }), 0)
 
 	switch {
 	case node.Etcd.Self == 0 && len(node.Services) == 0:
 		return unknownCondition(condition, controlplanev1.MachineInspectionFailedReason, "The node did not report the state of etcd")
 	case members.Agreement == etcd.Divided, members.Agreement == etcd.NoQuorum && !followsVotingLeader(node, members):
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, capitalize(members.Problem))
-	case at < 0:
+	case len(own) == 0:
 		return falseCondition(condition, controlplanev1.MachineEtcdMemberMissingReason, prose.WithCause("The machine has no etcd member", node.Etcd.Problem))
 	case own[at].Name == "":
 		return falseCondition(condition, controlplanev1.MachineNotHealthyReason, fmt.Sprintf("Etcd member %s %s. %s", own[at].ID, own[at].Problem, stuckMemberAdvice(node)))
@@ -240,10 +238,7 @@ func upToDate(machine *clusterv1.Machine, differences []controlplane.Difference)
 	condition := controlplanev1.MachineUpToDateCondition
 
 	if len(differences) > 0 {
-		lines := make([]string, 0, len(differences))
-		for _, d := range differences {
-			lines = append(lines, "* "+d.Message)
-		}
+		lines := xslices.Map(differences, func(d controlplane.Difference) string { return "* " + d.Message })
 
 		return falseCondition(condition, controlplanev1.MachineNotUpToDateReason, strings.Join(lines, "\n"))
 	}

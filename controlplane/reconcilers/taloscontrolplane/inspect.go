@@ -3,11 +3,15 @@
 package taloscontrolplane
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
+
+	"github.com/siderolabs/gen/xslices"
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
@@ -38,38 +42,72 @@ type nodes interface {
 	ResetUnjoined(ctx context.Context, machine string, disks []string, checked time.Time) error
 }
 
-// inspect adds node state to the snapshot. It probes when forced, due, or when a starting node changed, and otherwise
-// reuses the last result. Nodes are probed together for a consistent view.
-func (r prober) inspect(ctx context.Context, seen *observation, now bool) {
-	if now || r.isProbeDue(seen) || r.startingNodeChanged(ctx, seen) {
-		seen.fresh = true
-		seen.checked = r.clock.Now()
+// inspection is what a probe has found.
+type inspection struct {
+	// fresh and checked are those of the observation.
+	fresh   bool
+	checked time.Time
+
+	views    map[types.UID]view
+	snapshot controlplane.Snapshot
+}
+
+// inspect returns a copy of the snapshot with the nodes' state. It probes when forced, due, or when a starting node
+// changed, and otherwise reuses the last result. Nodes are probed together for a consistent view.
+func (r prober) inspect(ctx context.Context, seen *observation, force bool) inspection {
+	found := inspection{fresh: seen.fresh, checked: seen.checked, views: seen.plane.views, snapshot: seen.snapshot}
+	snapshot := &found.snapshot
+	snapshot.Machines = slices.Clone(snapshot.Machines)
+
+	due := force || r.isProbeDue(seen)
+	if !due {
+		found.views, due = r.probeStarting(ctx, seen)
+	}
+
+	if due {
+		found.fresh = true
+		found.checked = r.clock.Now()
 
 		if seen.nodes != nil && len(seen.machines) > 0 {
-			seen.plane.views, seen.snapshot.Now = r.probeAll(ctx, seen)
+			found.views, snapshot.Now = r.probeAll(ctx, seen, found.views)
 		}
 	}
 
 	// Discard earlier observations when the nodes can no longer be contacted.
 	for i, m := range seen.machines {
 		if seen.nodes == nil {
-			seen.snapshot.Machines[i].Etcd = etcd.View{Problem: seen.disconnected}
+			snapshot.Machines[i].Etcd = etcd.View{Problem: seen.disconnected}
 		} else {
-			seen.snapshot.Machines[i].Etcd = seen.plane.views[m.object.UID].node.Etcd
+			snapshot.Machines[i].Etcd = found.views[m.object.UID].node.Etcd
 		}
 	}
 
-	recordDatabases(seen.plane.cluster, seen.snapshot.Machines)
-	seen.plane.trackOrphans(controlplane.Orphans(seen.snapshot), seen.snapshot.Now)
-	seen.snapshot.Orphans = seen.plane.orphans
+	snapshot.Orphans = xslices.ToMap(controlplane.Orphans(*snapshot), func(id etcd.MemberID) (etcd.MemberID, time.Time) {
+		return id, cmp.Or(seen.plane.orphans[id], snapshot.Now)
+	})
 
-	if seen.cluster != nil && controlplane.NeedsNodes(seen.snapshot) {
-		seen.snapshot.Nodes = r.workloadNodes(ctx, seen.plane.cluster)
+	if seen.cluster != nil && controlplane.NeedsNodes(*snapshot) {
+		snapshot.Nodes = r.workloadNodes(ctx, seen.plane.cluster)
 	}
 
-	seen.snapshot.ControlPlane.Initialized = seen.snapshot.ControlPlane.Initialized || r.apiServerResponds(ctx, seen)
-	seen.snapshot.ControlPlane.Serving = seen.fresh && controlplane.NeedsEndpointProbe(seen.snapshot) && r.endpointIsServed(ctx, seen)
-	seen.evaluateHealth(r.gracePeriod)
+	if found.fresh {
+		snapshot.ControlPlane.Initialized = snapshot.ControlPlane.Initialized || r.apiServerResponds(ctx, seen, snapshot)
+		snapshot.ControlPlane.Serving = controlplane.NeedsEndpointProbe(*snapshot) && r.endpointIsServed(ctx, seen)
+	}
+
+	return found
+}
+
+// record stores an inspection, and updates the metrics and health conditions that follow from it.
+func (o *observation) record(found inspection, gracePeriod time.Duration) {
+	o.fresh = found.fresh
+	o.checked = found.checked
+	o.snapshot = found.snapshot
+	o.plane.views = found.views
+	o.plane.orphans = found.snapshot.Orphans
+
+	recordDatabases(o.plane.cluster, o.snapshot.Machines)
+	o.evaluateHealth(gracePeriod)
 }
 
 // isProbeDue reports whether an observation is missing, expired or for other addresses.
@@ -104,7 +142,7 @@ func probeKey(m *controlplane.Machine) string {
 }
 
 // probeAll returns a new view of each Machine's node, and when the last probe ended.
-func (r prober) probeAll(ctx context.Context, seen *observation) (map[types.UID]view, time.Time) {
+func (r prober) probeAll(ctx context.Context, seen *observation, previous map[types.UID]view) (map[types.UID]view, time.Time) {
 	observed := seen.nodes.Observe(ctx)
 	now := r.clock.Now()
 	views := make(map[types.UID]view, len(seen.machines))
@@ -115,7 +153,7 @@ func (r prober) probeAll(ctx context.Context, seen *observation) (map[types.UID]
 			node.Err = fmt.Errorf("machine %s: not probed", m.object.Name)
 		}
 
-		last, known := seen.plane.views[m.object.UID]
+		last, known := previous[m.object.UID]
 		node.Etcd.Database.Quota = quotaOf(ctx, seen.nodes, node, last.node)
 
 		next := view{node: node, of: probeKey(&seen.snapshot.Machines[i]), at: now, lastResponse: now}
@@ -147,9 +185,8 @@ func (r prober) workloadNodes(ctx context.Context, cluster types.NamespacedName)
 
 // apiServerResponds checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap
 // record persists the result.
-func (r prober) apiServerResponds(ctx context.Context, seen *observation) bool {
-	s := &seen.snapshot
-	if s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set || !seen.fresh {
+func (r prober) apiServerResponds(ctx context.Context, seen *observation, s *controlplane.Snapshot) bool {
+	if s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set {
 		return false
 	}
 
@@ -204,11 +241,11 @@ func (v view) silent(now time.Time) time.Duration {
 // initialized reports whether any evidence shows that the Kubernetes API server has ever responded.
 func (o *observation) initialized() bool {
 	c := &o.snapshot.ControlPlane
-	if c.Initialized || c.Bootstrap.Record.Done || c.BundleBootstrap.Record.Done || ptr.Deref(o.controlPlane.Status.Initialization.ControlPlaneInitialized, false) {
-		return true
-	}
+	recorded := c.Bootstrap.Record.Done || c.BundleBootstrap.Record.Done
+	reported := ptr.Deref(o.controlPlane.Status.Initialization.ControlPlaneInitialized, false)
 
-	return slices.ContainsFunc(o.snapshot.Machines, func(m controlplane.Machine) bool { return m.ShowsAPIServer() })
+	return c.Initialized || recorded || reported ||
+		slices.ContainsFunc(o.snapshot.Machines, func(m controlplane.Machine) bool { return m.ShowsAPIServer() })
 }
 
 // connect returns no nodes unless the secrets exist and the nodes are needed.
@@ -269,10 +306,10 @@ func (r intervals) fastProbe(seen *observation, i int) time.Duration {
 	known := &seen.snapshot.Machines[i]
 
 	kept := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
+	started := seen.initialized() && passesReadinessGates(m)
 
 	// A Machine without an address cannot be probed; a watch reports the address.
-	if seen.nodes == nil || seen.snapshot.ControlPlane.Deleting || !known.Ours || kept || len(m.Status.Addresses) == 0 ||
-		(seen.initialized() && passesReadinessGates(m)) {
+	if seen.nodes == nil || seen.snapshot.ControlPlane.Deleting || !known.Ours || kept || started || len(m.Status.Addresses) == 0 {
 		return 0
 	}
 
@@ -284,40 +321,36 @@ func passesReadinessGates(machine *clusterv1.Machine) bool {
 	return !slices.ContainsFunc(readinessGates, func(gate clusterv1.MachineReadinessGate) bool { return !conditions.IsTrue(machine, gate.ConditionType) })
 }
 
-// startingNodeChanged probes only the starting nodes that are due, and reports whether any changed.
-func (r prober) startingNodeChanged(ctx context.Context, seen *observation) bool {
+// probeStarting probes only the starting nodes that are due. It returns all views, and whether a full probe is due.
+func (r prober) probeStarting(ctx context.Context, seen *observation) (views map[types.UID]view, due bool) {
 	var (
-		coming []*machine
-		off    bool
+		starting             []*machine
+		deletedIsUnreachable bool
 	)
 
 	for i, m := range seen.machines {
 		last := seen.plane.views[m.object.UID]
 		if pace := r.intervals.fastProbe(seen, i); pace > 0 && !seen.snapshot.Now.Before(last.at.Add(pace)) {
-			coming = append(coming, m)
-			off = off || (seen.snapshot.Machines[i].Deletion != nil && last.node.Err != nil)
+			starting = append(starting, m)
+			deletedIsUnreachable = deletedIsUnreachable || (seen.snapshot.Machines[i].Deletion != nil && last.node.Err != nil)
 		}
 	}
 
 	// Use a full probe to check the API server, or when a deleted node is unreachable: it only times out early when probed
 	// together with others.
-	if len(coming) == 0 || len(coming) == len(seen.machines) || !seen.initialized() || off {
-		return len(coming) > 0
+	if len(starting) == 0 || len(starting) == len(seen.machines) || !seen.initialized() || deletedIsUnreachable {
+		return seen.plane.views, len(starting) > 0
 	}
 
-	names := make([]string, len(coming))
-	for i, m := range coming {
-		names[i] = m.object.Name
-	}
-
-	observed := seen.nodes.Observe(ctx, names...)
+	observed := seen.nodes.Observe(ctx, xslices.Map(starting, func(m *machine) string { return m.object.Name })...)
 	now := r.clock.Now()
+	views = maps.Clone(seen.plane.views)
 
-	for _, m := range coming {
-		last := seen.plane.views[m.object.UID]
+	for _, m := range starting {
+		last := views[m.object.UID]
 		node := observed[m.object.Name]
 		if !sameObservation(last.node, node) {
-			return true
+			return views, true
 		}
 
 		last.at = now
@@ -325,10 +358,10 @@ func (r prober) startingNodeChanged(ctx context.Context, seen *observation) bool
 			last.lastResponse = now
 		}
 
-		seen.plane.views[m.object.UID] = last
+		views[m.object.UID] = last
 	}
 
-	return false
+	return views, false
 }
 
 // sameObservation compares two observations, ignoring etcd's applied index and sizes.

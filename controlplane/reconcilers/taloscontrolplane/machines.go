@@ -183,11 +183,11 @@ func (r creator) cleanUp(ctx context.Context, first error, created ...client.Obj
 	errs := []error{first}
 
 	for _, object := range created {
-		if object.GetUID() == "" {
+		uid := object.GetUID()
+		if uid == "" {
 			continue // never created
 		}
 
-		uid := object.GetUID()
 		if err := r.client.Delete(context.WithoutCancel(ctx), object, client.Preconditions{UID: &uid}); client.IgnoreNotFound(err) != nil {
 			errs = append(errs, fmt.Errorf("clean up %s: %w", object.GetName(), err))
 		}
@@ -199,19 +199,16 @@ func (r creator) cleanUp(ctx context.Context, first error, created ...client.Obj
 // deleteMachine deletes a Machine if it is unchanged since the decision.
 func (r actor) deleteMachine(ctx context.Context, seen *observation, name string) error {
 	m := seen.machine(name)
-	uid := m.stored.UID
-	version := m.stored.ResourceVersion
+	unchanged := client.Preconditions{UID: new(m.stored.UID), ResourceVersion: new(m.stored.ResourceVersion)}
 
-	deleted, err := r.deletions.Delete(ctx, m.stored, client.Preconditions{UID: &uid, ResourceVersion: &version})
+	deleted, err := r.deletions.Delete(ctx, m.stored, unchanged)
 
 	switch {
 	case apierrors.IsNotFound(err):
 		return nil
 	case err != nil:
 		return fmt.Errorf("delete Machine %s: %w", name, err)
-	}
-
-	if deleted != nil {
+	case deleted != nil:
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, deleted.GetResourceVersion())
 	}
 

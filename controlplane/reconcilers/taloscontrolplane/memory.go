@@ -3,7 +3,6 @@
 package taloscontrolplane
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -152,17 +151,6 @@ func (p *plane) bundle(secret *corev1.Secret, read func(*corev1.Secret) (*secret
 	p.openedAt = secret.ResourceVersion
 
 	return opened, nil
-}
-
-// trackOrphans updates the first-seen times of unmatched members.
-func (p *plane) trackOrphans(orphans []etcd.MemberID, now time.Time) {
-	seen := make(map[etcd.MemberID]time.Time, len(orphans))
-
-	for _, id := range orphans {
-		seen[id] = cmp.Or(p.orphans[id], now)
-	}
-
-	p.orphans = seen
 }
 
 // forget drops a deleted control plane's state and connections.

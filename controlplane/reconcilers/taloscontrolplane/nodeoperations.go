@@ -101,7 +101,9 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 
 	setCondition(tcp, condition, maxMessage)
 
-	tcp.Status.Nodes, tcp.Status.EtcdSnapshot = controlplanev1.NodesStatus{}, schedule.SnapshotRecordOf(tcp).EtcdSnapshotStatus
+	tcp.Status.EtcdSnapshot = schedule.SnapshotRecordOf(tcp).EtcdSnapshotStatus
+	tcp.Status.Nodes = controlplanev1.NodesStatus{}
+
 	if summary.Total > 0 {
 		tcp.Status.Nodes = controlplanev1.NodesStatus{TalosVersion: summary.TalosVersion, Progress: fmt.Sprintf("%d/%d", summary.UpToDate, summary.Total)}
 	}

@@ -178,7 +178,7 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster, tc
 		seen.disconnected = err.Error()
 	}
 
-	r.prober().inspect(ctx, seen, false)
+	seen.record(r.prober().inspect(ctx, seen, false), r.GracePeriod)
 
 	return seen, r.observeNodeOperations(ctx, seen)
 }

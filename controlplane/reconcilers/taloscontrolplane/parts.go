@@ -29,19 +29,15 @@ func (r *Reconciler) observer() observer {
 
 // prober reads the nodes and the workload cluster.
 type prober struct {
-	client      client.Reader
-	clusters    clustercache.ClusterCache
-	secrets     *clustersecrets.Keeper
-	clock       clock.PassiveClock
-	gracePeriod time.Duration
-	intervals   intervals
+	client    client.Reader
+	clusters  clustercache.ClusterCache
+	secrets   *clustersecrets.Keeper
+	clock     clock.PassiveClock
+	intervals intervals
 }
 
 func (r *Reconciler) prober() prober {
-	return prober{
-		client: r.Client, clusters: r.ClusterCache, secrets: r.Secrets, clock: r.Clock,
-		gracePeriod: r.GracePeriod, intervals: r.intervals(),
-	}
+	return prober{client: r.Client, clusters: r.ClusterCache, secrets: r.Secrets, clock: r.Clock, intervals: r.intervals()}
 }
 
 // intervals are those between the probes of a settled control plane, and of one that waits.

@@ -187,8 +187,7 @@ func (r creator) applyNew(ctx context.Context, seen *observation, object *unstru
 	rest.SetAnnotations(without(rest.GetAnnotations(), annotationsFor(seen.controlPlane)))
 
 	// Infrastructure providers also write to new objects.
-	err := retry.RetryOnConflict(takeoverBackoff, func() error { return r.takeOver(ctx, seen, object, rest) })
-	if err != nil {
+	if err := retry.RetryOnConflict(takeoverBackoff, func() error { return r.takeOver(ctx, seen, object, rest) }); err != nil {
 		return fmt.Errorf("%s: %w", object.GetKind(), err)
 	}
 

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/blang/semver/v4"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -38,7 +40,7 @@ const afterAction = time.Second
 
 // report patches the changed status of the Machines and the control plane, and returns the requeue delay.
 func (r reporter) report(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) (ctrl.Result, error) {
-	errs := []error{r.reportMachines(ctx, seen, decision)}
+	machinesErr := r.reportMachines(ctx, seen, decision)
 
 	tcp := seen.controlPlane
 	before := tcp.DeepCopy()
@@ -46,12 +48,10 @@ func (r reporter) report(ctx context.Context, seen *observation, decision contro
 
 	err := r.patchStatus(ctx, before, tcp)
 	if apierrors.IsConflict(err) {
-		return ctrl.Result{RequeueAfter: conflictDelay}, errors.Join(errs...)
+		return ctrl.Result{RequeueAfter: conflictDelay}, machinesErr
 	}
 
-	errs = append(errs, err)
-
-	return ctrl.Result{RequeueAfter: r.requeueDelay(seen, decision)}, errors.Join(errs...)
+	return ctrl.Result{RequeueAfter: r.requeueDelay(seen, decision)}, errors.Join(machinesErr, err)
 }
 
 // maxObservationFailures is the number of consecutive read failures before the plan reports them.
@@ -182,15 +182,9 @@ func (o *observation) own() []*clusterv1.Machine {
 }
 
 func countTrue(machines []*clusterv1.Machine, condition string) *int32 {
-	n := int32(0)
+	matching := xslices.Filter(machines, func(machine *clusterv1.Machine) bool { return conditions.IsTrue(machine, condition) })
 
-	for _, machine := range machines {
-		if conditions.IsTrue(machine, condition) {
-			n++
-		}
-	}
-
-	return &n
+	return new(int32(len(matching)))
 }
 
 // setPlan stores the decision. Since changes only with the action or reason.
@@ -222,12 +216,10 @@ func setLastRemediation(seen *observation) {
 		}
 	}
 
-	if last == nil {
-		return
-	}
-
-	seen.controlPlane.Status.LastRemediation = controlplanev1.LastRemediationStatus{
-		Machine: last.Machine, Time: metav1.NewTime(last.Timestamp), RetryCount: new(int32(last.RetryCount)),
+	if last != nil {
+		seen.controlPlane.Status.LastRemediation = controlplanev1.LastRemediationStatus{
+			Machine: last.Machine, Time: metav1.NewTime(last.Timestamp), RetryCount: new(int32(last.RetryCount)),
+		}
 	}
 }
 
@@ -351,7 +343,8 @@ func (r reporter) reportRemediation(ctx context.Context, m *machine, note *contr
 		return err
 	}
 
-	if err := helper.Patch(ctx, after, patch.WithOwnedConditions{Conditions: []string{controlplanev1.MachineOwnerRemediatedCondition}}); err != nil && !isOnlyNotFound(err) {
+	err = helper.Patch(ctx, after, patch.WithOwnedConditions{Conditions: []string{controlplanev1.MachineOwnerRemediatedCondition}})
+	if err != nil && !isOnlyNotFound(err) {
 		return err
 	}
 

@@ -84,11 +84,8 @@ func (r maintainer) sweepOne(ctx context.Context, seen *observation, object clie
 		return err
 	}
 
-	uid := object.GetUID()
-	version := object.GetResourceVersion()
-
-	err = r.client.Delete(ctx, object, client.Preconditions{UID: &uid, ResourceVersion: &version})
-	if err = client.IgnoreNotFound(err); err != nil {
+	unchanged := client.Preconditions{UID: new(object.GetUID()), ResourceVersion: new(object.GetResourceVersion())}
+	if err := r.client.Delete(ctx, object, unchanged); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("clean up after the failed creation of Machine %s: %w", object.GetName(), err)
 	}
 

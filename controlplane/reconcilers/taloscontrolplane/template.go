@@ -5,9 +5,13 @@ package taloscontrolplane
 import (
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/siderolabs/gen/xslices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -25,8 +29,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// metadataReader serves reads of arbitrary kinds from the metadata cache. It leaves an unstructured object empty, and
-// keeps its metadata.
+// metadataReader reads any kind from the metadata cache. It leaves an unstructured object empty and keeps its metadata.
 type metadataReader struct {
 	client.Reader
 
@@ -89,13 +92,7 @@ func (k *kindReads) try(ctx context.Context, kind schema.GroupKind, read func(co
 
 // unreadable describes the kinds that could not be read.
 func (k *kindReads) unreadable() string {
-	var all []string
-
-	for _, err := range k.failed {
-		all = append(all, err.Error())
-	}
-
-	return prose.Named(all)
+	return prose.Named(xslices.Map(slices.Collect(maps.Values(k.failed)), error.Error))
 }
 
 // referenced returns the referenced object's metadata, or nil if it does not exist. Cluster API resolves the API version.
@@ -196,9 +193,7 @@ func (r maintainer) ownTemplate(ctx context.Context, seen *observation) error {
 		return nil
 	}
 
-	owner := metav1.OwnerReference{
-		APIVersion: clusterv1.GroupVersion.String(), Kind: clusterKind, Name: seen.cluster.Name, UID: seen.cluster.UID,
-	}
+	owner := metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: clusterKind, Name: seen.cluster.Name, UID: seen.cluster.UID}
 	if util.HasExactOwnerRef(template.OwnerReferences, owner) {
 		return nil
 	}
@@ -216,8 +211,7 @@ func (r maintainer) ownTemplate(ctx context.Context, seen *observation) error {
 	wanted := template.DeepCopy()
 	wanted.OwnerReferences = util.EnsureOwnerRef(wanted.OwnerReferences, owner)
 
-	err := r.client.Patch(ctx, wanted, objects.IfUnchanged(template))
-	if client.IgnoreNotFound(err) != nil {
+	if err := r.client.Patch(ctx, wanted, objects.IfUnchanged(template)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%s %s: make the Cluster an owner: %w", template.Kind, template.Name, err)
 	}
 

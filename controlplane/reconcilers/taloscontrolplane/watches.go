@@ -115,9 +115,7 @@ func (r mapper) forLabeled(ctx context.Context, object client.Object) []reconcil
 	}
 
 	cluster := &clusterv1.Cluster{}
-
-	err := r.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, cluster)
-	if err == nil {
+	if r.client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, cluster) == nil {
 		return forCluster(ctx, cluster)
 	}
 

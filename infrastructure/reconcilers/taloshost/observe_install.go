@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -21,7 +23,8 @@ import (
 
 // observeInstall reads what the first config of a claimed host depends on.
 func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
-	unconfigured := s.Record.Phase == infrastructurev1.HostClaimed || (s.Record.Phase == infrastructurev1.HostProvisioning && s.Node.Mode == hosts.Maintenance)
+	retriesInstall := s.Record.Phase == infrastructurev1.HostProvisioning && s.Node.Mode == hosts.Maintenance
+	unconfigured := s.Record.Phase == infrastructurev1.HostClaimed || retriesInstall
 	if !unconfigured || !s.Claimant.HasBootstrapData || s.Claimant.Machine != hosts.Present || s.Record.Adopted || s.data != nil {
 		return nil
 	}
@@ -54,10 +57,7 @@ func (r *Reconciler) observeInstall(ctx context.Context, s *scope) (err error) {
 
 	if clusterConfig != nil {
 		s.Install.Schematics = schematic.IDs(&clusterConfig.Spec.Talos)
-
-		for _, use := range schematic.ToRegister(&clusterConfig.Spec.Talos) {
-			s.Install.ToRegister = append(s.Install.ToRegister, schematic.ID(use.Schematic))
-		}
+		s.Install.ToRegister = xslices.Map(schematic.ToRegister(&clusterConfig.Spec.Talos), func(use schematic.Use) string { return schematic.ID(use.Schematic) })
 	}
 
 	if s.Install.SameAddress, err = sameAddress(ctx, r.Client, s); err != nil {

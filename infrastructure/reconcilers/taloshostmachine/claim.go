@@ -21,9 +21,7 @@ import (
 func (s *scope) freeHosts(ctx context.Context, watchFilter string) ([]*infrastructurev1.TalosHost, error) {
 	free, err := index.Hosts(ctx, s.client, s.object.Namespace, index.ClaimedBy, index.Nobody)
 
-	return slices.DeleteFunc(free, func(host *infrastructurev1.TalosHost) bool {
-		return !watchfilter.Selects(watchFilter, host)
-	}), err
+	return slices.DeleteFunc(free, func(host *infrastructurev1.TalosHost) bool { return !watchfilter.Selects(watchFilter, host) }), err
 }
 
 func (s *scope) adopts() bool { return s.object.Spec.Mode == infrastructurev1.HostModeAdopt }

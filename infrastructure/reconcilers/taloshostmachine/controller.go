@@ -115,16 +115,13 @@ func (s *scope) observe(ctx context.Context) (err error) {
 }
 
 // act reads the free hosts if the TalosHostMachine needs one, and executes the decision.
-func (s *scope) act(ctx context.Context, watchFilter string) error {
+func (s *scope) act(ctx context.Context, watchFilter string) (err error) {
 	binding := hosts.Binding{HostMachine: s.object, Machine: s.machine, Host: s.host, Phase: s.record.Phase}
 
 	if binding.NeedsHost() {
-		free, err := s.freeHosts(ctx, watchFilter)
-		if err != nil {
+		if binding.Free, err = s.freeHosts(ctx, watchFilter); err != nil {
 			return err
 		}
-
-		binding.Free = free
 	}
 
 	return s.execute(ctx, hosts.Bind(binding))

@@ -97,8 +97,7 @@ func isLease(object client.Object) bool {
 	return object.GetName() == Name(object.GetLabels()[clusterv1.ClusterNameLabel])
 }
 
-// OnlyWorkerOperationsChanged reports whether an object is a lease whose two versions differ only in the in-place
-// operations of workers.
+// OnlyWorkerOperationsChanged reports whether two versions of a lease differ only in workers' in-place operations.
 func OnlyWorkerOperationsChanged(before, after client.Object) bool {
 	return isLease(after) && maps.Equal(withoutWorkerOperations(before), withoutWorkerOperations(after))
 }

@@ -30,8 +30,7 @@ const (
 )
 
 // api lists and watches the objects of one Longhorn installation. It decodes each object from the response straight
-// into its trimmed type. Decoding into unstructured objects first would take longer than the API server needs to send
-// them.
+// into its trimmed type. Decoding into unstructured objects first would be slower than the API server sends them.
 type api struct {
 	lists, watches rest.Interface
 	namespace      string

@@ -37,8 +37,7 @@ type Source struct {
 // Read returns the storage state of the cluster. It includes every change that was stored before the call. Errors
 // become a state whose verdicts are unknown.
 //
-// If Longhorn is not in the namespace, Read searches the others, so that a wrong namespace never looks like a cluster
-// without volumes.
+// If Longhorn is not in the namespace, Read searches the others, so that a wrong namespace never hides the volumes.
 func (s Source) Read(ctx context.Context, namespace string) *longhorn.State {
 	a, unavailable := s.open(ctx, namespace)
 	if unavailable != nil {

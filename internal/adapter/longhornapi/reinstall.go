@@ -47,8 +47,7 @@ func RestoreReplaced(ctx context.Context, c client.Client) (found bool, _ error)
 	return found, err
 }
 
-// GiveUpChangedDisks starts the recovery of a node as after a reinstall, which concerns only those of its disks that
-// have changed.
+// GiveUpChangedDisks starts the recovery of a node as after a reinstall, which concerns only its changed disks.
 func GiveUpChangedDisks(ctx context.Context, c client.Client, node string) error {
 	if installed, err := HasCRDs(ctx, c); !installed {
 		return err

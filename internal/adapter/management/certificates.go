@@ -23,8 +23,7 @@ import (
 // CAFile is the name of the CA certificate in Options.Dir.
 const CAFile = "ca.crt"
 
-// The other files in Options.Dir. All servers share one certificate, and all their clients except those of the API
-// server share another.
+// Other files in Options.Dir. All servers share one certificate, and all clients but the API server's another.
 const (
 	servingCertFile, servingKeyFile = "tls.crt", "tls.key"
 	clientCertFile, clientKeyFile   = "client.crt", "client.key"

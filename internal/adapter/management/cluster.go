@@ -56,8 +56,7 @@ type Options struct {
 	// FreePort defaults to a port that the kernel selects.
 	FreePort func() (int, error)
 
-	// Existing is an admin REST config of a running local cluster with its own controller manager. If it is set, Start
-	// runs no server.
+	// Existing is the admin config of a running local cluster with a controller manager. If set, Start runs no server.
 	Existing *rest.Config
 }
 

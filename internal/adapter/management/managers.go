@@ -72,8 +72,7 @@ func ParseComponents(content []byte) (Components, error) {
 	return components, nil
 }
 
-// WithoutPods returns the components without the Deployment and the Services, which a manager that runs as a process
-// does not need.
+// WithoutPods returns the components without the Deployment and the Services, which a manager process does not need.
 func (c Components) WithoutPods() Components {
 	c.Others = slices.DeleteFunc(slices.Clone(c.Others), func(object *unstructured.Unstructured) bool {
 		return object.GetKind() == "Deployment" || object.GetKind() == "Service"

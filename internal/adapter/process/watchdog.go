@@ -7,9 +7,8 @@ import (
 	"syscall"
 )
 
-// StartWatched starts a command that ends with this process, on systems without a parent-death signal. It joins the
-// process group of a shell, which kills the group when its input closes. That happens when release is called, or when
-// this process dies.
+// StartWatched starts a command that ends with this process, on systems without a parent-death signal. It joins a
+// shell's process group. The shell kills the group when its input closes: on release, or when this process dies.
 func StartWatched(cmd *exec.Cmd) (release func(), err error) {
 	watchdog := exec.Command("/bin/sh", "-c", "read -r line; kill -s KILL 0")
 	watchdog.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

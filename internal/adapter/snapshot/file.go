@@ -15,8 +15,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// sectorSize divides the size of every database, so a snapshot's checksum shows in the size of its file. Source: etcd,
-// etcdutl/snapshot.
+// sectorSize divides every database's size, so a snapshot's checksum shows in its file size. Source: etcdutl/snapshot.
 const sectorSize = 512
 
 // File is an intact snapshot, or an intact copy of a member's database.

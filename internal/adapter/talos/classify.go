@@ -127,8 +127,7 @@ func (f failure) untrusted(where candidate) *nodeError {
 	return &nodeError{ErrUnreachable, fmt.Sprintf("no connection to %s: TLS handshake failed: %s", where, describeConnectionError(f.handshake))}
 }
 
-// errStarting is the error of a node that still has its maintenance certificate, which it keeps for some seconds after
-// its first config.
+// errStarting means that a node still has its maintenance certificate, as for some seconds after its first config.
 var errStarting = &nodeError{ErrNotReady, "its node is starting, and has no certificate of the cluster yet"}
 
 func (f failure) maintenanceCertificate() bool {

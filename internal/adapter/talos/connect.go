@@ -36,8 +36,7 @@ type Readers struct {
 }
 
 // Connect returns a client for the nodes of a Cluster's Machines, with the routes and accepted CAs of its
-// TalosClusterConfig. It dials nothing yet. The bundle and the rotation must come from the same version of their
-// Secret.
+// TalosClusterConfig. It does not dial. The bundle and the rotation must come from one version of their Secret.
 func (p *Pool) Connect(ctx context.Context, from Readers, cluster *clusterv1.Cluster, bundle *secrets.Bundle, rotation secrets.CARotation,
 	machines []Machine,
 ) (*Nodes, error) {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"
@@ -23,11 +25,7 @@ import (
 // SelectedDisks returns the disks of a host in maintenance mode that a config writes to, and the placements that need consent.
 func SelectedDisks(config []byte, node hosts.Node) (hosts.Disks, volumes.Consent) {
 	system, placements := volumes.ForInstall(config, disksOf(node))
-
-	lines := make([]string, len(placements))
-	for i, placement := range placements {
-		lines[i] = placement.String()
-	}
+	lines := xslices.Map(placements, volumes.Placement.String)
 
 	return hosts.Disks{System: system.Description, Installed: system.System, Volumes: strings.Join(lines, "\n")}, volumes.ConsentFor(placements)
 }

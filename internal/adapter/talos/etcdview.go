@@ -74,7 +74,8 @@ func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 		return
 	}
 
-	view.Self, view.Leader = etcd.MemberID(own.GetMemberId()), etcd.MemberID(own.GetLeader())
+	view.Self = etcd.MemberID(own.GetMemberId())
+	view.Leader = etcd.MemberID(own.GetLeader())
 	view.Applied = own.GetRaftAppliedIndex()
 	view.Errors = own.GetErrors()
 	view.Data = etcd.DataPresent
@@ -199,7 +200,7 @@ func dataStateOf(next func() (*machineapi.FileInfo, error)) (etcd.DataState, err
 func (s *session) etcdMounted(ctx context.Context) (bool, error) {
 	var mounted, ephemeral, directory bool
 
-	for _, err := range []error{
+	err := cmp.Or(
 		read(ctx, s, block.NewMountStatus(block.NamespaceName, constants.EtcdDataVolumeID), func(r *block.MountStatus) {
 			mounted = r.TypedSpec().Target == constants.EtcdDataPath
 		}),
@@ -209,10 +210,9 @@ func (s *session) etcdMounted(ctx context.Context) (bool, error) {
 		read(ctx, s, block.NewVolumeStatus(block.NamespaceName, constants.EtcdDataVolumeID), func(r *block.VolumeStatus) {
 			directory = r.TypedSpec().Type == block.VolumeTypeDirectory
 		}),
-	} {
-		if err != nil {
-			return false, err
-		}
+	)
+	if err != nil {
+		return false, err
 	}
 
 	return ephemeral && (mounted || directory), nil

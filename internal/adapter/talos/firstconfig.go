@@ -3,7 +3,10 @@
 package talos
 
 import (
+	"net/netip"
 	"slices"
+
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
@@ -33,9 +36,7 @@ func DescribeConfig(data []byte) hosts.Config {
 	}
 
 	static, _ := rules.OnlyStaticAddresses(loaded.Documents())
-	for _, address := range static {
-		described.Addresses = append(described.Addresses, address.String())
-	}
+	described.Addresses = xslices.Map(static, netip.Addr.String)
 
 	if node := loaded.K8sNodeConfig(); node != nil && node.NodeIP() != nil {
 		described.SelectsNodeIP = len(node.NodeIP().ValidSubnets()) > 0

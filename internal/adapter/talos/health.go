@@ -207,12 +207,10 @@ func (s Service) check() health.Check {
 	return check
 }
 
-// apiServerStart is how long an API server may need to serve after its pod is ready, which before contract v1.14 only
-// means that it runs.
+// apiServerStart is how long an API server may need once its pod is ready. Before contract v1.14, ready means running.
 const apiServerStart = 30 * time.Second
 
-// exitedBesideAPIServer reports whether a component has exited although the API server had been up. Until then, the
-// others exit too.
+// exitedBesideAPIServer reports whether a component exited after the API server was up. Before that, exits are normal.
 func (n Node) exitedBesideAPIServer(pod StaticPod) bool {
 	server, _ := n.StaticPod(k8s.APIServerID)
 

@@ -121,9 +121,9 @@ func SameUUID(a, b string) bool {
 }
 
 func swapped(id uuid.UUID) uuid.UUID {
-	for _, group := range [][]byte{id[0:4], id[4:6], id[6:8]} {
-		slices.Reverse(group)
-	}
+	slices.Reverse(id[0:4])
+	slices.Reverse(id[4:6])
+	slices.Reverse(id[6:8])
 
 	return id
 }

@@ -110,9 +110,8 @@ func (n *Nodes) Conceal(values ...string) {
 	}
 }
 
-// podLog returns the end of the log of a pod's last container that exited. The status is up to 15 seconds old, so the
-// kubelet may have removed that container. Another one may be running normally, so its log counts only if it ends with
-// an error.
+// podLog returns the log tail of a pod's last exited container. The status is up to 15 seconds old, so the kubelet may
+// have removed that container. Another one may be running normally, so its log counts only if it ends with an error.
 func (s *session) podLog(ctx context.Context, pod StaticPod) string {
 	id := "kube-system/" + pod.Name + ":" + pod.Component
 
@@ -165,8 +164,7 @@ var (
 	commandFailed = regexp.MustCompile(`^"command failed" err=(".*")$`)
 )
 
-// lastError returns the last error of a log, or else its last line. It drops times and process IDs, which differ with
-// every restart.
+// lastError returns the last error of a log, or its last line. It drops times and process IDs, which change on restart.
 func lastError(log string) string {
 	var last, lastErr string
 

@@ -19,8 +19,7 @@ import (
 // maxLastKnownAddresses bounds the record of a node whose addresses keep changing.
 const maxLastKnownAddresses = 16
 
-// lastKnown is the value of LastKnownNodeAnnotation. It has its own copy of the identity, because a move drops the
-// Machine's status.
+// lastKnown is the value of LastKnownNodeAnnotation. It copies the identity, because a move drops the Machine's status.
 type lastKnown struct {
 	NodeName   string                     `json:"nodeName"`
 	SystemUUID string                     `json:"systemUUID,omitempty"`
@@ -51,9 +50,8 @@ func (m *Machine) fallback() lastKnown {
 	return known
 }
 
-// NextLastKnown returns the value for LastKnownNodeAnnotation, given the addresses of the Machine's Node. Only the
-// provider's report renews the identity, because a machine that takes over an address may also take over the Node's
-// name.
+// NextLastKnown returns the value for LastKnownNodeAnnotation, given the Node's addresses. Only the provider's report
+// renews the identity, because a machine that takes over an address may also take over the Node's name.
 func (m *Machine) NextLastKnown(ofNode []corev1.NodeAddress) string {
 	known := m.fallback()
 	if known.NodeName == "" {

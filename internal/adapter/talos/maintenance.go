@@ -190,8 +190,7 @@ func ApplyInMaintenance(ctx context.Context, address, fingerprint string, config
 	})
 }
 
-// callInMaintenance makes a call only to the server that has the fingerprint. rejection describes an error that the
-// server has sent.
+// callInMaintenance makes a call only to the server with the fingerprint. rejection describes an error from the server.
 func callInMaintenance(ctx context.Context, address, fingerprint string, call func(context.Context, *connection) error, rejection func(error) error) error {
 	route := candidate{dial: nodeaddress.WithPort(address)}
 

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
@@ -119,11 +121,7 @@ func (n Node) identity() string {
 		return "boot " + n.BootID
 	}
 
-	addresses := make([]string, len(n.addresses))
-	for i, address := range n.addresses {
-		addresses[i] = address.String()
-	}
-
+	addresses := xslices.Map(n.addresses, netip.Addr.String)
 	slices.Sort(addresses)
 
 	return fmt.Sprintf("node %s %s %s", n.SystemUUID, n.Hostname, strings.Join(addresses, ","))

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 
@@ -122,15 +124,7 @@ func (n *Nodes) Observe(ctx context.Context, names ...string) map[string]Node {
 }
 
 func (n *Nodes) controlPlane() []string {
-	var names []string
-
-	for name, m := range n.machines {
-		if m.ControlPlane {
-			names = append(names, name)
-		}
-	}
-
-	return names
+	return xslices.Filter(n.Machines(), func(name string) bool { return n.machines[name].ControlPlane })
 }
 
 func (n *Nodes) observe(ctx context.Context, name string) Node {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	cosiapi "github.com/cosi-project/runtime/api/v1alpha1"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	configapi "github.com/siderolabs/talos/pkg/machinery/api/resource/config"
@@ -67,11 +69,7 @@ func (f facts) goingDown() bool {
 
 // notReady leaves out Talos' reasons, which may change with every probe.
 func (f facts) notReady() string {
-	var unmet []string
-	for _, condition := range f.unmet {
-		unmet = append(unmet, condition.Name)
-	}
-
+	unmet := xslices.Map(f.unmet, func(condition Unmet) string { return condition.Name })
 	slices.Sort(unmet)
 
 	switch {

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
 
@@ -71,12 +73,7 @@ func (s *session) images(ctx context.Context, system bool) ([]string, error) {
 		return cmp.Or(cmp.Compare(a.GetSize(), b.GetSize()), cmp.Compare(a.GetName(), b.GetName()))
 	})
 
-	names := make([]string, len(images))
-	for i, image := range images {
-		names[i] = image.GetName()
-	}
-
-	return names, err
+	return xslices.Map(images, (*machineapi.ImageListResponse).GetName), err
 }
 
 // PullFailures returns those of SampleImages that a node cannot start to pull before ctx expires, each with the cause.

@@ -67,8 +67,7 @@ func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Ch
 	})
 }
 
-// CheckResolver tests whether a DNS server responds to a node before ctx expires. The name does not exist, and is new
-// to every cache.
+// CheckResolver tests whether a DNS server responds to a node before ctx expires. The name is invalid and in no cache.
 func (n *Nodes) CheckResolver(ctx context.Context, machine string) (health.Check, error) {
 	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		switch err := s.queryTime(ctx, "ichor-"+strings.ToLower(rand.Text())+".invalid."); {

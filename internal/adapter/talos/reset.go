@@ -74,9 +74,8 @@ func (s *session) readInstall(ctx context.Context, node *hosts.Node) {
 	})
 }
 
-// Reset wipes a node's config and ephemeral data, and the named disks, and reboots it into maintenance mode. Talos
-// stays installed. The node must already be drained and out of etcd. The call is made only during the given boot, and
-// returns before the wipe.
+// Reset wipes a node's config and ephemeral data and the named disks, and reboots it into maintenance mode. Talos stays
+// installed. The node must be drained and out of etcd. It acts only during the given boot, and returns before the wipe.
 func (n *Nodes) Reset(ctx context.Context, machine, bootID string, disks []string, checked time.Time) error {
 	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.reset(ctx, disks, checked) })
 }
@@ -113,8 +112,7 @@ func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool
 	})
 }
 
-// StopContainer stops a node in container mode that is already drained and out of etcd. The call is made only during
-// the given boot.
+// StopContainer stops a node in container mode that is drained and out of etcd. It acts only during the given boot.
 func (n *Nodes) StopContainer(ctx context.Context, machine, bootID string) error {
 	return n.inBoot(ctx, machine, bootID, func(ctx context.Context, s *session) error { return s.stopContainer(ctx) })
 }

@@ -110,7 +110,9 @@ func serviceOf(info *machineapi.ServiceInfo) Service {
 	}
 
 	for _, event := range info.GetEvents().GetEvents() {
-		switch state, message := event.GetState(), event.GetMsg(); {
+		state := event.GetState()
+
+		switch message := event.GetMsg(); {
 		case strings.HasSuffix(message, awaitsSandbox):
 		case state == serviceFailed, strings.HasPrefix(message, "Error running "):
 			s.exits++
@@ -120,10 +122,10 @@ func serviceOf(info *machineapi.ServiceInfo) Service {
 			s.lastFailure = ""
 		}
 
-		s.ran = s.ran || event.GetState() == serviceRunning
+		s.ran = s.ran || state == serviceRunning
 		s.firstEvent = cmp.Or(s.firstEvent, event.GetTs().AsTime())
 
-		if event.GetState() != serviceRunning {
+		if state != serviceRunning {
 			s.run = event.GetTs().AsTime().String()
 		}
 	}

@@ -253,7 +253,8 @@ func (s *session) call(ctx context.Context, bound time.Duration, call func(conte
 	failed := classify(ctx, err, s.conn.trace.failure(), s.route)
 	refused := errors.Is(failed, ErrRefused) && codeOf(err) != codes.PermissionDenied
 
-	if refused || slices.ContainsFunc([]error{ErrUnreachable, ErrSlow, ErrForeign, ErrClock, ErrNotReady}, func(class error) bool { return errors.Is(failed, class) }) {
+	broken := slices.ContainsFunc([]error{ErrUnreachable, ErrSlow, ErrForeign, ErrClock, ErrNotReady}, func(class error) bool { return errors.Is(failed, class) })
+	if refused || broken {
 		s.failed.Store(true)
 		s.nodes.cluster.discard(s.conn, s.route.dial)
 	}

@@ -8,8 +8,7 @@ import (
 )
 
 // Sharing returns a client whose privileged calls to a node follow each other on one connection, and a function that
-// closes it. Only the first call then proves that the node accepts a new connection. Use it for the calls of one
-// reconcile.
+// closes it. Only the first call then proves that the node accepts a new connection. Use it for one reconcile.
 func (n *Nodes) Sharing() (_ *Nodes, stop func()) {
 	sharing := *n
 	sharing.idle = &idleSession{}

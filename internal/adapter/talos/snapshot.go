@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
@@ -31,12 +33,8 @@ var ErrNoHealthyMember = errors.New("no healthy etcd member is reachable through
 
 // Snapshot streams an etcd snapshot from a healthy voting member. A failure ends the stream with an error. Close it.
 func (n *Nodes) Snapshot(ctx context.Context) (io.ReadCloser, error) {
-	var hosts []etcd.Host
-
 	nodes := n.Observe(ctx)
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		hosts = append(hosts, etcd.Host{Name: name, View: nodes[name].Etcd})
-	}
+	hosts := xslices.Map(slices.Sorted(maps.Keys(nodes)), func(name string) etcd.Host { return etcd.Host{Name: name, View: nodes[name].Etcd} })
 
 	healthy := etcd.Assess(hosts).LeaderCandidates(0, nil)
 	if len(healthy) == 0 {
@@ -93,8 +91,7 @@ func receive(to io.Writer, stream chunks) (err error) {
 }
 
 // Recover uploads a snapshot to a node without etcd data and bootstraps etcd from it. ErrAlreadyExists means that the
-// node has data. Talos responds before it has read the snapshot, and forgets the request if it reboots before etcd
-// starts.
+// node has data. Talos responds before reading the snapshot, and forgets the request if it reboots before etcd starts.
 func (n *Nodes) Recover(ctx context.Context, machine string, snapshot io.Reader) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		if err := s.verifyNoEtcdData(ctx); err != nil {

@@ -195,8 +195,7 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	return nil
 }
 
-// staticPodSpecs uses the admin role if the node denies the session's, as Talos does from 1.15 on. Its redacted form
-// lacks the flags.
+// staticPodSpecs falls back to the admin role, which Talos requires from 1.15 on. Its redacted form lacks the flags.
 func (s *session) staticPodSpecs(ctx context.Context) ([]*k8s.StaticPod, error) {
 	pods, err := readAll[*k8s.StaticPod](ctx, s)
 	if s.role == admin || !errors.Is(err, ErrRefused) {

@@ -46,8 +46,7 @@ func (s *session) requireBoot(ctx context.Context, bootID string) error {
 	return err
 }
 
-// requireCurrent fails once the facts that were read at some time have expired. It must directly precede the call that
-// they permit.
+// requireCurrent fails once facts read at the given time have expired. It must directly precede the call they permit.
 func (s *session) requireCurrent(checked time.Time) error {
 	if err := expiry.Check(checked, s.nodes.cluster.clock.Now()); err != nil {
 		return &nodeError{ErrExpired, err.Error()}
@@ -178,9 +177,8 @@ func (n *Nodes) InstallUpgrade(ctx context.Context, machine, image, target strin
 	return n.Install(ctx, machine, image, once)
 }
 
-// Install installs an image for the next boot, on Talos 1.13 or later. It pulls the image again, because Talos deletes
-// unused images after an hour. The installer's output may quote the config, so only its last error is kept, without
-// secrets.
+// Install installs an image for the next boot, on Talos 1.13 or later. It pulls it again, because Talos deletes unused
+// images after an hour. The installer's output may quote the config, so only its last error is kept, redacted.
 func (n *Nodes) Install(ctx context.Context, machine, image string, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		name, err := s.pull(ctx, image, imageStore(true))

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
@@ -46,18 +48,11 @@ func (a Availability) podsOnNode(ctx context.Context) (map[nodeops.Workload][]*c
 	return pods, nil
 }
 
-func count(pods []*corev1.Pod, matches func(*corev1.Pod) bool) (n int32) {
-	for _, pod := range pods {
-		if matches(pod) {
-			n++
-		}
-	}
-
-	return n
+func count(pods []*corev1.Pod, matches func(*corev1.Pod) bool) int32 {
+	return int32(len(xslices.Filter(pods, matches)))
 }
 
-// restarted reports whether a Pod is ready only since a crash a moment ago. Without a readiness probe, it is between
-// any two crashes.
+// restarted reports whether a Pod has just crashed. Without a readiness probe, it is ready between any two crashes.
 func (a Availability) restarted(pod *corev1.Pod) bool {
 	return serving(pod) && restartedAfterCrash(pod, a.Now)
 }
@@ -170,8 +165,7 @@ func updated(w nodeops.Workload, found controller) bool {
 	return edited || w.Updating
 }
 
-// operatorOutage evaluates a Pod that has left the Node. The operation is not blamed, because the operator may want
-// fewer pods now.
+// operatorOutage evaluates a Pod that has left the Node. It blames no operation, as the operator may want fewer pods.
 func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (nodeops.Outage, error) {
 	found, err := readController(ctx, a.Client, w)
 	if err != nil || found.available >= w.Available {
@@ -229,8 +223,7 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	}
 }
 
-// replicaOutage does not blame the operation for pods that wait for a Node, if all that it has displaced have available
-// replacements.
+// replicaOutage does not blame the operation for unscheduled pods if all that it displaced have available replacements.
 func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, found controller, missing []*corev1.Pod) (nodeops.Outage, error) {
 	outage := a.outageOnNode(missing)
 	if w.Seen == 0 || slices.ContainsFunc(missing, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == a.Node }) {

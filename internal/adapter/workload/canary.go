@@ -28,8 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// CanaryRun is one run of the canary on a Node. It consists of up to three Jobs, which expire by themselves if nothing
-// stops them.
+// CanaryRun is one run of the canary on a Node. It has up to three Jobs, which expire if nothing stops them.
 type CanaryRun struct {
 	Client kubernetes.Interface
 

@@ -23,9 +23,8 @@ type Clusters struct {
 
 // GetClusterSource returns a source that keeps receiving events after its controller has stopped, when the queue discards them.
 //
-// The ClusterCache of Cluster API v1.14 sends on an unbuffered channel, regardless of its context. Without a receiver,
-// a connection attempt that ends during shutdown would block, and the manager would exit with an error after its grace
-// period.
+// The ClusterCache of Cluster API v1.14 sends on an unbuffered channel, ignoring its context. Without a receiver, a
+// connection attempt that ends during shutdown would block, and the manager would fail after its grace period.
 func (c Clusters) GetClusterSource(
 	controller string, toRequests func(context.Context, client.Object) []reconcile.Request, options ...clustercache.GetClusterSourceOption,
 ) source.Source {

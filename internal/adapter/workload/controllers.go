@@ -89,7 +89,7 @@ func deploymentController(d *appsv1.Deployment) controller {
 	return controller{
 		generation: d.Generation, observedGeneration: d.Status.ObservedGeneration, selector: d.Spec.Selector,
 		desired: ptr.Deref(d.Spec.Replicas, 1), created: d.Status.Replicas, updated: d.Status.UpdatedReplicas, available: d.Status.AvailableReplicas,
-		rolls: !d.Spec.Paused,
+		rolls: !d.Spec.Paused, object: d,
 	}
 }
 
@@ -97,7 +97,7 @@ func daemonSetController(d *appsv1.DaemonSet) controller {
 	return controller{
 		generation: d.Generation, observedGeneration: d.Status.ObservedGeneration, selector: d.Spec.Selector, pod: &d.Spec.Template.Spec,
 		desired: d.Status.DesiredNumberScheduled, updated: d.Status.UpdatedNumberScheduled, available: d.Status.NumberAvailable,
-		rolls: d.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType,
+		rolls: d.Spec.UpdateStrategy.Type != appsv1.OnDeleteDaemonSetStrategyType, object: d,
 	}
 }
 
@@ -110,34 +110,28 @@ func readController(ctx context.Context, c kubernetes.Interface, w nodeops.Workl
 		var d *appsv1.Deployment
 		if d, err = apps.Deployments(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = deploymentController(d)
-			found.object = d
 		}
 	case nodeops.KindDaemonSet:
 		var d *appsv1.DaemonSet
 		if d, err = apps.DaemonSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = daemonSetController(d)
-			found.object = d
 		}
 	case nodeops.KindStatefulSet:
 		var s *appsv1.StatefulSet
 		if s, err = apps.StatefulSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = controller{
-				generation: s.Generation, selector: s.Spec.Selector, desired: ptr.Deref(s.Spec.Replicas, 1), created: s.Status.Replicas, available: s.Status.AvailableReplicas,
-				updated: s.Status.UpdatedReplicas, rolls: s.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType,
+				generation: s.Generation, observedGeneration: s.Status.ObservedGeneration, selector: s.Spec.Selector,
+				desired: ptr.Deref(s.Spec.Replicas, 1), created: s.Status.Replicas, updated: s.Status.UpdatedReplicas, available: s.Status.AvailableReplicas,
+				rolls: s.Spec.UpdateStrategy.Type != appsv1.OnDeleteStatefulSetStrategyType, object: s,
 			}
-			found.object = s
-			found.observedGeneration = s.Status.ObservedGeneration
-			found.updated = s.Status.UpdatedReplicas
 		}
 	case nodeops.KindReplicaSet:
 		var r *appsv1.ReplicaSet
 		if r, err = apps.ReplicaSets(w.Namespace).Get(ctx, w.Name, metav1.GetOptions{}); err == nil {
 			found = controller{
-				generation: r.Generation, selector: r.Spec.Selector, desired: ptr.Deref(r.Spec.Replicas, 1), created: r.Status.Replicas, available: r.Status.AvailableReplicas,
+				generation: r.Generation, observedGeneration: r.Status.ObservedGeneration, selector: r.Spec.Selector, object: r,
+				desired: ptr.Deref(r.Spec.Replicas, 1), created: r.Status.Replicas, updated: r.Status.Replicas, available: r.Status.AvailableReplicas,
 			}
-			found.object = r
-			found.observedGeneration = r.Status.ObservedGeneration
-			found.updated = r.Status.Replicas
 		}
 	}
 

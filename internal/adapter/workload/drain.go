@@ -25,8 +25,7 @@ import (
 )
 
 // Drain empties a cordoned Node through the eviction API. It keeps no state and never waits: call Pending, and Evict
-// until nothing is pending. Like Cluster API's drain, it evicts pods without a controller and pods with emptyDir
-// volumes.
+// until nothing is pending. Like Cluster API, it evicts pods without a controller and pods with emptyDir volumes.
 type Drain struct {
 	Client kubernetes.Interface
 	Node   *corev1.Node

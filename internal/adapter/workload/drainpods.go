@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -57,9 +59,8 @@ func (d *Drain) podsToDrain(ctx context.Context) ([]drainedPod, error) {
 
 // namespaceLabels returns the labels of each Namespace, if a rule needs them.
 func (d *Drain) namespaceLabels(ctx context.Context) (map[string]labels.Set, error) {
-	byName := map[string]labels.Set{}
 	if !d.Rules.selectNamespaces() {
-		return byName, nil
+		return nil, nil
 	}
 
 	list, err := bounded.List(ctx, d.Client.CoreV1().Namespaces().List, metav1.ListOptions{})
@@ -67,11 +68,7 @@ func (d *Drain) namespaceLabels(ctx context.Context) (map[string]labels.Set, err
 		return nil, fmt.Errorf("failed to list the Namespaces that MachineDrainRules select: %w", err)
 	}
 
-	for i := range list.Items {
-		byName[list.Items[i].Name] = list.Items[i].Labels
-	}
-
-	return byName, nil
+	return xslices.ToMap(list.Items, func(namespace corev1.Namespace) (string, labels.Set) { return namespace.Name, namespace.Labels }), nil
 }
 
 // treatmentOf combines Cluster API's label and rules with the drain's own exceptions.

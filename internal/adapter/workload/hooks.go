@@ -19,8 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// jobTTLSeconds is the least time for which a finished Job is kept. A Job that vanished before its result was read
-// would run again.
+// jobTTLSeconds is how long a finished Job is kept at least. One that vanished unread would run again.
 const jobTTLSeconds = 24 * 60 * 60
 
 // HookJob is the Job of one hook of one operation.

@@ -73,8 +73,7 @@ func RemovedAPIsAt(ctx context.Context, config *rest.Config, removes func(minor 
 	return RemovedAPIs(ctx, clientset, removes)
 }
 
-// RemovedAPIs returns the APIs that clients have requested since the API server started, and that the selected minor
-// versions remove.
+// RemovedAPIs returns the APIs requested since the API server started that the selected minor versions remove.
 func RemovedAPIs(ctx context.Context, c kubernetes.Interface, removes func(minor uint64) bool) ([]string, error) {
 	const family = "apiserver_requested_deprecated_apis"
 

@@ -59,9 +59,8 @@ func ApplyManifests(ctx context.Context, c client.Client, objects []map[string]a
 	return nil
 }
 
-// ApplyExtraManifests is ApplyManifests for inline and extra manifests, and describes the objects that it has skipped.
-// It continues after an error, because an object may depend on a later one. The error has nothing of an object's
-// content.
+// ApplyExtraManifests is ApplyManifests for inline and extra manifests, and describes the skipped objects. It continues
+// after an error, because an object may depend on a later one. The error has nothing of an object's content.
 func ApplyExtraManifests(ctx context.Context, c client.Client, objects []map[string]any) (skipped []string, err error) {
 	for _, object := range inApplyOrder(objects) {
 		tool, applyErr := applyExtra(ctx, c, object)
@@ -78,10 +77,9 @@ func ApplyExtraManifests(ctx context.Context, c client.Client, objects []map[str
 }
 
 func inApplyOrder(objects []map[string]any) []*unstructured.Unstructured {
-	ordered := make([]*unstructured.Unstructured, len(objects))
-	for i, fields := range objects {
-		ordered[i] = &unstructured.Unstructured{Object: fields}
-	}
+	ordered := xslices.Map(objects, func(fields map[string]any) *unstructured.Unstructured {
+		return &unstructured.Unstructured{Object: fields}
+	})
 
 	rank := func(object *unstructured.Unstructured) int {
 		return slices.Index(append(slices.Clone(firstKinds), object.GetKind()), object.GetKind())
@@ -284,10 +282,7 @@ func withoutContent(err error) error {
 		return secrets.RedactAPIError(err)
 	}
 
-	var fields []string
-	for _, cause := range status.ErrStatus.Details.Causes {
-		fields = append(fields, cause.Field)
-	}
+	fields := xslices.Map(status.ErrStatus.Details.Causes, func(cause metav1.StatusCause) string { return cause.Field })
 
 	return fmt.Errorf("the API server rejects %s; if that is immutable, delete the object", cmp.Or(prose.Names(fields), "a field"))
 }

@@ -20,8 +20,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// mayRunOn reports whether a Node's labels and taints admit a pod. The taints of the Node's conditions pass, so they do
-// not count.
+// mayRunOn reports whether a Node's labels and taints admit a pod. It ignores condition taints, which are temporary.
 func mayRunOn(pod *corev1.PodSpec, node *corev1.Node) bool {
 	keepsOff := func(taint *corev1.Taint) bool {
 		return taint.Effect != corev1.TaintEffectPreferNoSchedule && !strings.HasPrefix(taint.Key, "node.kubernetes.io/")

@@ -22,8 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// A take-back removes only these kinds. They can harm a cluster by existing, they hold no data, and their manifest
-// brings them back whole.
+// A take-back removes only these kinds. They can do harm, hold no data, and are fully restored by their manifest.
 var (
 	removablePolicies = []string{
 		"ValidatingWebhookConfiguration.admissionregistration.k8s.io", "MutatingWebhookConfiguration.admissionregistration.k8s.io",
@@ -53,9 +52,8 @@ type reverter struct {
 	created []*unstructured.Unstructured
 }
 
-// RevertObjects restores the objects that a change has overwritten, and removes those that it has created if nothing
-// can be lost with them. It continues after an error, because any object may be the harmful one. The result is valid
-// then too.
+// RevertObjects restores the objects that a change overwrote, and removes those that it created if nothing can be lost
+// with them. It continues after an error, because any object may be the harmful one. The result is valid then too.
 func RevertObjects(ctx context.Context, c client.Client, change UndoneChange) (_ nodeops.RevertedObjects, err error) {
 	w := &reverter{client: c}
 
@@ -129,8 +127,7 @@ func (w *reverter) policyNeeded(_ context.Context, policy *unstructured.Unstruct
 	}), nil
 }
 
-// workloadNeeded reports whether a workload uses or provides volumes, may be the operator of an object that stays, or
-// serves a webhook.
+// workloadNeeded reports whether a workload uses or provides volumes, may operate a kept object, or serves a webhook.
 func (w *reverter) workloadNeeded(ctx context.Context, object *unstructured.Unstructured) (bool, error) {
 	var workload appsv1.Deployment // A DaemonSet has its template in the same field.
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &workload); err != nil {

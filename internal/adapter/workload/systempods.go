@@ -16,8 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// AwaitedSystemPods returns what the DaemonSets and Deployments in a cluster's namespace kube-system wait for, or "" if
-// all are available.
+// AwaitedSystemPods returns what the DaemonSets and Deployments in kube-system wait for, or "" if all are available.
 func AwaitedSystemPods(ctx context.Context, management client.Reader, cluster client.ObjectKey) (string, error) {
 	server, err := NewAPIServer(ctx, management, cluster, "")
 	if err != nil {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -43,11 +45,9 @@ func Nodes(ctx context.Context, clients Clients, cluster client.ObjectKey) ([]co
 		return nil, fmt.Errorf("nodes of cluster %s: %w", cluster.Name, err)
 	}
 
-	out := make([]controlplane.Node, len(list.Items))
-	for i := range list.Items {
-		out[i] = controlplane.Node{Name: list.Items[i].Name, Addresses: addresses(&list.Items[i]), Ready: health.NodeReady(&list.Items[i])}
-	}
-
+	out := xslices.Map(list.Items, func(node corev1.Node) controlplane.Node {
+		return controlplane.Node{Name: node.Name, Addresses: addresses(&node), Ready: health.NodeReady(&node)}
+	})
 	slices.SortFunc(out, func(a, b controlplane.Node) int { return strings.Compare(a.Name, b.Name) })
 
 	return out, nil

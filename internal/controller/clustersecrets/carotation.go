@@ -27,9 +27,7 @@ func (k *Keeper) AdvanceCARotation(ctx context.Context, secret *corev1.Secret, s
 		return secrets.CARotation{}, err
 	}
 
-	err = k.client.Patch(ctx, next, objects.IfUnchanged(secret))
-
-	switch {
+	switch err := k.client.Patch(ctx, next, objects.IfUnchanged(secret)); {
 	case apierrors.IsConflict(err):
 		return secrets.CARotation{}, err
 	case err != nil:

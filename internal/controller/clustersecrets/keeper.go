@@ -111,8 +111,7 @@ func (k *Keeper) cached(ctx context.Context, key client.ObjectKey) (*corev1.Secr
 	return objects.FindSecret(ctx, k.client, key)
 }
 
-// shared is like cached, but returns the cache's own maps, which must not be modified. Every machine reads the bundle
-// several times.
+// shared is like cached, but returns the cache's own, read-only maps. Every machine reads the bundle repeatedly.
 func (k *Keeper) shared(ctx context.Context, key client.ObjectKey) (*corev1.Secret, error) {
 	return objects.FindSecret(ctx, k.client, key, client.UnsafeDisableDeepCopy)
 }

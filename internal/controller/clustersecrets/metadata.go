@@ -98,12 +98,7 @@ func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev
 }
 
 func referenceTo(cluster *clusterv1.Cluster) metav1.OwnerReference {
-	return metav1.OwnerReference{
-		APIVersion: clusterv1.GroupVersion.String(),
-		Kind:       clusterv1.ClusterKind,
-		Name:       cluster.Name,
-		UID:        cluster.UID,
-	}
+	return metav1.OwnerReference{APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: cluster.Name, UID: cluster.UID}
 }
 
 // isLeftover reports whether the Secret belongs to a Cluster of the same name and another UID, and not to this one.
@@ -120,8 +115,7 @@ func isLeftover(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 }
 
 // rejectLeftovers rejects the Secrets of a deleted Cluster that were kept or await garbage collection, so that a new
-// Cluster of the same name does not inherit them. It accepts those of a restored Cluster, whose machines already use
-// them.
+// Cluster of the same name does not inherit them. It accepts a restored Cluster's, whose machines already use them.
 func (k *Keeper) rejectLeftovers(ctx context.Context, cluster *clusterv1.Cluster, all []*corev1.Secret) error {
 	at := slices.IndexFunc(all, func(secret *corev1.Secret) bool { return isLeftover(secret, cluster) })
 	if at < 0 {

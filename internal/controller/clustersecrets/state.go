@@ -47,13 +47,11 @@ func (k *Keeper) State(ctx context.Context, cluster *clusterv1.Cluster) (State, 
 			return state, err
 		}
 
-		var version inputs.Version
 		if secret != nil {
 			found = append(found, secret)
-			version = inputs.ContentVersion(secret)
 		}
 
-		versions = append(versions, version)
+		versions = append(versions, inputs.ContentVersion(secret))
 	}
 
 	if versions[0] == (inputs.Version{}) {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/siderolabs/gen/xslices"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -82,12 +84,7 @@ func (k *Keeper) liveDataSecretUser(ctx context.Context, cluster *clusterv1.Clus
 			return nil, &secrets.ReadError{Object: "TalosConfigs", Err: err}
 		}
 
-		found := sets.New[types.UID]()
-		for i := range list.Items {
-			found.Insert(list.Items[i].UID)
-		}
-
-		return found, nil
+		return sets.New(xslices.Map(list.Items, func(config metav1.PartialObjectMetadata) types.UID { return config.UID })...), nil
 	})
 
 	return firstExistingOwner(list, func(owner metav1.OwnerReference) (bool, error) {
@@ -175,8 +172,7 @@ func poolUsesSecrets(pool *clusterv1.MachinePool) bool {
 	return pool.Spec.Template.Spec.Bootstrap.DataSecretName != nil || len(pool.Status.NodeRefs) > 0
 }
 
-// ClusterOfBundleUser returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, and "" for any
-// other object.
+// ClusterOfBundleUser returns the cluster name of a Machine, MachinePool, TalosConfig or data Secret, or else "".
 func ClusterOfBundleUser(object client.Object) string {
 	switch object := object.(type) {
 	case *clusterv1.Machine:

@@ -36,8 +36,7 @@ func Options(concurrency int) controller.Options {
 	}
 }
 
-// queue gives a namespace another worker only while it has fewer than are free. So several slow namespaces together
-// leave some too.
+// queue gives a namespace another worker only while it has fewer than are free, so even several slow ones leave some.
 type queue struct {
 	priorityqueue.PriorityQueue[reconcile.Request]
 

@@ -164,11 +164,7 @@ func (r *Reader) Metadata(ctx context.Context, namespace string, key machineconf
 	object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(key.Kind))
 
 	if err := r.metadata.Get(ctx, client.ObjectKey{Namespace: namespace, Name: key.Name}, object); err != nil {
-		if client.IgnoreNotFound(err) == nil {
-			return nil, nil
-		}
-
-		return nil, fmt.Errorf("%s %s: metadata: %w", key.Kind, key.Name, err)
+		return nil, client.IgnoreNotFound(fmt.Errorf("%s %s: metadata: %w", key.Kind, key.Name, err))
 	}
 
 	return object, nil

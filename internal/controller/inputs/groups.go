@@ -141,16 +141,13 @@ func (r *Reader) GroupFingerprint(ctx context.Context, group Group, pin string) 
 
 // subjects are the machines of the namespace that have a TalosConfig and a Cluster. Nothing in them may be changed.
 func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, error) {
-	var (
-		in       = client.InNamespace(namespace)
-		clusters = &clusterv1.ClusterList{}
-		configs  = &bootstrapv1.TalosConfigList{}
-		machines = &clusterv1.MachineList{}
-		pools    = &clusterv1.MachinePoolList{}
-	)
+	clusters := &clusterv1.ClusterList{}
+	configs := &bootstrapv1.TalosConfigList{}
+	machines := &clusterv1.MachineList{}
+	pools := &clusterv1.MachinePoolList{}
 
 	for _, list := range []client.ObjectList{clusters, configs, machines, pools} {
-		if err := r.cache.List(ctx, list, in, client.UnsafeDisableDeepCopy); err != nil {
+		if err := r.cache.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy); err != nil {
 			return nil, fmt.Errorf("list %T: %w", list, err)
 		}
 	}
@@ -167,14 +164,15 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 
 	var subjects []Subject
 
-	add := func(owner metav1.Object, machine machineconfig.Machine, cluster string, bootstrap clusterv1.Bootstrap) {
+	add := func(owner metav1.Object, machine machineconfig.Machine, clusterName string, bootstrap clusterv1.Bootstrap) {
 		ref := bootstrap.ConfigRef
 		if ref.APIGroup != bootstrapv1.GroupVersion.Group || ref.Kind != machineconfig.KindTalosConfig || !owner.GetDeletionTimestamp().IsZero() {
 			return
 		}
 
-		if config, of := configByName[ref.Name], byName[cluster]; config != nil && of != nil {
-			subjects = append(subjects, Subject{TalosConfig: config, Cluster: of, Owner: owner, Machine: machine})
+		config := configByName[ref.Name]
+		if cluster := byName[clusterName]; config != nil && cluster != nil {
+			subjects = append(subjects, Subject{TalosConfig: config, Cluster: cluster, Owner: owner, Machine: machine})
 		}
 	}
 
@@ -197,8 +195,7 @@ func (r *Reader) subjects(ctx context.Context, namespace string) ([]Subject, err
 	return subjects, nil
 }
 
-// newestControlPlaneVersions returns a version for each Cluster, by name. It skips an invalid one, which its Machine's
-// render reports.
+// newestControlPlaneVersions returns a version by Cluster name. It skips invalid ones, which the render reports.
 func newestControlPlaneVersions(machines []clusterv1.Machine) map[string]version.Kubernetes {
 	newest := map[string]version.Kubernetes{}
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/siderolabs/gen/xslices"
+
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
@@ -44,7 +46,7 @@ func (o Observed) RenderNew(in machineconfig.Input, members func() ([]Member, er
 		return machineconfig.Config{}, err
 	}
 
-	joined := slices.DeleteFunc(slices.Clone(all), func(member Member) bool { return !member.Machine.Status.NodeRef.IsDefined() })
+	joined := xslices.Filter(all, func(member Member) bool { return member.Machine.Status.NodeRef.IsDefined() })
 	in.Joined = peersOf(joined)
 	in.InUse = o.inUse(joined)
 

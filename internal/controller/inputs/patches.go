@@ -20,8 +20,7 @@ type patchCache struct {
 // parsedPatches holds the patches of one list by name. It is not modified once it is cached.
 type parsedPatches map[string]*machineconfig.Patch
 
-// PatchVersion identifies one state of a patch: its spec and its allow and accept annotations. Other metadata does not
-// affect rendering.
+// PatchVersion identifies all of a patch that affects rendering: its spec and its allow and accept annotations.
 func PatchVersion(patch *bootstrapv1.TalosConfigPatch) Version {
 	return Version{
 		UID: patch.UID, Generation: patch.Generation,

@@ -5,6 +5,8 @@ package metrics
 import (
 	"fmt"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // Type is a Prometheus metric type.
@@ -96,10 +98,7 @@ func Markdown() string {
 	text.WriteString("| metric | type | labels | meaning |\n|---|---|---|---|\n")
 
 	for _, metric := range Table() {
-		labels := make([]string, len(metric.Labels))
-		for i, label := range metric.Labels {
-			labels[i] = fmt.Sprintf("`%s`: %s", label.Name, label.Meaning)
-		}
+		labels := xslices.Map(metric.Labels, func(label Label) string { return fmt.Sprintf("`%s`: %s", label.Name, label.Meaning) })
 
 		fmt.Fprintf(&text, "| `%s` | %s | %s | %s |\n", metric.Name, metric.Type, strings.Join(labels, "<br>"), metric.Help)
 	}
@@ -108,10 +107,5 @@ func Markdown() string {
 }
 
 func (m Metric) labelNames() []string {
-	names := make([]string, len(m.Labels))
-	for i, label := range m.Labels {
-		names[i] = label.Name
-	}
-
-	return names
+	return xslices.Map(m.Labels, func(label Label) string { return label.Name })
 }

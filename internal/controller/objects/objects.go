@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/siderolabs/gen/xslices"
+
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -90,12 +92,7 @@ func Requests[T client.Object](ctx context.Context, cache client.Reader, list cl
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to list the objects that a change affects")
 	}
 
-	requests := make([]reconcile.Request, len(keys))
-	for i, key := range keys {
-		requests[i].NamespacedName = key
-	}
-
-	return requests
+	return xslices.Map(keys, func(key client.ObjectKey) reconcile.Request { return reconcile.Request{NamespacedName: key} })
 }
 
 // LabeledCluster maps an object to the Cluster that its cluster-name label names.

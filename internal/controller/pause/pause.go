@@ -31,8 +31,7 @@ type Object interface {
 	conditions.Setter
 }
 
-// Set sets the Paused condition from the object's annotation and its Cluster, which may be nil. It reports whether the
-// object is paused.
+// Set sets the Paused condition from the object's annotation and its Cluster, if any, and reports whether it is paused.
 func Set(object Object, cluster *clusterv1.Cluster) bool {
 	var causes []string
 
@@ -64,8 +63,7 @@ func SetCondition(object conditions.Setter, paused bool, message string) {
 // Ensure calls Set, and writes a change at once. It reports whether to stop, because of a pause or to wait for the
 // cache. version is the resource version after the write, if any.
 //
-// whilePaused updates the rest of the status, such as observedGeneration, so that tools such as kstatus do not wait for
-// the pause to end.
+// whilePaused updates the rest of the status, such as observedGeneration, so that kstatus does not wait out the pause.
 func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, object Object, whilePaused func()) (stop bool, version string, err error) {
 	before, ok := object.DeepCopyObject().(Object)
 	if !ok {

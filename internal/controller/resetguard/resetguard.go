@@ -65,8 +65,7 @@ func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv
 	return obstacle, expiry.Age(read, time.Now())
 }
 
-// ObstacleOfNode is Obstacle for a node whose Machine is gone. Nothing shows that it had no data, so volumes that
-// cannot be read hold it.
+// ObstacleOfNode is Obstacle for a node whose Machine is gone. It may have had data, so unreadable volumes hold it.
 func ObstacleOfNode(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, nodeName string) (obstacle string, age time.Duration) {
 	machine := &clusterv1.Machine{}
 	machine.Namespace = cluster.Namespace
@@ -83,8 +82,7 @@ type reset struct {
 	machine  *clusterv1.Machine
 	identity nodelookup.Identity
 
-	// controlPlane is empty unless the Cluster has a TalosControlPlane, and governing is nil unless a TalosStorage governs
-	// the Machine.
+	// controlPlane is empty without a TalosControlPlane, and governing is nil if no TalosStorage governs the Machine.
 	controlPlane *controlplanev1.TalosControlPlane
 	governing    *bootstrapv1.TalosStorage
 
@@ -169,8 +167,7 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 	return ""
 }
 
-// unreadable holds a reset only after a sign of data, because a broken node of a cluster that does not respond must
-// stay replaceable.
+// unreadable holds a reset only after a sign of data, so that an unreachable cluster's broken node stays replaceable.
 func (r *reset) unreadable(state *longhorn.State) string {
 	reason, _ := state.Unavailable()
 	hadHooks := conditions.Has(r.machine, controlplanev1.MachineStorageEvacuatedCondition)

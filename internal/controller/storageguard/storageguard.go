@@ -89,8 +89,7 @@ func RequestFor(cluster *clusterv1.Cluster, storages []bootstrapv1.TalosStorage,
 }
 
 // isGone reports whether the machine no longer exists. A cloud controller manager shows that by deleting the Node. A
-// user can do that too, so the infrastructure must not be ready either. A Node that is merely unreachable may still
-// have its disks.
+// user can do that too, so the infrastructure must not be ready either. An unreachable Node may still have its disks.
 func isGone(machine *clusterv1.Machine) bool {
 	infrastructureDeleted := conditions.GetReason(machine, clusterv1.MachineInfrastructureReadyCondition) == clusterv1.MachineInfrastructureDeletedReason
 	nodeDeleted := conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) == clusterv1.MachineNodeDeletedReason

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -45,18 +47,12 @@ func introducedBy(before, after client.Object, old, found []validation.Fault) ([
 		known[identify(fault)] = append(known[identify(fault)], fault.Field)
 	}
 
-	var introduced []validation.Fault
-
-	for _, fault := range found {
+	return xslices.Filter(found, func(fault validation.Fault) bool {
 		value := at(is, fault.Field)
 		unchanged := func(oldField string) bool { return equality.Semantic.DeepEqual(at(was, oldField), value) }
 
-		if !slices.ContainsFunc(known[identify(fault)], unchanged) {
-			introduced = append(introduced, fault)
-		}
-	}
-
-	return introduced, nil
+		return !slices.ContainsFunc(known[identify(fault)], unchanged)
+	}), nil
 }
 
 // listOf is the field without the index at its end: "spec.documents" of "spec.documents[3]".

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/go-logr/logr"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -179,10 +181,7 @@ const (
 )
 
 func errorsOf(faults []validation.Fault) field.ErrorList {
-	var errs field.ErrorList
-	for _, fault := range faults[:min(len(faults), maxErrors)] {
-		errs = append(errs, fault.Error())
-	}
+	errs := xslices.Map(faults[:min(len(faults), maxErrors)], validation.Fault.Error)
 
 	if more := len(faults) - maxErrors; more > 0 {
 		errs = append(errs, field.Invalid(field.NewPath("spec"), field.OmitValueType{}, fmt.Sprintf("%d more errors are not shown: fix these first", more)))
@@ -195,11 +194,7 @@ func errorsOf(faults []validation.Fault) field.ErrorList {
 const maxWarnings = 8
 
 func capWarnings(warnings []string) admission.Warnings {
-	all := make(admission.Warnings, 0, min(len(warnings), maxWarnings+1))
-
-	for _, warning := range warnings[:min(len(warnings), maxWarnings)] {
-		all = append(all, prose.ShortenTo(warning, maxWarning))
-	}
+	all := xslices.Map(warnings[:min(len(warnings), maxWarnings)], func(warning string) string { return prose.ShortenTo(warning, maxWarning) })
 
 	if more := len(warnings) - maxWarnings; more > 0 {
 		all = append(all, fmt.Sprintf("%d more warnings are not shown", more))

@@ -76,15 +76,5 @@ func machineGap(p *planner, m *Machine) string {
 
 // foreignMachines names the control-plane Machines that belong to another controller or bootstrap provider.
 func foreignMachines(p *planner) []string {
-	var names []string
-
-	for i := range p.Machines {
-		if m := &p.Machines[i]; !m.Ours && m.Deletion == nil {
-			names = append(names, m.Name)
-		}
-	}
-
-	slices.Sort(names)
-
-	return names
+	return slices.Sorted(slices.Values(p.namesWhere(func(m *Machine) bool { return !m.Ours && m.Deletion == nil })))
 }

@@ -283,14 +283,7 @@ func awaitEtcdDataReports(p *planner) *Decision {
 // releasedMachines lists deleted Machines without the etcd hook. While their nodes run, they could join a new etcd and
 // then break its quorum.
 func releasedMachines(p *planner) *Decision {
-	var going []string
-
-	for i := range p.Machines {
-		if m := &p.Machines[i]; m.Deletion != nil && !m.Hook {
-			going = append(going, m.Name)
-		}
-	}
-
+	going := p.namesWhere(func(m *Machine) bool { return m.Deletion != nil && !m.Hook })
 	if len(going) == 0 {
 		return nil
 	}
@@ -325,19 +318,16 @@ func NeedsEndpointProbe(s Snapshot) bool {
 		return false
 	}
 
-	action := runPhases(p).Action
-	if record, is := action.(RecordBootstrap); is {
-		return !record.Record.Done && p.machineWithEtcdData() == nil
+	switch action := any(runPhases(p).Action).(type) {
+	case RecordBootstrap:
+		return !action.Record.Done && p.machineWithEtcdData() == nil
+	case ReleaseHook:
+		return p.mayServe(p.machine(action.Machine))
+	case CreateMachine, Bootstrap:
+		return true
+	default:
+		return false
 	}
-
-	if release, is := action.(ReleaseHook); is {
-		return p.mayServe(p.machine(release.Machine))
-	}
-
-	_, creates := action.(CreateMachine)
-	_, bootstraps := action.(Bootstrap)
-
-	return creates || bootstraps
 }
 
 // hasNoEtcdData is true if the node itself reports no etcd data.

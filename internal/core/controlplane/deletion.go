@@ -41,14 +41,7 @@ func planDeletion(p *planner) *Decision {
 	}
 
 	hooked := p.hooked()
-
-	var undeleted []string
-
-	for _, m := range p.ours {
-		if m.Deletion == nil {
-			undeleted = append(undeleted, m.Name)
-		}
-	}
+	undeleted := namesOf(p.live)
 
 	switch {
 	case len(hooked) > 0:
@@ -68,15 +61,7 @@ func planDeletion(p *planner) *Decision {
 
 // hooked lists the Machines with the etcd hook, including orphaned ones, which no other controller would release.
 func (p *planner) hooked() []string {
-	var out []string
-
-	for i := range p.Machines {
-		if m := &p.Machines[i]; m.Hook && (m.Ours || m.Orphan) {
-			out = append(out, m.Name)
-		}
-	}
-
-	return out
+	return p.namesWhere(func(m *Machine) bool { return m.Hook && (m.Ours || m.Orphan) })
 }
 
 // beforeInfrastructure is true until Cluster API starts deleting the Machine's infrastructure.

@@ -76,7 +76,8 @@ func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now 
 
 // configDifferences compares field by field, since some can be changed on a running node and others not.
 func configDifferences(spec *bootstrapv1.TalosConfigSpec, stored Stored) []Difference {
-	have, want := withDefaults(stored.Config.Spec), withDefaults(*spec)
+	have := withDefaults(stored.Config.Spec)
+	want := withDefaults(*spec)
 
 	have.ConfigContract = cmp.Or(have.ConfigContract, stored.Config.Status.ConfigContract, stored.Contract)
 

@@ -7,9 +7,8 @@ import (
 	"slices"
 )
 
-// emptiestFailureDomain is the failure domain for a new machine: the one with the fewest machines that are up to date,
-// so that a rollout ends in balance, then the one with the fewest machines, then by name. Empty when the Cluster has
-// none for control planes.
+// emptiestFailureDomain is the failure domain for a new machine: the one with the fewest up-to-date machines, so that a
+// rollout ends in balance, then the fewest in all, then by name. It is empty if there is none for control planes.
 func (p *planner) emptiestFailureDomain() string {
 	if len(p.Cluster.FailureDomains) == 0 {
 		return ""

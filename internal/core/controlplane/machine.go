@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -30,12 +32,11 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 		Name: machine.Name, Created: machine.CreationTimestamp.Time,
 		FailureDomain: machine.Spec.FailureDomain, Version: machine.Spec.Version,
 		NodeName: machine.Status.NodeRef.Name, Conditions: machine.Status.Conditions,
-		Addresses:   addressesOf(machine),
-		Differences: Differences(spec, stored, now),
+		Addresses:          addressesOf(machine),
+		Differences:        Differences(spec, stored, now),
+		DeleteRequested:    has(machine, clusterv1.DeleteMachineAnnotation),
+		RemediateRequested: has(machine, clusterv1.RemediateMachineAnnotation),
 	}
-
-	out.DeleteRequested = has(machine, clusterv1.DeleteMachineAnnotation)
-	out.RemediateRequested = has(machine, clusterv1.RemediateMachineAnnotation)
 
 	owner := metav1.GetControllerOf(machine)
 	out.Ours = owner != nil && owner.UID == controlPlane
@@ -110,12 +111,7 @@ func FormatMembers(recorded []etcd.MemberID, member etcd.MemberID) string {
 	all := append(slices.DeleteFunc(slices.Clone(recorded), func(id etcd.MemberID) bool { return id == member }), member)
 	all = all[max(0, len(all)-most):]
 
-	texts := make([]string, len(all))
-	for i, id := range all {
-		texts[i] = id.String()
-	}
-
-	return strings.Join(texts, ",")
+	return strings.Join(xslices.Map(all, etcd.MemberID.String), ",")
 }
 
 func deletionOf(machine *clusterv1.Machine) *Deletion {

@@ -364,13 +364,12 @@ func blockedByEtcd(verdict etcd.Verdict, what string) *Decision {
 
 // stage describes the progress of a Machine's deletion.
 func (m *Machine) stage() string {
-	if m.StorageBlocker != "" {
+	switch {
+	case m.StorageBlocker != "":
 		return m.StorageBlocker
-	}
-
-	if m.Deletion.Stage == "" {
+	case m.Deletion.Stage == "":
 		return "deletion has just started"
+	default:
+		return "Cluster API reports " + m.Deletion.Stage
 	}
-
-	return "Cluster API reports " + m.Deletion.Stage
 }

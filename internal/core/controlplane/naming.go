@@ -106,8 +106,7 @@ var namingFunctions = []string{"and", "or", "not", "eq", "ne", "lt", "le", "gt",
 // namingFormat matches the allowed printf formats: no argument indexes, and widths of at most two digits.
 var namingFormat = regexp.MustCompile(`^([^%]|%[-+ 0]*[0-9]{0,2}(\.[0-9]{0,2})?[sdv]|%%)*$`)
 
-// checkTemplateNode rejects loops, variables and wide formats, with which a short template could exhaust the manager's
-// time or memory.
+// checkTemplateNode rejects loops, variables and wide formats, which could exhaust the manager's time or memory.
 func checkTemplateNode(node parse.Node) error {
 	switch n := node.(type) {
 	case *parse.ListNode:

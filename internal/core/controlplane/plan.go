@@ -9,6 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+	"k8s.io/utils/ptr"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
@@ -111,7 +114,8 @@ func newPlanner(s *Snapshot) *planner {
 		}
 
 		// The API server seen earlier uses the etcd of the Machines that have since been moved here.
-		p.initialized = p.initialized || m.ShowsAPIServer() || (s.ControlPlane.ServedElsewhere && (m.hasEtcdData() || len(m.RecordedMembers) > 0))
+		servedEarlier := s.ControlPlane.ServedElsewhere && (m.hasEtcdData() || len(m.RecordedMembers) > 0)
+		p.initialized = p.initialized || m.ShowsAPIServer() || servedEarlier
 
 		if m.Ours {
 			p.ours = append(p.ours, m)
@@ -341,11 +345,7 @@ func (p *planner) untilRollout() time.Duration {
 
 // replicas returns spec.replicas, which defaults to 1.
 func (p *planner) replicas() int {
-	if n := p.ControlPlane.Spec.Replicas; n != nil {
-		return int(*n)
-	}
-
-	return 1
+	return int(ptr.Deref(p.ControlPlane.Spec.Replicas, 1))
 }
 
 // oldest orders Machines by age, then by name.
@@ -354,10 +354,16 @@ func oldest(a, b *Machine) int {
 }
 
 func namesOf(machines []*Machine) []string {
-	out := make([]string, 0, len(machines))
-	for _, m := range machines {
-		out = append(out, m.Name)
+	return xslices.Map(machines, func(m *Machine) string { return m.Name })
+}
+
+// namesWhere selects among all control-plane Machines, regardless of owner.
+func (p *planner) namesWhere(selects func(*Machine) bool) (names []string) {
+	for i := range p.Machines {
+		if m := &p.Machines[i]; selects(m) {
+			names = append(names, m.Name)
+		}
 	}
 
-	return out
+	return names
 }

@@ -129,11 +129,7 @@ func topologySettled(p *planner, _ *Machine) *Decision {
 		return nil
 	}
 
-	if step != "" {
-		topology = step
-	}
-
-	return wait(controlplanev1.PlanWaitingForTopologyReason, "The topology of Cluster %s is about to set version %s", p.Cluster.Name, topology)
+	return wait(controlplanev1.PlanWaitingForTopologyReason, "The topology of Cluster %s is about to set version %s", p.Cluster.Name, cmp.Or(step, topology))
 }
 
 func noMachineDeleting(p *planner, m *Machine) *Decision {
@@ -368,15 +364,12 @@ func (p *planner) notJoined(m *Machine) string {
 		}
 	}
 
-	if !m.Etcd.Answered && m.Etcd.Problem == "" && len(m.Addresses) > 0 {
-		return "" // not probed
-	}
-
-	if !m.Etcd.Answered || m.Etcd.Problem != "" {
+	lacksAddress := !m.Etcd.Answered && len(m.Addresses) == 0
+	if m.Etcd.Problem != "" || lacksAddress {
 		return m.notStartedReason()
 	}
 
-	return ""
+	return "" // It has responded without a problem, or was not probed.
 }
 
 // isConditionTrue reports whether the condition is true.

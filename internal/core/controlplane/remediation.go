@@ -8,7 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
@@ -171,7 +174,7 @@ func (m *Machine) unhealthy() bool {
 // unhealthy orders the unhealthy Machines: already recorded, requested by a user, without a Node, unhealthy member,
 // unhealthy components.
 func (p *planner) unhealthy() []*Machine {
-	all := filter(p.live, (*Machine).unhealthy)
+	all := xslices.Filter(p.live, (*Machine).unhealthy)
 
 	rank := func(m *Machine) []int {
 		record := p.ControlPlane.Remediation
@@ -204,13 +207,8 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	next := RemediationRecord{Machine: m.Name, Timestamp: p.Now.UTC().Truncate(time.Second)}
 
 	healthy := minHealthyPeriod
-	retry := time.Duration(0)
 	if spec.MinHealthyPeriodSeconds != nil {
 		healthy = time.Duration(*spec.MinHealthyPeriodSeconds) * time.Second
-	}
-
-	if spec.RetryPeriodSeconds != nil {
-		retry = time.Duration(*spec.RetryPeriodSeconds) * time.Second
 	}
 
 	// The new record replaces the previous one but keeps its retry count.
@@ -223,6 +221,7 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 		return next, nil
 	}
 
+	retry := time.Duration(ptr.Deref(spec.RetryPeriodSeconds, 0)) * time.Second
 	if left := last.Timestamp.Add(retry).Sub(p.Now); left > 0 {
 		n := deferRemediation("it replaced Machine %s, which was also unhealthy, and the next attempt is allowed %s after that (spec.remediation.retryPeriodSeconds)", last.Machine, retry)
 		n.after = left
@@ -260,10 +259,8 @@ func retryLimits(p *planner, m *Machine) *rejection {
 }
 
 func noOtherDeletion(p *planner, m *Machine) *rejection {
-	for _, member := range p.etcd.MembersOf(m.Name) {
-		if member.Healthy() {
-			return deferral(noMachineDeleting(p, m))
-		}
+	if slices.ContainsFunc(p.etcd.MembersOf(m.Name), etcd.MemberState.Healthy) {
+		return deferral(noMachineDeleting(p, m))
 	}
 
 	for _, other := range p.leaving {
@@ -356,9 +353,7 @@ func quorumIsKept(p *planner, m *Machine) *rejection {
 		return nil
 	}
 
-	d := memberMayLeave(p, m)
-
-	switch {
+	switch d := memberMayLeave(p, m); {
 	case d == nil:
 		return nil
 	case d.Reason == controlplanev1.PlanEtcdQuorumAtRiskReason, d.Reason == controlplanev1.PlanEtcdLastMemberReason:

@@ -37,8 +37,7 @@ func (r APIRemoval) Removes(minor uint64) bool {
 	return !r.from.IsZero() && max(r.from.Minor(), r.accepted.Minor()) < minor && minor <= r.to.Minor()
 }
 
-// Requested returns why the upgrade must wait, given the removed APIs that clients have requested or the failure to
-// read them, or "".
+// Requested returns why the upgrade must wait, given the removed APIs in use or the failure to read them, or "".
 func (r APIRemoval) Requested(apis []string, err error) string {
 	switch {
 	case err != nil:

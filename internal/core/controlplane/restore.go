@@ -65,8 +65,7 @@ func explainLostQuorum(p *planner, d Decision) Decision {
 		prose.Names(lost), prose.Command("etcd", "snapshot", "--cluster", p.Cluster.Name))
 }
 
-// membersThatCostQuorum needs a survivor without a leader. The manager's own network could explain any number of
-// unreachable nodes.
+// membersThatCostQuorum needs a survivor without a leader. Otherwise, the manager's own network could be the cause.
 func membersThatCostQuorum(p *planner) (lost []string) {
 	var members, survivors int
 

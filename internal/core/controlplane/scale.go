@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
@@ -70,9 +72,7 @@ func (p *planner) outdated() []*Machine {
 		p.hold(wait(controlplanev1.PlanInPlaceImpossibleReason,
 			"Some changes cannot be applied in place: delete the Machines one by one, or set spec.rollout.strategy.inPlace.fallback to Replace: %s", described(stuck)))
 	case len(inPlace) > 0:
-		p.hold(wait(controlplanev1.PlanInPlaceReason,
-			"Waiting for node operations to update Machines in place: %s",
-			described(inPlace)))
+		p.hold(wait(controlplanev1.PlanInPlaceReason, "Waiting for node operations to update Machines in place: %s", described(inPlace)))
 	}
 
 	return replace
@@ -151,44 +151,21 @@ func (p *planner) nextToDelete(among []*Machine) *Machine {
 		func(m *Machine) bool { return outdated(m) && !m.isHealthy() },
 		func(m *Machine) bool { return !m.isHealthy() },
 		outdated,
-		func(*Machine) bool { return true },
 	} {
-		if some := filter(among, class); len(some) > 0 {
+		if some := xslices.Filter(among, class); len(some) > 0 {
 			return p.oldestInFullestDomain(some)
 		}
 	}
 
-	return nil // among is never empty
-}
-
-func filter(machines []*Machine, keep func(*Machine) bool) []*Machine {
-	var out []*Machine
-
-	for _, m := range machines {
-		if keep(m) {
-			out = append(out, m)
-		}
-	}
-
-	return out
+	return p.oldestInFullestDomain(among)
 }
 
 // describeDifferences describes a Machine's differences.
 func (m *Machine) describeDifferences() string {
-	out := make([]string, 0, len(m.Differences))
-	for _, d := range m.Differences {
-		out = append(out, d.Message)
-	}
-
-	return strings.Join(out, ", ")
+	return strings.Join(xslices.Map(m.Differences, func(d Difference) string { return d.Message }), ", ")
 }
 
 // described lists Machines with their differences.
 func described(machines []*Machine) string {
-	out := make([]string, 0, len(machines))
-	for _, m := range machines {
-		out = append(out, "Machine "+m.Name+" ("+m.describeDifferences()+")")
-	}
-
-	return prose.InOrder(out)
+	return prose.InOrder(xslices.Map(machines, func(m *Machine) string { return "Machine " + m.Name + " (" + m.describeDifferences() + ")" }))
 }

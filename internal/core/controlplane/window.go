@@ -5,16 +5,16 @@ package controlplane
 import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/version"
+	"github.com/siderolabs/gen/xslices"
 )
 
-// awaitsWindow reports whether no replacement of an outdated Machine may start. One that has already created its
-// Machine finishes.
+// awaitsWindow reports whether no replacement of an outdated Machine may start. One that has its new Machine finishes.
 func (p *planner) awaitsWindow() bool {
 	return p.ControlPlane.ClosedWindow != "" && len(p.live) <= p.replicas()
 }
 
 func reportClosedWindow(p *planner) *Decision {
-	outdated := filter(p.live, func(m *Machine) bool { return TreatmentOf(&p.ControlPlane.Spec, m.Differences) == Replace })
+	outdated := xslices.Filter(p.live, func(m *Machine) bool { return TreatmentOf(&p.ControlPlane.Spec, m.Differences) == Replace })
 	if len(outdated) == 0 || !p.initialized || !p.awaitsWindow() {
 		return nil
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -40,13 +42,11 @@ func (c *Cluster) agree(hosts []Host) []Member {
 		return nil
 	}
 
-	var valid []*claim
+	valid := xslices.Filter(claims, func(each *claim) bool {
+		_, ok := each.quorum()
 
-	for _, each := range claims {
-		if _, ok := each.quorum(); ok {
-			valid = append(valid, each)
-		}
-	}
+		return ok
+	})
 
 	switch len(valid) {
 	case 0:
@@ -137,7 +137,7 @@ func (l *claim) quorum() (MemberID, bool) {
 // followed is the leader that most of the list's voters follow, and how many. Voters are counted by member, since two
 // machines may show the same node for a while.
 func (l *claim) followed() (leader MemberID, most int) {
-	for i, host := range l.hosts {
+	for _, host := range l.hosts {
 		if !voter(l.members, host.View.Leader) {
 			continue
 		}
@@ -152,7 +152,7 @@ func (l *claim) followed() (leader MemberID, most int) {
 		}
 
 		if followers > most {
-			leader = l.hosts[i].View.Leader
+			leader = host.View.Leader
 			most = followers
 		}
 	}
@@ -161,15 +161,7 @@ func (l *claim) followed() (leader MemberID, most int) {
 }
 
 func (l *claim) voters() int {
-	n := 0
-
-	for _, m := range l.members {
-		if !m.Learner {
-			n++
-		}
-	}
-
-	return n
+	return count(l.members, func(m Member) bool { return !m.Learner })
 }
 
 // shortfall explains why a list has no quorum.
@@ -181,12 +173,7 @@ func (l *claim) shortfall() string {
 }
 
 func (l *claim) reporters() string {
-	var out []string
-	for _, host := range l.hosts {
-		out = append(out, host.Name)
-	}
-
-	return "one on " + prose.Names(out)
+	return "one on " + prose.Names(xslices.Map(l.hosts, func(host *Host) string { return host.Name }))
 }
 
 // dissenters returns the machines that report a different list and are voters in either list.

@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // Agreement describes how far the nodes agree on membership.
@@ -131,11 +133,7 @@ func Assess(hosts []Host) Cluster {
 		return c
 	}
 
-	c.Members = make([]MemberState, len(list))
-	for i := range list {
-		c.Members[i] = MemberState{Member: list[i]}
-	}
-
+	c.Members = xslices.Map(list, func(m Member) MemberState { return MemberState{Member: m} })
 	c.match(hosts)
 	c.collectAlarms(hosts)
 	c.judge()
@@ -234,9 +232,7 @@ func (c Cluster) Accounted(host string) bool {
 	}
 }
 
-func count(members []MemberState, ok func(MemberState) bool) int {
-	n := 0
-
+func count[M any](members []M, ok func(M) bool) (n int) {
 	for _, m := range members {
 		if ok(m) {
 			n++

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // match finds each member's machine. The stronger evidence wins; of two machines with the same strong evidence neither does.
@@ -159,12 +161,7 @@ func weak(all ...claimants) (string, Evidence, []string) {
 
 // PeerAddresses returns the canonical IP addresses of peer URLs, skipping host names.
 func PeerAddresses(peerURLs []string) []string {
-	var out []string
-	for _, address := range appendPeers(nil, peerURLs) {
-		out = append(out, address.String())
-	}
-
-	return out
+	return xslices.Map(appendPeers(nil, peerURLs), netip.Addr.String)
 }
 
 func appendPeers(to []netip.Addr, peerURLs []string) []netip.Addr {
@@ -199,11 +196,7 @@ func peerAddress(peer string) (netip.Addr, bool) {
 func (c *Cluster) collectAlarms(hosts []Host) {
 	for i := range hosts {
 		view := &hosts[i].View
-		if !view.Answered {
-			continue
-		}
-
-		if _, ok := c.Member(view.Self); !ok {
+		if _, isMember := c.Member(view.Self); !view.Answered || !isMember {
 			continue
 		}
 

@@ -62,8 +62,7 @@ func (a Alarm) Of() string {
 	return "etcd member " + a.Member.String()
 }
 
-// Explain returns the alarm's type and how to clear it through a node, which etcd never does itself. Source: etcd,
-// maintenance guide.
+// Explain returns the alarm's type and how to clear it on a node; etcd never does. Source: etcd, maintenance guide.
 func (a Alarm) Explain(address string) string {
 	disarm := "run " + prose.Talosctl(address, "etcd", "alarm", "disarm")
 

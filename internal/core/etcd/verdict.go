@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
@@ -144,14 +146,7 @@ func (c Cluster) LeaderCandidates(of MemberID, preferred []string) []MemberState
 		return len(preferred)
 	}
 
-	var out []MemberState
-
-	for _, m := range c.Members {
-		if m.ID != of && !m.Learner && m.Healthy() {
-			out = append(out, m)
-		}
-	}
-
+	out := xslices.Filter(c.Members, func(m MemberState) bool { return m.ID != of && !m.Learner && m.Healthy() })
 	applied := func(m MemberState) uint64 { return c.host(m.Host).View.Applied }
 
 	slices.SortStableFunc(out, func(a, b MemberState) int {
@@ -187,12 +182,7 @@ func (c Cluster) joining(beside MemberID) string {
 
 // alarms describes the alarms in member order, with limited length.
 func (c Cluster) alarms() string {
-	out := make([]string, 0, len(c.Alarms))
-	for _, alarm := range c.Alarms {
-		out = append(out, fmt.Sprintf("%s has the alarm %s", alarm.Of(), c.Explain(alarm)))
-	}
-
-	return prose.InOrder(out)
+	return prose.InOrder(xslices.Map(c.Alarms, func(alarm Alarm) string { return alarm.Of() + " has the alarm " + c.Explain(alarm) }))
 }
 
 // Explain returns an alarm with its remedy. A full database is defragmented on its own node, and a corrupt member's

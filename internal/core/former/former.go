@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
+
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -52,11 +54,7 @@ type Member struct {
 func Of(machine *clusterv1.Machine, addresses []clusterv1.MachineAddress, ids []etcd.MemberID, now time.Time) Member {
 	m := Member{
 		Machine: machine.Name, Host: machine.Labels[infrastructurev1.HostLabel], Addresses: addresses, NodeName: machine.Status.NodeRef.Name,
-		Since: now.UTC().Truncate(time.Second),
-	}
-
-	for _, id := range ids {
-		m.IDs = append(m.IDs, id.String())
+		Since: now.UTC().Truncate(time.Second), IDs: xslices.Map(ids, etcd.MemberID.String),
 	}
 
 	if info := machine.Status.NodeInfo; info != nil {
@@ -98,7 +96,7 @@ func Read(annotations map[string]string) (members Members, _ error) {
 
 // Store writes them into the annotations, and withdraws the consent to erase any other.
 func (all Members) Store(object *metav1.ObjectMeta) {
-	erasable := slices.DeleteFunc(slices.Clone(all), func(m Member) bool { return !m.MayErase(object.Annotations) })
+	erasable := xslices.Filter(all, func(m Member) bool { return m.MayErase(object.Annotations) })
 
 	delete(object.Annotations, controlplanev1.FormerMembersAnnotation)
 	delete(object.Annotations, controlplanev1.EraseFormerMembersAnnotation)

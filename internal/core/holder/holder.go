@@ -33,8 +33,7 @@ type Record struct {
 	// an objection.
 	Paused bool `json:"paused,omitempty"`
 
-	// Claimants has the IDs of the copies that wait to succeed the holder, and Refused those of the last ones that it has
-	// objected to.
+	// Claimants has the IDs of the copies waiting to succeed the holder, and Refused those that it last objected to.
 	Claimants []string `json:"claimants,omitempty"`
 	Refused   []string `json:"refused,omitempty"`
 
@@ -111,8 +110,7 @@ func Overrules(cluster *clusterv1.Cluster) bool {
 	return uid != "" && (cluster.Annotations[controlplanev1.TakeOverAnnotation] == uid || cluster.Annotations[controlplanev1.RestoredAnnotation] == uid)
 }
 
-// Refusal tells the user of a management cluster how to take over. The holder's name is untrusted, so it is quoted and
-// comes last.
+// Refusal tells the user how to take over. The holder's name is untrusted, so it is quoted and comes last.
 func (r Record) Refusal(cluster *clusterv1.Cluster) string {
 	return fmt.Sprintf("Another manager holds the cluster, so this Cluster is paused. %s. Unverified name of the holder, as stored in the workload cluster: %q",
 		howToTakeOver(cluster, r.Term()), r.Name)

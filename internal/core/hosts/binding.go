@@ -4,7 +4,8 @@ package hosts
 
 import (
 	"fmt"
-	"slices"
+
+	"github.com/siderolabs/gen/xslices"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -199,7 +200,7 @@ func (b Binding) candidates() []*infrastructurev1.TalosHost {
 		return b.Free
 	}
 
-	return slices.DeleteFunc(slices.Clone(b.Free), func(host *infrastructurev1.TalosHost) bool { return host.Name != name })
+	return xslices.Filter(b.Free, func(host *infrastructurev1.TalosHost) bool { return host.Name == name })
 }
 
 // candidate returns the candidate with the name, or nil.

@@ -8,6 +8,8 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -32,16 +34,11 @@ func (r Request) Matching(hosts []*infrastructurev1.TalosHost) ([]*infrastructur
 		return nil, fmt.Errorf("spec.hostSelector is invalid: %w", err)
 	}
 
-	var matching []*infrastructurev1.TalosHost
-
-	for _, host := range hosts {
+	return xslices.Filter(hosts, func(host *infrastructurev1.TalosHost) bool {
 		selected := host.Name == r.HostName || selector.Matches(labels.Set(host.Labels))
-		if selected && (r.FailureDomain == "" || r.FailureDomain == host.Spec.FailureDomain) {
-			matching = append(matching, host)
-		}
-	}
 
-	return matching, nil
+		return selected && (r.FailureDomain == "" || r.FailureDomain == host.Spec.FailureDomain)
+	}), nil
 }
 
 // Choose returns the host that a Machine should claim, or why there is none. Each Machine ranks the hosts differently,
@@ -95,8 +92,7 @@ func claimable(host *infrastructurev1.TalosHost) bool {
 	return ready != nil && ready.Reason == infrastructurev1.AvailableReason && current && host.DeletionTimestamp.IsZero() && !Paused(host)
 }
 
-// explain names the hosts that would be free without a problem, and gives the remedy for one. It counts nothing, so
-// that it rarely changes.
+// explain names the hosts that only a problem keeps from being free, with one remedy. It omits counts to stay stable.
 func (r Request) explain(matching []*infrastructurev1.TalosHost) string {
 	var problems, remedies []string
 

@@ -3,6 +3,7 @@
 package hosts
 
 import (
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -14,7 +15,7 @@ func ClusterInfrastructure(cluster *clusterv1.Cluster, onHosts bool) (clusterv1.
 	ref := clusterv1.ContractVersionedObjectReference{
 		APIGroup: infrastructurev1.GroupVersion.Group, Kind: infrastructurev1.TalosHostClusterKind, Name: cluster.Name,
 	}
-	paused := Paused(cluster) || (cluster.Spec.Paused != nil && *cluster.Spec.Paused)
+	paused := Paused(cluster) || ptr.Deref(cluster.Spec.Paused, false)
 
 	switch current := cluster.Spec.InfrastructureRef; {
 	case paused || !cluster.DeletionTimestamp.IsZero():

@@ -9,12 +9,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Talos wipes STATE first, and boots into maintenance mode even if it then fails. So that mode proves nothing about the
-// other disks.
+// Talos wipes STATE first and boots into maintenance mode even after a failure, so other disks may still hold data.
 
 // SeparateVolumes are directories of EPHEMERAL, unless Talos 1.14 gives them a partition. A reset wipes them too.
 var SeparateVolumes = []string{"ETCD", "CRI", "KUBELET", "LOG"}
@@ -70,17 +71,12 @@ func (n Node) findDisk(name string) (infrastructurev1.HostDisk, bool) {
 
 // erasure returns what a reset would erase now.
 func (s Snapshot) erasure() Erasure {
-	var (
-		erasure Erasure
-		lines   []string
-	)
-
-	for _, name := range s.Spec.Release.WipeDisks {
+	lines := xslices.Map(s.Spec.Release.WipeDisks, func(name string) string {
 		disk, _ := s.Node.findDisk(name) // Talos is not called if the disk is missing.
-		lines = append(lines, name+" "+cmp.Or(s.Node.HardwareID(disk), s.Node.portLink(disk)))
-	}
 
-	erasure.Disks = strings.Join(lines, "\n")
+		return name + " " + cmp.Or(s.Node.HardwareID(disk), s.Node.portLink(disk))
+	})
+	erasure := Erasure{Disks: strings.Join(lines, "\n")}
 
 	for _, disk := range s.Node.Disks {
 		for _, p := range s.Node.DiskDetails[disk.Path].Table {
@@ -131,13 +127,7 @@ func (s Snapshot) leftovers() leftovers {
 }
 
 func (s Snapshot) checkSystemVolumes(left *leftovers) {
-	systems := 0
-
-	for _, disk := range s.Node.Disks {
-		if disk.Use == infrastructurev1.DiskSystem {
-			systems++
-		}
-	}
+	systems := len(xslices.Filter(s.Node.Disks, func(disk infrastructurev1.HostDisk) bool { return disk.Use == infrastructurev1.DiskSystem }))
 
 	for _, disk := range s.Node.Disks {
 		details := s.Node.DiskDetails[disk.Path]

@@ -38,8 +38,7 @@ type Install struct {
 	// Schematics are the IDs of all that the Cluster specifies, and ToRegister of those that Ichor registers.
 	Schematics, ToRegister []string
 
-	// SchematicID is the one that spec.talos specifies for the Machine, or empty. Schematic is its content, if that is
-	// specified too.
+	// SchematicID is what spec.talos specifies for the Machine, or empty. Schematic is its content, if specified.
 	SchematicID string
 	Schematic   *bootstrapv1.Schematic
 

@@ -39,8 +39,7 @@ func (s Snapshot) unsuitableImage() Status {
 	}
 }
 
-// installerImage returns Talos' default if the config has no image. From 1.14 on, Talos may derive that from its boot
-// entry instead.
+// installerImage returns Talos' default if the config has none. From 1.14 on, Talos may derive it from its boot entry.
 func (s Snapshot) installerImage() string {
 	booted, err := version.ParseTalos(s.Node.Version)
 	if s.Install.Config.Installer == "" && err == nil && !booted.Contract().AtLeast(14) {

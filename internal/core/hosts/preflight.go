@@ -70,13 +70,9 @@ func SubnetContaining(cluster *clusterv1.Cluster, address string) (ClusterSubnet
 func HasServiceFamily(cluster *clusterv1.Cluster, address string) bool {
 	ip, err := netip.ParseAddr(address)
 
-	for _, subnet := range ClusterSubnets(cluster) {
-		if err != nil || (subnet.Kind == "service" && subnet.Addr().Is4() == ip.Is4()) {
-			return true
-		}
-	}
-
-	return false
+	return slices.ContainsFunc(ClusterSubnets(cluster), func(subnet ClusterSubnet) bool {
+		return err != nil || (subnet.Kind == "service" && subnet.Addr().Is4() == ip.Is4())
+	})
 }
 
 // IsPlaceholderUUID reports whether Talos refuses to derive a nodeID encryption key from a system UUID: it is empty, or

@@ -92,8 +92,7 @@ func (r Record) ClaimedBy() string {
 	return r.Claim.HostMachineName
 }
 
-// MayBeNode reports whether the host may run with the config of its claim, and is therefore queried with its cluster's
-// credentials.
+// MayBeNode reports whether the host may run its claim's config, and so is queried with its cluster's credentials.
 func (r Record) MayBeNode() bool {
 	return r.ClaimedBy() != "" && (r.Adopted || r.Phase != infrastructurev1.HostClaimed)
 }

@@ -81,8 +81,7 @@ func (s Snapshot) releasing() Decision {
 	return s.reset(status)
 }
 
-// UnreachableSinceRelease reports whether a releasing host has been unreachable for the time of a call, without a reset
-// that would explain it.
+// UnreachableSinceRelease reports whether a releasing host was unreachable for a call's duration without being reset.
 func (s Snapshot) UnreachableSinceRelease() bool {
 	waited := s.Now.Sub(s.Record.Released) >= s.Timing.Retry
 

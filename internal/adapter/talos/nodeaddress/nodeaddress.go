@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/siderolabs/gen/xslices"
+
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -153,12 +155,7 @@ func HostOf(endpoint string) string {
 }
 
 func joined(types []clusterv1.MachineAddressType) string {
-	names := make([]string, len(types))
-	for i, kind := range types {
-		names[i] = string(kind)
-	}
-
-	return strings.Join(names, ", ")
+	return strings.Join(xslices.Map(types, func(kind clusterv1.MachineAddressType) string { return string(kind) }), ", ")
 }
 
 // Preferred returns the preferred address of each machine, sorted. It omits shared addresses and the control-plane
