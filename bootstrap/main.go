@@ -13,8 +13,7 @@ import (
 // version is set by the linker.
 var version = "unknown"
 
-// gcPercent is the default for GOGC. Most of the live heap is caches, which do not need room to double. At 25, the
-// manager is a fifth slower.
+// gcPercent is the default for GOGC. The heap is mostly caches, which need not double. At 25, it is a fifth slower.
 const gcPercent = 30
 
 func main() {

@@ -64,8 +64,7 @@ func NewOptions() *Options {
 // Program returns the manager binary.
 func Program() launch.Program { return launch.NewProgram(managerName, NewOptions(), NewManager) }
 
-// NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
-// controller-runtime options.
+// NewManager returns a manager with its webhooks and reconcilers. The change functions edit its options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	// The scheme has only the API groups that the manager's client reads and writes.
 	scheme := runtime.NewScheme()

@@ -20,9 +20,8 @@ import (
 // slimmer adds the bootstrap manager's cache transforms to launch.Slimmer.
 type slimmer struct{ launch.Slimmer }
 
-// machine reduces a Machine's status to what rendering and the talosconfig need, and its annotations to its values, the
-// running inputs and a failed operation. Conditions make up most of a Machine and change often. This is safe because
-// the manager never writes Machines.
+// machine keeps only the status and annotations that rendering, the talosconfig and patch status need. Conditions make
+// up most of a Machine and change often. This is safe because the manager never writes Machines.
 func (s slimmer) machine(in any) (any, error) {
 	machine, ok := in.(*clusterv1.Machine)
 	if !ok {

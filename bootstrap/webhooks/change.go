@@ -18,9 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// changeOfTalosConfig allows changes that can take effect on a running machine, as Cluster API's in-place update
-// contract requires, and rejects the rest. Any change is allowed before the first render, and for a MachinePool, which
-// gets new instances.
+// changeOfTalosConfig allows only changes that can reach a running machine, as Cluster API's in-place update contract
+// requires. Any change is allowed before the first render, and for a MachinePool, which gets new instances.
 func changeOfTalosConfig(_ admission.Request, before, after *bootstrapv1.TalosConfig) (field.ErrorList, []string) {
 	if !isRendered(before) || isOfPool(after) {
 		return nil, nil

@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// failurePolicy=Fail prevents unvalidated writes while no manager runs. The timeout is many times the validation time
-// of the largest object.
+// failurePolicy=Fail blocks unvalidated writes while no manager runs. The timeout is ample for the largest object.
 //
 // +kubebuilder:webhook:verbs=create;update,path=/validate-bootstrap-ichor-maesh-dev-v1alpha1-talosconfig,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=bootstrap.ichor.maesh.dev,resources=talosconfigs,versions=v1alpha1,name=validation.talosconfig.bootstrap.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10
 // +kubebuilder:webhook:verbs=create;update,path=/validate-bootstrap-ichor-maesh-dev-v1alpha1-talosconfigtemplate,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=bootstrap.ichor.maesh.dev,resources=talosconfigtemplates,versions=v1alpha1,name=validation.talosconfigtemplate.bootstrap.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10

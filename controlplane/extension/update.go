@@ -81,9 +81,8 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 	}
 }
 
-// isSuperseded reports whether the MachineDeployment has changed again since the update began. Cluster API gives a
-// Machine no other spec until its update ends, so the node would otherwise have to get a change that the user has
-// reverted without ever applying it.
+// isSuperseded reports whether the MachineDeployment changed again during the update. Cluster API gives a Machine no
+// other spec until its update ends, so the node would otherwise get a change that the user has already reverted.
 //
 // Cluster API sets both conditions at once. Without Updating, NotUpToDate would be the cause of this update.
 func isSuperseded(machine *clusterv1.Machine) bool {

@@ -19,8 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/launch"
 )
 
-// cached returns the per-kind cache options. Only cluster-level Secrets, including the workload kubeconfig, are cached
-// with their values.
+// cached returns the per-kind cache options. Only cluster-level Secrets, such as the kubeconfig, keep their values.
 func cached() map[client.Object]cache.ByObject {
 	definition := &metav1.PartialObjectMetadata{}
 	definition.SetGroupVersionKind(apiextensionsv1.SchemeGroupVersion.WithKind("CustomResourceDefinition"))

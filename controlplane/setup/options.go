@@ -22,8 +22,7 @@ const (
 	// concurrency is the default number of concurrent TalosControlPlane reconciles.
 	concurrency = 100
 
-	// leastGracePeriod exceeds the time needed to detect a lost connection: five failed probes, 10 seconds apart, of up to
-	// 5 seconds each.
+	// leastGracePeriod exceeds the time to detect a lost connection: five probes of up to 5 seconds, 10 seconds apart.
 	leastGracePeriod = 2 * time.Minute
 )
 
@@ -31,12 +30,10 @@ const (
 type Options struct {
 	launch.Options
 
-	// RemoteConditionsGracePeriod is how long a workload cluster or node may be unreachable before its conditions become
-	// Unknown.
+	// RemoteConditionsGracePeriod is how long a cluster or node may be unreachable before its conditions turn Unknown.
 	RemoteConditionsGracePeriod time.Duration
 
-	// HealthInterval is the poll interval for healthy nodes. PollInterval applies while waiting for a change that no watch
-	// reports.
+	// HealthInterval is the poll interval for healthy nodes. PollInterval is for changes that no watch reports.
 	HealthInterval, PollInterval time.Duration
 
 	// OperationTiming holds the delays that the safety of node operations depends on.

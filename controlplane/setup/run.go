@@ -51,8 +51,7 @@ const managerName = "ichor-controlplane-manager"
 // Program returns the manager binary.
 func Program() launch.Program { return launch.NewProgram(managerName, NewOptions(), NewManager) }
 
-// NewManager returns a manager with all webhooks and reconcilers, ready to start. The change functions may modify the
-// controller-runtime options.
+// NewManager returns a manager with its webhooks and reconcilers. The change functions edit its options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	hooks, err := extension.New()
 	if err != nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// changeOfControlPlane rejects only version changes that Kubernetes does not support. The rollout reports changes that
-// cannot be applied in place.
+// changeOfControlPlane rejects only unsupported version changes. The rollout reports what is impossible in place.
 func changeOfControlPlane(_ admission.Request, before, after *controlplanev1.TalosControlPlane) (field.ErrorList, []string) {
 	stepwise := after.Spec.NodeOperations.UpgradePath.Enabled()
 	leavesPath := before.Spec.NodeOperations.UpgradePath.Enabled() && !stepwise

@@ -19,7 +19,6 @@ import (
 //
 // +kubebuilder:rbac:groups=bootstrap.ichor.maesh.dev,resources=talosconfigpatches,verbs=list
 
-// crossObjectChecks implements the checks that read other objects.
 type crossObjectChecks struct{ cached, live client.Reader }
 
 // controlPlane warns about patches that break when the control plane moves to a contract with etcd 3.7.

@@ -13,8 +13,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// failurePolicy=Fail prevents unvalidated writes while no manager runs. The timeout is many times the validation time
-// of the largest object.
+// failurePolicy=Fail blocks unvalidated writes while no manager runs. The timeout is ample for the largest object.
 //
 // +kubebuilder:webhook:verbs=create;update,path=/validate-controlplane-ichor-maesh-dev-v1alpha1-taloscontrolplane,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes,versions=v1alpha1,name=validation.taloscontrolplane.controlplane.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10
 // +kubebuilder:webhook:verbs=create;update,path=/validate-controlplane-ichor-maesh-dev-v1alpha1-taloscontrolplanetemplate,mutating=false,failurePolicy=fail,matchPolicy=Equivalent,groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanetemplates,versions=v1alpha1,name=validation.taloscontrolplanetemplate.controlplane.ichor.maesh.dev,sideEffects=None,admissionReviewVersions=v1,timeoutSeconds=10

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package setup builds the infrastructure manager from its flags. Tests and benchmarks import it to run with the
-// production caches.
+// Package setup builds the infrastructure manager from its flags. Tests and benchmarks use its production caches.
 package setup
 
 import (
@@ -97,8 +96,7 @@ func (o *Options) Validate() error {
 // Program returns the manager binary.
 func Program() launch.Program { return launch.NewProgram(managerName, NewOptions(), NewManager) }
 
-// NewManager returns a manager with its reconcilers, ready to start. The change functions may modify the
-// controller-runtime options.
+// NewManager returns a manager with its reconcilers, ready to start. The change functions edit its options.
 func NewManager(ctx context.Context, restConfig *rest.Config, options *Options, change ...func(*ctrl.Options)) (ctrl.Manager, error) {
 	definition := launch.Manager{
 		Name: managerName, Kind: &infrastructurev1.TalosHost{},

@@ -52,10 +52,8 @@ func NewLabeller(writer client.Writer, reader *inputs.Reader, clock clock.Passiv
 	return &Labeller{writer: writer, reader: reader, clock: clock, attempts: lru.New[types.UID, attempt](maxAttempts), failing: reporting.NewFailing(clock)}
 }
 
-// attempt records the patch of an object.
 type attempt struct {
-	// version is the resource version that the patch was conditional on. If any other version lacks the label, it was
-	// removed.
+	// version is the resource version that was patched. If any other version lacks the label, it was removed.
 	version string
 
 	// refused is the API server's rejection reason, or empty on success. at is the time of the attempt.
@@ -111,7 +109,6 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 	return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionFalse, reason, faults.String())), err
 }
 
-// missingLabel explains why an object lacks the label.
 type missingLabel struct{ reason, message string }
 
 const label = clusterctlv1.ClusterctlMoveLabel

@@ -26,8 +26,7 @@ const (
 	// spares an overloaded API server a write per retry.
 	ReportDelay = 30 * time.Second
 
-	// maxFailing limits the tracked objects. It must exceed the number of machines, or entries would be evicted before
-	// they are reported.
+	// maxFailing limits the tracked objects. Below the number of machines, entries would be evicted unreported.
 	maxFailing = 1 << 15
 )
 

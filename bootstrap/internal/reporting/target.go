@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/siderolabs/gen/xslices"
-
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/cluster-api/util/predicates"

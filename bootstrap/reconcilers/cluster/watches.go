@@ -87,7 +87,6 @@ func forUnlabelled(ctx context.Context, object client.Object) []reconcile.Reques
 	return forSecret(ctx, object)
 }
 
-// forClusterConfig maps a TalosClusterConfig to the Clusters that it targets.
 func (r *Reconciler) forClusterConfig(ctx context.Context, config *bootstrapv1.TalosClusterConfig) ([]client.ObjectKey, error) {
 	return objects.Keys(ctx, r.Client, &clusterv1.ClusterList{}, config.Namespace, func(cluster *clusterv1.Cluster) bool {
 		return targeting.Matches(config.Spec.ClusterTargeting, config.Namespace, cluster)
@@ -143,8 +142,7 @@ func clusterChanged() predicate.Predicate {
 	return changed
 }
 
-// addressesChanged passes the events that change the talosconfig's endpoints. Only control-plane Machines are cached
-// with addresses.
+// addressesChanged passes changes of talosconfig endpoints. Only control-plane Machines keep addresses.
 func addressesChanged() predicate.Predicate {
 	addresses := func(object client.Object) clusterv1.MachineAddresses {
 		if machine, ok := object.(*clusterv1.Machine); ok {

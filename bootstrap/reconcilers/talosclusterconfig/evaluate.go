@@ -121,7 +121,6 @@ func (r *Reconciler) evaluateObject(ctx context.Context, seen observation) (obje
 	return found, nil
 }
 
-// evaluateCluster validates the secrets of one cluster.
 func (r *Reconciler) evaluateCluster(ctx context.Context, config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster, state clusterState,
 	read secretReader,
 ) ([]bundleFinding, error) {

@@ -16,7 +16,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/validation"
 )
 
-// report sets the conditions.
 func report(config *bootstrapv1.TalosClusterConfig, seen observation, found evaluation) {
 	registries := reporting.Condition(bootstrapv1.RegistriesResolvedCondition, metav1.ConditionTrue,
 		bootstrapv1.RegistriesResolvedReason, prose.Named(found.warnings))

@@ -82,8 +82,7 @@ func (r *Reconciler) forConfig(ctx context.Context, object client.Object) ([]cli
 	return r.matching(ctx, object.GetNamespace(), func(*bootstrapv1.TalosClusterConfig) bool { return true })
 }
 
-// forCluster maps a Cluster to the configs that target it, and to those that target nothing and list the existing
-// Clusters.
+// forCluster maps a Cluster to the configs that target it, or that target nothing and list the existing Clusters.
 func (r *Reconciler) forCluster(ctx context.Context, cluster *clusterv1.Cluster) ([]client.ObjectKey, error) {
 	return r.matching(ctx, cluster.Namespace, func(config *bootstrapv1.TalosClusterConfig) bool {
 		return targets(config, cluster) || reportsNoCluster(config)
@@ -135,7 +134,6 @@ func (r *Reconciler) forBundleUser(ctx context.Context, object client.Object) ([
 	return r.matching(ctx, cluster.Namespace, func(config *bootstrapv1.TalosClusterConfig) bool { return targets(config, cluster) })
 }
 
-// matching names the TalosClusterConfigs of the namespace that match.
 func (r *Reconciler) matching(ctx context.Context, namespace string, matches func(*bootstrapv1.TalosClusterConfig) bool) ([]client.ObjectKey, error) {
 	return objects.Keys(ctx, r.Client, &bootstrapv1.TalosClusterConfigList{}, namespace, matches)
 }

@@ -97,8 +97,7 @@ func poolOf(wanted bootstrapv1.AddressClaim) ipamv1.IPPoolReference {
 	return ipamv1.IPPoolReference{APIGroup: wanted.PoolRef.APIGroup, Kind: wanted.PoolRef.Kind, Name: wanted.PoolRef.Name}
 }
 
-// whyUnusable returns why a claim gives the machine no address now, or "". The claim of an earlier Machine of the same
-// name is about to be released.
+// whyUnusable returns why a claim gives no address now, or "". That of an earlier, same-named Machine is soon released.
 func whyUnusable(claim *ipamv1.IPAddressClaim, machine *owner, wanted bootstrapv1.AddressClaim) string {
 	pool := wanted.PoolRef.Kind + " " + wanted.PoolRef.Name
 

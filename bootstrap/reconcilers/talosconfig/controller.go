@@ -87,8 +87,7 @@ const noticeDelay = time.Minute
 // maxReported limits the number of remembered errors.
 const maxReported = 4096
 
-// Reconcile advances one TalosConfig. It is driven by watches, and polls only for a stale cache, an address, or a
-// bundle that is not valid yet.
+// Reconcile advances one TalosConfig. It polls only for a stale cache, an address, or a bundle that is not valid yet.
 func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Result, reterr error) {
 	config := &bootstrapv1.TalosConfig{}
 	if err := r.Client.Get(ctx, req.NamespacedName, config); err != nil {

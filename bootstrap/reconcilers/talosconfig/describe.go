@@ -55,8 +55,7 @@ func describe(name string, config machineconfig.Config, in renderInputs) (map[st
 	return annotations, nil
 }
 
-// description holds the parsed annotations. Invalid values are left empty, or the API server would reject the whole
-// status.
+// description holds the parsed annotations. Invalid values stay empty, or the API server would reject the status.
 type description struct {
 	contract, hash string
 	inputs         []bootstrapv1.RenderedInput
@@ -99,7 +98,6 @@ const (
 	maxLayer    = 16
 )
 
-// fitsInStatus reports whether the status may hold the input.
 func fitsInStatus(input bootstrapv1.RenderedInput) bool {
 	within := func(text string, limit int) bool { return text != "" && utf8.RuneCountInString(text) <= limit }
 

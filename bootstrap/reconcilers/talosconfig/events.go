@@ -29,8 +29,7 @@ const (
 	actionReport = "Report"
 )
 
-// recordCreated emits an event only for a recreated Secret. One per new machine would add a write and memory but no
-// information.
+// recordCreated emits an event only for a recreated Secret. One per machine would cost a write and memory for nothing.
 func (r *Reconciler) recordCreated(config *bootstrapv1.TalosConfig, secret *corev1.Secret, rendered machineconfig.Config, again bool) {
 	metrics.Rendered()
 
@@ -80,7 +79,6 @@ func (r *Reconciler) recordFault(before, config *bootstrapv1.TalosConfig) {
 	}
 }
 
-// rejectedStatusKey is the deduplication key for rejected status writes.
 func rejectedStatusKey(config *bootstrapv1.TalosConfig) string {
 	return "status of " + string(config.UID)
 }

@@ -218,7 +218,6 @@ func (r *Reconciler) createSecret(ctx context.Context, seen observation, again b
 // renderSlots limits renders to one per processor. A render makes no request, so more would only hold more memory.
 var renderSlots = semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))
 
-// renderConfig renders the config of resolved inputs.
 func (r *Reconciler) renderConfig(ctx context.Context, observed inputs.Observed, in renderInputs) (machineconfig.Config, error) {
 	if err := renderSlots.Acquire(ctx, 1); err != nil {
 		return machineconfig.Config{}, fmt.Errorf("wait for other renders: %w", err)
@@ -266,8 +265,7 @@ var (
 	configKind = capicontroller.StructuredObject(bootstrapv1.GroupVersion, machineconfig.KindTalosConfig)
 )
 
-// dataSecret builds the Secret that Cluster API passes to the infrastructure provider. Its annotations duplicate the
-// status, which a move drops.
+// dataSecret builds the bootstrap data Secret. Its annotations duplicate the status, which a move drops.
 func dataSecret(seen observation, config machineconfig.Config, in renderInputs) (*corev1.Secret, error) {
 	annotations, err := describe(seen.config.Name, config, in)
 	if err != nil {

@@ -16,7 +16,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// renderInputs is what a config is rendered from.
 type renderInputs struct {
 	render machineconfig.Input
 
@@ -71,8 +70,7 @@ func (r *Reconciler) resolve(ctx context.Context, seen observation, observed inp
 	return in, err
 }
 
-// clusterSecrets returns the contract, the secrets bundle and its Secret, creating the bundle and derived Secrets if
-// needed.
+// clusterSecrets returns the contract, the bundle and its Secret, creating it and the derived Secrets if needed.
 func (r *Reconciler) clusterSecrets(ctx context.Context, seen inputs.Observed) (version.Contract, *secrets.Bundle, *corev1.Secret, error) {
 	found, err := r.Secrets.Find(ctx, seen.Cluster)
 	if err != nil {

@@ -84,8 +84,7 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosConfi
 	return seen, err
 }
 
-// secret returns the Secret with the TalosConfig's name, or nil. An unlabeled Secret is only in the metadata cache and
-// is read live.
+// secret returns the Secret with the TalosConfig's name, or nil. An unlabeled one is uncached, and so is read live.
 func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig) (*corev1.Secret, error) {
 	key := client.ObjectKeyFromObject(config)
 	if secret, err := objects.FindSecret(ctx, r.Client, key); secret != nil || err != nil {
@@ -100,8 +99,7 @@ func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig
 	return objects.FindSecret(ctx, r.APIReader, key)
 }
 
-// owner returns the owning Machine or MachinePool, or nil. An owner that is not cached yet counts as none; its create
-// event triggers a reconcile.
+// owner returns the owning Machine or MachinePool, or nil. An uncached one counts as none until its create event.
 func (r *Reconciler) owner(ctx context.Context, config *bootstrapv1.TalosConfig) (*owner, error) {
 	machine, err := util.GetOwnerMachine(ctx, r.Client, config.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {
@@ -155,8 +153,7 @@ const (
 	// ownedByConfig means this TalosConfig.
 	ownedByConfig ownership = iota
 
-	// ownerLost means that the machine boots from the Secret, but a restore or move broke its owner reference to this
-	// TalosConfig.
+	// ownerLost means that the machine boots from the Secret, but a restore or move broke its owner reference.
 	ownerLost
 
 	// ownedByUser means that the machine boots from an ownerless Secret that Ichor did not render.

@@ -69,8 +69,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 		return r.keepSecretAfterFailure(seen, secret, current, in, err)
 	}
 
-	// Another manager rewrote the Secret for inputs already handled here. Keep its version, or the two would overwrite
-	// each other forever.
+	// Another manager rewrote the Secret for the same inputs. Keep it, or both would overwrite each other forever.
 	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && handled {
 		ctrl.LoggerFrom(ctx).Info("Keeping the machine config that another manager rendered from the same inputs", "Secret", klog.KObj(secret))
 	} else if !isRenderedFrom(secret, in.fingerprint) {
@@ -104,8 +103,7 @@ func isRendered(secret *corev1.Secret) bool {
 	return !isEmpty(secret) && descriptionOf(secret).hash != "" && secret.Annotations[bootstrapv1.InputsFingerprintAnnotation] != ""
 }
 
-// update writes the config, or only the annotations if it is unchanged, and returns the Secret. It returns nil after a
-// failure or during a pause.
+// update writes the annotations, and the config if it changed. The Secret is nil after a failure or during a pause.
 func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev1.Secret, config machineconfig.Config, in renderInputs,
 ) (*corev1.Secret, outcome, error) {
 	updated, err := updatedSecret(secret, config, in)

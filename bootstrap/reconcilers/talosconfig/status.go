@@ -9,7 +9,6 @@ import (
 	"fmt"
 
 	"github.com/siderolabs/gen/xslices"
-
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -63,7 +62,6 @@ func isConsequence(config *bootstrapv1.TalosConfig, condition *metav1.Condition)
 		(unrendered || conditions.IsFalse(config, bootstrapv1.SecretsBundleAvailableCondition))
 }
 
-// outcome is what an action has found and done.
 type outcome struct {
 	dataSecret, bundle, rendered conditionState
 
@@ -258,8 +256,7 @@ func summarize(config *bootstrapv1.TalosConfig) error {
 func rootCauses(config *bootstrapv1.TalosConfig) []string {
 	counting := summarized
 
-	// A lost bundle must not make running Machines unready and get them replaced. A MachinePool still needs it for new
-	// instances.
+	// A lost bundle must not get running Machines replaced as unready. A MachinePool needs it for new instances.
 	if conditions.IsTrue(config, bootstrapv1.TalosConfigDataSecretAvailableCondition) && !ownedByPool(config) {
 		counting = []string{bootstrapv1.TalosConfigDataSecretAvailableCondition, bootstrapv1.TalosConfigConfigRenderedCondition}
 	}

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -104,7 +103,6 @@ func isWaiting(config *bootstrapv1.TalosConfig) bool {
 	return !created || lost || ownedByPool(config)
 }
 
-// ownedByPool reports whether a MachinePool owns the TalosConfig.
 func ownedByPool(config *bootstrapv1.TalosConfig) bool {
 	return util.HasOwner(config.OwnerReferences, clusterv1.GroupVersion.String(), []string{machineconfig.KindMachinePool})
 }
@@ -131,8 +129,7 @@ func (r *Reconciler) forCluster(ctx context.Context, object client.Object) ([]cl
 	return r.configs(ctx, object.GetNamespace(), object.GetName(), func(*bootstrapv1.TalosConfig) bool { return true })
 }
 
-// forSecretName maps a Secret by name: data Secrets are named after their TalosConfig, and cluster Secrets start with
-// the cluster's name.
+// forSecretName maps a Secret by name: a data Secret is named after its TalosConfig, the others after their Cluster.
 func (r *Reconciler) forSecretName(ctx context.Context, object client.Object) ([]client.ObjectKey, error) {
 	var keys []client.ObjectKey
 

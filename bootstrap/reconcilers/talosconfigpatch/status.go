@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/siderolabs/gen/xslices"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"

@@ -84,7 +84,6 @@ type findings struct {
 	groups, skipped int
 }
 
-// newSurvey evaluates all machines of a namespace.
 func (r *Reconciler) newSurvey(ctx context.Context, namespace string) (*survey, error) {
 	groups, patches, err := r.Inputs.Groups(ctx, namespace)
 	if err != nil {
@@ -240,8 +239,7 @@ func configFailure(owner metav1.Object) string {
 	return ""
 }
 
-// runningGenerations returns the patch generations that a node runs: from the running-inputs annotation, or else from
-// the bootstrap data once it has joined.
+// runningGenerations returns a node's patch generations: from its annotation, or else, once joined, its bootstrap data.
 func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map[string]int64, error) {
 	machine, ok := owner.(*clusterv1.Machine)
 

@@ -91,7 +91,6 @@ func annotationChanged(e event.UpdateEvent, name string) bool {
 	return e.ObjectOld.GetAnnotations()[name] != e.ObjectNew.GetAnnotations()[name]
 }
 
-// joined reports whether a Machine has joined.
 func joined(object client.Object) bool {
 	machine, ok := object.(*clusterv1.Machine)
 

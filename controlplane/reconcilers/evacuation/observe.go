@@ -97,9 +97,8 @@ func (r *Reconciler) observe(ctx context.Context, cluster *clusterv1.Cluster) (*
 	return seen, nil
 }
 
-// selects applies the watch filter. A Cluster without the label takes that of its TalosControlPlane, or else that of
-// its first labeled TalosStorage. The manager that reports on those objects therefore also protects the Machines, and
-// no other does.
+// selects applies the watch filter. A Cluster without the label takes it from its TalosControlPlane, or else from its
+// first labeled TalosStorage. So only the manager that reports on those objects protects the Machines.
 func (r *Reconciler) selects(ctx context.Context, cluster *clusterv1.Cluster) (bool, error) {
 	if r.WatchFilter == "" {
 		return true, nil

@@ -24,8 +24,7 @@ const (
 	preDrainHook     = controlplanev1.StoragePreDrainHookAnnotation
 	preTerminateHook = controlplanev1.StoragePreTerminateHookAnnotation
 
-	// standbyValue marks the pre-drain hook of a cluster in which no data was found yet. Such a hook holds a deletion for
-	// one more search.
+	// standbyValue marks the pre-drain hook of a cluster with no known data. It holds a deletion for one more search.
 	standbyValue = "standby"
 
 	// uncheckedValue takes its place until a search has succeeded.

@@ -180,7 +180,6 @@ func (r *Reconciler) save(ctx context.Context, key client.ObjectKey, forgotten [
 	})
 }
 
-// machines reads the Cluster's Machines.
 func machines(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) ([]clusterv1.Machine, error) {
 	list := &clusterv1.MachineList{}
 	err := reader.List(ctx, list, client.InNamespace(cluster.Namespace), client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name})

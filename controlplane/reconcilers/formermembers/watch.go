@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"

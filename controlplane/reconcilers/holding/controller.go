@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package holding records in each workload cluster that this management cluster manages it, and pauses a Cluster that
-// another one holds. A pause is the only signal that also stops Cluster API and the infrastructure provider. Package
-// holder makes the decisions.
+// Package holding records in each workload cluster who manages it, and pauses a Cluster that is held elsewhere. A pause
+// is the only signal that also stops Cluster API and the infrastructure provider. Package holder makes the decisions.
 //
 // While the record cannot be read, nothing changes: the last holder can repair the cluster, and any other stays paused
 // until its user takes over.

@@ -64,8 +64,7 @@ func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
 	pause(cluster, holder.Waiting(cluster, r.objectionTimeout()), term)
 }
 
-// endsMove reports whether a copy may succeed the holder at once. A pause of the holder alone could be maintenance
-// during a drill.
+// endsMove reports whether a copy may take over at once. A paused holder alone may be maintenance during a drill.
 func (r *Reconciler) endsMove(held *workload.Holding, cluster *clusterv1.Cluster) bool {
 	_, arrivedPaused := r.arrivals.Load(cluster.UID)
 

@@ -92,7 +92,8 @@ func clusterCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
 		condition.Reason = controlplanev1.RolloutPendingReason
 		condition.Message = "Waiting for the manager to see the change"
 	case own.Reason == controlplanev1.RolloutInProgressReason:
-		condition.Reason, condition.Message = own.Reason, controlplane.Headline(plan.Reason, plan.Message)
+		condition.Reason = own.Reason
+		condition.Message = controlplane.Headline(plan.Reason, plan.Message)
 	default:
 		condition.Status = own.Status
 		condition.Reason = own.Reason

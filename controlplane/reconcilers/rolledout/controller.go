@@ -111,8 +111,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	return retry.OnConflict(ctrl.Result{}, err)
 }
 
-// unfinished leaves out the settings whose generation has been rolled out. Each later rollout would otherwise write to
-// all of them.
+// unfinished omits settings whose generation is rolled out, or each later rollout would write to all of them.
 func (r *Reconciler) unfinished(ctx context.Context, namespace string) (settings []setting, _ error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	patches := &bootstrapv1.TalosConfigPatchList{}
@@ -238,8 +237,7 @@ func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane,
 	return reason
 }
 
-// conditionOf is true without a Cluster, so that a GitOps tool can go on to create it. Its message has no details,
-// which change with each step.
+// conditionOf is true without a Cluster, so that a GitOps tool goes on to create it. It omits changing details.
 func conditionOf(s setting, clusters map[string]progress) metav1.Condition {
 	_, isPatch := s.object.(*bootstrapv1.TalosConfigPatch)
 	names := map[string][]string{}

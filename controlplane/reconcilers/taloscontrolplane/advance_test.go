@@ -99,10 +99,7 @@ func (w *startingPlane) reconcile(ctx context.Context, initialized bool) bool {
 		last.ShutdownCalled = w.deleting.ShutdownCalled
 	}
 
-	if w.r.prober().isProbeDue(seen) || w.r.prober().startingNodeChanged(ctx, seen) {
-		seen.fresh = true
-		seen.plane.views, seen.snapshot.Now = w.r.prober().probeAll(ctx, seen)
-	}
+	seen.record(w.r.prober().inspect(ctx, seen, false), time.Minute)
 
 	w.clock.Step(w.r.reporter().requeueDelay(seen, controlplane.Decision{Action: controlplane.Wait{}, RetryAfter: pollPeriod}))
 

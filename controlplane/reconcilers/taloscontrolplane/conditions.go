@@ -16,8 +16,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// setConditions derives the control plane's conditions from those of its Machines, so a briefly unreachable node
-// changes none.
+// setConditions derives the conditions from those of the Machines, so a briefly unreachable node changes none.
 func setConditions(ctx context.Context, seen *observation, decision controlplane.Decision) {
 	tcp := seen.controlPlane
 	machines := seen.own()
@@ -44,8 +43,7 @@ func setConditions(ctx context.Context, seen *observation, decision controlplane
 	setCondition(tcp, withRollout(availableCondition(seen, members), seen), maxMessage)
 }
 
-// Message limits in bytes. The API server rejects the whole status if one message exceeds 32768 characters, and Cluster
-// API concatenates messages.
+// Message limits in bytes. Cluster API joins messages, and one over 32768 characters fails the whole status.
 const (
 	maxMessage        = 8192
 	maxMachineMessage = 2048
@@ -62,7 +60,6 @@ func forClusterOf(object metav1.Object, message string) string {
 	return prose.ForCluster(message, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
 }
 
-// setCondition sets a condition, truncating the message.
 func setCondition(of conditioned, condition metav1.Condition, most int) {
 	condition.Message = prose.ShortenTo(forClusterOf(of, condition.Message), most)
 	conditions.Set(of, condition)

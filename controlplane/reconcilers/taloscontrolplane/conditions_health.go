@@ -133,8 +133,7 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 	}
 }
 
-// availableCondition is true when etcd has a quorum and a machine has a whole Kubernetes control plane, unless the
-// endpoint is down.
+// availableCondition is true when etcd has a quorum and a machine runs all components, unless the endpoint is down.
 func availableCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 	condition := controlplanev1.AvailableCondition
 

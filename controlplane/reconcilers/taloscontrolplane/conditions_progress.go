@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -85,8 +84,7 @@ func withNodeOperations(rollingOut metav1.Condition, seen *observation) metav1.C
 	return trueCondition(rollingOut.Type, controlplanev1.RollingOutReason, prose.JoinNonEmpty("\n", rollingOut.Message, pending))
 }
 
-// withRollout adds the pending nodes to a true Available condition, the only one whose message clusterctl describe
-// prints by default.
+// withRollout adds pending nodes to a true Available, the only message that clusterctl describe shows by default.
 func withRollout(available metav1.Condition, seen *observation) metav1.Condition {
 	if available.Status == metav1.ConditionTrue {
 		available.Message = seen.pendingNodes()
@@ -95,7 +93,6 @@ func withRollout(available metav1.Condition, seen *observation) metav1.Condition
 	return available
 }
 
-// desiredReplicas returns the desired number of Machines.
 func (o *observation) desiredReplicas() int {
 	if o.snapshot.ControlPlane.Deleting {
 		return 0
@@ -182,8 +179,7 @@ func remediatingCondition(machines []*clusterv1.Machine, decision controlplane.D
 	}
 }
 
-// withPath keeps a Machine that waits for a later hop from being reported as up to date. It has no differences, so it
-// is not replaced.
+// withPath reports a Machine that awaits a later hop as not up to date. Without differences, it is not replaced.
 func (o *observation) withPath(machine *clusterv1.Machine, upToDate metav1.Condition) metav1.Condition {
 	spec := &o.controlPlane.Spec
 

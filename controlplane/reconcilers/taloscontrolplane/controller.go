@@ -28,8 +28,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
-// RBAC permissions. Those for infrastructure kinds are aggregated from the roles that providers grant to Cluster API's
-// manager.
+// RBAC permissions. Those for infrastructure kinds are aggregated from the providers' roles for Cluster API's manager.
 //
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes,verbs=get;list;watch;patch
 // +kubebuilder:rbac:groups=controlplane.ichor.maesh.dev,resources=taloscontrolplanes/status,verbs=patch
@@ -149,7 +148,6 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 // retryDelay is the longest wait after the first failure. Each further one doubles it, up to the poll interval.
 const retryDelay = time.Second
 
-// newRetries returns an exponential backoff capped at longest.
 func newRetries(longest time.Duration) workqueue.TypedRateLimiter[client.ObjectKey] {
 	return workqueue.NewTypedItemExponentialFailureRateLimiter[client.ObjectKey](min(retryDelay, longest), longest)
 }

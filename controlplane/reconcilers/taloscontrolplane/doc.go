@@ -5,6 +5,5 @@
 // A reconcile reads the management cluster (observe.go), probes the nodes when due (inspect.go), derives Machine health
 // (health.go), calls controlplane.Plan, runs at most one action (execute.go) and writes status (status.go).
 //
-// Decisions depend on stored objects and node state. In-memory state (memory.go) holds only timers and cached results,
-// and may be lost at any time.
+// Decisions depend on stored objects and node state. Memory holds only timers and cached results, and may be lost.
 package taloscontrolplane

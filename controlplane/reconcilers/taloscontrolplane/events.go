@@ -115,7 +115,6 @@ var actionsCounter = prometheus.NewCounterVec(prometheus.CounterOpts{
 
 func init() { ctrlmetrics.Registry.MustRegister(actionsCounter) }
 
-// countAction records the result of an action in the metrics.
 func countAction(action string, fault error) {
 	result := resultSuccess
 	if fault != nil {

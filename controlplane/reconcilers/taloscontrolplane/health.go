@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/conditions"
@@ -121,7 +120,6 @@ func (o *observation) disconnectedFor() time.Duration {
 	return o.snapshot.Now.Sub(o.plane.disconnectedSince)
 }
 
-// lastObservation returns a node's last observation or error.
 func (o *observation) lastObservation(last view, asked bool) talos.Node {
 	switch {
 	case asked:
@@ -219,8 +217,7 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	}
 }
 
-// followsVotingLeader is true for a voter that follows a voting leader. That implies quorum, because a leader without
-// one steps down.
+// followsVotingLeader is true only for a voter. It implies quorum, because a leader without one steps down.
 func followsVotingLeader(node talos.Node, members etcd.Cluster) bool {
 	leader, known := members.Member(node.Etcd.Leader)
 	self, votes := members.Member(node.Etcd.Self)
@@ -263,7 +260,6 @@ func unknownCondition(condition, reason, message string) metav1.Condition {
 	return metav1.Condition{Type: condition, Status: metav1.ConditionUnknown, Reason: reason, Message: message}
 }
 
-// capitalize makes the first character uppercase.
 func capitalize(text string) string {
 	if text == "" {
 		return text
@@ -272,7 +268,6 @@ func capitalize(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
-// talosHealth builds the TalosHealthy condition.
 func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	problems, notes := node.Problems(othersReady)
 	if len(problems) == 0 && node.ServiceError() == "" {
@@ -285,7 +280,6 @@ func talosHealth(node talos.Node, othersReady bool) metav1.Condition {
 	return falseCondition(controlplanev1.MachineTalosHealthyCondition, controlplanev1.MachineNotHealthyReason, capitalize(cause))
 }
 
-// readyNodes counts the control plane's ready Nodes.
 func (o *observation) readyNodes() int {
 	ready := 0
 

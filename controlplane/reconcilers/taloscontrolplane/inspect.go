@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/klog/v2"
 	"k8s.io/utils/ptr"
@@ -136,7 +135,6 @@ func (r intervals) of(settled bool) time.Duration {
 	return r.poll
 }
 
-// probeKey identifies the parameters of a probe.
 func probeKey(m *controlplane.Machine) string {
 	return fmt.Sprint(m.Addresses, m.NodeName, m.RecordedMembers)
 }
@@ -183,8 +181,7 @@ func (r prober) workloadNodes(ctx context.Context, cluster types.NamespacedName)
 	return controlplane.Nodes{Known: true, Items: nodes}
 }
 
-// apiServerResponds checks for the Kubernetes API server's first response after etcd is bootstrapped. The bootstrap
-// record persists the result.
+// apiServerResponds checks for the first response after etcd is bootstrapped, which the bootstrap record then keeps.
 func (r prober) apiServerResponds(ctx context.Context, seen *observation, s *controlplane.Snapshot) bool {
 	if s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set {
 		return false
@@ -316,7 +313,6 @@ func (r intervals) fastProbe(seen *observation, i int) time.Duration {
 	return min(r.poll, max(minProbeInterval, seen.snapshot.Now.Sub(known.Created)/ageToIntervalRatio))
 }
 
-// passesReadinessGates reports whether all of Ichor's readiness gates are true.
 func passesReadinessGates(machine *clusterv1.Machine) bool {
 	return !slices.ContainsFunc(readinessGates, func(gate clusterv1.MachineReadinessGate) bool { return !conditions.IsTrue(machine, gate.ConditionType) })
 }
@@ -336,8 +332,7 @@ func (r prober) probeStarting(ctx context.Context, seen *observation) (views map
 		}
 	}
 
-	// Use a full probe to check the API server, or when a deleted node is unreachable: it only times out early when probed
-	// together with others.
+	// Only a full probe checks the API server, and lets an unreachable deleted node time out early.
 	if len(starting) == 0 || len(starting) == len(seen.machines) || !seen.initialized() || deletedIsUnreachable {
 		return seen.plane.views, len(starting) > 0
 	}
@@ -366,8 +361,8 @@ func (r prober) probeStarting(ctx context.Context, seen *observation) (views map
 
 // sameObservation compares two observations, ignoring etcd's applied index and sizes.
 func sameObservation(one, other talos.Node) bool {
-	one.Etcd.Applied, other.Etcd.Applied = 0, 0
-	one.Etcd.Database, other.Etcd.Database = etcd.Database{}, etcd.Database{}
+	other.Etcd.Applied = one.Etcd.Applied
+	other.Etcd.Database = one.Etcd.Database
 
 	return reflect.DeepEqual(one, other)
 }

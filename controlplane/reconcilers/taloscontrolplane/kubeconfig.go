@@ -145,8 +145,7 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 	wanted := existing.DeepCopy()
 	owner := *metav1.NewControllerRef(seen.controlPlane, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))
 
-	// A restored Secret has an old owner UID. Cluster API also creates this Secret for clusters without a control-plane
-	// provider.
+	// A restored Secret has an old owner UID. Cluster API also creates this Secret without a control-plane provider.
 	if !util.HasExactOwnerRef(wanted.OwnerReferences, owner) {
 		if stays, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane); err != nil || !stays {
 			return err
@@ -199,7 +198,6 @@ func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, auth
 	return nil
 }
 
-// newKubeconfig generates a kubeconfig with a new client certificate.
 func newKubeconfig(cluster *clusterv1.Cluster, authority *corev1.Secret, state secrets.CARotation) ([]byte, error) {
 	certificate, err := certs.DecodeCertPEM(authority.Data[secret.TLSCrtDataName])
 	if err != nil || certificate == nil {

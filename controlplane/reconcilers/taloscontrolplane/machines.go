@@ -98,8 +98,7 @@ func (r creator) createNamed(ctx context.Context, seen *observation, action cont
 // finalReadTimeout limits the final read after a failed creation, which may outlast the reconcile deadline.
 const finalReadTimeout = 5 * time.Second
 
-// handleCreateFailure cleans up after a failed creation. If the outcome is unknown, the Machine may still appear, so
-// cleanup is left to sweep.
+// handleCreateFailure cleans up. If the outcome is unknown, the Machine may still appear, so that is left to sweep.
 func (r creator) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, created ...client.Object) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
@@ -215,7 +214,6 @@ func (r actor) deleteMachine(ctx context.Context, seen *observation, name string
 	return nil
 }
 
-// adopt makes the control plane the controller of a Machine.
 func (r actor) adopt(ctx context.Context, seen *observation, name string) error {
 	stays, err := controlPlaneIsLive(ctx, r.live, seen.controlPlane)
 	if err != nil {

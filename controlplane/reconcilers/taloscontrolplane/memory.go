@@ -63,8 +63,7 @@ type history struct {
 	leaveFailed bool
 	forwards    int
 
-	// The times of the last Bootstrap call that may have succeeded, of the first Shutdown call, and of the last failed
-	// Defragment call.
+	// These are the last Bootstrap that may have succeeded, the first Shutdown, and the last failed Defragment.
 	bootstrap, shutdown, defragmentFailed time.Time
 
 	// applied holds a digest of the last apply and its result for each kind, to skip no-op applies.
@@ -112,7 +111,6 @@ func (m *memory) forget(key types.NamespacedName) types.NamespacedName {
 	return p.cluster
 }
 
-// retainMachines forgets the Machines that are gone.
 func (p *plane) retainMachines(machines []*machine) {
 	gone := func(uid types.UID) bool {
 		return !slices.ContainsFunc(machines, func(m *machine) bool { return m.object.UID == uid })

@@ -122,8 +122,7 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 	return controlplane.Decision{Action: controlplane.Wait{}, Reason: condition.Reason, Message: condition.Message}
 }
 
-// rolledOutCondition follows status.plan, which omits unknown nodes, and the obstacles of the nodes while the control
-// plane is busy.
+// rolledOutCondition follows status.plan, which omits unknown nodes, and node obstacles during control-plane work.
 func rolledOutCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
 	plan := tcp.Status.Plan
 	nodes := conditions.Get(tcp, controlplanev1.NodeOperationsCondition)

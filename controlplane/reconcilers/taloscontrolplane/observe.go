@@ -278,7 +278,6 @@ func (r observer) workers(ctx context.Context, tcp *controlplanev1.TalosControlP
 	return names, nil
 }
 
-// clusterOf converts the Cluster for the planner.
 func clusterOf(cluster *clusterv1.Cluster) *controlplane.Cluster {
 	if cluster == nil {
 		return nil

@@ -24,8 +24,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// recordBootstrap writes the record to the Secret first, because it outlives the control plane. Both writes use
-// optimistic locks.
+// recordBootstrap writes to the Secret first, because it outlives the control plane. Both writes use optimistic locks.
 func (r actor) recordBootstrap(ctx context.Context, seen *observation, record controlplane.BootstrapRecord) error {
 	if seen.bundle == nil {
 		return fmt.Errorf("record the bootstrap: Secret %s does not exist", secrets.BundleName(seen.clusterName))
@@ -120,8 +119,7 @@ func (r actor) callBootstrap(ctx context.Context, seen *observation, machine str
 	}
 }
 
-// notYetError marks a wait that resolves itself, such as an unsynchronized clock. The plan reports it, but it is not a
-// reconcile error.
+// notYetError is a wait that ends by itself, as for time sync. The plan reports it, but the reconcile does not fail.
 type notYetError struct{ error }
 
 func (e *notYetError) Unwrap() error { return e.error }
@@ -158,8 +156,7 @@ func (r actor) forwardLeadership(ctx context.Context, seen *observation, action 
 	return err
 }
 
-// shutDownNode records the first attempt regardless of outcome, so that ShutdownWait also limits failures. An expired
-// verdict is no attempt.
+// shutDownNode records even a failed first attempt, so that ShutdownWait limits failures, but not an expired verdict.
 func (r actor) shutDownNode(ctx context.Context, seen *observation, machine string) error {
 	m := seen.machine(machine)
 	began := r.clock.Now()

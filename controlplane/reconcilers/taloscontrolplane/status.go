@@ -11,9 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/siderolabs/gen/xslices"
-
 	"github.com/blang/semver/v4"
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -99,7 +98,6 @@ func (r reporter) patchStatus(ctx context.Context, before, tcp *controlplanev1.T
 	return nil
 }
 
-// requeueDelay returns the time until the next reconcile.
 func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision) time.Duration {
 	_, rests := decision.Action.(controlplane.Rest)
 	seen.plane.settled = rests
@@ -128,7 +126,6 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 	return interval
 }
 
-// setStatus fills in the status of the control plane.
 func setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) {
 	tcp := seen.controlPlane
 	status := &tcp.Status
@@ -168,7 +165,6 @@ func setStatus(ctx context.Context, seen *observation, decision controlplane.Dec
 	reportSnapshots(seen)
 }
 
-// own are the control plane's Machines.
 func (o *observation) own() []*clusterv1.Machine {
 	var out []*clusterv1.Machine
 
@@ -223,8 +219,7 @@ func setLastRemediation(seen *observation) {
 	}
 }
 
-// versionsOf counts Machines by kubelet version, falling back to spec.version. Cluster API requires the oldest version
-// first.
+// versionsOf counts Machines by kubelet version, or else spec.version. Cluster API requires the oldest version first.
 func versionsOf(machines []*clusterv1.Machine) []clusterv1.StatusVersion {
 	counts := map[string]int32{}
 
@@ -272,7 +267,6 @@ func (r reporter) ensurePaused(ctx context.Context, cluster *clusterv1.Cluster, 
 	return stop, err
 }
 
-// reportMachines writes the conditions of the Machines.
 func (r reporter) reportMachines(ctx context.Context, seen *observation, decision controlplane.Decision) error {
 	var errs []error
 
@@ -289,8 +283,7 @@ func (r reporter) reportMachines(ctx context.Context, seen *observation, decisio
 	return errors.Join(errs...)
 }
 
-// reportHealth applies Ichor's conditions without a lock, which would keep conflicting with Cluster API's frequent
-// updates.
+// reportHealth applies Ichor's conditions without a lock, which would conflict with Cluster API's frequent updates.
 func (r reporter) reportHealth(ctx context.Context, seen *observation, m *machine) error {
 	observed := ownedConditions(m.object)
 	if equality.Semantic.DeepEqual(ownedConditions(m.stored), observed) {
@@ -351,7 +344,6 @@ func (r reporter) reportRemediation(ctx context.Context, m *machine, note *contr
 	return nil
 }
 
-// isOnlyNotFound reports whether the only error is NotFound.
 func isOnlyNotFound(err error) bool {
 	if apierrors.IsNotFound(err) {
 		return true
@@ -362,8 +354,7 @@ func isOnlyNotFound(err error) bool {
 	return ok && !slices.ContainsFunc(all.Errors(), func(part error) bool { return !isOnlyNotFound(part) })
 }
 
-// remediation returns a function that updates a Machine's OwnerRemediated condition or removes it after recovery. It
-// returns nil for no change.
+// remediation returns the update of a Machine's OwnerRemediated condition, its removal after recovery, or nil.
 func remediation(machine *clusterv1.Machine, note *controlplane.RemediationNote) func(*clusterv1.Machine) {
 	asked := conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition)
 

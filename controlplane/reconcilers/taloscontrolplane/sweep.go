@@ -20,8 +20,7 @@ import (
 // sweepAge is the minimum age of leftovers, longer than any Machine creation.
 const sweepAge = 2 * time.Minute
 
-// sweep deletes the TalosConfigs and infrastructure machines left by an interrupted creation: those owned by the
-// control plane and by no Machine.
+// sweep deletes the control plane's TalosConfigs and infrastructure machines that an interrupted creation left.
 func (r maintainer) sweep(ctx context.Context, seen *observation) error {
 	configs := &bootstrapv1.TalosConfigList{}
 	if err := r.listOwn(ctx, seen, configs); err != nil {

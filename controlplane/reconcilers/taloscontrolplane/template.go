@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -90,7 +89,6 @@ func (k *kindReads) try(ctx context.Context, kind schema.GroupKind, read func(co
 	return err
 }
 
-// unreadable describes the kinds that could not be read.
 func (k *kindReads) unreadable() string {
 	return prose.Named(xslices.Map(slices.Collect(maps.Values(k.failed)), error.Error))
 }
@@ -123,7 +121,6 @@ func (r observer) infrastructure(ctx context.Context, kinds *kindReads, machine 
 	return metadata, nil
 }
 
-// template describes the infrastructure template.
 type template struct {
 	// metadata is nil if the template does not exist or cannot be read. problem then explains that.
 	metadata *metav1.PartialObjectMetadata
@@ -133,8 +130,7 @@ type template struct {
 	digest string
 }
 
-// template reads the infrastructure template. Only its metadata is cached, so the content is read whenever that differs
-// from the last result.
+// template reads the infrastructure template. Only its metadata is cached, so each change of that costs a live read.
 func (r observer) template(
 	ctx context.Context, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, kinds *kindReads, last template,
 ) (found template, err error) {
@@ -162,7 +158,6 @@ func (r observer) template(
 	return found, nil
 }
 
-// readDigest returns the digest of a template's content.
 func (r observer) readDigest(ctx context.Context, metadata *metav1.PartialObjectMetadata) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, kindReadTimeout)
 	defer cancel()

@@ -81,7 +81,6 @@ func (r *Reconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager, opt
 	return nil
 }
 
-// mapper maps watched objects to control planes.
 type mapper struct{ client client.Reader }
 
 // concernsControlPlane ignores the operations of workers, which change the lease several times a second in a large rollout.
@@ -89,7 +88,6 @@ func concernsControlPlane(e event.UpdateEvent) bool {
 	return !disruption.OnlyWorkerOperationsChanged(e.ObjectOld, e.ObjectNew)
 }
 
-// forCluster names the control plane that a Cluster refers to.
 func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	cluster, ok := object.(*clusterv1.Cluster)
 	if !ok {
@@ -104,9 +102,8 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}}}
 }
 
-// forLabeled returns the control plane of the Cluster in an object's label. If the Cluster is gone, it returns its
-// former control planes, which may still be deleting. The watched ConfigMaps are the disruption lease and the node
-// operations plan.
+// forLabeled returns the control plane of the Cluster in an object's label. For a deleted Cluster, it returns its
+// former ones, which may still exist. The watched ConfigMaps are the disruption lease and the node operations plan.
 func (r mapper) forLabeled(ctx context.Context, object client.Object) []reconcile.Request {
 	namespace := object.GetNamespace()
 	name := object.GetLabels()[clusterv1.ClusterNameLabel]

@@ -133,11 +133,7 @@ func (r *Reconciler) converged(ctx context.Context, target *clusterv1.Cluster, m
 		err = r.Client.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Spec.Bootstrap.ConfigRef.Name}, &config)
 	}
 
-	if err != nil {
-		return false
-	}
-
-	return m.Status.NodeRef.IsDefined() && slices.ContainsFunc(config.Status.Inputs, func(input bootstrapv1.RenderedInput) bool {
+	return err == nil && m.Status.NodeRef.IsDefined() && slices.ContainsFunc(config.Status.Inputs, func(input bootstrapv1.RenderedInput) bool {
 		return input.Kind == "TalosStorage" && cmp.Or(input.Name, m.Spec.Bootstrap.ConfigRef.Name) == object.Name &&
 			sameGeneration(ptr.Deref(input.Generation, 0), object.Generation)
 	})

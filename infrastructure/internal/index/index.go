@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package index looks up TalosHosts in the manager's cache, without a scan of all hosts. Both reconcilers of the
-// infrastructure provider import it.
+// Package index looks up TalosHosts in the manager's cache without a full scan, for the infrastructure reconcilers.
 package index
 
 import (

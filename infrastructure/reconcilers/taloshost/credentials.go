@@ -19,9 +19,8 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=patch
 
-// keepCredentials lets a cluster's bundle and talosconfig last until its last host is wiped. Each retained host owns
-// them beside the Cluster. So does one host in service, because a deletion in the foreground would delete them before
-// any host is retained.
+// keepCredentials keeps a cluster's bundle and talosconfig until its last host is wiped. Each retained host owns them
+// beside the Cluster. So does one host in service, or a foreground deletion would remove them before any is retained.
 func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Record) error {
 	cluster := s.Record.Claim.ClusterName
 	if cluster == "" || (next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned) {

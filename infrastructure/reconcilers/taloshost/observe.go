@@ -53,7 +53,6 @@ type claimObjects struct {
 	paused bool
 }
 
-// readClaim reads the objects that the claim names.
 func readClaim(ctx context.Context, reader, live client.Reader, s *scope) (claimObjects, hosts.Claimant, error) {
 	found := claimObjects{paused: hosts.Paused(s.host)}
 
@@ -125,8 +124,7 @@ func drained(machine *clusterv1.Machine) bool {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
 }
 
-// drainSkipped also holds if the TalosHostMachine was deleted before the drain. Cluster API 1.14 then skips the drain,
-// but 1.13 does not.
+// drainSkipped also holds if the TalosHostMachine was deleted first. Cluster API skips that drain from 1.14 on.
 func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.TalosHostMachine) bool {
 	_, excluded := machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation]
 	started := machine.Status.Deletion != nil && !machine.Status.Deletion.NodeDrainStartTime.IsZero()

@@ -7,7 +7,6 @@ import (
 	"context"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"

@@ -28,8 +28,7 @@ import (
 
 const maxBundles = 256
 
-// SetupWithManager adds the reconciler to the manager. Each reconcile probes the host, so status updates trigger as few
-// as possible.
+// SetupWithManager adds the reconciler. Each reconcile probes the host, so status updates trigger as few as possible.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Options) error {
 	r.bundles = lru.New[string, *secrets.Bundle](maxBundles)
 

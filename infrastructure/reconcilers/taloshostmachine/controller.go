@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package taloshostmachine claims a TalosHost for each Machine, reports it to Cluster API, and gives its Node a
-// provider ID. It never contacts a host.
+// Package taloshostmachine claims and reports each Machine's TalosHost, and links its Node. It never contacts a host.
 package taloshostmachine
 
 import (

@@ -27,8 +27,7 @@ import (
 
 const workloadTimeout = 5 * time.Second
 
-// linked reports whether Cluster API has found the Machine's Node. A Node that registers again has no provider ID, and
-// counts as deleted.
+// linked reports whether Cluster API found the Node. One that registers again has no provider ID and counts as deleted.
 func linked(machine *clusterv1.Machine) bool {
 	return machine.Status.NodeRef.IsDefined() && conditions.GetReason(machine, clusterv1.MachineNodeReadyCondition) != clusterv1.MachineNodeDeletedReason
 }

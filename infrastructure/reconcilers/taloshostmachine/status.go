@@ -17,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// report writes the status if it has changed.
 func (s *scope) report(ctx context.Context) error {
 	updated := s.object.DeepCopy()
 	pause.SetCondition(updated, s.paused, "")

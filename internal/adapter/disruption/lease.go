@@ -51,29 +51,24 @@ func Name(cluster string) string { return cluster + "-disruption-lease" }
 // write, because a stale version causes a conflict. Use a live reader to confirm an entry before disrupting a node.
 func Read(ctx context.Context, reader client.Reader, cluster *clusterv1.Cluster) (*Lease, error) {
 	key := client.ObjectKey{Namespace: cluster.Namespace, Name: Name(cluster.Name)}
-	lease := &Lease{Entries: map[string]Entry{}, object: &corev1.ConfigMap{}}
+	object := &corev1.ConfigMap{}
 
-	switch err := reader.Get(ctx, key, lease.object); {
+	switch err := reader.Get(ctx, key, object); {
 	case apierrors.IsNotFound(err):
-		lease.object = NewConfigMap(cluster, key.Name)
+		object = NewConfigMap(cluster, key.Name)
 	case err != nil:
 		return nil, fmt.Errorf("read disruption lease %s: %w", key.Name, err)
 	}
 
-	for machine, value := range lease.object.Data {
-		var entry Entry
-		if err := json.Unmarshal([]byte(value), &entry); err != nil {
-			return nil, fmt.Errorf("ConfigMap %s: data.%s is not a lease entry; correct or remove it: %w", key.Name, machine, err)
-		}
-
-		lease.Entries[machine] = entry
+	entries, err := decodeData[Entry](object, "lease entry")
+	if err != nil {
+		return nil, err
 	}
 
-	return lease, nil
+	return &Lease{Entries: entries, object: object}, nil
 }
 
-// Granted returns the Machines whose entry was added or replaced between two versions of an object. It returns none
-// unless the object is a lease.
+// Granted returns the Machines whose entry is new or replaced in a lease. For other objects, it returns none.
 func Granted(before, after client.Object) []string {
 	previous, previousOK := before.(*corev1.ConfigMap)
 	current, currentOK := after.(*corev1.ConfigMap)
@@ -153,17 +148,13 @@ func (l *Lease) Replace(ctx context.Context, writer client.Writer, release []str
 		return nil
 	}
 
-	object := l.object.DeepCopy()
-	object.Data = make(map[string]string, len(next))
-
-	for machine, entry := range next {
-		value, err := json.Marshal(entry)
-		if err != nil {
-			return err
-		}
-
-		object.Data[machine] = string(value)
+	data, err := encodeData(next)
+	if err != nil {
+		return err
 	}
+
+	object := l.object.DeepCopy()
+	object.Data = data
 
 	if err := Save(ctx, writer, object); err != nil {
 		return fmt.Errorf("update disruption lease %s: %w", object.Name, err)
@@ -212,4 +203,35 @@ func Save(ctx context.Context, writer client.Writer, object *corev1.ConfigMap) e
 	}
 
 	return err
+}
+
+// decodeData parses the JSON value of each Machine. what names such a value in errors.
+func decodeData[T any](object *corev1.ConfigMap, what string) (map[string]T, error) {
+	values := make(map[string]T, len(object.Data))
+
+	for machine, text := range object.Data {
+		var value T
+		if err := json.Unmarshal([]byte(text), &value); err != nil {
+			return nil, fmt.Errorf("ConfigMap %s: data.%s is not a %s; correct or remove it: %w", object.Name, machine, what, err)
+		}
+
+		values[machine] = value
+	}
+
+	return values, nil
+}
+
+func encodeData[T any](values map[string]T) (map[string]string, error) {
+	data := make(map[string]string, len(values))
+
+	for machine, value := range values {
+		text, err := json.Marshal(value)
+		if err != nil {
+			return nil, err
+		}
+
+		data[machine] = string(text)
+	}
+
+	return data, nil
 }

@@ -125,7 +125,6 @@ func eachMember(decoder *json.Decoder, read func() error) error {
 	return err
 }
 
-// event is a change to one object.
 type event struct {
 	name    string
 	deleted bool

@@ -49,7 +49,7 @@ type kind struct {
 // kinds returns the kinds in the order in which they are listed:
 //   - Instance manager pods come first. A new pod then implies that the other objects were read after its creation.
 //   - Replicas come before volumes, so that a volume created between two lists leaves no replica without its volume.
-//   - Manager pods come last. A pod that has long been ready then implies that it ran while the other objects were read.
+//   - Manager pods come last. One that has long been ready has then run while the other objects were read.
 func kinds(o *longhorn.Objects) []kind {
 	return []kind{
 		{GroupVersionKind: podKind, items: collect(&o.InstanceManagerPods), labels: labels.Set{ComponentLabel: instanceManager}},
@@ -75,7 +75,6 @@ func (k kind) selects(object *unstructured.Unstructured) bool {
 
 func (k kind) resource() string { return strings.ToLower(k.Kind) + "s" }
 
-// path returns the API path of the kind's objects.
 func (k kind) path(namespace string) string {
 	resource := k.resource()
 

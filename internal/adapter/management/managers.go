@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -74,8 +75,8 @@ func ParseComponents(content []byte) (Components, error) {
 
 // WithoutPods returns the components without the Deployment and the Services, which a manager process does not need.
 func (c Components) WithoutPods() Components {
-	c.Others = slices.DeleteFunc(slices.Clone(c.Others), func(object *unstructured.Unstructured) bool {
-		return object.GetKind() == "Deployment" || object.GetKind() == "Service"
+	c.Others = xslices.Filter(c.Others, func(object *unstructured.Unstructured) bool {
+		return object.GetKind() != "Deployment" && object.GetKind() != "Service"
 	})
 
 	return c

@@ -25,8 +25,7 @@ import (
 // fieldOwner is the field manager of everything that Apply applies.
 const fieldOwner = client.FieldOwner("ichor-management")
 
-// NewScheme returns a scheme with Kubernetes' own kinds, CustomResourceDefinition and Cluster API's core kinds, to
-// which the caller may add.
+// NewScheme returns a new scheme with Kubernetes' own kinds, CustomResourceDefinition and Cluster API's core kinds.
 func NewScheme() *runtime.Scheme {
 	scheme := runtime.NewScheme()
 	utilruntime.Must(clientgoscheme.AddToScheme(scheme))

@@ -18,6 +18,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/core/hosts"
+	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
 // Identity is what the Node of one Machine can be recognized by.
@@ -125,9 +126,7 @@ func (i Identity) evidence(node *corev1.Node) int {
 
 	// Cloned machines share a UUID, so it counts only while the name is unknown.
 	sameSystem := i.NodeName == "" && !hosts.IsPlaceholderUUID(i.systemUUID) && talos.SameUUID(node.Status.NodeInfo.SystemUUID, i.systemUUID)
-	ready := slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
+	ready := health.NodeReady(node)
 
 	switch {
 	case sameProviderID:
@@ -145,7 +144,8 @@ func (i Identity) evidence(node *corev1.Node) int {
 // rankOf reads facts as the digits of a binary number.
 func rankOf(facts ...bool) (rank int) {
 	for _, fact := range facts {
-		if rank *= 2; fact {
+		rank *= 2
+		if fact {
 			rank++
 		}
 	}

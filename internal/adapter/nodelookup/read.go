@@ -24,8 +24,7 @@ import (
 // timeout limits one request to a workload cluster.
 const timeout = 5 * time.Second
 
-// Read returns the identity of a Machine. It reads nothing for one that is linked, and its host or infrastructure
-// machine live otherwise.
+// Read returns a Machine's identity. Unless the Machine is linked, it reads its host or infrastructure machine live.
 func Read(ctx context.Context, cached, live client.Reader, machine *clusterv1.Machine) (Identity, error) {
 	if machine.Status.NodeRef.IsDefined() {
 		return Of(machine, nil, nil), nil

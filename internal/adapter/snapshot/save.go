@@ -45,9 +45,8 @@ func OpenStore(ctx context.Context, c client.Reader, spec controlplanev1.EtcdSna
 	return NewBucket(spec.S3, secret, cluster)
 }
 
-// Save verifies and stores a snapshot. Only then does it delete the oldest ones of the same Origin, until keep are
-// left. The pinned ones and all other files are neither deleted nor counted. If only the deletion fails, it returns
-// true and the error.
+// Save verifies and stores a snapshot. Only then does it delete the oldest of the same Origin, until keep are left.
+// Pinned and other files are neither deleted nor counted. If only a deletion fails, it returns true and the error.
 func Save(ctx context.Context, store Store, info Info, content io.Reader, keep int, pinned ...string) (saved bool, err error) {
 	name := info.Name()
 	if err := store.Put(ctx, name, Verified(content)); err != nil {

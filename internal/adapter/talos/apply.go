@@ -85,8 +85,7 @@ func (n *Nodes) Confirm(ctx context.Context, machine string, config []byte) erro
 }
 
 // unusedTarget returns a spelling of an address for which an endpoint has no connection yet. apid caches its
-// connections by the target as it is written, and trims any brackets from it to dial. Source: Talos,
-// internal/app/apid/pkg/backend.
+// connections by the target as written, and trims any brackets to dial. Source: Talos, internal/app/apid/pkg/backend.
 func unusedTarget(address string) string {
 	nonce := strings.NewReplacer("0", "[", "1", "]").Replace(strconv.FormatUint(rand.Uint64(), 2))
 

@@ -100,8 +100,7 @@ func (s *session) grubDefault(ctx context.Context) (nodeops.DefaultEntry, error)
 	return nodeops.DefaultUnknown, err
 }
 
-// DropFallback keeps Talos from going back to the previous image if the current boot fails. From v1.14.0 on, Talos
-// denies that with ErrRefused.
+// DropFallback keeps Talos from reverting the image if this boot fails. From v1.14.0 on, it returns ErrRefused.
 func (n *Nodes) DropFallback(ctx context.Context, machine string) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		err := send(ctx, s, operationTimeout, s.conn.machine.MetaDelete, &machineapi.MetaDeleteRequest{Key: meta.Upgrade})

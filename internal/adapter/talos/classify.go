@@ -88,7 +88,6 @@ func (f failure) classify(code codes.Code, where candidate) *nodeError {
 	}
 }
 
-// refusal classifies a TLS alert from the node.
 func (f failure) refusal(where candidate) *nodeError {
 	switch f.alert {
 	case alertCertificateExpired:
@@ -102,7 +101,6 @@ func (f failure) refusal(where candidate) *nodeError {
 	}
 }
 
-// untrusted classifies a failed TLS handshake.
 func (f failure) untrusted(where candidate) *nodeError {
 	if f.maintenanceCertificate() {
 		return errStarting

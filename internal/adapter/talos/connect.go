@@ -22,8 +22,7 @@ import (
 // maxAcceptedCASecrets is the number of Secret versions whose CAs a Pool caches.
 const maxAcceptedCASecrets = 1024
 
-// Readers read a Cluster's connection settings from the management cluster. A caller without caches uses one client for
-// all three.
+// Readers read a Cluster's connection settings from the management cluster. Without caches, all three are one client.
 type Readers struct {
 	// Objects lists TalosClusterConfigs.
 	Objects client.Reader

@@ -41,8 +41,7 @@ type connection struct {
 	dropped bool
 }
 
-// dial creates a connection that is established on the first call. Connecting, including the TLS handshake, may take a
-// third of timeout.
+// dial returns a connection that opens on first use. That, including the TLS handshake, may take a third of timeout.
 func dial(open Dialer, address string, config *tls.Config, until time.Time, timeout time.Duration) (*connection, error) {
 	seen := &trace{}
 
@@ -235,8 +234,7 @@ const (
 	alertCertificateRequired uint8 = 116
 )
 
-// alertOf extracts the peer's TLS alert. crypto/tls does not return it as a tls.AlertError, so the error strings are
-// compared.
+// alertOf extracts the peer's TLS alert. crypto/tls does not return it as a tls.AlertError, so strings are compared.
 func alertOf(err error) (uint8, bool) {
 	remote, ok := errors.AsType[*net.OpError](err)
 	if !ok || remote.Op != "remote error" || remote.Err == nil {

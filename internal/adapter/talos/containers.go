@@ -52,8 +52,7 @@ func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check healt
 	return check, crashes
 }
 
-// exitedContainer returns a component's pod and one of its containers if they all have exited. Source: Talos,
-// internal/pkg/containers/cri.
+// exitedContainer returns a pod and a container, if all have exited. Source: Talos, internal/pkg/containers/cri.
 func (s *session) exitedContainer(ctx context.Context, component string) (pod, exited *machineapi.ContainerInfo, _ error) {
 	request := &machineapi.ContainersRequest{Namespace: constants.K8sContainerdNamespace, Driver: common.ContainerDriver_CRI}
 	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.Containers, request)
@@ -93,18 +92,24 @@ func (s *session) restarts(ctx context.Context, pod, container *machineapi.Conta
 func (s *session) list(ctx context.Context, request *machineapi.ListRequest, take func(*machineapi.FileInfo)) error {
 	return s.query(ctx, func(ctx context.Context) error {
 		files, err := s.conn.machine.List(ctx, request)
-
-		for err == nil {
-			var file *machineapi.FileInfo
-			if file, err = files.Recv(); err == nil {
-				take(file)
-			}
+		if err != nil {
+			return err
 		}
 
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-
-		return err
+		return receiveEach(files.Recv, take)
 	})
+}
+
+// receiveEach passes each message of a stream to take, until the stream ends.
+func receiveEach[T any](next func() (T, error), take func(T)) error {
+	for {
+		switch message, err := next(); {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		default:
+			take(message)
+		}
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
-
 	blockapi "github.com/siderolabs/talos/pkg/machinery/api/resource/definitions/block"
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	"github.com/siderolabs/talos/pkg/machinery/resources/block"

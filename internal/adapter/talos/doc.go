@@ -6,6 +6,5 @@
 // verified (identity.go), because addresses can move. Each call uses a short-lived certificate with the least
 // privileged role that Talos accepts (credentials.go).
 //
-// It uses gRPC directly, because machinery's client returns the same error for a wrong CA, an expired certificate and a
-// closed port.
+// It uses gRPC directly, as machinery's client has one error for a wrong CA, an expired certificate and a closed port.
 package talos

@@ -115,7 +115,6 @@ func Message(err error) string {
 	return err.Error()
 }
 
-// nodeError is an Error without a Machine.
 type nodeError struct {
 	class   error
 	message string

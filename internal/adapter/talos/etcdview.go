@@ -24,8 +24,7 @@ import (
 // etcdService is the ID of Talos' service.
 const etcdService = "etcd"
 
-// observeEtcd reads a control-plane node's etcd state. It skips the etcd calls unless the service is running, because
-// they would block for seconds.
+// observeEtcd calls etcd only if its service is running, because the calls would otherwise block for seconds.
 func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	view := etcd.View{Answered: true}
 

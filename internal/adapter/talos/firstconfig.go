@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
 	"github.com/siderolabs/talos/pkg/machinery/config/configloader"
 	"github.com/siderolabs/talos/pkg/machinery/constants"

@@ -14,8 +14,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// proof ranks the evidence that a node belongs to a Machine. Weak evidence suffices only while no other Machine has
-// stronger evidence.
+// proof ranks the evidence that a node belongs to a Machine. It suffices only while no other Machine's is stronger.
 type proof int
 
 const (

@@ -5,7 +5,6 @@ package talos
 import (
 	"context"
 	"errors"
-	"io"
 	"strings"
 
 	"github.com/blang/semver/v4"
@@ -18,9 +17,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// DefaultImages returns the default images of a Talos release, as far as a node shows them. It is empty unless the node
-// is ready and runs that release. A worker shows only the pause image, and no node shows the default for an image that
-// its config sets.
+// DefaultImages returns a Talos release's default images, as far as a node shows them. It is empty unless the node is
+// ready and runs that release. A worker shows only the pause image, and no node shows an overridden default.
 func (n *Nodes) DefaultImages(ctx context.Context, machine, release string) (version.Images, error) {
 	node, err := n.Probe(ctx, machine)
 	if err != nil || node.Version != release || node.NotReady != "" {
@@ -73,24 +71,17 @@ func (s *session) newestPauseImage(ctx context.Context) (reference string, _ err
 	err := s.query(ctx, func(ctx context.Context) error {
 		//nolint:staticcheck // It is the only list of Talos 1.12.
 		stream, err := s.conn.machine.ImageList(ctx, &machineapi.ImageListRequest{Namespace: common.ContainerdNamespace_NS_CRI})
+		if err != nil {
+			return err
+		}
 
-		for err == nil {
-			var image *machineapi.ImageListResponse
-
-			image, err = stream.Recv()
-
+		return receiveEach(stream.Recv, func(image *machineapi.ImageListResponse) {
 			tag, isPause := strings.CutPrefix(image.GetName(), string(version.PauseImage)+":")
 			if parsed, tagErr := semver.ParseTolerant(tag); isPause && tagErr == nil && parsed.GT(newest) {
 				newest = parsed
 				reference = image.GetName()
 			}
-		}
-
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-
-		return err
+		})
 	})
 
 	return reference, err

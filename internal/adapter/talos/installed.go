@@ -14,9 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// An install keeps the default boot entry, and deletes the other. So it deletes the running image if an earlier one has
-// changed the default. Talos has no call for that state, and does not reload its fallback tag after an install. It
-// shows it in two places.
+// An install deletes the non-default boot entry, which is the running image if an earlier install changed the default.
+// Talos has no call for that state, and does not reload its fallback tag after an install. It shows it in two places.
 
 // earlierInstall is what a node shows of an install that it has not booted.
 type earlierInstall struct {

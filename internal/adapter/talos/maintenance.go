@@ -33,8 +33,7 @@ type maintenanceConnection struct {
 	fingerprint string
 }
 
-// dialMaintenance accepts only the certificate with the fingerprint. If that is empty, it accepts only the first one
-// that it sees.
+// dialMaintenance accepts only the certificate with the fingerprint or, if that is empty, the first one it sees.
 func dialMaintenance(address, fingerprint string, timeout time.Duration) (_ *maintenanceConnection, err error) {
 	c := &maintenanceConnection{fingerprint: fingerprint}
 

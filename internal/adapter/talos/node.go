@@ -21,8 +21,7 @@ type Node struct {
 	// Machine is the Machine's name.
 	Machine string
 
-	// Err is an *Error unless the node responded and its identity was verified. If it is set, only Machine and Etcd are
-	// valid.
+	// Err is an *Error unless a verified node responded. If it is set, only Machine and Etcd are valid.
 	Err error
 
 	// Address is the address and port that responded, including any proxying endpoint.
@@ -127,7 +126,6 @@ func (n Node) identity() string {
 	return fmt.Sprintf("node %s %s %s", n.SystemUUID, n.Hostname, strings.Join(addresses, ","))
 }
 
-// unobserved returns the Node for a failed observation.
 func unobserved(machine string, err error) Node {
 	known := asNodeError(err)
 

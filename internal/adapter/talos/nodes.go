@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
-
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util"
 
@@ -30,8 +29,7 @@ type Machine struct {
 	// LastKnown is the value of its LastKnownNodeAnnotation.
 	LastKnown string
 
-	// NodeName is empty until Cluster API links a Node. It is unique within a cluster, and so the strongest evidence of
-	// identity.
+	// NodeName is empty until Cluster API links a Node. Being unique in a cluster, it is the best evidence of identity.
 	NodeName string
 
 	// SystemUUID is that of its Node, or empty.
@@ -106,9 +104,8 @@ func (c *Cluster) Nodes(reach Reach, machines []Machine) *Nodes {
 // Machines returns the names of all Machines, in order.
 func (n *Nodes) Machines() []string { return slices.Sorted(maps.Keys(n.machines)) }
 
-// Observe concurrently queries the nodes of the named Machines, by default the whole control plane. Failures are
-// reported in Node.Err. It waits at most the pool's timeout, and gives up on a recently unreachable node shortly after
-// the others respond.
+// Observe queries the named Machines' nodes concurrently, by default the whole control plane. Failures are in Node.Err.
+// It waits at most the pool's timeout, and gives up on a recently unreachable node shortly after the others respond.
 func (n *Nodes) Observe(ctx context.Context, names ...string) map[string]Node {
 	if len(names) == 0 {
 		names = n.controlPlane()

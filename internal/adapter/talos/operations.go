@@ -20,9 +20,8 @@ const (
 	// operationTimeout is the timeout for calls that normally return immediately.
 	operationTimeout = 15 * time.Second
 
-	// leaveTimeout is the timeout for leaving etcd. Talos keeps trying for minutes on an unhealthy cluster, so the caller
-	// retries instead. It leaves enough of a one-minute reconcile to find the node first, and to verify and report the
-	// result.
+	// leaveTimeout limits leaving etcd. Talos keeps trying for minutes on an unhealthy cluster, so the caller retries
+	// instead. It leaves enough of a one-minute reconcile to find the node first, and to verify and report the result.
 	leaveTimeout = 25 * time.Second
 )
 
@@ -168,8 +167,7 @@ func (n *Nodes) ShutDown(ctx context.Context, machine string, checked time.Time)
 	})
 }
 
-// operate connects to a Machine's node with the given role and runs do on the same connection that verified the node's
-// identity.
+// operate connects to a Machine's node with the given role and runs do on the connection that verified its identity.
 func (n *Nodes) operate(ctx context.Context, machine string, of role.Role, do func(context.Context, *session) error) error {
 	m := n.machines[machine]
 	if m == nil {

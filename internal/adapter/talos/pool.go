@@ -34,8 +34,7 @@ type Options struct {
 	Dial Dialer
 }
 
-// Pool holds the connections to the nodes of all clusters and is safe for concurrent use. Add it to the manager, so
-// that they are closed at shutdown.
+// Pool holds all clusters' node connections, and is safe for concurrent use. Add it to the manager, which closes it.
 type Pool struct {
 	dial    Dialer
 	clock   clock.PassiveClock
@@ -170,8 +169,7 @@ type Cluster struct {
 	lastLeave time.Time
 }
 
-// connect returns a connection for a role, which the caller must release. Reader connections are shared; all others are
-// single-use.
+// connect returns a connection for a role, which the caller must release. Only reader connections are shared.
 func (c *Cluster) connect(address string, behind []string, of role.Role) (*connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -10,9 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/siderolabs/gen/xslices"
-
 	cosiapi "github.com/cosi-project/runtime/api/v1alpha1"
+	"github.com/siderolabs/gen/xslices"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	configapi "github.com/siderolabs/talos/pkg/machinery/api/resource/config"
 	configres "github.com/siderolabs/talos/pkg/machinery/resources/config"

@@ -5,13 +5,10 @@ package talos
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"slices"
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
-
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"google.golang.org/grpc/codes"
 
@@ -54,19 +51,15 @@ func (s *session) images(ctx context.Context, system bool) ([]string, error) {
 
 	err := s.query(ctx, func(ctx context.Context) error {
 		stream, err := s.conn.machine.ImageList(ctx, &machineapi.ImageListRequest{Namespace: imageStore(system).GetNamespace()})
+		if err != nil {
+			return err
+		}
 
-		for err == nil {
-			var image *machineapi.ImageListResponse
-			if image, err = stream.Recv(); strings.Contains(image.GetName(), "/") && !strings.Contains(image.GetName(), "@") {
+		return receiveEach(stream.Recv, func(image *machineapi.ImageListResponse) {
+			if strings.Contains(image.GetName(), "/") && !strings.Contains(image.GetName(), "@") {
 				images = append(images, image)
 			}
-		}
-
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-
-		return err
+		})
 	})
 
 	slices.SortFunc(images, func(a, b *machineapi.ImageListResponse) int {
@@ -103,9 +96,8 @@ func (n *Nodes) PullFailures(ctx context.Context, machine string, samples []stri
 	return failures, err
 }
 
-// startPull pulls a pod's image into Talos' own store, because Talos skips an image that the store has. It stops at the
-// first layer, when the registry has served the manifest. Source: Talos, internal/app/images and
-// internal/pkg/containers/image.
+// startPull pulls a pod's image into Talos' own store, because Talos skips stored images. It stops at the first layer,
+// when the registry has served the manifest. Source: Talos, internal/app/images and internal/pkg/containers/image.
 func (s *session) startPull(ctx context.Context, image string) error {
 	service := machineapi.NewImageServiceClient(s.conn.grpc)
 	store := imageStore(true)

@@ -19,8 +19,7 @@ type Reach struct {
 	// API is spec.talosAPI of the TalosClusterConfig. Its zero value is right for a cluster without one.
 	API bootstrapv1.TalosAPISpec
 
-	// Endpoint is the host of the Cluster's control-plane endpoint. Machines share it, so it is not dialed unless
-	// API.Endpoints lists it.
+	// Endpoint is the control-plane endpoint's host. Machines share it, so it is dialed only if API.Endpoints lists it.
 	Endpoint string
 }
 

@@ -158,8 +158,7 @@ func (s *session) observe(ctx context.Context) Node {
 	return node
 }
 
-// deadlineMargin is the margin by which a node may report an exceeded deadline too soon, because the propagated timeout
-// is rounded.
+// deadlineMargin is how early a node may report an exceeded deadline, because the propagated timeout is rounded.
 const deadlineMargin = 50 * time.Millisecond
 
 func (s *session) readNode(ctx context.Context) Node {

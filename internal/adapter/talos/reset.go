@@ -95,8 +95,7 @@ func (n *Nodes) ResetUnjoined(ctx context.Context, machine string, disks []strin
 	})
 }
 
-// StopFormerMember shuts down a node that has etcd data, without a drain. With erase, it resets the node instead,
-// unless that is a container.
+// StopFormerMember shuts down a node with etcd data, without a drain. With erase, it resets any but a container.
 func (n *Nodes) StopFormerMember(ctx context.Context, machine string, erase bool, disks []string, checked time.Time) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		switch {

@@ -81,7 +81,6 @@ func withUntriedRoutes(err error, why string) error {
 // routeDependentErrors lists the error classes after which another route may succeed.
 var routeDependentErrors = []error{ErrUnreachable, ErrSlow, ErrForeign, ErrOtherCA, ErrAnotherNode, ErrNoAddress}
 
-// attempt is the result of trying one route.
 type attempt struct {
 	session *session
 	err     error
@@ -159,7 +158,6 @@ func mostRelevantError(failures []error) error {
 	return slices.MinFunc(failures, func(a, b error) int { return rank(a) - rank(b) })
 }
 
-// try connects over one route and verifies the node's identity.
 func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Role) (*session, error) {
 	conn, err := n.cluster.connect(route.dial, n.behindEndpoints, of)
 	if err != nil {
@@ -181,7 +179,6 @@ func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Ro
 	return s, nil
 }
 
-// verifyIdentity reads and verifies the node's identity.
 func (s *session) verifyIdentity(ctx context.Context) error {
 	known := s.m.fallback()
 	nameSuffices := s.m.NodeName != "" && !known.has(s.route)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"github.com/siderolabs/talos/pkg/machinery/api/common"
 	machineapi "github.com/siderolabs/talos/pkg/machinery/api/machine"
 	"github.com/siderolabs/talos/pkg/machinery/constants"

@@ -31,8 +31,7 @@ type Once struct {
 	// Checked is the time of the oldest fact that permits the call. It is zero if the call disrupts nothing, and so needs none.
 	Checked time.Time
 
-	// Claim stores the write-ahead record. It runs when the connection is ready, immediately before the call, and its
-	// error prevents the call.
+	// Claim stores the write-ahead record. It runs once connected, right before the call, which its error prevents.
 	Claim func(context.Context) error
 }
 

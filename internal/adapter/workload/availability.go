@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
@@ -31,7 +30,6 @@ type Availability struct {
 	StaticPods []string
 }
 
-// podsOnNode returns the Node's Pods by workload.
 func (a Availability) podsOnNode(ctx context.Context) (map[nodeops.Workload][]*corev1.Pod, error) {
 	list, err := a.Client.CoreV1().Pods("").List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + a.Node})
 	if err != nil {
@@ -236,8 +234,7 @@ func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, fou
 	return outage, err
 }
 
-// missingPods returns the pods of a controller that wait on the Node, or for a Node. A ReplicaSet keeps its failed
-// pods, however old they are.
+// missingPods returns a controller's pods that wait on the Node, or for one. A ReplicaSet keeps old failed pods.
 func (a Availability) missingPods(node *corev1.Node, onNode []*corev1.Pod, unplaced []corev1.Pod, perNode bool) []*corev1.Pod {
 	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return a.available(pod) || (finished(pod) && !perNode) })
 

@@ -45,13 +45,19 @@ func newWorkloads() *workloads {
 	w.node.Name = "w1"
 	w.node.Labels = map[string]string{"proxy": "on"}
 
-	w.proxy.ObjectMeta, w.proxy.Spec.Selector, w.proxy.Spec.Template.Spec.NodeSelector = inSystem("proxy"), selects("proxy"), w.node.Labels
+	w.proxy.ObjectMeta = inSystem("proxy")
+	w.proxy.Spec.Selector = selects("proxy")
+	w.proxy.Spec.Template.Spec.NodeSelector = w.node.Labels
 	w.proxy.Status = appsv1.DaemonSetStatus{ObservedGeneration: 1, DesiredNumberScheduled: 9, UpdatedNumberScheduled: 9, NumberAvailable: 9}
 
-	w.web.ObjectMeta, w.web.Spec.Selector, w.web.Spec.Replicas = inSystem("web"), selects("web"), new(int32(2))
+	w.web.ObjectMeta = inSystem("web")
+	w.web.Spec.Selector = selects("web")
+	w.web.Spec.Replicas = new(int32(2))
 	w.web.Status = appsv1.DeploymentStatus{ObservedGeneration: 1, Replicas: 2, UpdatedReplicas: 2, AvailableReplicas: 2}
 
-	w.db.ObjectMeta, w.db.Spec.Selector, w.db.Status = inSystem("db"), selects("db"), appsv1.StatefulSetStatus{Replicas: 1, AvailableReplicas: 1}
+	w.db.ObjectMeta = inSystem("db")
+	w.db.Spec.Selector = selects("db")
+	w.db.Status = appsv1.StatefulSetStatus{Replicas: 1, AvailableReplicas: 1}
 
 	w.add("proxy", "DaemonSet", "proxy")
 	w.add("web", "ReplicaSet", "web-5d").Labels[appsv1.DefaultDeploymentUniqueLabelKey] = "5d"

@@ -164,7 +164,6 @@ func (r CanaryRun) selector() metav1.ListOptions {
 	return metav1.ListOptions{LabelSelector: controlplanev1.CanaryPodLabel + "=" + r.Name}
 }
 
-// pods returns the Pods of the run by role.
 func (r CanaryRun) pods(ctx context.Context) (map[string]*corev1.Pod, error) {
 	list, err := r.Client.CoreV1().Pods(r.Namespace).List(ctx, r.selector())
 	if err != nil {

@@ -14,9 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/workload/restconfig"
 )
 
-// Connect returns an uncached client for a workload cluster. If clients has no connection, it builds one from the
-// kubeconfig Secret: the ClusterCache excludes other providers' control planes, and waits 30 seconds between attempts
-// to reconnect.
+// Connect returns an uncached client for a workload cluster. If clients has no connection, it uses the kubeconfig
+// Secret: the ClusterCache excludes other providers' control planes, and waits 30 seconds to reconnect.
 func Connect(ctx context.Context, management client.Reader, clients Clients, cluster client.ObjectKey) (client.Client, error) {
 	if c, err := clients.GetUncachedClient(ctx, cluster); err == nil {
 		return c, nil

@@ -19,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// workloadOf returns the workload that a Pod belongs to.
 func workloadOf(pod *corev1.Pod) nodeops.Workload {
 	owner := ptr.Deref(metav1.GetControllerOf(pod), metav1.OwnerReference{})
 	named := func(kind, name string) nodeops.Workload {

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/siderolabs/gen/xslices"
-
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"

@@ -100,8 +100,7 @@ func applyExtra(ctx context.Context, c client.Client, object *unstructured.Unstr
 		return tool, err
 	}
 
-	// Talos 1.12 creates objects without server-side apply. A field that leaves the manifest is removed only once its
-	// manager has applied it.
+	// Talos 1.12 creates objects without server-side apply. An apply removes only fields that were applied before.
 	upgrade, err := csaupgrade.UpgradeManagedFieldsPatch(existing, sets.New(talosManager), talosManager)
 	if err == nil && upgrade != nil {
 		err = c.Patch(ctx, existing, client.RawPatch(types.JSONPatchType, upgrade))
@@ -270,8 +269,7 @@ func objectOf(ref nodeops.ObjectRef) *unstructured.Unstructured {
 	return object
 }
 
-// withoutContent keeps only the names of the rejected fields, because the API server quotes values, and a manifest may
-// come from a Secret.
+// withoutContent keeps only field names, because the API server quotes values, and a manifest may come from a Secret.
 func withoutContent(err error) error {
 	if meta.IsNoMatchError(err) {
 		return errors.New("the cluster does not serve its kind and API version")

@@ -27,7 +27,6 @@ import (
 
 const execTimeout = 20 * time.Second
 
-// liveSource implements storage.Source.
 type liveSource struct {
 	ctx     context.Context
 	connect func() (longhornapi.Source, error)

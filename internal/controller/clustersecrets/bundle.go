@@ -45,9 +45,8 @@ func (k *Keeper) Open(ctx context.Context, cluster *clusterv1.Cluster, config *b
 	return bundle, k.ensure(ctx, cluster, secret, bundle, clusterPin(config).String())
 }
 
-// VerifyUnchanged returns an error if the Secret passed to Open no longer holds the cluster's bundle. Call it right
-// before writing a config, so that no machine boots with secrets deleted or replaced during the render. It reads live
-// only if the caches disagree.
+// VerifyUnchanged fails if the Secret passed to Open no longer holds the cluster's bundle. Call it right before writing
+// a config, so that no machine boots with secrets that changed meanwhile. It reads live only if the caches disagree.
 func (k *Keeper) VerifyUnchanged(ctx context.Context, opened *corev1.Secret) error {
 	key := client.ObjectKeyFromObject(opened)
 

@@ -46,8 +46,7 @@ func (k *Keeper) decodeCached(secret *corev1.Secret) (opened, error) {
 	})
 }
 
-// proof identifies a check of a bundle version: completeness for a contract, or consistency with a version of another
-// Secret.
+// proof identifies a check of a bundle version: that it is complete for a contract, or matches a Secret version.
 type proof struct {
 	bundle   inputs.Version
 	contract version.Contract

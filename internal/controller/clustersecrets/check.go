@@ -54,7 +54,6 @@ func (k *Keeper) Check(ctx context.Context, cluster *clusterv1.Cluster, config *
 	return bundle != nil, faults, nil
 }
 
-// checkExisting verifies an existing bundle and the Secrets that must match it.
 func (k *Keeper) checkExisting(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
 	secret *corev1.Secret,
 ) []error {
@@ -89,7 +88,6 @@ func (k *Keeper) checkExisting(ctx context.Context, read reader, cluster *cluste
 	return append(found, k.rejectLeftovers(ctx, cluster, all))
 }
 
-// checkBeforeCreation verifies the inputs of a bundle that does not exist yet.
 func (k *Keeper) checkBeforeCreation(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig) []error {
 	if err := k.unlessCopyable(ctx, read, k.find, cluster, config, k.checkNotLost(ctx, cluster)); err != nil {
 		return []error{err}

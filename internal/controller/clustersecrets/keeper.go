@@ -66,8 +66,7 @@ type FaultError struct {
 	// Again means that no watch reports the fix, so the caller must retry.
 	Again bool
 
-	// Leftover means that a Secret belongs to an earlier Cluster of the same name. The error clears once a machine of this
-	// Cluster uses the secrets.
+	// Leftover means that a Secret is of an earlier, same-named Cluster. It clears once a current machine uses it.
 	Leftover bool
 
 	Err error

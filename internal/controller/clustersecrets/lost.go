@@ -19,8 +19,7 @@ import (
 )
 
 // RejectLost returns an error if machines use secrets whose bundle is missing. With a new bundle, later machines would
-// form a separate cluster. Cluster status alone is not enough: it is set only once the control plane responds, and a
-// move drops it.
+// form a separate cluster. Cluster status is no proof: it awaits the control plane's response, and moves drop it.
 func (k *Keeper) RejectLost(ctx context.Context, cluster *clusterv1.Cluster) error {
 	_, err := k.confirmLost(ctx, cluster, k.checkNotLost(ctx, cluster))
 
@@ -147,8 +146,7 @@ func (k *Keeper) ExplainLost(ctx context.Context, cluster *clusterv1.Cluster) er
 		"%w, or provide it in Secret %s, which TalosClusterConfig %s names in spec.secretsRef", fault, userBundle(config), config.Name)}
 }
 
-// clusterConfig returns the cluster's cached TalosClusterConfig, or nil unless there is exactly one. Conflicts are
-// reported elsewhere.
+// clusterConfig returns the cluster's cached TalosClusterConfig, or nil for none or several. Others report conflicts.
 func (k *Keeper) clusterConfig(ctx context.Context, cluster *clusterv1.Cluster) (*bootstrapv1.TalosClusterConfig, error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := k.client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {

@@ -22,8 +22,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// belongs reports whether the Secret has the Cluster as owner, for moves and deletion, and the label that the cache
-// selects by.
+// belongs reports whether the Secret has the Cluster as owner, for moves and deletion, and the label for the cache.
 func belongs(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 	return secret.Labels[clusterv1.ClusterNameLabel] == cluster.Name && secrets.OwnedBy(secret, cluster)
 }

@@ -70,7 +70,6 @@ type clusterFacts struct {
 	Network  clusterv1.ClusterNetwork
 }
 
-// objectFacts is a Secret or ConfigMap that is referred to.
 type objectFacts struct {
 	Key     machineconfig.ObjectKey
 	Version Version

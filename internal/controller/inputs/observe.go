@@ -150,8 +150,7 @@ func (r *Reader) Patches(ctx context.Context, namespace string) ([]*machineconfi
 	return r.patches.all(namespace, list), nil
 }
 
-// Err returns any error that blocks rendering before live reads: multiple TalosClusterConfigs, one with an invalid
-// selector, or a lost one.
+// Err returns what blocks rendering before live reads: several TalosClusterConfigs, an invalid selector, or a lost one.
 func (o Observed) Err() error { return o.fault }
 
 // AwaitsHostValues reports whether a patch uses values that have not been copied from the machine's TalosHost yet.

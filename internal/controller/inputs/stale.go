@@ -117,7 +117,6 @@ type stalenessChecks struct {
 	byNamespace *lru.Cache[string, *stalenessCheck]
 }
 
-// stalenessCheck is the latest check of a namespace.
 type stalenessCheck struct {
 	mu     sync.Mutex
 	number int64

@@ -25,7 +25,6 @@ const (
 	bundleAwaited   = "Awaited"
 )
 
-// collectCluster reports on the secrets of a cluster.
 func (i *Inventory) collectCluster(ctx context.Context, cluster client.ObjectKey, to chan<- prometheus.Metric) error {
 	state, expiries, err := i.bundle(ctx, cluster)
 	if err != nil {

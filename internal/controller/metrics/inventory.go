@@ -35,7 +35,6 @@ type Inventory struct {
 	conditions, bundles, certificates *prometheus.Desc
 }
 
-// secretsKeeper reports the state of a cluster's secrets.
 type secretsKeeper interface {
 	State(ctx context.Context, cluster *clusterv1.Cluster) (clustersecrets.State, error)
 }
@@ -136,14 +135,12 @@ func (i *Inventory) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// conditionLabels is the label set of the conditions metric.
 type conditionLabels struct {
 	kind, condition string
 	status          metav1.ConditionStatus
 	reason          string
 }
 
-// tally counts objects by condition.
 type tally map[conditionLabels]int
 
 func (t tally) add(kind string, reported []metav1.Condition) {

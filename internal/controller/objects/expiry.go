@@ -11,9 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
-// UnlessExpired makes a write that lets a disruption begin, such as the removal of a deletion hook. checked is the time
-// of the oldest fact that permits it. It returns expiry.ErrExpired if that is too old, and cancels a write that still
-// waits by then.
+// UnlessExpired makes a write that lets a disruption begin, such as removing a deletion hook. checked is the time of
+// the oldest fact that permits it. It returns expiry.ErrExpired if that is too old, and cancels the write at that age.
 func UnlessExpired(ctx context.Context, c clock.PassiveClock, checked time.Time, write func(context.Context) error) error {
 	now := c.Now()
 	if err := expiry.Check(checked, now); err != nil {

@@ -10,7 +10,6 @@ import (
 	"reflect"
 
 	"github.com/siderolabs/gen/xslices"
-
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"

@@ -45,10 +45,18 @@ func TestEnsureWritesTheConditionAsClusterAPIDoes(t *testing.T) {
 	annotated := map[string]string{clusterv1.PausedAnnotation: ""}
 
 	for _, step := range []struct {
-		cluster     bool
-		annotations map[string]string
-	}{{false, nil}, {false, nil}, {true, nil}, {true, nil}, {true, annotated}, {false, annotated}, {false, nil}} {
-		cluster := &clusterv1.Cluster{Spec: clusterv1.ClusterSpec{Paused: &step.cluster}}
+		clusterPaused bool
+		annotations   map[string]string
+	}{
+		{clusterPaused: false},
+		{clusterPaused: false},
+		{clusterPaused: true},
+		{clusterPaused: true},
+		{clusterPaused: true, annotations: annotated},
+		{clusterPaused: false, annotations: annotated},
+		{clusterPaused: false},
+	} {
+		cluster := &clusterv1.Cluster{Spec: clusterv1.ClusterSpec{Paused: &step.clusterPaused}}
 		config.Annotations, reference.Annotations = step.annotations, step.annotations
 
 		isPaused, written, err := paused.EnsurePausedCondition(t.Context(), referenceAPI, cluster, reference)

@@ -22,8 +22,7 @@ const etcd37 = 14
 // listTimeout is the timeout for best-effort reads of other objects.
 const listTimeout = 2 * time.Second
 
-// NeedsLaterEtcd reports whether a Talos version or config contract implies etcd 3.7. It is false for an empty or
-// invalid value.
+// NeedsLaterEtcd reports whether a Talos version or config contract implies etcd 3.7. An empty or invalid one does not.
 func NeedsLaterEtcd(talosOrContract string) bool {
 	if talos, err := version.ParseTalos(talosOrContract); err == nil {
 		return talos.Contract().AtLeast(etcd37)

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"

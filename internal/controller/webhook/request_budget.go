@@ -38,8 +38,7 @@ func NewRequestLimiter() *RequestLimiter {
 	return &RequestLimiter{semaphore.NewWeighted(maxOrdinaryAtOnce), semaphore.NewWeighted(maxLargeAtOnce), readTimeout}
 }
 
-// limit makes each request wait for budget, or until it is canceled, before its body is read. The body must then arrive
-// within the read timeout.
+// limit reads a request's body only once it has budget, unless it is canceled, and then within the read timeout.
 func (r *RequestLimiter) limit(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
 		limiter, size := r.of(request)
@@ -128,7 +127,6 @@ func checkSize(request admission.Request) *field.Error {
 	}
 }
 
-// size of a spec.
 type size struct{ bytes, values int }
 
 func sizeOf(raw []byte) (size, *field.Error) {

@@ -8,9 +8,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/siderolabs/gen/xslices"
-
 	"github.com/go-logr/logr"
+	"github.com/siderolabs/gen/xslices"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime/schema"

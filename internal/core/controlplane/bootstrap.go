@@ -157,7 +157,6 @@ func awaitAPIServer(p *planner, record BootstrapRecord) *Decision {
 		"%s. If the machine config is the cause, correct the patch, or correct the spec and delete Machine %s: rollouts do not start until an API server has responded", message, m.Name)
 }
 
-// etcdLostAdvice tells the user how to confirm that etcd is lost.
 func etcdLostAdvice(p *planner) string {
 	machine := p.ControlPlane.Name
 	if record, _ := p.record(); record != nil {

@@ -14,8 +14,7 @@ import (
 
 // Percentages of the quota.
 const (
-	// A database from nearlyFull on is defragmented if that frees worthFreeing. From almostFull on, that waits for no
-	// maintenance window.
+	// A nearlyFull database is defragmented if that frees worthFreeing, an almostFull one even outside a window.
 	nearlyFull, almostFull, worthFreeing = 70, 85, 10
 
 	// During the alarm, a database is defragmented if that frees anything. The alarm is ended once all are below stillFull.

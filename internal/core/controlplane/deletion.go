@@ -11,15 +11,13 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// planDeletion deletes the whole control plane, ignoring etcd. It waits for workers, whose drain needs the API server,
-// unless the Cluster is gone.
+// planDeletion ignores etcd. Unless the Cluster is gone, it waits for workers, whose drain needs the API server.
 func planDeletion(p *planner) *Decision {
 	if !p.ControlPlane.Deleting {
 		return nil
 	}
 
-	// Wait for the garbage collector to orphan the Machines. A stale cache cannot delete them afterward, because deletes
-	// have preconditions.
+	// Once the Machines are orphaned, a stale cache cannot delete them, because deletes have preconditions.
 	if p.ControlPlane.Orphaning {
 		return wait(controlplanev1.PlanDeletingReason,
 			"TalosControlPlane %s was deleted with --cascade=orphan: waiting for the garbage collector to orphan its Machines", p.ControlPlane.Name)

@@ -50,8 +50,7 @@ type Stored struct {
 // Differences compares a Machine with the spec semantically: empty lists, explicit defaults and the pinned contract
 // equal their unset forms, so upgrading Ichor causes no rollout.
 //
-// It ignores fields that propagate without a rollout (metadata, timeouts, taints, readiness gates), the failure domain
-// and the provider ID.
+// It ignores propagated fields (metadata, timeouts, taints, readiness gates), the failure domain and the provider ID.
 func Differences(spec *controlplanev1.TalosControlPlaneSpec, stored Stored, now time.Time) []Difference {
 	var out []Difference
 
@@ -127,7 +126,6 @@ func installs(spec *bootstrapv1.TalosConfigSpec) bool {
 	return spec.Install.Disk != "" || spec.Install.DiskSelector != ""
 }
 
-// withDefaults fills in the defaults.
 func withDefaults(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec {
 	if spec.Platform == "" {
 		spec.Platform = bootstrapv1.PlatformCloud
@@ -142,8 +140,7 @@ func withDefaults(spec bootstrapv1.TalosConfigSpec) bootstrapv1.TalosConfigSpec 
 	return spec
 }
 
-// RolloutIsDue reports whether the time in a spec.rollout.after has come, and is later than a Machine's creation.
-// A forecast passes after as now.
+// RolloutIsDue reports whether spec.rollout.after has come, and follows a creation. A forecast passes it as now.
 func RolloutIsDue(after, created, now time.Time) bool {
 	return !after.After(now) && created.Before(after)
 }

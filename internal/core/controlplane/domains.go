@@ -32,8 +32,7 @@ func (p *planner) emptiestFailureDomain() string {
 	})
 }
 
-// oldestInFullestDomain picks the oldest candidate in the most populated failure domain. Machines outside the
-// control-plane domains come first.
+// oldestInFullestDomain prefers Machines outside the control-plane failure domains to those in the fullest one.
 func (p *planner) oldestInFullestDomain(among []*Machine) *Machine {
 	all := map[string]int{}
 	for _, m := range p.live {

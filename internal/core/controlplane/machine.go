@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -63,7 +62,6 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 	return out, out.readRecords(machine)
 }
 
-// readRecords parses Ichor's annotations.
 func (m *Machine) readRecords(machine *clusterv1.Machine) error {
 	var err error
 

@@ -309,8 +309,7 @@ func (p *planner) justAdded(member etcd.MemberState) bool {
 const ShutdownWait = time.Minute
 
 // shutDown stops a starting node from joining etcd after its release, which could break a two-member quorum. Former
-// members do not rejoin. While a member is unmatched the node stays up, so that it can report that the member is not
-// its own.
+// members do not rejoin. While a member is unmatched the node stays up, to report that the member is not its own.
 func shutDown(p *planner, m *Machine) *Decision {
 	if !p.initialized || !m.hasNoEtcdData() || len(m.RecordedMembers) > 0 || len(p.etcd.Unowned()) > 0 {
 		return nil
@@ -343,7 +342,6 @@ func mayJoin(p *planner, m *Machine) *Decision {
 		m.Name, minutes(StartWait))
 }
 
-// blockedByEtcd converts a negative etcd verdict into a decision.
 func blockedByEtcd(verdict etcd.Verdict, what string) *Decision {
 	reason := controlplanev1.PlanEtcdUnknownReason
 
@@ -362,7 +360,6 @@ func blockedByEtcd(verdict etcd.Verdict, what string) *Decision {
 	return wait(reason, "%s: %s", what, verdict.Message)
 }
 
-// stage describes the progress of a Machine's deletion.
 func (m *Machine) stage() string {
 	switch {
 	case m.StorageBlocker != "":

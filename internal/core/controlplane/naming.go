@@ -186,7 +186,6 @@ func checkPrintfFormat(command *parse.CommandNode) error {
 	return fmt.Errorf("%s is not allowed: printf accepts a literal format with %%s, %%d and %%v, each at most 99 wide", command)
 }
 
-// boundedText is a writer with a size limit.
 type boundedText struct{ strings.Builder }
 
 // maxWritten limits template output, well above any accidentally long name.

@@ -63,7 +63,6 @@ func planOrphanRemoval(p *planner) *Decision {
 		"Etcd member %s %s: removing it through Machine %s", orphan, what, through)
 }
 
-// orphanRemovalBlocker returns what blocks an orphan's removal, or nil.
 func orphanRemovalBlocker(p *planner, orphan *etcd.MemberState, what string) *Decision {
 	if verdict := p.etcd.MaySpare(orphan.ID); !verdict.OK {
 		return blockedByEtcd(verdict, fmt.Sprintf("Etcd member %s %s but cannot be removed safely yet", orphan, what))
@@ -83,8 +82,7 @@ func orphanRemovalBlocker(p *planner, orphan *etcd.MemberState, what string) *De
 	return otherOperation(p, nil)
 }
 
-// graceOf returns the remaining grace period of an unmatched or unstarted member. It only elapses for members listed by
-// Orphans.
+// graceOf returns the remaining grace period of an unmatched or unstarted member. It elapses only for Orphans.
 func graceOf(p *planner, orphan etcd.MemberID) time.Duration {
 	since, seen := p.Orphans[orphan]
 	if !seen {
@@ -123,8 +121,7 @@ func orphansOf(cluster etcd.Cluster) []etcd.MemberID {
 // NeedsNodes reports whether the decision needs the workload cluster's Nodes, which an unmatched member may run on.
 func NeedsNodes(s Snapshot) bool { return len(EtcdOf(s).Unowned()) > 0 }
 
-// unmatchedMember returns a member that certainly belongs to no Machine except the excused ones. If that is not known,
-// uncertainty explains why.
+// unmatchedMember returns a member that certainly belongs to no Machine but excused ones, or why that is uncertain.
 func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.MemberState, uncertainty string) {
 	unowned := p.etcd.Unowned()
 	if len(unowned) == 0 {

@@ -140,7 +140,6 @@ func newPlanner(s *Snapshot) *planner {
 // minMachinesForIndex is the number of Machines from which lookups use a map.
 const minMachinesForIndex = 16
 
-// machine finds a Machine by its name, or nil.
 func (p *planner) machine(name string) *Machine {
 	if p.byName != nil {
 		return p.byName[name]

@@ -268,8 +268,7 @@ func (m *Machine) requiredConditions() []string {
 	return required
 }
 
-// healthProblem describes a missing Node, or the condition that is most likely to be the cause of the others. It is
-// empty for a healthy Machine.
+// healthProblem describes a missing Node, or the condition that most likely causes the others. It is "" if healthy.
 func (p *planner) healthProblem(m *Machine, needs []string) string {
 	if m.NodeName == "" {
 		return prose.WithCause(fmt.Sprintf("Machine %s has no Node yet", m.Name), p.notJoined(m))
@@ -328,8 +327,7 @@ func (p *planner) isNew(m *Machine) bool {
 	return p.Now.Before(made.Add(StartWait))
 }
 
-// isStarting is true for a young Machine that responds, and whose control-plane components are starting or do not run
-// yet. That is not a failure.
+// isStarting is true for a young, responding Machine whose components are starting or absent. That is no failure.
 func (p *planner) isStarting(m *Machine) bool {
 	anyComponent := slices.ContainsFunc(componentConditions, func(name string) bool {
 		c := meta.FindStatusCondition(m.Conditions, name)
@@ -372,7 +370,6 @@ func (p *planner) notJoined(m *Machine) string {
 	return "" // It has responded without a problem, or was not probed.
 }
 
-// isConditionTrue reports whether the condition is true.
 func (m *Machine) isConditionTrue(condition string) bool {
 	return meta.IsStatusConditionTrue(m.Conditions, condition)
 }

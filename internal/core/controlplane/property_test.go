@@ -76,7 +76,8 @@ func describe(d controlplane.Decision) string {
 //   - an action breaks quorum, or etcd is bootstrapped twice;
 //   - a Machine is deleted during another deletion or an in-place operation;
 //   - a hook is removed from a voting member's Machine, or is restored right after its removal;
-//   - after all faults end, the plan neither reaches spec.replicas healthy, up-to-date members nor waits for a user's decision.
+//   - after all faults end, the plan neither reaches spec.replicas healthy, up-to-date members nor waits for a
+//     user's decision.
 //
 // contract: etcd is bootstrapped once and keeps its quorum, whatever is killed or lost.
 func TestRandomInterleavingsKeepQuorumAndConverge(t *testing.T) {

@@ -43,8 +43,7 @@ func BootstrapMarkOf(annotations map[string]string) BootstrapMark {
 // MayBeDone reports whether an API server has responded. An invalid record counts as true.
 func (m BootstrapMark) MayBeDone() bool { return m.Record.Done || m.Problem != "" }
 
-// ParseBootstrapMark parses an annotation value. An invalid record counts as set, so that it cannot allow a second
-// bootstrap.
+// ParseBootstrapMark parses an annotation value. An invalid record counts as set, to prevent a second bootstrap.
 func ParseBootstrapMark(value string, set bool) BootstrapMark {
 	if !set {
 		return BootstrapMark{}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -238,7 +237,6 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	return next, nil
 }
 
-// deferral converts another precondition's decision into a deferred remediation.
 func deferral(d *Decision) *rejection {
 	if d == nil {
 		return nil
@@ -292,8 +290,7 @@ func replacementFirst(p *planner, m *Machine) *rejection {
 	return deferRemediation("the replacement for %s has not been created yet", record.Machine)
 }
 
-// obstructs reports whether all of a Machine's etcd members are unhealthy. Until they are removed, no member can be
-// added (etcd.Cluster.MayAdd).
+// obstructs reports whether all of a Machine's etcd members are unhealthy, which blocks etcd.Cluster.MayAdd.
 func (p *planner) obstructs(m *Machine) bool {
 	members := p.possibleMembers(m)
 

@@ -160,12 +160,10 @@ func (p *planner) nextToDelete(among []*Machine) *Machine {
 	return p.oldestInFullestDomain(among)
 }
 
-// describeDifferences describes a Machine's differences.
 func (m *Machine) describeDifferences() string {
 	return strings.Join(xslices.Map(m.Differences, func(d Difference) string { return d.Message }), ", ")
 }
 
-// described lists Machines with their differences.
 func described(machines []*Machine) string {
 	return prose.InOrder(xslices.Map(machines, func(m *Machine) string { return "Machine " + m.Name + " (" + m.describeDifferences() + ")" }))
 }

@@ -21,8 +21,7 @@ type Snapshot struct {
 
 	ControlPlane ControlPlane
 
-	// Machines lists all Machines with the control-plane label in the Cluster, regardless of owner, including those being
-	// deleted.
+	// Machines are the Cluster's Machines with the control-plane label, regardless of owner or deletion.
 	Machines []Machine
 
 	// Workers names the Cluster's other Machines and MachinePools.
@@ -51,8 +50,7 @@ type Cluster struct {
 	// FailureDomains that are meant for control planes.
 	FailureDomains []string
 
-	// TopologyVersion is the version in the Cluster's topology, or empty. UpgradeStep is the version in the topology's
-	// upgrade-step annotation.
+	// TopologyVersion is the topology's version, or empty. UpgradeStep is that of its upgrade-step annotation.
 	TopologyVersion string
 	UpgradeStep     string
 }

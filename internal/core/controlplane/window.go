@@ -3,9 +3,10 @@
 package controlplane
 
 import (
+	"github.com/siderolabs/gen/xslices"
+
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/version"
-	"github.com/siderolabs/gen/xslices"
 )
 
 // awaitsWindow reports whether no replacement of an outdated Machine may start. One that has its new Machine finishes.

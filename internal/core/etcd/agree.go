@@ -164,7 +164,6 @@ func (l *claim) voters() int {
 	return count(l.members, func(m Member) bool { return !m.Learner })
 }
 
-// shortfall explains why a list has no quorum.
 func (l *claim) shortfall() string {
 	voters := l.voters()
 	_, followers := l.followed()

@@ -52,8 +52,7 @@ const (
 )
 
 // maxLag is how many raft entries a healthy voter may trail the most advanced member. Nodes respond at different times,
-// so a busy cluster always shows some lag. A member catching up from a snapshot, which etcd takes every 10,000 entries,
-// shows more.
+// so some lag is normal. A member catching up from a snapshot, which etcd takes every 10,000 entries, shows more.
 const maxLag = 10_000
 
 // MemberState is a member with its machine and health.
@@ -141,7 +140,6 @@ func Assess(hosts []Host) Cluster {
 	return c
 }
 
-// host finds a machine by its name.
 func (c *Cluster) host(name string) *Host {
 	if c.byName != nil {
 		return c.byName[name]
@@ -197,8 +195,7 @@ func (c Cluster) MembersOf(host string) []MemberState {
 	return out
 }
 
-// Unowned returns the members that have no certain machine or have lost their data. Those matched ByNameOrAddress may
-// still belong to a machine.
+// Unowned returns the members that lack a certain machine or their data. A ByNameOrAddress one may still be owned.
 func (c Cluster) Unowned() []MemberState {
 	var out []MemberState
 

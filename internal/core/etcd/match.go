@@ -90,7 +90,6 @@ func gather(m Member, hosts []Host) evidence {
 	return e
 }
 
-// at reports whether the machine has any of the addresses.
 func (h *Host) at(addresses []netip.Addr) bool {
 	for _, text := range h.Addresses {
 		if address, err := netip.ParseAddr(text); err == nil && slices.Contains(addresses, address.Unmap()) {
@@ -192,7 +191,6 @@ func peerAddress(peer string) (netip.Addr, bool) {
 	return address, err == nil
 }
 
-// collectAlarms merges and deduplicates the alarms that listed members report.
 func (c *Cluster) collectAlarms(hosts []Host) {
 	for i := range hosts {
 		view := &hosts[i].View
@@ -210,7 +208,6 @@ func (c *Cluster) collectAlarms(hosts []Host) {
 	slices.SortFunc(c.Alarms, func(a, b Alarm) int { return cmp.Or(cmp.Compare(a.Member, b.Member), strings.Compare(a.Type, b.Type)) })
 }
 
-// judge evaluates each member's health.
 func (c *Cluster) judge() {
 	var farthest uint64
 

@@ -116,8 +116,7 @@ type View struct {
 	// Applied is the raft index up to which the node has applied the log.
 	Applied uint64
 
-	// Errors comes from etcd's Status call. It repeats all members' alarms and a missing leader, so it counts only while
-	// no alarm is reported.
+	// Errors is from etcd's Status call. It repeats all alarms and a missing leader, so it counts only without alarms.
 	Errors []string
 
 	// Alarms of the whole cluster, as the node has them.

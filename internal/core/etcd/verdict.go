@@ -180,13 +180,11 @@ func (c Cluster) joining(beside MemberID) string {
 	return ""
 }
 
-// alarms describes the alarms in member order, with limited length.
 func (c Cluster) alarms() string {
 	return prose.InOrder(xslices.Map(c.Alarms, func(alarm Alarm) string { return alarm.Of() + " has the alarm " + c.Explain(alarm) }))
 }
 
-// Explain returns an alarm with its remedy. A full database is defragmented on its own node, and a corrupt member's
-// node goes away.
+// Explain returns an alarm with its remedy. A full member is defragmented on its own node; a corrupt one is deleted.
 func (c Cluster) Explain(alarm Alarm) string {
 	var address string
 
@@ -200,7 +198,6 @@ func (c Cluster) Explain(alarm Alarm) string {
 	return alarm.Explain(address)
 }
 
-// complaints describes the unhealthy members other than beside.
 func (c Cluster) complaints(beside MemberID) string {
 	var out []string
 

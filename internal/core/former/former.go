@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/siderolabs/gen/xslices"
-
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -130,8 +129,7 @@ func (all Members) Named(name string) (Member, bool) {
 	return all[i], true
 }
 
-// MayErase reports whether the annotations have the user's consent for this member. That names its Machine, and so
-// covers no later use of the host.
+// MayErase reports whether the user has consented. Consent names the Machine, and so covers no later use of the host.
 func (m Member) MayErase(annotations map[string]string) bool {
 	names := strings.Split(annotations[controlplanev1.EraseFormerMembersAnnotation], ",")
 

@@ -29,8 +29,7 @@ type Record struct {
 	// Released is true once the holder has begun to delete its Cluster. The nodes may keep running.
 	Released bool `json:"released,omitempty"`
 
-	// Paused is true while the holder's Cluster is paused, as at the source of a move. The target then need not wait for
-	// an objection.
+	// Paused is true while the holder's Cluster is paused, as during a move. The target then awaits no objection.
 	Paused bool `json:"paused,omitempty"`
 
 	// Claimants has the IDs of the copies waiting to succeed the holder, and Refused those that it last objected to.

@@ -42,8 +42,7 @@ func (s Snapshot) adopting() Decision {
 		return s.stay(problem)
 	}
 
-	// The node never reads the data, but rendering it pins the Machine's config contract. Nothing is rendered for a
-	// Machine that has a Node.
+	// The node never reads the data, but rendering it pins the config contract, and must precede linking the Node.
 	if !s.Claimant.HasBootstrapData {
 		return s.stay(s.waitingForData())
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/siderolabs/gen/xslices"
-
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
@@ -41,8 +40,7 @@ type BindingDecision struct {
 	ClaimPhase infrastructurev1.HostPhase
 	Adopt      bool
 
-	// HostLabel is the value of the host label to add to the Machine, or empty. The label never changes, because the
-	// config is rendered for it.
+	// HostLabel is the host label to add to the Machine, or empty. It never changes, as the config is rendered for it.
 	HostLabel string
 
 	// HostValues is the annotation with the host's values to set on the Machine, or empty. It is written together with the label.
@@ -203,7 +201,6 @@ func (b Binding) candidates() []*infrastructurev1.TalosHost {
 	return xslices.Filter(b.Free, func(host *infrastructurev1.TalosHost) bool { return host.Name == name })
 }
 
-// candidate returns the candidate with the name, or nil.
 func (b Binding) candidate(name string) *infrastructurev1.TalosHost {
 	for _, host := range b.candidates() {
 		if host.Name == name {

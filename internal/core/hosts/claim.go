@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"

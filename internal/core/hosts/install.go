@@ -134,8 +134,7 @@ func (s Snapshot) unconfirmed() Status {
 	return s.status(s.Install.Unconfirmed.Reason, "gets no config for Machine %s, because %s", s.Record.Claim.MachineName, s.Install.Unconfirmed.Message)
 }
 
-// awaitedSchematic returns the ID of the config's schematic while that may be unregistered. Correcting it does not
-// change the config.
+// awaitedSchematic returns the config's schematic ID while it may be unregistered. A fix leaves the config as is.
 func (i Install) awaitedSchematic() string {
 	for _, id := range i.ToRegister {
 		if i.SchematicProblem != "" && strings.Contains(i.Config.Installer, id) {

@@ -65,8 +65,7 @@ func SubnetContaining(cluster *clusterv1.Cluster, address string) (ClusterSubnet
 	return ClusterSubnet{}, false
 }
 
-// HasServiceFamily reports whether a service subnet has the address' IP family. The kubelet picks its node IP from
-// those families.
+// HasServiceFamily reports whether a service subnet has the address' IP family, as the kubelet's node IP must.
 func HasServiceFamily(cluster *clusterv1.Cluster, address string) bool {
 	ip, err := netip.ParseAddr(address)
 

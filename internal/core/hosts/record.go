@@ -12,8 +12,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
-// Record is a host's claim and progress. It is stored in an annotation before each call that changes the host, so its
-// JSON names are a stored format.
+// Record is a host's claim and progress, saved in an annotation before each change. Its JSON names must not change.
 type Record struct {
 	Phase infrastructurev1.HostPhase `json:"phase"`
 	Claim infrastructurev1.HostClaim `json:"claim,omitzero"`

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/siderolabs/gen/xslices"
-
 	"github.com/siderolabs/talos/pkg/machinery/constants"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package restconfig is the only loader of workload clusters' kubeconfigs. Anyone who can write a Secret in a cluster's
-// namespace controls its kubeconfig, so it must not make a manager or the CLI run a command, or send a local file to a
-// server.
+// Package restconfig is the only loader of workload clusters' kubeconfigs. Whoever can write Secrets in a namespace
+// controls its kubeconfigs, so none may make a manager or the CLI run a command or send out a local file.
 package restconfig
 
 import (
