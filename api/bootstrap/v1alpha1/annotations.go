@@ -88,10 +88,8 @@ const AcceptAnnotation = "bootstrap.ichor.maesh.dev/accept"
 // renders no config for the Cluster. Remove it to accept Talos' defaults.
 const ClusterConfigAnnotation = "bootstrap.ichor.maesh.dev/cluster-config"
 
-// ValueAnnotationPrefix is the prefix of annotations whose values patches can use. The rest of the name is the KEY in
-// $(machine.values.KEY).
+// ValueAnnotationPrefix precedes the KEY of an annotation whose value patches can use as $(machine.values.KEY).
 const ValueAnnotationPrefix = "values.ichor.maesh.dev/"
 
-// AddressesAnnotation on a TalosConfig holds the addresses that were allocated for spec.addressClaims, as a JSON object
-// of values.
+// AddressesAnnotation on a TalosConfig holds the addresses allocated for spec.addressClaims, as a JSON object.
 const AddressesAnnotation = "bootstrap.ichor.maesh.dev/addresses"

@@ -108,8 +108,7 @@ const (
 	// TalosConfigAmbiguousClusterConfigReason is the reason when more than one TalosClusterConfig targets the Cluster.
 	TalosConfigAmbiguousClusterConfigReason = "AmbiguousTalosClusterConfig"
 
-	// TalosConfigMissingClusterConfigReason is the reason when the Cluster has had a TalosClusterConfig, and none targets
-	// it any more.
+	// TalosConfigMissingClusterConfigReason means that the Cluster has had a TalosClusterConfig, and now has none.
 	TalosConfigMissingClusterConfigReason = "MissingTalosClusterConfig"
 
 	// TalosConfigReferenceInvalidReason is the reason when a Secret or patch that is referred to is missing or lacks a
@@ -274,8 +273,7 @@ const (
 	// TalosStorageNoMachinesSelectedReason means that the TalosStorage governs no Machine.
 	TalosStorageNoMachinesSelectedReason = "NoMachinesSelected"
 
-	// TalosStorageMachinesNotConvergedReason means that a governed Machine has not joined, runs an older config, or waits
-	// for a volume.
+	// TalosStorageMachinesNotConvergedReason means that a Machine has not joined, is outdated, or waits for a volume.
 	TalosStorageMachinesNotConvergedReason = "MachinesNotConverged"
 
 	// TalosStorageVolumeFailedReason means that Talos has failed to create or open a volume on a governed Machine.

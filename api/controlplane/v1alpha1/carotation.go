@@ -15,8 +15,7 @@ const (
 	// started cannot be canceled.
 	RotateKubernetesCAAnnotation = "controlplane.ichor.maesh.dev/rotate-kubernetes-ca"
 
-	// RotatedKubernetesCAAnnotation on the Secret <cluster>-talos is the value of RotateKubernetesCAAnnotation whose
-	// rotation finished last.
+	// RotatedKubernetesCAAnnotation on the Secret <cluster>-talos is the last RotateKubernetesCAAnnotation that finished.
 	RotatedKubernetesCAAnnotation = "controlplane.ichor.maesh.dev/rotated-kubernetes-ca"
 )
 
@@ -25,8 +24,7 @@ const (
 	// CARotationInProgressReason means that a rotation waits to start, to enter its next phase, or to finish.
 	CARotationInProgressReason = "CARotationInProgress"
 
-	// CARotationBlockedReason means that a rotation cannot start or continue, because it could not reach every node or
-	// would be overwritten.
+	// CARotationBlockedReason means that a rotation waits, because it could not reach every node or would be overwritten.
 	CARotationBlockedReason = "CARotationBlocked"
 
 	// TalosCAMismatchReason means that all control-plane nodes have certificates from another Talos CA than the secrets bundle's.

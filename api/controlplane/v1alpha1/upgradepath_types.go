@@ -6,8 +6,7 @@ package v1alpha1
 // node in place. The controller removes it when the Machine has that version. Do not edit it.
 const KubernetesHopAnnotation = "controlplane.ichor.maesh.dev/kubernetes-hop"
 
-// MachineWaitingForUpgradePathReason of the UpToDate condition means that the Machine needs no change until a later hop
-// of the upgrade path.
+// MachineWaitingForUpgradePathReason of UpToDate means that the Machine needs no change until a later hop of the path.
 const MachineWaitingForUpgradePathReason = "WaitingForUpgradePath"
 
 // UpgradePathSpec configures upgrades across several minor versions.

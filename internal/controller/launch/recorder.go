@@ -12,8 +12,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// Recorder returns the manager's event recorder. It escapes and shortens each note, because the API server rejects one
-// above 1 KiB.
+// Recorder returns the manager's event recorder. It escapes each note, and shortens it to the API server's 1 KiB.
 func Recorder(mgr ctrl.Manager, name string) events.EventRecorder {
 	return recorder{mgr.GetEventRecorder(name)}
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
@@ -73,13 +74,11 @@ func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.M
 // mostWorkersFail reports whether several of the changed workers have failed, and more than have not.
 func (w *watcher) mostWorkersFail(members []*nodeops.Machine) bool {
 	workers := slices.DeleteFunc(slices.Clone(members), func(m *nodeops.Machine) bool { return m.ControlPlane })
-	failed := 0
+	failed := lists.Count(workers, func(m *nodeops.Machine) bool {
+		symptom := w.Symptoms[SymptomKey{symptomNode, m.Name}]
 
-	for _, m := range workers {
-		if symptom := w.Symptoms[SymptomKey{symptomNode, m.Name}]; symptom.New && symptom.Lasting {
-			failed++
-		}
-	}
+		return symptom.New && symptom.Lasting
+	})
 
 	return failed > max(1, len(workers)/2)
 }

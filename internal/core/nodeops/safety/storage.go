@@ -7,6 +7,7 @@ import (
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
+	"github.com/maesh-dev/ichor/internal/core/lists"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/storage"
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
@@ -87,13 +88,5 @@ func (d Disruption) SkipsInstanceManagers() bool {
 }
 
 func (d Disruption) otherStorageNodes() int {
-	count := 0
-
-	for _, node := range d.Request.Disrupted {
-		if node != d.Request.Node && d.Longhorn.HoldsData(node) {
-			count++
-		}
-	}
-
-	return count
+	return lists.Count(d.Request.Disrupted, func(node string) bool { return node != d.Request.Node && d.Longhorn.HoldsData(node) })
 }
