@@ -65,7 +65,7 @@ linters:
 
         test-stays-in-test:
           list-mode: lax
-          files: ["!${base-path}/test/**", "!**/scopetest/**", "!$test"]
+          files: ["!${base-path}/test/**", "!$test"]
           deny:
             - {pkg: "github.com/maesh-dev/ichor/test", desc: "shipped code does not depend on the test world"}
 

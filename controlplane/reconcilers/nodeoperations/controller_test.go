@@ -10,7 +10,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scopetest"
+	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
 func TestOnlyChangesThatConcernOperationsWakeAMachine(t *testing.T) {

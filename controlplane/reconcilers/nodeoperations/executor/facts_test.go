@@ -7,10 +7,10 @@ import (
 
 	. "github.com/onsi/gomega"
 
-	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/internal/scopetest"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 	"github.com/maesh-dev/ichor/internal/core/nodeops/safety"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
+	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
 func TestEachCheckOfARebootReadsEveryFactThatItsRulesNeed(t *testing.T) {
