@@ -26,6 +26,7 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/formermembers"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/holding"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/rolledout"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/taloscontrolplane"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/talosstorage"
@@ -38,6 +39,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 )
 
 // managerName is the manager's name in user agents, events and leases.
@@ -163,11 +165,12 @@ func addNodeOperations(mgr ctrl.Manager, shared *taloscontrolplane.Reconciler, o
 	}
 
 	reconciler := &nodeoperations.Reconciler{
-		Client: shared.Client, APIReader: shared.APIReader, Metadata: shared.Metadata, Recorder: shared.Recorder, Secrets: shared.Secrets,
-		ClusterCache: shared.ClusterCache, Talos: pool, Clock: shared.Clock, Pod: options.Pod, SnapshotRoot: options.SnapshotRoot,
-		WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
-		OperationTiming: options.OperationTiming,
-		RunsOutside:     options.RunsOutside, DefaultSnapshots: shared.DefaultSnapshots,
+		Manager: scope.Manager{
+			Client: shared.Client, APIReader: shared.APIReader, Recorder: shared.Recorder, ClusterCache: shared.ClusterCache, Clock: shared.Clock,
+			Pod: options.Pod, WatchFilter: options.WatchFilter, HealthInterval: options.HealthInterval, PollInterval: options.PollInterval,
+			OperationTiming: options.OperationTiming, RunsOutside: options.RunsOutside, DefaultSnapshots: shared.DefaultSnapshots,
+		},
+		Dependencies: scheduler.Dependencies{Metadata: shared.Metadata, Secrets: shared.Secrets, Pool: pool, SnapshotRoot: options.SnapshotRoot},
 	}
 
 	if namespace := cmp.Or(options.LeaseNamespace, options.Pod.Namespace); options.LeaderElect && namespace != "" {

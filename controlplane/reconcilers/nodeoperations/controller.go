@@ -11,14 +11,10 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/events"
-	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/cluster-api/util/conditions"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
@@ -31,15 +27,12 @@ import (
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/executor"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
-	"github.com/maesh-dev/ichor/internal/adapter/talos"
-	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/fairqueue"
 	"github.com/maesh-dev/ichor/internal/controller/inputs"
 	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/internal/controller/objects"
 	"github.com/maesh-dev/ichor/internal/controller/retry"
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
-	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;update
@@ -55,51 +48,13 @@ const (
 
 // Reconciler runs the node operations of all Clusters that have a TalosControlPlane.
 type Reconciler struct {
-	// Client reads from the cache and writes. APIReader reads live.
-	Client    client.Client
-	APIReader client.Reader
-
-	// Metadata caches the metadata of all Secrets and ConfigMaps.
-	Metadata cache.Cache
-
-	Recorder     events.EventRecorder
-	Secrets      *clustersecrets.Keeper
-	ClusterCache clustercache.ClusterCache
-	Talos        *talos.Pool
-	Clock        clock.PassiveClock
-
-	// Pod is the manager's own Pod, by which it recognizes a self-hosted cluster. It may be empty.
-	Pod corev1.ObjectReference
-
-	// LeaderLease is NAMESPACE/NAME of the manager's Lease, by which readers of a plan can tell that it still runs. It may be empty.
-	LeaderLease string
-
-	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
-	SnapshotRoot string
-
-	// DefaultSnapshots applies to a TalosControlPlane without etcdSnapshot.
-	DefaultSnapshots controlplanev1.EtcdSnapshotSpec
-
-	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to serve. Empty: all.
-	WatchFilter string
-
-	// HealthInterval is how often a healthy node is polled, and PollInterval how often anything that waits is checked.
-	HealthInterval, PollInterval time.Duration
-
-	// OperationTiming holds the delays that the safety of operations depends on.
-	OperationTiming nodeops.Timing
-
-	// RunsOutside is true if the manager runs in none of the clusters that it manages.
-	RunsOutside bool
+	scope.Manager
+	scheduler.Dependencies
 }
 
 // SetupWithManager adds the scheduler and the executor. Only the scheduler watches inputs that Machines share.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
-	shared := &scope.Manager{
-		Client: r.Client, APIReader: r.APIReader, ClusterCache: r.ClusterCache, Recorder: r.Recorder, Clock: r.Clock, Pod: r.Pod, WatchFilter: r.WatchFilter,
-		HealthInterval: r.HealthInterval, PollInterval: r.PollInterval, OperationTiming: r.OperationTiming, RunsOutside: r.RunsOutside,
-		DefaultSnapshots: r.DefaultSnapshots,
-	}
+	shared := &r.Manager
 	reader := inputs.NewReader(r.Client, r.APIReader, r.Metadata)
 	tasks := scope.NewTasks()
 
@@ -125,9 +80,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, concurrency int) error {
 		WatchesRawSource(r.referenced(&shared.Memories, machineconfig.KindConfigMap)).
 		WatchesRawSource(r.ClusterCache.GetClusterSource(schedulerName, requestForObject)). // no work starts until the workload cluster is connected
 		WatchesRawSource(&shared.SchedulerTrigger).
-		Complete(scheduler.New(shared, scheduler.Dependencies{
-			Inputs: reader, Metadata: r.Metadata, Secrets: r.Secrets, Pool: r.Talos, Tasks: tasks, LeaderLease: r.LeaderLease, SnapshotRoot: r.SnapshotRoot,
-		}))
+		Complete(scheduler.New(shared, r.Dependencies, reader, tasks))
 
 	executorErr := ctrl.NewControllerManagedBy(mgr).Named(executorName).WithOptions(options).
 		For(&clusterv1.Machine{}, machineChanged).

@@ -5,7 +5,6 @@ package workload
 import (
 	"context"
 	"fmt"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -45,24 +44,11 @@ func Nodes(ctx context.Context, clients Clients, cluster client.ObjectKey) ([]co
 	}
 
 	out := xslices.Map(list.Items, func(node corev1.Node) controlplane.Node {
-		return controlplane.Node{Name: node.Name, Addresses: addresses(&node), Ready: health.NodeReady(&node)}
+		addresses := xslices.Map(node.Status.Addresses, func(a corev1.NodeAddress) string { return a.Address })
+
+		return controlplane.Node{Name: node.Name, Addresses: controlplane.CanonicalIPs(addresses), Ready: health.NodeReady(&node)}
 	})
 	slices.SortFunc(out, func(a, b controlplane.Node) int { return strings.Compare(a.Name, b.Name) })
 
 	return out, nil
-}
-
-// addresses returns a Node's canonical IP addresses.
-func addresses(node *corev1.Node) []string {
-	var out []string
-
-	for _, address := range node.Status.Addresses {
-		if parsed, err := netip.ParseAddr(address.Address); err == nil {
-			out = append(out, parsed.Unmap().String())
-		}
-	}
-
-	slices.Sort(out)
-
-	return slices.Compact(out)
 }

@@ -31,7 +31,7 @@ func MachineOf(spec *controlplanev1.TalosControlPlaneSpec, controlPlane types.UI
 		Name: machine.Name, Created: machine.CreationTimestamp.Time,
 		FailureDomain: machine.Spec.FailureDomain, Version: machine.Spec.Version,
 		NodeName: machine.Status.NodeRef.Name, Conditions: machine.Status.Conditions,
-		Addresses:          addressesOf(machine),
+		Addresses:          CanonicalIPs(xslices.Map(machine.Status.Addresses, func(a clusterv1.MachineAddress) string { return a.Address })),
 		Differences:        Differences(spec, stored, now),
 		DeleteRequested:    has(machine, clusterv1.DeleteMachineAnnotation),
 		RemediateRequested: has(machine, clusterv1.RemediateMachineAnnotation),
@@ -123,12 +123,12 @@ func deletionOf(machine *clusterv1.Machine) *Deletion {
 	return d
 }
 
-// addressesOf returns a Machine's canonical IP addresses.
-func addressesOf(machine *clusterv1.Machine) []string {
+// CanonicalIPs returns the IP addresses among some addresses, sorted and in one notation.
+func CanonicalIPs(addresses []string) []string {
 	var out []string
 
-	for _, address := range machine.Status.Addresses {
-		if parsed, err := netip.ParseAddr(address.Address); err == nil {
+	for _, address := range addresses {
+		if parsed, err := netip.ParseAddr(address); err == nil {
 			out = append(out, parsed.Unmap().String())
 		}
 	}

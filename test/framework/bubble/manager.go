@@ -45,10 +45,12 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations"
+	"github.com/maesh-dev/ichor/controlplane/reconcilers/nodeoperations/scheduler"
 	"github.com/maesh-dev/ichor/internal/adapter/talos"
 	"github.com/maesh-dev/ichor/internal/adapter/workload"
 	"github.com/maesh-dev/ichor/internal/controller/clustersecrets"
 	"github.com/maesh-dev/ichor/internal/controller/launch"
+	"github.com/maesh-dev/ichor/internal/controller/nodeoperations/scope"
 	"github.com/maesh-dev/ichor/test/framework/nodeopstest"
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
@@ -222,8 +224,11 @@ func (c *Cluster) StartManager() {
 func (c *Cluster) nodeOperations(_ context.Context, mgr ctrl.Manager, pool *talos.Pool) error {
 	api := mgr.GetClient()
 	reconciler := &nodeoperations.Reconciler{
-		Client: api, APIReader: c.withDelayedReads(api), Metadata: mgr.GetCache(), Recorder: c.Audit, Secrets: c.Keeper(), ClusterCache: c.Network, Talos: pool,
-		Clock: clock.RealClock{}, HealthInterval: healthInterval, PollInterval: pollInterval, OperationTiming: Timing,
+		Manager: scope.Manager{
+			Client: api, APIReader: c.withDelayedReads(api), Recorder: c.Audit, ClusterCache: c.Network,
+			Clock: clock.RealClock{}, HealthInterval: healthInterval, PollInterval: pollInterval, OperationTiming: Timing,
+		},
+		Dependencies: scheduler.Dependencies{Metadata: mgr.GetCache(), Secrets: c.Keeper(), Pool: pool},
 	}
 
 	if c.options != nil {

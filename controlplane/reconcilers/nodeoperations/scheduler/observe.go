@@ -356,7 +356,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		return nil, err
 	}
 
-	c.SettingsRevision, c.Referenced, err = s.deps.Inputs.Revision(ctx, s.Key.Namespace)
+	c.SettingsRevision, c.Referenced, err = s.deps.inputs.Revision(ctx, s.Key.Namespace)
 	if err != nil {
 		return nil, err
 	}
@@ -400,7 +400,7 @@ func (s *pass) connect(ctx context.Context, machines []clusterv1.Machine) (*scop
 		}
 	}
 
-	readers := talos.Readers{Objects: s.Client, Metadata: s.deps.Metadata, Live: s.APIReader, SecretValues: s.deps.Inputs.SecretValues}
+	readers := talos.Readers{Objects: s.Client, Metadata: s.deps.Metadata, Live: s.APIReader, SecretValues: s.deps.inputs.SecretValues}
 
 	c.Talos, err = s.deps.Pool.Connect(ctx, readers, s.Cluster, c.Bundle, c.CARotation, known)
 	if err != nil {

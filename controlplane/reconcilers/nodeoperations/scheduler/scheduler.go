@@ -36,15 +36,21 @@ import (
 // grows with their number keeps their share of the CPU constant, however many Machines change.
 const delayPerMachine = 250 * time.Microsecond
 
-// Dependencies are what the Scheduler needs besides a Cluster's scope. nodeoperations.Reconciler describes them.
+// Dependencies are what the Scheduler needs besides a Cluster's scope.
 type Dependencies struct {
-	Inputs   *inputs.Reader
+	// Metadata caches the metadata of all Secrets and ConfigMaps.
 	Metadata cache.Cache
 	Secrets  *clustersecrets.Keeper
 	Pool     *talos.Pool
-	Tasks    *scope.Tasks
 
-	LeaderLease, SnapshotRoot string
+	// LeaderLease is NAMESPACE/NAME of the manager's Lease, if any. It shows readers of a plan that the manager runs.
+	LeaderLease string
+
+	// SnapshotRoot is the directory that etcd snapshots may be stored in. Empty: none.
+	SnapshotRoot string
+
+	inputs *inputs.Reader
+	tasks  *scope.Tasks
 }
 
 // Scheduler reconciles Clusters.
@@ -57,7 +63,10 @@ type Scheduler struct {
 }
 
 // New returns a Scheduler.
-func New(manager *scope.Manager, deps Dependencies) *Scheduler {
+func New(manager *scope.Manager, deps Dependencies, inputs *inputs.Reader, tasks *scope.Tasks) *Scheduler {
+	deps.inputs = inputs
+	deps.tasks = tasks
+
 	return &Scheduler{manager: manager, deps: deps}
 }
 
@@ -84,7 +93,7 @@ type pass struct {
 }
 
 func newPass(s *scope.Scope, deps Dependencies, own *memory) *pass {
-	return &pass{s, deps, own, watcher{s, own}, reporter{s, own, deps.LeaderLease}, snapshots.New(s, deps.Tasks, deps.SnapshotRoot)}
+	return &pass{s, deps, own, watcher{s, own}, reporter{s, own, deps.LeaderLease}, snapshots.New(s, deps.tasks, deps.SnapshotRoot)}
 }
 
 // Reconcile decides which Machines of a Cluster start their work now, and publishes the plan.

@@ -45,19 +45,27 @@ const (
 	MaxEventNote = 1024
 )
 
-// Manager is what all Clusters share. The fields of nodeoperations.Reconciler with the same names describe the exported ones.
+// Manager is what all Clusters share.
 type Manager struct {
+	// Client reads from the cache and writes. APIReader reads live.
 	Client       client.Client
 	APIReader    client.Reader
 	ClusterCache clustercache.ClusterCache
 	Recorder     events.EventRecorder
 	Clock        clock.PassiveClock
-	Pod          corev1.ObjectReference
-	WatchFilter  string
 
+	// Pod is the manager's own Pod, by which it recognizes a self-hosted cluster. It may be empty.
+	Pod corev1.ObjectReference
+
+	// WatchFilter is the value of the watch-filter label on the TalosControlPlanes to serve. Empty: all.
+	WatchFilter string
+
+	// HealthInterval is how often a healthy node is polled, and PollInterval how often anything that waits is checked.
 	HealthInterval, PollInterval time.Duration
 	OperationTiming              nodeops.Timing
-	RunsOutside                  bool
+
+	// RunsOutside is true if the manager runs in none of the clusters that it manages.
+	RunsOutside bool
 
 	Memories                          Memories
 	SchedulerTrigger, ExecutorTrigger Trigger
