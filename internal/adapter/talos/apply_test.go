@@ -15,6 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// Confirm needs a new connection, so that a firewall that locks the manager out never becomes permanent. That must also
+// hold for a worker that is reached through a control-plane node, which keeps its old connection to the worker.
 func TestTryModeConfigIsConfirmedThroughATalosEndpoint(t *testing.T) {
 	const (
 		block = "apiVersion: v1alpha1\nkind: NetworkDefaultActionConfig\ningress: block\n"
@@ -40,13 +42,13 @@ func TestTryModeConfigIsConfirmedThroughATalosEndpoint(t *testing.T) {
 		return node.Active
 	}
 
-	open := try(block, allow)
-	w.Expect(nodes.Confirm(w.ctx, "w1", []byte("another config"))).To(MatchError(talos.ErrNotReady))
-	w.Expect(nodes.Confirm(w.ctx, "w1", open)).To(Succeed())
-	w.Expect(worker.Config()).To(Equal(open))
+	admitsAPID := try(block, allow)
+	w.Expect(nodes.Confirm(w.ctx, "w1", []byte("another config"))).To(MatchError(talos.ErrNotReady), "only the config in try mode is confirmed")
+	w.Expect(nodes.Confirm(w.ctx, "w1", admitsAPID)).To(Succeed())
+	w.Expect(worker.Config()).To(Equal(admitsAPID))
 
 	w.Expect(nodes.Confirm(w.ctx, "w1", try(block))).To(MatchError(talos.ErrUnreachable))
-	w.Expect(worker.Config()).To(Equal(open))
+	w.Expect(worker.Config()).To(Equal(admitsAPID))
 }
 
 func TestProbeReportsUKIBootAndFailedDiskEncryptionKeySyncs(t *testing.T) {

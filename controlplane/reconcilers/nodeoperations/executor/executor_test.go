@@ -327,8 +327,8 @@ func TestIchorsCordonWithoutAnOperationIsLiftedUnlessTheMachineIsDeleted(t *test
 	})
 }
 
-// A light change interrupts nothing, and is proven once another node is healthy with it. An inspection reads more than
-// the regular poll.
+// For a change that interrupts nothing and has succeeded on another node, the regular poll is enough. The executor dials
+// the node for details only if the node responds and has lost its readiness.
 func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *testing.T) {
 	notReady := func(f *scopetest.Fixture) { f.Facts.Node.NotReady = "not ready" }
 	wasReady := func(f *scopetest.Fixture) { f.Facts.State.Record.Before.Ready = true }
