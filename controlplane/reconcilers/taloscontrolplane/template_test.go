@@ -61,7 +61,7 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 	}
 
 	synctest.Test(t, func(t *testing.T) {
-		seen := &observation{controlPlane: tcp, cluster: &clusterv1.Cluster{}}
+		seen := &observation{cluster: &clusterv1.Cluster{}}
 		r := &Reconciler{Client: clientResponding(t, func(ctx context.Context, _ string) error {
 			<-ctx.Done()
 

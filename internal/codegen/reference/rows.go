@@ -51,7 +51,7 @@ func (r *rowBuilder) field(f *model.Field, path, pointer string, withItem bool) 
 	}
 
 	inner := f.Type
-	steps := ""
+	depth := 0
 
 	for inner.Shape == model.List || inner.Shape == model.Map {
 		if inner.Shape == model.List {
@@ -60,10 +60,11 @@ func (r *rowBuilder) field(f *model.Field, path, pointer string, withItem bool) 
 			path += "[*]"
 		}
 
-		steps += "/*"
+		depth++
 		inner = *inner.Elem
 	}
 
+	steps := strings.Repeat("/*", depth)
 	isStruct := inner.Shape == model.StructRef && f.Refusal == ""
 	hasOwnPage := isStruct && r.freeForm(pointer, steps)
 

@@ -3,10 +3,11 @@
 package nodeops
 
 import (
-	"github.com/siderolabs/gen/xslices"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )

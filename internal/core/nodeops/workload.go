@@ -3,10 +3,10 @@
 package nodeops
 
 import (
-	"github.com/siderolabs/gen/xslices"
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
+	"github.com/siderolabs/gen/xslices"
 
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/cli/console"
@@ -49,12 +50,11 @@ func erasedDisksTable(erased []scaffold.Erasure) string {
 		return "That erases no disk.\n"
 	}
 
-	text := "That ERASES these disks:\n\n"
-	for _, each := range erased {
-		text += fmt.Sprintf("  %s\tfor %s\t%s\n", each.Host.Address, each.Purpose, describeDisk(each.Host, each.Disk))
-	}
+	rows := xslices.Map(erased, func(each scaffold.Erasure) string {
+		return fmt.Sprintf("  %s\tfor %s\t%s\n", each.Host.Address, each.Purpose, describeDisk(each.Host, each.Disk))
+	})
 
-	return console.AlignColumns(text, 2)
+	return console.AlignColumns("That ERASES these disks:\n\n"+strings.Join(rows, ""), 2)
 }
 
 // describeDisk returns the columns of a disk, separated by tabs.

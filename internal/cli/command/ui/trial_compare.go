@@ -133,14 +133,16 @@ func (c comparison) touchesName(diff analysis.MachineDiff, group []*inventory.Su
 		return false
 	}
 
-	text := fmt.Sprint(diff.Changes, diff.Notes)
+	parts := []any{diff.Changes, diff.Notes}
 	machine := group[0].Machine
 
 	for _, finding := range c.findings {
 		if slices.Contains(finding.Machines, machine.Name) {
-			text += fmt.Sprint(finding.Object, finding.Document, finding.Message)
+			parts = append(parts, finding.Object, finding.Document, finding.Message)
 		}
 	}
+
+	text := fmt.Sprint(parts...)
 
 	return strings.Contains(strings.ToLower(text), "hostname") || strings.Contains(text, machine.Name) || strings.Contains(text, machine.InfrastructureName)
 }

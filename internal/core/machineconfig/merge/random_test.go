@@ -202,7 +202,7 @@ func replay(t *testing.T, leaves map[string]string, change Change) {
 
 	old, exists := leaves[at]
 	if exists != (change.Old != nil) || (exists && old != change.Old.Reveal()) {
-		t.Fatalf("%s %s: the old value is %v, want %q", change.Op, change.Pointer, change.Old, old)
+		t.Fatalf("%v %s: the old value is %v, want %q", change.Op, change.Pointer, change.Old, old)
 	}
 
 	delete(leaves, at)

@@ -3,12 +3,13 @@
 package assess
 
 import (
-	"github.com/siderolabs/gen/xslices"
 	"bytes"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"

@@ -3,10 +3,11 @@
 package health
 
 import (
-	"github.com/siderolabs/gen/xslices"
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 )
 
 // Names of the checks that decisions refer to. Check names are stored in annotations: never rename one.

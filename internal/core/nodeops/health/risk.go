@@ -3,8 +3,9 @@
 package health
 
 import (
-	"github.com/siderolabs/gen/xslices"
 	"slices"
+
+	"github.com/siderolabs/gen/xslices"
 
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 	"github.com/maesh-dev/ichor/internal/core/version"

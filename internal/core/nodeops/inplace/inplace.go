@@ -3,10 +3,10 @@
 package inplace
 
 import (
-	"github.com/siderolabs/gen/xslices"
 	"slices"
 	"time"
 
+	"github.com/siderolabs/gen/xslices"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 

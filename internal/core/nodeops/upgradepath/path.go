@@ -3,10 +3,11 @@
 package upgradepath
 
 import (
-	"github.com/siderolabs/gen/xslices"
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/siderolabs/gen/xslices"
 
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
