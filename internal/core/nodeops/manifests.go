@@ -65,8 +65,9 @@ func (m ManifestSync) Including(earlier ManifestSync) ManifestSync {
 	return m
 }
 
-// downloadsBefore merges the digests that two syncs recorded before their changes. A manifest that only the earlier
-// sync applies keeps the older digest, or it would look unchanged, and be skipped like a failed download.
+// downloadsBefore merges the digests of downloaded manifests that two syncs recorded before their changes. A manifest
+// whose digest is unchanged counts as a failed download, and is skipped. So a manifest that only the earlier sync
+// applies keeps the earlier digest: the later one already describes its new content.
 func (m ManifestSync) downloadsBefore(earlier ManifestSync) map[string]string {
 	downloads := maps.Clone(m.Before.Downloads)
 

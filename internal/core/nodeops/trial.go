@@ -77,7 +77,8 @@ type Trial struct {
 // Reversible reports whether the node has a change that can be taken back.
 func (t Trial) Reversible() bool { return t.Rollout != "" && !t.Final && !t.TakenBack }
 
-// Includes reports whether work applies this trial's change, or takes it back.
+// Includes reports whether work applies this trial's change, or takes it back. A Carried trial has the goal of a later
+// edit, so other work with that goal applies the edit, and not this change.
 func (t Trial) Includes(work *Work) bool {
 	return work.Kind == KindConfig && work.Goal == t.Goal && (!t.Carried || work.TakesBack())
 }
@@ -93,7 +94,8 @@ func (t Trial) LastManifests() ManifestTrial {
 	return t.Manifests
 }
 
-// MayBeReclaimed reports whether the provider may have reclaimed the node: it is interruptible, and fails only once.
+// MayBeReclaimed reports whether the loss of the node may be its provider's doing, and not the change's. That holds for
+// an interruptible node (a spot instance), unless it was already lost once with this change and is trying it again.
 func (t Trial) MayBeReclaimed() bool {
 	failedBefore := t.Investigation.Phase == InvestigationRepeated && t.Investigation.Key == ""
 

@@ -42,6 +42,8 @@ var readers = []reader{
 	{safety.FactControlPlane, (*Safety).readControlPlane},
 }
 
+// readLonghorn reads Longhorn's state into r.Longhorn, from a cache unless a live read is requested. It returns
+// errUnreachable if the read failed because the workload cluster's API server is unreachable.
 func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Reading) error {
 	if s.TCP.Spec.NodeOperations.StorageSafety == controlplanev1.StorageSafetyOff {
 		reading.State = safety.Off
@@ -60,7 +62,8 @@ func (r *Safety) readLonghorn(ctx context.Context, s *Scope, reading *safety.Rea
 	reading.Time = s.Clock.Now().Add(-r.Longhorn.Age())
 	reading.Cached = r.Longhorn.Cached()
 
-	// The steps that wait for Longhorn report its state, so that state must not blame Longhorn either.
+	// If the API server is unreachable, Longhorn is not at fault. The steps that wait for Longhorn show r.Longhorn's
+	// problem to the user, so that must name the API server too.
 	if reason, _ := r.Longhorn.Unavailable(); reason == storage.ReasonUnreadable && !s.workloadResponds(ctx) {
 		r.Longhorn = longhorn.Incomplete(errUnreachable.Error())
 
@@ -107,8 +110,9 @@ func (r *Safety) readManager(ctx context.Context, s *Scope, _ *safety.Reading) e
 	return err
 }
 
-// readWorkers counts the workers that are disrupted or unavailable. Without a connection to the cluster, a live read
-// fails. A cached one uses the nodes' polls, so that a worker that never joined can still get its config corrected.
+// readWorkers counts the workers that are disrupted or unavailable. If the workload cluster is unreachable, a live read
+// fails. A cached read then relies on the nodes' Talos polls alone, so that Ichor can still correct the config of a
+// worker that never joined.
 func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Reading) error {
 	machines, err := s.Machines(ctx)
 	if err != nil {
@@ -142,7 +146,8 @@ func (r *Safety) readWorkers(ctx context.Context, s *Scope, reading *safety.Read
 	return nil
 }
 
-// countWorker adds a Machine to Workers, unless node operations ignore it.
+// countWorker adds a worker to r.Workers, unless node operations ignore it. The worker counts as disrupted if it has a
+// lease entry for an unfinished operation or a deletion, and otherwise as unavailable if it is unhealthy.
 func (r *Safety) countWorker(s *Scope, m *clusterv1.Machine, nodeUnavailable bool) {
 	entry, leased := r.Lease.Entries[m.Name]
 	if !nodeops.Covers(m) && !leased {
@@ -166,7 +171,8 @@ func (r *Safety) countWorker(s *Scope, m *clusterv1.Machine, nodeUnavailable boo
 		r.Workers.Hold(pool, m.Name, state.Record.Stuck)
 	}
 
-	// The drain itself may make an autoscaler add a Machine, so one that has yet to join holds no running operation.
+	// An operation's drain may make an autoscaler add a Machine. While that Machine joins, it must not count as
+	// unavailable, or it would block the running operation.
 	added := !m.Status.NodeRef.IsDefined() && r.granted()
 
 	r.Workers.Add(pool, m.Name, r.unavailable[m.Name] && !leased && !added)

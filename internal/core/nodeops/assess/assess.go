@@ -144,8 +144,9 @@ func Assess(subject Subject) nodeops.Assessment {
 	return a.Assessment
 }
 
-// nextWork chooses among a config change, an upgrade and a requested reboot. An upgrade that is already installed
-// precedes any other reboot.
+// nextWork chooses among a config change, an upgrade and a requested reboot, normally in that order. A change of only
+// the installer image waits for a pending upgrade, and after an interrupted operation, the reboot goes before the
+// upgrade. An upgrade that is already installed precedes any other reboot, because the next boot starts it anyway.
 func (a *assessor) nextWork(config, upgrade, reboot nodeops.Work) nodeops.Work {
 	onlyInstallerChanges := a.changes.OnlyInstallerImage()
 	configWaitsForUpgrade := a.Outdated() && onlyInstallerChanges

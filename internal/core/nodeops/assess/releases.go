@@ -26,8 +26,8 @@ func (a *assessor) exposure(settings machineconfig.Talos, config []byte) *defect
 	}
 }
 
-// introduced returns the defects that a release would bring to the node. The desired config counts if it is applied,
-// which precedes the upgrade.
+// introduced returns the known defects that an upgrade to a release would bring to the node. It checks the desired
+// config, because the node gets that before the upgrade, unless it is invalid or changes are only reported.
 func (a *assessor) introduced(settings machineconfig.Talos, release version.Talos) []defects.Finding {
 	if !slices.ContainsFunc(release.Defects(), func(id version.Defect) bool { return !a.running.Has(id) }) {
 		return nil // This saves a render.

@@ -108,7 +108,8 @@ func describeUpgrade(from, to nodeops.System, earlier bool) string {
 	return fmt.Sprintf("upgrade Talos from %s to %s", from, to)
 }
 
-// checkPath checks that the node can go directly to the desired version, which installers before Talos 1.14 do not.
+// checkPath returns the target Talos version, and an error if the node cannot go to it in one upgrade. Ichor must check
+// that, because installers before Talos 1.14 do not.
 func (a *assessor) checkPath(settings machineconfig.Talos) (version.Talos, error) {
 	target, err := version.ParseAllowedTalos(a.Target.Version, settings.AllowUnknownMinor)
 	if err != nil {

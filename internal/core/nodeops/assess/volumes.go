@@ -95,7 +95,8 @@ func (a *assessor) volumeRemarks() []string {
 	return remarks
 }
 
-// lostVolumes reports the loss of a known volume. It holds a config change with a reboot, unless that may repair it.
+// lostVolumes reports that the node has lost a volume that it had before. It also clears a.Work if that is a config
+// change with a reboot, unless the change may bring the volume back.
 func (a *assessor) lostVolumes(loss volumes.Loss) nodeops.Blocker {
 	if loss.Problem == "" {
 		return nodeops.Blocker{}

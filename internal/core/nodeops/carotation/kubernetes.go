@@ -62,33 +62,34 @@ func (p Pods) decide(state secrets.CARotation, now time.Time) Decision {
 }
 
 // restart returns the workloads in kube-system to restart or to wait for, now that the API servers have switched to the
-// new CA. Each holds the rotation for at most restartTimeout. It returns the zero value once none is left.
+// new CA. Each delays the rotation for at most restartTimeout. It returns the zero value once none is left.
 func (p Pods) restart(switched, now time.Time) Decision {
 	var (
 		due   []nodeops.Workload
 		names []string
 	)
 
-	holdsOthers := false
+	delaysNextRound := false
 
-	// kube-proxy and the CNI go first, because other pods need them to start and to be reached.
+	// There are two rounds. Workloads on the host network, such as kube-proxy and the CNI, go first, because other pods
+	// need them to start and to be reached.
 	for _, hostNetwork := range []bool{true, false} {
 		for _, w := range p.System {
-			rejected := now.Sub(cmp.Or(p.FailingSince[w.Workload], now)) >= restartTimeout
+			givenUp := now.Sub(cmp.Or(p.FailingSince[w.Workload], now)) >= restartTimeout
 
 			switch {
-			case w.HostNetwork != hostNetwork, rejected: // it belongs to the other round, or is given up
+			case w.HostNetwork != hostNetwork, givenUp: // it belongs to the other round, or its restart keeps failing
 			case w.Restarted.Before(switched):
 				due = append(due, w.Workload)
 				names = append(names, w.String())
-				holdsOthers = holdsOthers || now.Sub(switched) < restartTimeout
+				delaysNextRound = delaysNextRound || now.Sub(switched) < restartTimeout
 			case !w.Complete && now.Sub(w.Restarted) < restartTimeout:
 				names = append(names, w.String())
-				holdsOthers = true
+				delaysNextRound = true
 			}
 		}
 
-		if holdsOthers {
+		if delaysNextRound {
 			break
 		}
 	}

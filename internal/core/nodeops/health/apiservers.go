@@ -36,8 +36,9 @@ func (a APIServers) Serves(server APIServer) bool {
 	return server.PodReady
 }
 
-// Given returns the servers as they are, unless the control-plane endpoint fails. A ready pod is then no evidence that
-// a server works, so it marks all as having responded, which makes Serves require /readyz.
+// Given adjusts the servers to the state of the control-plane endpoint. Serves trusts a ready pod if no server has
+// responded, but while the endpoint fails, a pod's status may be stale. Given then marks all servers as having
+// responded, so that Serves requires /readyz.
 func (a APIServers) Given(endpointFails bool) APIServers {
 	if !endpointFails {
 		return a

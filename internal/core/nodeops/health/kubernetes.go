@@ -181,7 +181,8 @@ func pressureOf(node *corev1.Node) string {
 	return ""
 }
 
-// Pressure fails if a Node is under pressure. Every further second would evict more pods, so the result is conclusive.
+// Pressure fails if a Node is short of a resource. Every further second would evict more pods, so the check has the
+// severity Crashing, which undoes a config change at once.
 func Pressure(node *corev1.Node) Check {
 	if pressure := pressureOf(node); pressure != "" {
 		return Check{Problem: pressure, Severity: Crashing}

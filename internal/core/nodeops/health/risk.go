@@ -104,7 +104,8 @@ var risks = []struct {
 	}},
 }
 
-// RiskOf returns what some changes of a node can harm together.
+// RiskOf combines the risks of a node's changes. The result is Contained only if every change is, and has the probes
+// and the leader-elected components of all changes, except those that a worker lacks.
 func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	parts := xslices.FlatMap(changes.Effective(), risksOf)
 	anyPart := func(matches func(Risk) bool) bool { return slices.ContainsFunc(parts, matches) }
@@ -120,7 +121,7 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 		}
 	}
 
-	for _, component := range unknownRisk.Elected {
+	for _, component := range slices.Concat(controllerManager, scheduler) {
 		if controlPlane && anyPart(func(r Risk) bool { return slices.Contains(r.Elected, component) }) {
 			sum.Elected = append(sum.Elected, component)
 		}
@@ -129,20 +130,24 @@ func RiskOf(changes configchange.Changes, controlPlane bool) Risk {
 	return sum
 }
 
-// risksOf returns the rows of the table risks that apply to one change, or unknownRisk if there are none. A Contained
-// row overrides all others, unless a whole document changes, which may hold riskier fields too.
+// risksOf looks one change up in the table risks. It returns the risk of every row that lists the changed setting, or
+// unknownRisk if no row does. A Contained row lists harmless fields, such as the labels in KubeNodeConfig, and is more
+// specific than a row for their whole document, so it is returned alone.
 func risksOf(change configchange.Change) []Risk {
-	// A document that is added or removed as a whole has the effect of its strongest field.
-	mayHaveOtherFields := len(change.Path) == 0 && change.Effect > configchange.Immediate
+	// Adding or removing a whole document matches the rows of all its fields. If that may restart or interrupt something,
+	// the document has more than harmless fields, so the Contained rows do not count.
+	wholeDocument := len(change.Path) == 0
+	ignoreContained := wholeDocument && mayInterrupt(change)
 
 	var found []Risk
 
 	for _, row := range risks {
+		listed := configchange.Changes{change}.Touch(row.at...)
+
 		switch {
-		case !configchange.Changes{change}.Touch(row.at...): // the row does not apply
-		case !row.risk.Contained:
+		case listed && !row.risk.Contained:
 			found = append(found, row.risk)
-		case !mayHaveOtherFields:
+		case listed && !ignoreContained:
 			return []Risk{row.risk}
 		}
 	}
@@ -153,6 +158,9 @@ func risksOf(change configchange.Change) []Risk {
 
 	return found
 }
+
+// mayInterrupt reports whether a change may restart or cut off anything. Effects are ordered by how much they disrupt.
+func mayInterrupt(change configchange.Change) bool { return change.Effect > configchange.Immediate }
 
 // RestartsAPIServerToo reports whether some changes restart the API server although they configure only the scheduler.
 // Before v1.14.0, Talos annotates the API server's pod with a version that covers the scheduler's config file. Source:
@@ -172,7 +180,7 @@ func RestartsAPIServer(changes configchange.Changes, talos version.Talos) bool {
 // controller manager or kube-proxy.
 func SparesAPIServer(changes configchange.Changes) bool {
 	return !slices.ContainsFunc(changes, func(change configchange.Change) bool {
-		return change.Effect > configchange.Immediate &&
+		return mayInterrupt(change) &&
 			!configchange.Changes{change}.Touch("/cluster/controllerManager", "KubeControllerManagerConfig", "/cluster/proxy", "KubeProxyConfig")
 	})
 }

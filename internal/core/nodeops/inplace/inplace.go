@@ -35,8 +35,9 @@ type Worker struct {
 	Unchangeable bool
 }
 
-// WorkersOf describes Machines with what the plan reports about them. A Talos version that is too old makes none
-// unchangeable: it may be about to be raised, and a replacement would have it too.
+// WorkersOf converts Machines to Workers. A worker is Unchangeable if the plan reports that its config change cannot be
+// applied in place. A Talos version that is too old does not make it so: that version may be about to be raised, and a
+// replacement Machine would have it too.
 func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
 	unchangeable := map[string]bool{}
 	for _, row := range plan.Nodes {
@@ -46,8 +47,9 @@ func WorkersOf(machines []*clusterv1.Machine, plan schedule.Plan) []Worker {
 	return xslices.Map(machines, func(m *clusterv1.Machine) Worker { return Worker{Labels: m.Labels, Unchangeable: unchangeable[m.Name]} })
 }
 
-// Accepts reports whether the workers keep their Machines. Cluster API waits for an accepted update without limit, and erases the
-// workers otherwise. So while the changes of any worker are only reported, an update that can be made in place is accepted.
+// Accepts reports whether Ichor takes on a Cluster API update of workers in place. If it declines, Cluster API replaces
+// the Machines, which erases their disks, whereas it waits for an accepted update without limit. So while the changes
+// of any worker are only reported and not applied, Ichor accepts every update that can be made in place.
 func Accepts(tcp *controlplanev1.TalosControlPlane, update Update) bool {
 	onlyReported := func(w Worker) bool { return OnlyReported(tcp, w.Labels) }
 	needsReplacement := func(w Worker) bool { return w.Unchangeable || hasStrategyReplace(tcp, w.Labels) }

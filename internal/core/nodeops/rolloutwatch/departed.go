@@ -16,7 +16,8 @@ import (
 // A failure outlives its Machine. TrackFailures keeps a copy of it, and Watch stores that on the Machine that would get
 // the change next. From there, a retry or an edit ends it like any other.
 
-// TrackFailures returns the cluster's FailedChanges, brought up to date with its Machines.
+// TrackFailures brings the cluster's FailedChanges up to date. Those are copies of the Machines' failures, which keep a
+// rollout stopped if a failed Machine is deleted. The copy of a deleted Machine stays until its change has ended.
 func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 	tracked := nodeops.FailedChanges{}
 	gone := maps.Clone(c.FailedChanges)
@@ -24,7 +25,7 @@ func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 	for i := range c.Machines {
 		m := &c.Machines[i]
 
-		// A new Machine can have the name of one that is gone.
+		// failedChangeOf handles the entry of an existing Machine, unless an earlier Machine of that name left it.
 		if m.Deleting || !gone[m.Name].Departed {
 			delete(gone, m.Name)
 		}
@@ -36,7 +37,7 @@ func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 
 	for name, change := range gone {
 		_, failedAgain := tracked[name]
-		if change = departed(c, change); !failedAgain && !ended(c, &change) {
+		if change = markDeparted(c, change); !failedAgain && !ended(c, &change) {
 			tracked[name] = change
 		}
 	}
@@ -44,19 +45,21 @@ func TrackFailures(c *nodeops.Cluster) nodeops.FailedChanges {
 	return tracked
 }
 
-// failedChangeOf returns the change that has failed on a Machine that exists.
+// failedChangeOf returns the FailedChanges entry for a Machine that still exists. failed is false if the Machine has no
+// failure, or if the user has since edited the change that failed.
 func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedChange, failed bool) {
 	known, wasKnown := c.FailedChanges[m.Name]
 	failure, stuck := failureOf(m)
 
 	switch {
 	case m.Deleting && wasKnown && (known.Stuck || failure.Kind != ""): // the deletion ends a stuck operation without a failure
-		return departed(c, known), true
+		return markDeparted(c, known), true
 	case failure.Kind == "", m.Assessment.Supersedes(failure.Kind, failure.Goal) && !m.Deleting:
 		return known, false
 	}
 
-	// An unreachable node cannot tell whether its change is desired, and the others' goals may be those of an edit.
+	// Record the goals of all Machines for a new failure. Renew them only while this node shows that the failed change
+	// is still desired: if the node is unreachable, the others' goals may already be those of a later edit.
 	sameChange := wasKnown && known.Failure.Kind == failure.Kind && known.Failure.Goal == failure.Goal
 	if !sameChange || m.Assessment.Goals[failure.Kind] == failure.Goal {
 		known = nodeops.FailedChange{Goals: goalsOf(c, failure), Revision: c.Revision}
@@ -70,7 +73,7 @@ func failedChangeOf(c *nodeops.Cluster, m *nodeops.Machine) (_ nodeops.FailedCha
 	}
 
 	if m.Deleting {
-		return departed(c, known), true
+		return markDeparted(c, known), true
 	}
 
 	return known, true
@@ -110,16 +113,21 @@ func goalsOf(c *nodeops.Cluster, failure nodeops.Failure) []nodeops.Goal {
 	return slices.Compact(slices.Sorted(slices.Values(goals)))
 }
 
-// departed updates the change of a deleted Machine. Once the user insists on it, nothing is left to hand over.
-func departed(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
-	overruled := insisted(c) && change.Failure.Rollout != ""
+// markDeparted marks a failed change as that of a deleted Machine. Another Machine must then store the failure, so that
+// the rollout stays stopped (see inheritFailure). HandedOver records that this is no longer needed: a remaining Machine
+// has stored the failure, or the user has overruled the take-back with the insist command.
+func markDeparted(c *nodeops.Cluster, change nodeops.FailedChange) nodeops.FailedChange {
+	causesTakeBack := change.Failure.Rollout != ""
+	overruled := causesTakeBack && insisted(c)
 	change.Departed = true
 	change.HandedOver = change.HandedOver || change.HeldIn(c.Machines) || overruled
 
 	return change
 }
 
-// ended reports whether the user has retried or edited the change of a Machine that is gone.
+// ended reports whether the failed change of a deleted Machine can be forgotten. If another Machine has stored the
+// failure, that is once a retry or an edit has cleared it there. Otherwise, the user must have edited the inputs, and
+// no remaining Machine may have the change or still want it.
 func ended(c *nodeops.Cluster, change *nodeops.FailedChange) bool {
 	if change.HandedOver {
 		return !change.HeldIn(c.Machines)
@@ -134,7 +142,8 @@ func ended(c *nodeops.Cluster, change *nodeops.FailedChange) bool {
 	return change.Revision != c.Revision && successorOf(c, change) == nil && !slices.ContainsFunc(c.Machines, mayStillWantIt)
 }
 
-// successorOf returns a Machine that has the change and must take it back, or else one that is waiting to get it, or nil.
+// successorOf chooses the Machine that is to store the failure of a deleted one: a Machine that has the failed change
+// and must take it back, or else one that is waiting to get the change. It returns nil if there is neither.
 func successorOf(c *nodeops.Cluster, change *nodeops.FailedChange) *nodeops.Machine {
 	var waiting *nodeops.Machine
 
@@ -180,7 +189,9 @@ func (w *watcher) inheritFailure() {
 	}
 }
 
-// inherited returns the failure of a change as the successor of its Machine stores it.
+// inherited adapts the failure of a deleted Machine to its successor. Goals differ between Machines, so the failure
+// gets the successor's goal for the same change. What described only the deleted node, such as its failed check, is
+// reset.
 func inherited(machine string, change *nodeops.FailedChange, successor *nodeops.Machine) nodeops.Failure {
 	failure := change.Failure
 	failure.Goal = successor.Work().Goal

@@ -14,8 +14,8 @@ import (
 // maxEarlier is how many configs a Machine keeps besides its last good one.
 const maxEarlier = 3
 
-// indexRecent notes the rollout of a trial, and of the earlier trials that it keeps, if their watch period has not
-// ended. They need not be desired any more.
+// indexRecent adds a trial's rollout to w.recent if its watch period has not ended, and does the same for the node's
+// earlier trials. It does not matter whether the user has edited those changes since.
 func (w *watcher) indexRecent(trial *nodeops.Trial) {
 	if trial.Reversible() && w.Now.Sub(trial.Time) < w.Timing.WatchPeriod(trial) {
 		w.recent[trial.Rollout] = true
@@ -33,11 +33,11 @@ func (v Verdict) StillWatched(trial nodeops.Trial) []nodeops.Trial {
 	var watched []nodeops.Trial
 
 	for _, each := range append(slices.Clip(trial.Earlier), trial) {
-		repair := each.Final || each.RepairsDrift || len(each.Failing) > 0 || (each.Reverts && !each.Contained)
+		mayHaveRepaired := each.Final || each.RepairsDrift || len(each.Failing) > 0 || (each.Reverts && !each.Contained)
 		each.Earlier = nil
 
 		switch {
-		case repair:
+		case mayHaveRepaired:
 			watched = nil
 		case each.Reversible() && v.recent[each.Rollout] && !v.FailedRollouts[each.Rollout]:
 			watched = append(watched, each)
@@ -64,10 +64,10 @@ func (v Verdict) watchedEarlier(trial *nodeops.Trial) *nodeops.Trial {
 // failWithEarlier is failRollout, and also fails an earlier change of the Machine that is still watched, because either
 // may have caused the symptom.
 func (w *watcher) failWithEarlier(m *nodeops.Machine, cause string) {
-	first := w.BlamedMachine == ""
+	firstFailure := w.BlamedMachine == "" // failRollout keeps only the first
 	w.failRollout(m, cause)
 
-	if earlier := w.watchedEarlier(&m.State.History.Trial); earlier != nil && first {
+	if earlier := w.watchedEarlier(&m.State.History.Trial); earlier != nil && firstFailure {
 		w.Failure.Earlier = earlier.Rollout
 		w.Failure.Message += "; an earlier change is recent enough to be the cause, so Ichor takes it back too: " + earlier.Summary
 	}

@@ -46,14 +46,17 @@ func (w *watcher) evaluateInvestigations() {
 	}
 }
 
-// blame acts on a lasting symptom of a watched change, normally by failing its rollout. A spot instance may instead
-// have been reclaimed: if it still responds, it reverts the change alone as a test, and otherwise the rollout fails
-// only once most of the changed workers (members) have failed.
+// blame acts on a lasting symptom for which the change on m is suspected, normally by failing its rollout. members are
+// the Machines with a watched change. If m is a spot instance, its provider may have reclaimed it instead. The rollout
+// then fails only if most changed workers have failed. Short of that, m reverts the change alone as a test, if it
+// responds.
 func (w *watcher) blame(m *nodeops.Machine, key SymptomKey, members []*nodeops.Machine) {
 	problem := w.Symptoms[key].Problem
 	mayBeReclaimed := key.Machine == m.Name && m.State.History.Trial.MayBeReclaimed()
 
-	// A manifest can harm other nodes, but seldom takes their Talos API down. A new node may only be slow to start.
+	// Through its manifests, a change can harm another node. That node's symptom is excused if it is an unreachable
+	// spot instance (manifests seldom take the Talos API down), or was created after the change and may only be slow to
+	// start.
 	otherExcused := key.Machine != m.Name && slices.ContainsFunc(w.Machines, func(other nodeops.Machine) bool {
 		reclaimed := other.Interruptible && !reachable(&other)
 		added := other.Created.After(m.State.History.Trial.LastManifests().Since)

@@ -121,8 +121,9 @@ func (w *watcher) etcdFails(m *nodeops.Machine) bool {
 	return read && !slices.ContainsFunc(w.Vitals.Etcd.MembersOf(m.Name), etcd.MemberState.Healthy)
 }
 
-// endpointMayPause reports whether an outage of the endpoint is expected, because Ichor is restarting an API server
-// that it may lead to. A network change excuses the outage only if the endpoint has no other API server.
+// endpointMayPause reports whether an outage of the control-plane endpoint is expected, because an operation is
+// restarting an API server to which the endpoint may forward. A network change excuses the outage only if no other API
+// server could serve the endpoint.
 func (w *watcher) endpointMayPause() bool {
 	servers := w.Vitals.APIServers
 
@@ -144,9 +145,10 @@ func (w *watcher) endpointMayPause() bool {
 	})
 }
 
-// add records a symptom, and how long it has lasted. The symptom is New, and so counts against the rollout, unless the
-// Machine in changed had it before its change, or it is cluster-wide while control-plane Machines are being replaced.
-// It starts anew while nothing in the cluster responds.
+// add records a symptom, and how long it has lasted. changed is the Machine whose config change may have caused it, or
+// nil. Only a New symptom counts against a rollout. It is not New if it predates that change, if it is cluster-wide
+// while control-plane Machines are being replaced, or if no change is watched (w.latest is nil). While nothing at all
+// responds, the manager's own network may be down, so that time does not count.
 func (w *watcher) add(before Symptoms, key SymptomKey, changed *nodeops.Machine, problem string) {
 	symptom, known := before[key]
 	if !known {

@@ -156,8 +156,8 @@ func stillChanging(m *nodeops.Machine) bool {
 	return m.State.History.Trial.Includes(&m.State.Record.Work)
 }
 
-// index notes what a Machine's last config change contributes: a stored failure, the rollout that other nodes with the
-// same change will join, and its watch period.
+// index adds a Machine's last config change to the watcher's tables: the rollouts that have failed, the rollouts that
+// other nodes with the same change will join, and the rollouts that are watched.
 func (w *watcher) index(m *nodeops.Machine) {
 	trial := &m.State.History.Trial
 
@@ -170,15 +170,15 @@ func (w *watcher) index(m *nodeops.Machine) {
 	age := w.Now.Sub(trial.Time)
 
 	// An unreachable node cannot tell whether its change is still desired.
-	confirmed := age < RolloutGap && m.Assessment.Goals[nodeops.KindConfig] == trial.Goal
+	recentAndDesired := age < RolloutGap && m.Assessment.Goals[nodeops.KindConfig] == trial.Goal
 
-	if confirmed && trial.Reversible() && !trial.Carried {
+	if recentAndDesired && trial.Reversible() && !trial.Carried {
 		w.rollouts[string(trial.Change.Revision)] = trial.Rollout
 		w.rollouts[trial.Change.Paths] = trial.Rollout
 		w.ManifestsSince[trial.Rollout] = nodeops.Earliest(w.ManifestsSince[trial.Rollout], trial.Manifests.Since)
 	}
 
-	w.Repairing = w.Repairing || (trial.Repaired && confirmed)
+	w.Repairing = w.Repairing || (trial.Repaired && recentAndDesired)
 
 	w.indexWatch(m, age)
 }
@@ -301,7 +301,8 @@ func machineToBlame(key SymptomKey, members []*nodeops.Machine) *nodeops.Machine
 	return blamed
 }
 
-// failRollout has the rollout of the Machine's change taken back. It keeps the first cause.
+// failRollout blames the Machine's last change, so that it is taken back on all nodes of its rollout. A Verdict holds
+// one failure, so only the first call counts. A failure that the Machine already has for the change keeps its message.
 func (w *watcher) failRollout(m *nodeops.Machine, cause string) {
 	if w.BlamedMachine != "" {
 		return
@@ -343,13 +344,14 @@ func (w *watcher) needsUrgentRepair(m *nodeops.Machine) bool {
 	return w.EndpointDown != "" && m.ControlPlane && m.Unavailable && work.CanRepair() && (rebootAfterInterruption || leftCordoned)
 }
 
-// urgent reports whether a revert or a take-back skips the usual preconditions, because the cluster is unhealthy. For a
-// reboot, the node itself must be unhealthy. A symptom that the user's own revert may have caused does not count.
+// urgent reports whether a Machine's pending revert or take-back skips the usual preconditions, which an unhealthy
+// cluster may never meet. Work with a reboot does so only if that node, its API server or its etcd member fails. Work
+// without one also does for a cluster-wide symptom, or if the config that it removes is known to be harmful.
 func (w *watcher) urgent(m *nodeops.Machine) bool {
 	work := &m.Assessment.Work
-	certain := work.TakesBack() || w.Repairing
+	knownHarmful := work.TakesBack() || w.Repairing
 
-	justifiesUrgency := func(key SymptomKey) bool { return w.justifiesUrgency(w.Symptoms[key], certain) }
+	justifiesUrgency := func(key SymptomKey) bool { return w.justifiesUrgency(w.Symptoms[key], knownHarmful) }
 	nodeFails := justifiesUrgency(SymptomKey{symptomNode, m.Name})
 
 	if work.Reboots() {
@@ -360,7 +362,7 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 		return nodeDown || controlPlaneFails
 	}
 
-	if certain || nodeFails || w.apiServerFlaps(m) {
+	if knownHarmful || nodeFails || w.apiServerFlaps(m) {
 		return true
 	}
 
@@ -373,13 +375,14 @@ func (w *watcher) urgent(m *nodeops.Machine) bool {
 	return false
 }
 
-// justifiesUrgency reports whether a symptom justifies urgent work. It must have lasted. Unless the work is certain to
-// be right, as a take-back is, the symptom must also not be one that the revert itself may have caused on another node.
-func (w *watcher) justifiesUrgency(symptom Symptom, certain bool) bool {
+// justifiesUrgency reports whether a symptom lets a revert or a take-back skip the preconditions. The symptom must have
+// lasted. Unless the config to remove is known to be harmful, the revert itself may have caused the symptom on a node
+// that got it earlier. So a symptom that began during a watched change, or after a failed revert, does not count.
+func (w *watcher) justifiesUrgency(symptom Symptom, knownHarmful bool) bool {
 	afterFailedRevert := !w.revertFailed.IsZero() && symptom.Since.Sub(w.revertFailed) > w.Timing.Watch
 	mayStemFromRevert := symptom.New || afterFailedRevert
 
-	return symptom.Lasting && (certain || !mayStemFromRevert)
+	return symptom.Lasting && (knownHarmful || !mayStemFromRevert)
 }
 
 // apiServerFlaps reports whether the node's API server is down again after the work was postponed. An API server that

@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// checkEtcd blocks work that may stop the node's etcd member, unless etcd keeps its quorum without that member. Work
+// without a reboot also passes if the member is spare. The only member reboots only if the user allows downtime.
 func (d Disruption) checkEtcd() nodeops.Blocker {
 	switch verdict := d.Etcd.MayReboot(d.Machine); {
 	case verdict.OK, !d.Work.Reboots() && d.spareMember():
@@ -31,8 +33,9 @@ func (d Disruption) checkEtcdUnlessSpare() nodeops.Blocker {
 	return d.checkEtcd()
 }
 
-// spareMember reports whether etcd loses nothing if the node reboots. While no API server serves, that holds for an
-// unhealthy member and for the only one. Otherwise it holds for an unhealthy member of a cluster that has quorum.
+// spareMember reports whether the cluster loses nothing if the node's etcd member stops. That holds for an unhealthy
+// member of an etcd that has quorum. While no API server serves, the cluster is down anyway, so it holds for any
+// unhealthy member, and for the only member.
 func (d Disruption) spareMember() bool {
 	healthy := slices.ContainsFunc(d.Etcd.MembersOf(d.Machine), etcd.MemberState.Healthy)
 

@@ -37,7 +37,8 @@ func (d Disruption) checkOtherStorage() nodeops.Blocker {
 	return d.blockerOf(d.OtherStorage.Reboot(d.Request))
 }
 
-// blockerOf converts the verdict on a reboot. Before the drain, it is enough that eviction can help.
+// blockerOf converts a storage system's verdict on a reboot. Until the node is drained, a verdict also passes if
+// evicting the node's replicas can still make the reboot safe (MayStart).
 func (d Disruption) blockerOf(verdict storage.Verdict) nodeops.Blocker {
 	switch {
 	case verdict.OK(), verdict.MayStart() && !d.Request.Drained:

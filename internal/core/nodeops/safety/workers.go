@@ -26,7 +26,8 @@ type usage struct {
 	leased, unavailable []string
 }
 
-// Add counts a worker. Call Hold instead of passing unavailable for one with a lease entry.
+// Add counts a worker toward the size of its pool. For a worker with a lease entry, pass false for unavailable and call
+// Hold too, so that it is not counted as disrupted twice.
 func (w *Workers) Add(pool, machine string, unavailable bool) {
 	w.update(pool, func(u *usage) {
 		u.workers++
@@ -62,8 +63,8 @@ func (w *Workers) update(pool string, change func(*usage)) {
 	w.pools[pool] = own
 }
 
-// CountsAgainstBudget reports whether a worker with some work is disrupted. Urgent work without a reboot goes to
-// workers that the config has harmed already.
+// CountsAgainstBudget reports whether work on a worker counts against maxUnavailableWorkers. Light work does not. Nor
+// does urgent work without a reboot, because it goes to workers that the config has already harmed.
 func CountsAgainstBudget(work *nodeops.Work) bool {
 	return work.Reboots() || (!work.Light() && !work.Urgent())
 }
@@ -91,8 +92,9 @@ func (w *Workers) Admit(machine string, work *nodeops.Work, budget Budget) nodeo
 	return w.pools[budget.Pool].admit(machine, work, budget.Unavailable, budget.PoolLimit)
 }
 
-// admit applies one limit. A revert does not count the unavailable and the stuck workers, because the config that it
-// removes may be their cause.
+// admit checks one maxUnavailable limit, of the cluster or of a pool. Other workers count against it if they have a
+// lease entry or are unavailable. The unavailable ones are ignored if this worker is unavailable itself. Work that
+// removes a harmful config also ignores them, and the stuck ones, because that config may be why they fail.
 func (u usage) admit(machine string, work *nodeops.Work, unavailable bool, maxUnavailable *intstr.IntOrString) nodeops.Blocker {
 	const named = 5
 

@@ -238,8 +238,8 @@ func newScheduler(input *Input) *scheduler {
 	return s
 }
 
-// tierOf returns a Machine's rank in the rollout. Lower tiers go first. With one canary per pool, a worker is one until
-// its pool has passed the change.
+// tierOf returns a Machine's rank in the rollout. Lower tiers go first. With order.canary PerPool, a worker is in
+// tierCanary until some node of its pool has been healthy with the change.
 func (s *scheduler) tierOf(m *nodeops.Machine) int {
 	switch {
 	case m.ControlPlane && m.Work().RotatesKubernetesCA():
@@ -305,7 +305,9 @@ func (s *scheduler) count(m queued) {
 	}
 }
 
-// hold counts a Machine's lease entry against the limits that other Machines must respect.
+// hold records that a Machine has a lease entry, or has just been granted one, in the tables and counts that the
+// preconditions of other Machines check. A worker takes one of the MaxLightOperations slots if its work interrupts
+// nothing, and otherwise counts against maxUnavailableWorkers, as a pool's first node always does.
 func (s *scheduler) hold(m queued) {
 	work := m.Work()
 

@@ -22,9 +22,10 @@ type Deletion struct {
 	Dead bool
 }
 
-// NextDeletion returns the Machine whose deletion hook to remove once the gates are open. awaited is a Machine whose
-// deletion or reboot must finish first, so that the gates see one disruption at a time. A dead Machine waits for none,
-// because the others may be waiting for its removal.
+// NextDeletion returns the deleted Machine whose gates hook is to be removed next, once the gates are open. awaited is
+// a Machine whose deletion or reboot must finish first, so that the gates see one disruption at a time. rebooting names
+// a Machine with a reboot in progress, if any. A Machine whose Node is not ready waits for no other, because the others
+// may be waiting for its removal.
 func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string) {
 	deletions = slices.SortedFunc(slices.Values(deletions), func(a, b Deletion) int {
 		return cmp.Or(trueFirst(a.Held, b.Held), trueFirst(a.Dead, b.Dead), trueFirst(a.Leased, b.Leased), strings.Compare(a.Machine, b.Machine))
@@ -39,7 +40,8 @@ func NextDeletion(deletions []Deletion, rebooting string) (next, awaited string)
 		return first.Machine, ""
 	}
 
-	// A deletion that is already released goes first, unless it is itself waiting for the lease that first holds.
+	// A deletion whose hook is already removed must finish first, unless it needs the lease that first has: the two
+	// would then wait for each other.
 	for _, other := range deletions {
 		if waitsForFirst := first.Leased && other.NeedsLease && !other.Leased; !other.Held && !waitsForFirst {
 			return first.Machine, other.Machine

@@ -147,8 +147,9 @@ func (s *scheduler) connected(m queued) nodeops.Blocker {
 	return blockIf(s.Disconnected && (!mayRepair || needsAPI), apiUnreachable)
 }
 
-// notPostponed blocks postponed work until its retry is due. Postponed reboots all wait for the last of them, so that
-// blocked drains do not take turns at evicting pods without a pause.
+// notPostponed blocks postponed work until its retry is due, unless the work has become urgent since. All postponed
+// reboots wait for the latest of their retry times (s.retryAt). Otherwise, nodes whose drains are blocked would take
+// turns, and pods would be evicted without a pause.
 func (s *scheduler) notPostponed(m queued) nodeops.Blocker {
 	postponed := m.State.History.Postponed
 	until := m.PostponedUntil()
@@ -234,7 +235,8 @@ func (s *scheduler) componentInOrder(m queued) nodeops.Blocker {
 	}
 }
 
-// inTurn makes a Machine wait for lower tiers with the same class of work, unless its work may fix something.
+// inTurn makes a Machine wait for Machines of a lower tier (see tierOf) that have the same class of work, and for its
+// pool's canary node. Work that may repair something goes at once.
 func (s *scheduler) inTurn(m queued) nodeops.Blocker {
 	switch first := s.first[class{m.Work().Kind, m.Work().Reboots()}]; {
 	case m.Unavailable, m.Work().TakesBack(), s.mayReopenGates(m):

@@ -21,8 +21,9 @@ func (s *scheduler) awaitsDrain(m queued) bool {
 }
 
 // TaintChanges returns the Nodes that are to gain (true) or lose (false) the taint that steers evicted pods away from
-// nodes that are drained later. They gain it when another node's operation starts, and keep it between two operations
-// unless work is postponed. tainted has an entry for each existing Node.
+// nodes that are drained later. A Node that awaits its drain gains the taint when another node is about to be drained.
+// It keeps the taint between two operations, unless the rollout has stalled on postponed work. tainted tells for each
+// existing Node whether it has the taint now.
 func TaintChanges(admissions []Admission, tainted map[string]bool) map[string]bool {
 	operates := func(a Admission) bool { return a.Granted || a.Machine.Leased }
 	drainAhead := slices.ContainsFunc(admissions, func(a Admission) bool { return operates(a) && a.AwaitsDrain })

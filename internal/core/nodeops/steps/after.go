@@ -45,7 +45,8 @@ func After(o Operation, d Decision, result Result) nodeops.State {
 	return completeIfEnded(&o, &previous, afterFailure(&o, d, result))
 }
 
-// afterExpiry stays at the step that decided on the call, which checks again until its deadline.
+// afterExpiry handles an action that was not performed because its safety check had become too old. The operation stays
+// at the step that chose the action, which repeats the check until its deadline.
 func afterExpiry(o *Operation, problem string) nodeops.State {
 	waiting := o.wait("%s", problem)
 	if overdue := enforceDeadline(o, waiting); overdue.Action == nil {
@@ -101,6 +102,8 @@ func retryUntilDeadline(o *Operation, problem string) nodeops.State {
 	return o.State.Stuck("failed to roll the node back: %s. %s", problem, o.repairHint())
 }
 
+// afterSuccess returns the state after an action has succeeded. For most actions, that is d.State, which Next proposed.
+// Reboot, RebootAgain, Rollback and Try stored their state before the call, so o.State already has it.
 func afterSuccess(o *Operation, d Decision) nodeops.State {
 	switch d.Action.(type) {
 	case Pull:

@@ -35,8 +35,9 @@ var (
 	canaryUnserved = Consequence{"A change to the scheduler or the controller manager is taken back after the try timeout. Any other operation is stuck", handleCanaryUnavailable}
 )
 
-// handleCanaryUnavailable handles a canary pod that cannot be created or read. That counts against a change of the
-// scheduler or the controller manager once it has lasted for the try timeout. Any other operation is stuck.
+// handleCanaryUnavailable handles a canary pod that cannot be created or read. A change of the scheduler or the
+// controller manager (Work.Elected) can cause that, so such a change fails once the problem has lasted for the try
+// timeout. Any other operation becomes stuck.
 func handleCanaryUnavailable(o *Operation, cause string) nodeops.State {
 	s := o.State
 	if len(s.Record.Work.Elected) == 0 || !o.canTakeBack() {
@@ -152,7 +153,8 @@ func repeatCanary(o *Operation, ended canaryEvaluation) Decision {
 	}
 }
 
-// evaluateCanary stops the rollout if something that worked before the change keeps failing.
+// evaluateCanary evaluates a run of the canary pod after the change. If all checks that passed before the change still
+// do, the operation goes on. Otherwise the pod runs again, and after maxCanaryRuns, the operation fails.
 func evaluateCanary(o *Operation, s nodeops.State, result []nodeops.CanaryCheck) nodeops.State {
 	canary := &s.Record.Canary
 

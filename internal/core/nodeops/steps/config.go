@@ -93,7 +93,9 @@ func startTry(o *Operation, s nodeops.State) Decision {
 	return Decision{s.At(nodeops.StepTry, o.Now), Try{Timeout: o.tryTimeout()}}
 }
 
-// tryStep confirms the config in try mode once the node has stayed healthy, and undoes it if it harms the node.
+// tryStep runs while the node has the config in try mode, in which Talos undoes it after a timeout unless Ichor
+// confirms it. The step confirms the config once the node has stayed healthy, and undoes it if it harms the node. After
+// the confirmation, keepsNewConfig is true, and the step ends.
 func tryStep(o *Operation) Decision {
 	problem := o.worstProblem()
 
@@ -217,8 +219,8 @@ func handleOtherConfig(o *Operation) Decision {
 const maxUnconfirmed = 3
 
 // undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is
-// investigated or blamed. If not, it is retried up to maxUnconfirmed, except on a control-plane node, where the change
-// may have stopped a manager that runs in the cluster.
+// investigated or blamed. If not, the manager was probably away, so the change is retried up to maxUnconfirmed times.
+// On a control-plane node it fails at once, because it may be what stopped a manager that runs in the cluster.
 func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	if cause := likeliestHarm(o); cause.Problem != "" {
 		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
@@ -243,14 +245,14 @@ func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 }
 
 // likeliestHarm returns the best explanation of why a config in try mode did not pass, or the zero value. It prefers a
-// recorded crash, then a current problem, then a lesser recorded one. If Talos undid the change while the manager was
-// away, only a crash counts: the rest may have ended.
+// recorded crash, then a current problem, then a lesser recorded problem. If try mode timed out and Talos undid the
+// change, the manager was not watching. Only a crash then counts, because a lesser problem may have ended unseen.
 func likeliestHarm(o *Operation) nodeops.Harm {
 	recorded := o.State.Record.Harm
 	managerWasAway := o.elapsed() >= o.tryTimeout() && o.Unreachable == "" && !o.runsNewConfig()
 
 	switch {
-	case recorded.Severity >= health.Restarting:
+	case recorded.Severity >= health.Restarting: // a component kept exiting
 		return recorded
 	case managerWasAway:
 		return nodeops.Harm{}

@@ -13,15 +13,17 @@ import (
 // Talos falls back to the previous image by itself if a boot fails, after at most 70 minutes. It removes that fallback
 // once the node is ready.
 
-// fallbackEndangersEtcd reports whether the unready node would fall back to an image that may not read etcd's data.
+// fallbackEndangersEtcd reports whether an upgraded control-plane node is at risk from Talos' fallback. If a node never
+// becomes ready, Talos boots the previous image by itself, whose etcd may not read the newer etcd's data.
 func fallbackEndangersEtcd(o *Operation) bool {
 	lingers := o.Unreachable == "" && o.Node.NotReady != "" && o.elapsed() > o.Timing.TryTimeout
 
 	return o.VerifiesEtcdUpgrade() && lingers && !o.State.Record.FallbackDropped && !previousImageReadsEtcd(o)
 }
 
-// mustDropFallback reports whether to remove the fallback now. That may overwrite the previous image, so it needs a
-// sign that etcd has converted its data: a member reports the new storage version, or the only one has run.
+// mustDropFallback reports whether to turn Talos' fallback to the previous image off now. Doing so may overwrite that
+// image, so it needs a sign that etcd has converted its data: a member reports the new storage version, or the only
+// member has run since the upgrade.
 func mustDropFallback(o *Operation) bool {
 	record := &o.State.Record
 	hasNewData := func(member EtcdVersions) bool { return member.hasDataNewerThan(previousEtcd(o)) }

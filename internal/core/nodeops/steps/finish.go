@@ -187,13 +187,13 @@ func healStep(o *Operation) Decision {
 	}
 }
 
-// withProgress restarts the step's deadline if Longhorn has made progress: it has less left to copy than ever before,
-// or has found more volumes.
+// withProgress restarts the step's deadline if Longhorn has made progress with the volumes that the step waits for:
+// less is left to copy than ever before, or there are more such volumes than before, which need time of their own.
 func withProgress(o *Operation, verdict storage.Verdict) nodeops.State {
 	s := o.State
 	best := s.Record.Progress
 	volumes := len(verdict.Blocking())
-	remaining := 100*volumes - verdict.Progress
+	remaining := 100*volumes - verdict.Progress // in percent, summed over the volumes
 
 	foundMore := volumes > best.Volumes
 	advanced := volumes > 0 && remaining < best.Remaining

@@ -20,12 +20,14 @@ func (o *Operation) isSecondAttempt() bool {
 	return record.Trial != nil && record.Trial.Investigation.Repeats(&record.Work)
 }
 
-// relevantOutages returns the outages that count against the operation. In try mode, all known ones do, because an undo
-// is cheap. In a second attempt, an application counts only if it failed in the first and recovered without the change.
+// relevantOutages returns the workload outages that count against the operation. A Conclusive outage always does. In
+// the second attempt of an investigation, only the workloads that failed in the first and recovered without the change
+// can count. In try mode, an undo is cheap, so every outage that could be read counts. Otherwise, only those that the
+// operation may have caused (Blamed) do.
 func (o *Operation) relevantOutages() nodeops.Outages {
 	record := &o.State.Record
 
-	return slices.DeleteFunc(slices.Clone(o.Outages), func(outage nodeops.Outage) bool {
+	return slices.DeleteFunc(slices.Clone(o.Outages), func(outage nodeops.Outage) (irrelevant bool) {
 		switch {
 		case outage.Conclusive():
 			return false
@@ -67,7 +69,9 @@ func investigationOf(o *Operation, harm nodeops.Harm) nodeops.Investigation {
 	}
 }
 
-// investigateOrBlame starts an investigation if the harm may have another cause, or else has the change taken back.
+// investigateOrBlame handles a problem (harm) that a node has with a config change. If the problem may have another
+// cause, it records an Investigation, in which this node alone reverts the change and then applies it again, to see
+// whether the problem follows the change. Otherwise it blames the change at once, which stops the rollout.
 func investigateOrBlame(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.State {
 	if investigation := investigationOf(o, harm); investigation.Started() {
 		s.History.Trial.Investigation = investigation
@@ -133,8 +137,8 @@ func endComparison(o *Operation, _ string) nodeops.State {
 	return s.Awaiting(o.Outages.Known()).End()
 }
 
-// withSuspects makes a second attempt also check the workloads that failed in the first. The record lists only
-// available ones, so it may lack them.
+// withSuspects adds the workloads that failed in an investigation's first attempt to those that the second attempt
+// checks. Record.Workloads lists only what was available before the change, so it may lack them.
 func withSuspects(o *Operation, s nodeops.State) nodeops.State {
 	if !o.isSecondAttempt() {
 		return s

@@ -18,8 +18,9 @@ import (
 // PendingSync returns what a sync has to do now.
 func (o *Operation) PendingSync() nodeops.ManifestSync { return withPendingSync(o).History.Sync }
 
-// withPendingSync updates the record of what the cluster needs to match the node's manifests: those to apply once the
-// node keeps the new config, and the objects to revert once the change has been undone.
+// withPendingSync updates History.Sync, which lists what must still be done so that the cluster's objects match the
+// node's manifests. Once the node keeps a new config, its changed manifests are to be applied. Talos may create their
+// objects during try mode already, so those are noted (Tried), and are to be reverted if the change is undone.
 func withPendingSync(o *Operation) nodeops.State {
 	s := o.State
 	record := &s.Record
@@ -58,7 +59,8 @@ func withPendingSync(o *Operation) nodeops.State {
 	return s
 }
 
-// objectsToRevert returns the objects to revert now. An investigation keeps them in the trial's Spared for later.
+// objectsToRevert returns which objects of an undone change to revert now. That is all of them, unless the undo is only
+// the test of an investigation. It then returns none, and stores them in s as Spared, in case the change fails later.
 func objectsToRevert(o *Operation, s *nodeops.State, objects []nodeops.ObjectRef) []nodeops.ObjectRef {
 	if trial := &s.History.Trial; trial.Investigation.AwaitsComparison() {
 		trial.Manifests.Spared = nodeops.Without(objects, o.Manifests.Objects)

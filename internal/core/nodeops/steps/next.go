@@ -65,13 +65,15 @@ func completeIfEnded(o *Operation, previous *nodeops.Record, s nodeops.State) no
 		s.History.Warned = nodeops.Stamp(o.Now)
 	}
 
-	// History.Changed lets a revert pass gates that a change may have closed. A live revert opens none for a reboot.
+	// History.Changed lets a later revert pass closed gates, because this change may have closed them. A revert without
+	// a reboot does not set it, so that it cannot get a reboot past the gates.
 	reachedNode := previous.Trial != nil && s.History.Applied == work.ConfigHash
 	if reachedNode && (!work.Reverts() || work.Reboots()) {
 		s.History.Changed = nodeops.Stamp(o.Now)
 	}
 
-	// If only a later stage was reverted, the node runs the config of the stage before it, which is no drift.
+	// A change may be applied in several stages. If only a later stage was undone, the node runs the config of the
+	// stage before it. Ichor applied that config too, so it must not count as drift.
 	if before := previous.Before.ConfigHash; reachedNode && before != previous.Trial.Previous && before == nodeops.Hash(o.Node.Active) {
 		s.History.Applied = before
 	}
@@ -178,7 +180,9 @@ func onlyNeedsToStayHealthy(o *Operation, d Decision) bool {
 	return record.Healthy.Since.Sub(record.Since) <= RulesOf(record.Step).Deadline.of(o)
 }
 
-// isCanceled reports whether the work is no longer wanted or allowed, unless it has happened by other means.
+// isCanceled reports whether the running work is no longer wanted or allowed: its lease entry is gone, the settings
+// forbid it, a revert must go first, or the node now needs other work. Work that has already taken effect, as through a
+// reboot by the user, is not canceled.
 func isCanceled(o *Operation) bool {
 	record := &o.State.Record
 
@@ -187,7 +191,7 @@ func isCanceled(o *Operation) bool {
 		return false
 	case o.Granted != record.ID, o.Settings.Hold.Blocks():
 		return true
-	case record.Work.Urgent(): // urgent work is exempt from the next case
+	case record.Work.Urgent(): // it is itself the response to the failure in the next case
 	case o.Orders.Urgent, record.Trial != nil && o.Verdict.FailedRollouts[record.Trial.Rollout]:
 		return true
 	}

@@ -138,7 +138,8 @@ type WorkloadFacts struct {
 	Outages nodeops.Outages
 }
 
-// Reads returns what the running step has to read now. Undoing a change waits for no health check, which may be slow to fail.
+// Reads returns which facts the executor must read for the running step. A config in try mode that is being taken back
+// needs none, so that a health check that is slow to fail cannot delay the undo.
 func (o *Operation) Reads() Reads {
 	record := &o.State.Record
 	reads := RulesOf(record.Step).Reads

@@ -21,7 +21,8 @@ func (o *Operation) upgradeInstalled() bool {
 // stillUp reports whether the node shows no sign of a reboot.
 func (o *Operation) stillUp() bool { return o.Unreachable == "" && !o.Node.GoingDown }
 
-// installStep waits for an installer whose stream was lost. It never repeats the call: the reboot shows the result.
+// installStep waits for an installer whose output stream was lost, as after a restart of the manager. It never repeats
+// the install, which could delete the image to roll back to. The version after the reboot shows whether it succeeded.
 func installStep(o *Operation) Decision {
 	installerEnded := !o.Installing && o.Unreachable == "" && o.elapsed() > o.Timing.Grace
 

@@ -28,8 +28,9 @@ func (o *Operation) repairHint() string {
 	return prose.JoinNonEmpty(". ", nodeops.RepairHint(o.Disruption.Machine), etcdConvertedHint(o))
 }
 
-// bootTimeout shortens the wait for a rebooted node if waiting cannot help: a service has failed for good (-1, overdue
-// at once), etcd crashes, or the Kubernetes API is down while the clock is not in sync or a repair waits.
+// bootTimeout shortens the wait for a rebooted node if waiting cannot help. If a service has failed for good, it
+// returns -1, which is overdue at once. It returns a short timeout if etcd crashes. So it does while the Kubernetes API
+// is down, if the node's clock is not in sync or the user's repair (a change or a reboot) waits for this operation.
 func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	givenUp := func(check health.Check) bool {
 		verifiesNewState := o.State.Record.Step == nodeops.StepVerify && !o.State.Record.Work.GoesBack()
@@ -55,7 +56,9 @@ func bootTimeout(o *Operation, timeout time.Duration) time.Duration {
 	}
 }
 
-// nextWorkMayRepair reports whether a change that may repair the node waits for this operation to end.
+// nextWorkMayRepair reports whether different work, which may repair the node, waits for this operation to end: the
+// user has edited the change, or requested another kind of work. A requested reboot does not count while the node is
+// drained, because rebootIfRequested performs it within this operation.
 func (o *Operation) nextWorkMayRepair() bool {
 	next := &o.Assessment.Work
 	record := &o.State.Record
@@ -87,7 +90,8 @@ func rebootIfRequested(o *Operation, d Decision) Decision {
 	return Decision{s.At(nodeops.StepRebootAgain, o.Now), RebootAgain{}}
 }
 
-// rebootAgainStep waits for a stuck node's requested reboot. After a lost call, it moves on, and the request stays.
+// rebootAgainStep waits for the reboot that the user requested for a stuck node, and then checks the node again. If the
+// node does not reboot, the step moves on without marking the request as served, so that it is tried again later.
 func rebootAgainStep(o *Operation) Decision {
 	s := o.State
 	callLost := o.stillUp() && o.elapsed() > o.Timing.Grace

@@ -64,7 +64,8 @@ func goBack(o *Operation, s nodeops.State) nodeops.State {
 	return s.At(nodeops.StepRevert, o.Now)
 }
 
-// mustGoBack reports whether the step must give way to a revert or a take-back, without which it could wait forever.
+// mustGoBack reports whether the running work must give way to a pending take-back or urgent revert. The listed steps
+// wait for the node or the Kubernetes API, which may never recover while the node has the harmful config.
 func mustGoBack(o *Operation) bool {
 	record := &o.State.Record
 	next := &o.Assessment.Work
@@ -94,7 +95,8 @@ func (o *Operation) mustYieldToRevert() bool {
 	return next.TakesBack() || mustRevert
 }
 
-// withRepairNoted sets Trial.Repaired if a revert has healed the node. Call it only once the checks have passed.
+// withRepairNoted sets Trial.Repaired if the work is a revert, and the node had a symptom before it. Call it only once
+// the node passes its checks, which shows that the revert has repaired the node.
 func withRepairNoted(o *Operation, s nodeops.State) nodeops.State {
 	own := rolloutwatch.SymptomsOf(o.Disruption.Machine)
 
@@ -152,7 +154,8 @@ func withFailedCheck(o *Operation, s nodeops.State, harm nodeops.Harm) nodeops.S
 	return s
 }
 
-// withTrialTakenBack marks the last change as taken back, so that the node no longer proves it harmless.
+// withTrialTakenBack marks the node's last change as taken back. It also clears the records that the node was healthy
+// with that change, because they would let other nodes get it with fewer checks.
 func withTrialTakenBack(o *Operation, s nodeops.State) nodeops.State {
 	s.History.Trial.TakenBack = true
 	s.History.Trial.Stays = o.Assessment.Irreversible

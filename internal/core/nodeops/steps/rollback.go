@@ -16,7 +16,8 @@ import (
 // EtcdVersions are those of a member's server and data, such as 3.7.1 and 3.6.0. Both are empty unless it responds.
 type EtcdVersions struct{ Server, Storage string }
 
-// hasDataNewerThan reports whether the member has data that a server is not known to read. Its version may be unknown.
+// hasDataNewerThan reports whether the member's data may be too new for an etcd server version. If server is empty,
+// that version is unknown, so any data may be.
 func (m EtcdVersions) hasDataNewerThan(server string) bool {
 	return m.Storage != "" && (server == "" || !version.EtcdReads(server, m.Storage))
 }
@@ -62,9 +63,10 @@ func rollbackObstacle(o *Operation) string {
 	}
 }
 
-// previousImageReadsEtcd reports whether the previous image is certain to read etcd's data. etcd raises its storage
-// version on all members, within seconds after the last of them has run a newer minor version. Source: etcd,
-// server/etcdserver/version.
+// previousImageReadsEtcd reports whether the etcd of the previous Talos image is certain to read this node's data, so
+// that a rollback is safe. etcd raises its storage version on all members, within seconds after the last of them has
+// run a newer minor version. So the data is still old while any member runs the old server, and may be new as soon as
+// this node runs the new one. Source: etcd, server/etcdserver/version.
 func previousImageReadsEtcd(o *Operation) bool {
 	record := &o.State.Record
 	previous := previousEtcd(o)
@@ -115,7 +117,8 @@ func (o *Operation) RecordsEtcd() bool {
 // default. Choosing an entry in the boot menu leaves the default as it is. Source: Talos,
 // internal/app/machined/pkg/runtime/v1alpha1/bootloader.
 
-// ReadsDefaultEntry reports whether the node has booted the replaced image, and its default entry is yet to be read.
+// ReadsDefaultEntry reports whether the executor must read the node's default boot entry: the node has booted the image
+// that an upgrade was to replace, and the entry has not been read in this boot.
 func (o *Operation) ReadsDefaultEntry() bool {
 	replaced := &o.State.History.Replaced
 

@@ -49,7 +49,8 @@ func rolledBackLater(o *Operation) bool {
 
 // decideWhileIdle decides for a Machine on which no operation runs.
 func decideWhileIdle(o *Operation) Decision {
-	// An earlier change has failed, so its trial becomes current. The assessment is for the later one, so stop here.
+	// If an earlier change of the node is to be taken back, its trial replaces the current one. The assessment was made
+	// for the replaced trial, so nothing else is decided until the next poll.
 	if trial, failed := o.Verdict.FailedEarlier(&o.State.History.Trial); failed && o.Orders.TakeBack {
 		o.State.History.Trial = trial
 
@@ -69,7 +70,8 @@ func decideWhileIdle(o *Operation) Decision {
 func takeGrant(o *Operation, s nodeops.State) Decision {
 	work := o.Assessment.Work
 
-	// The scheduler decides on urgency, which changes the operation's ID. So another ID may be the urgent variant.
+	// Only the scheduler decides whether work is urgent, and urgent work has another operation ID. So if the granted ID
+	// is not that of the ordinary work, try the urgent variant.
 	work.SetUrgent(o.Granted != nodeops.OperationID(work, s.History))
 
 	finalRevert := work.Reverts() && (work.Urgent() || o.Verdict.Repairing)

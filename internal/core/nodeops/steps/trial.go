@@ -67,7 +67,8 @@ func trialsStillWatched(o *Operation, work *nodeops.Work) []nodeops.Trial {
 	clusterIsFailing := o.Orders.Failing || o.Verdict.Suspect != ""
 	mayRepair := work.Urgent() || revertsHarm || clusterIsFailing
 
-	// For harm by this work, an earlier change of manifests could be taken back, and needed objects such as a CNI deleted.
+	// If this work did harm, earlier changes would be taken back with it. For a change of manifests, that could delete
+	// objects that the cluster needs, such as a CNI.
 	risksManifests := work.Kind == nodeops.KindConfig && !work.Contained && !last.LastManifests().Since.IsZero()
 
 	if mayRepair || risksManifests {

@@ -106,13 +106,14 @@ func trackHealthyPeriod(o *Operation) (nodeops.State, bool) {
 	return s, true
 }
 
-// afterPassing continues after the node has passed its required checks. Only a fully healthy node is Verified, which
-// gives later nodes fewer checks.
+// afterPassing continues after the node has passed its required checks: with the manifests, if they are still to be
+// applied, and otherwise by returning the node to service. It sets Verified, which lets later nodes get the change with
+// fewer checks, only if all checks pass and no doubt about the node's workloads remains.
 func afterPassing(o *Operation, s nodeops.State) nodeops.State {
 	s.Record.Passed = !s.Record.Work.Urgent()
-	unchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
-	unexplained := o.isSecondAttempt() && len(s.Record.Trial.Investigation.Unexplained) > 0
-	s.Record.Verified = len(o.allChecks().Failing()) == 0 && !unchecked && !unexplained
+	workloadsUnchecked := s.Record.Before.WorkloadsUnknown && s.Record.Work.Kind == nodeops.KindConfig
+	outagesUnexplained := o.isSecondAttempt() && len(s.Record.Trial.Investigation.Unexplained) > 0
+	s.Record.Verified = len(o.allChecks().Failing()) == 0 && !workloadsUnchecked && !outagesUnexplained
 
 	if !s.Record.Cordons() {
 		s.Record.Workloads = o.Outages.Workloads()
@@ -134,7 +135,8 @@ func verifyStep(o *Operation) Decision {
 	record.EtcdWritten = record.EtcdWritten || o.EtcdWrites == etcd.Written
 	problem := o.worstProblem().Problem
 
-	// A wrong version is conclusive before the node is ready. A wrong schematic is not, because extensions load later.
+	// A wrong Talos version shows at once that the upgrade failed. The schematic counts only once the node is ready,
+	// because extensions load later.
 	upgrade := record.Work.Kind == nodeops.KindUpgrade && o.Unreachable == ""
 	wrongVersion := upgrade && o.Node.Version != record.Work.Target.Version
 

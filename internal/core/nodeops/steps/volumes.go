@@ -25,7 +25,8 @@ func withKnownVolumes(o *Operation, s nodeops.State) nodeops.State {
 	return s
 }
 
-// acceptDisks acts on the user's request once, so that it cannot cover a later loss.
+// acceptDisks accepts the node's current volumes in the place of the recorded ones, as the user has requested. It
+// clears the request, so that it cannot also excuse a later loss of a volume.
 func acceptDisks(o *Operation) nodeops.State {
 	s := o.State
 	s.Volumes = s.Volumes.Accepting(o.Node.Volumes)
@@ -103,8 +104,9 @@ func editedVolumesCheck(o *Operation) health.Check {
 		}
 	}
 
-	// Talos reports an earlier failure until it has formatted the corrected volume, which can take minutes.
-	conclusive := wanted.Failed() && !work.CorrectsVolume
+	// Probe gives a failure only a short tolerance. A change that corrects a failed volume needs longer, because Talos
+	// reports the earlier failure until it has formatted the volume, which can take minutes.
+	newlyFailed := wanted.Failed() && !work.CorrectsVolume
 
-	return health.Check{Name: health.CheckVolumes, Problem: wanted.Problem(), Probe: conclusive}
+	return health.Check{Name: health.CheckVolumes, Problem: wanted.Problem(), Probe: newlyFailed}
 }

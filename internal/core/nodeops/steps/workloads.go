@@ -27,9 +27,9 @@ var (
 // checksWorkloads reports whether a live change can harm the node's workloads, and be taken back if it does.
 func checksWorkloads(o *Operation) bool { return o.canTakeBack() && !o.State.Record.Work.Contained }
 
-// workloadsCheck fails for an outage that needs no further evidence, such as of a static pod. An application counts
-// only in try mode, and only if none of its pods is starting. StepWorkloads waits for the rest, so that busy
-// applications cannot keep a node from ever being healthy.
+// workloadsCheck is the health check of a node's workloads. It fails for a Conclusive outage, such as of a static pod.
+// An application's outage counts only in try mode, and only if none of its pods is starting. StepWorkloads waits for
+// other applications later, because in a busy cluster they could keep a node from ever counting as healthy.
 func workloadsCheck(o *Operation) health.Check {
 	return checkOfOutages(slices.DeleteFunc(o.relevantOutages(), func(outage nodeops.Outage) bool {
 		stalledInTry := outage.Stalled && o.State.Record.Step == nodeops.StepTry

@@ -52,7 +52,8 @@ type Decision struct {
 	Warnings []string
 }
 
-// Decide releases what is no part of the upgrade while that waits, and restores Cluster API's checks once it continues.
+// Decide lets Cluster API scale and replace workers while a Kubernetes upgrade waits, by having their MachineSets skip
+// its preflight checks. Once the upgrade continues, it restores those checks.
 func Decide(in *Input) Decision {
 	d := Decision{Waits: in.waits(), Skip: map[string]bool{}, Replicas: map[string]int32{}}
 
@@ -70,27 +71,28 @@ func Decide(in *Input) Decision {
 	return d
 }
 
-// decideOn never changes an annotation that the user has set, even over Ichor's.
+// decideOn decides whether a MachineSet skips Cluster API's preflight checks, and warns if the checks still block its
+// Machines. It never changes a skip annotation that the user has set, even one that has overwritten Ichor's.
 func (in *Input) decideOn(set *clusterv1.MachineSet, d *Decision) {
 	checks := set.Annotations[clusterv1.MachineSetSkipPreflightChecksAnnotation]
 	recorded := metav1.HasAnnotation(set.ObjectMeta, controlplanev1.SkipsPreflightChecksAnnotation)
 	setByIchor := recorded && checks == SkippedChecks
 	setByUser := checks != "" && !setByIchor
 
-	held := d.Waits && in.failsPreflight(set)
-	releasable := held && in.mayJoin(set) && !in.receivesRollout(set)
+	blocked := d.Waits && in.failsPreflight(set)
+	releasable := blocked && in.mayJoin(set) && !in.receivesRollout(set)
 
-	outdated := recorded
+	mustUpdate := recorded // Ichor's annotations are removed unless the set is releasable
 	if releasable {
-		outdated = !setByIchor
+		mustUpdate = !setByIchor
 	}
 
-	if outdated && !setByUser {
+	if mustUpdate && !setByUser {
 		d.Skip[set.Name] = releasable
 	}
 
 	switch {
-	case !held || ptr.Deref(set.Spec.Replicas, 0) == 0 || (setByUser && in.suffices(checks)):
+	case !blocked || ptr.Deref(set.Spec.Replicas, 0) == 0 || (setByUser && in.suffices(checks)): // no warning
 	case !releasable:
 		d.Warnings = append(d.Warnings, heldWarning(set, in.remedyFor(set)))
 	case setByUser:
@@ -106,7 +108,8 @@ func (in *Input) suffices(checks string) bool {
 	return skips(clusterv1.MachineSetPreflightCheckAll) || (skips(clusterv1.MachineSetPreflightCheckControlPlaneIsStable) && mayLag)
 }
 
-// waits is false for a control plane without Machines, which has no upgrade.
+// waits reports whether a Kubernetes upgrade would make no progress now: a window or a gate is closed, or the rollout
+// is stopped. It is false for a control plane without Machines, which has nothing to upgrade.
 func (in *Input) waits() bool {
 	closed := schedule.CheckWindows(in.ControlPlane.Spec.NodeOperations.Windows, in.Now).Blocks()
 	nodeWaits := slices.ContainsFunc(in.Nodes, func(row schedule.Row) bool {
@@ -134,7 +137,8 @@ func isOlder(a, b string) bool {
 	return oneErr == nil && otherErr == nil && one.Compare(other) < 0
 }
 
-// failsPreflight follows SkippedChecks in Cluster API's machineset_preflight.go.
+// failsPreflight reports whether the preflight checks named in SkippedChecks would keep a MachineSet from getting
+// Machines. It mirrors Cluster API's machineset_preflight.go.
 func (in *Input) failsPreflight(set *clusterv1.MachineSet) bool {
 	topology := &in.Cluster.Spec.Topology
 	wanted := in.ControlPlane.Spec.Version
@@ -153,9 +157,9 @@ func (in *Input) mayJoin(set *clusterv1.MachineSet) bool {
 	return kubeletErr == nil && runningErr == nil && version.CheckSkew(running, kubelet) == nil
 }
 
-// receivesRollout reports whether a set would replace the Machines of an earlier one. That is planned work, which stays
-// held. Going back to an older version is not: it is the remedy for workers that are ahead, and needs the missing
-// Machines to make progress.
+// receivesRollout reports whether new Machines of this set would replace those of an earlier set of its
+// MachineDeployment. Such a rollout is planned work, which must keep waiting. A return to an older Kubernetes version
+// does not count: it is the remedy for workers that are ahead of the control plane, and needs new Machines.
 func (in *Input) receivesRollout(set *clusterv1.MachineSet) bool {
 	deployment := set.Labels[clusterv1.MachineDeploymentNameLabel]
 

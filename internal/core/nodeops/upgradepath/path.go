@@ -93,7 +93,8 @@ type Path struct {
 	leftShort map[string]bool
 }
 
-// New computes the path for the nodes of a control plane's Cluster.
+// New computes the upgrade path for the nodes of a Cluster. It notes which versions the nodes may get now (the first
+// hop), and then simulates one hop after another, until all nodes have their desired versions or no hop is possible.
 func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	if !spec.NodeOperations.UpgradePath.Enabled() {
 		return Path{}
@@ -132,7 +133,8 @@ func New(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node) Path {
 	return p
 }
 
-// CheckLateWorkers blocks a path that cannot finish if the late workers are upgraded only after the control plane.
+// CheckLateWorkers replaces the path with a blocked one if it depends on upgrading the workers named in late, which
+// Cluster API upgrades only after the control plane has reached its spec.version.
 func (p *Path) CheckLateWorkers(spec *controlplanev1.TalosControlPlaneSpec, nodes []Node, late []string) {
 	nodes = slices.Clone(nodes)
 

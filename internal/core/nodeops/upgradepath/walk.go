@@ -119,7 +119,9 @@ func (w *walk) next() (leg, error) {
 	}
 }
 
-// talosLeg returns the upgrade to the lowest minor that any node needs next, or to a patch release that etcd needs.
+// talosLeg returns the next Talos upgrade, to the lowest minor version that any node needs next. If a node only passes
+// through that minor version, or its etcd first needs a patch release, throughTalos chooses the release. Otherwise it
+// is the newest release of that minor version that a node wants.
 func (w *walk) talosLeg() (leg, error) {
 	var needy []*Node
 
