@@ -33,8 +33,9 @@ func (r actor) activate(ctx context.Context, seen *observation) error {
 	return r.annotate(ctx, seen, controlplanev1.NodeOperationsAnnotation, controlplanev1.NodeOperationsEnabledValue)
 }
 
-// observeNodeOperations reads the scheduler's summary. A difference whose config change turned out to be impossible is
-// left to the fallback of the InPlace strategy.
+// observeNodeOperations reads the scheduler's summary, and what may block a new control-plane Machine. If the scheduler
+// reports that a Machine's config change cannot be applied, the Machine no longer counts as updatable in place, so that
+// the fallback of the InPlace strategy handles it.
 func (r *Reconciler) observeNodeOperations(ctx context.Context, seen *observation) (err error) {
 	if seen.cluster == nil {
 		return nil
@@ -109,20 +110,21 @@ func reportNodeOperations(seen *observation, decision controlplane.Decision) con
 	}
 
 	idle := decision.Reason == controlplanev1.PlanUpToDateReason || decision.Reason == controlplanev1.PlanInPlaceReason
-	expected := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
+	explainedByOperation := (decision.Reason == controlplanev1.PlanMachineUnhealthyReason || decision.Reason == controlplanev1.PlanWaitingForMachineReason) &&
 		slices.ContainsFunc(seen.snapshot.Machines, func(m controlplane.Machine) bool { return m.Operation != "" })
 
 	// A replacement that waits for its window is reported only if the nodes merely wait too.
 	idle = idle || (reasons.Of(decision.Reason).Scheduled && reasons.Of(condition.Reason).Class != reasons.Wait)
 
-	if condition.Status != metav1.ConditionFalse || (!idle && !expected) {
+	if condition.Status != metav1.ConditionFalse || (!idle && !explainedByOperation) {
 		return decision
 	}
 
 	return controlplane.Decision{Action: controlplane.Wait{}, Reason: condition.Reason, Message: condition.Message}
 }
 
-// rolledOutCondition follows status.plan, which omits unknown nodes, and node obstacles during control-plane work.
+// rolledOutCondition derives the condition from status.plan. It uses the NodeOperations condition instead for what the
+// plan omits: nodes of unknown state, and a node's problem that needs the user while the control plane is busy.
 func rolledOutCondition(tcp *controlplanev1.TalosControlPlane) metav1.Condition {
 	plan := tcp.Status.Plan
 	nodes := conditions.Get(tcp, controlplanev1.NodeOperationsCondition)

@@ -146,7 +146,8 @@ func (a assessor) keepFinalPoll(ctx context.Context, final poll) poll {
 	return final
 }
 
-// assess compares the node with its desired state. While no input has changed, it reuses the last result.
+// assess compares the node with its desired state, and also returns the Machine's TalosConfig. It reuses the last
+// result while no input has changed. The node's disks count as an input only if that result used them (DisksKey).
 func (a assessor) assess(ctx context.Context, node nodeops.Node) (*bootstrapv1.TalosConfig, scope.Result, error) {
 	config := &bootstrapv1.TalosConfig{}
 	name := a.machine.Spec.Bootstrap.ConfigRef.Name
@@ -223,8 +224,8 @@ func (a assessor) assessmentKey(config *bootstrapv1.TalosConfig, node nodeops.No
 		annotations[controlplanev1.OverwriteDisksAnnotation], annotations[controlplanev1.EraseVolumesAnnotation]))
 }
 
-// withoutLightTrial hides a change that interrupts nothing, and its volumes, while the node tries it. The cached
-// assessment then stays valid, and the config is not rendered again.
+// withoutLightTrial returns the node as it was before a light change that it now has in try mode: with its persistent
+// config, and without the change's volumes. The cached assessment then stays valid, which saves rendering the config.
 func withoutLightTrial(node nodeops.Node, record *nodeops.Record) nodeops.Node {
 	tryingLightChange := record.Step == nodeops.StepTry && record.Work.Light() && nodeops.Hash(node.Active) == record.Work.ConfigHash
 	if tryingLightChange && nodeops.Hash(node.Persistent) == record.Before.ConfigHash {
@@ -282,8 +283,8 @@ func (a assessor) subject(
 		subject.Fingerprint, subject.InputErr = machineconfig.Fingerprint(input)
 	}
 
-	// The node gets only an intermediate version. With the Machine's generation, the runtime extension would report the
-	// update as complete.
+	// On an upgrade path, the node may get only an intermediate Kubernetes version. The runtime extension reports an
+	// update as complete once the Machine's generation is recorded as running, so leave that generation out.
 	if kubernetesVersion != upgradepath.KubernetesOf(a.scope.TCP, a.machine) {
 		delete(seen.Generations, machineconfig.ObjectKey{Kind: machineconfig.KindMachine, Name: a.machine.Name})
 	}

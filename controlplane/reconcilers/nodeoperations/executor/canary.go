@@ -86,7 +86,8 @@ func canaryClient(ctx context.Context, s *scope.Scope, node talos.Node, ownServe
 }
 
 // untestedLeaders returns the leader-elected components that the canary could not test, because their leader runs on a
-// node without the change. It returns none while another control-plane node is still to get the change.
+// node without the change. It returns none while another control-plane node is still to get the change, whose canary
+// will test them. passedElsewhere is true if the canary has already passed on another control-plane node.
 func untestedLeaders(
 	ctx context.Context, s *scope.Scope, clientset kubernetes.Interface, machine string, work *nodeops.Work, controlPlanes map[string]talos.Node,
 ) (untested []string, passedElsewhere bool, _ error) {

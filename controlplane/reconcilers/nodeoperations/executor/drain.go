@@ -35,7 +35,8 @@ type drain struct {
 	pending workload.Pending
 }
 
-// readDrain prepares the drain, and finds out what it still waits for. That may be an error.
+// readDrain prepares the drain, and sets DrainWaitsFor to the pods that remain. A failed read is reported there too, so
+// that the step keeps waiting.
 func readDrain(ctx context.Context, s *scope.Scope, machine *clusterv1.Machine, facts steps.Operation) (d drain) {
 	// Which pods must stay depends on where the manager can run.
 	if problem := facts.Disruption.Readings[safety.FactManager].Problem; problem != "" {
@@ -124,8 +125,8 @@ func (d drain) advance(ctx context.Context, live client.Client, clock clock.Pass
 	}
 }
 
-// restoreNode uncordons the Node, and ends Longhorn's replica eviction. For a deleted Machine, it only uncordons, and
-// only before its drain.
+// restoreNode uncordons the Node, and ends Longhorn's replica eviction. For a Machine that is being deleted, it leaves
+// the eviction alone, and uncordons only while a deletion hook still keeps Cluster API from its own drain.
 func restoreNode(ctx context.Context, live client.Client, machine *clusterv1.Machine, node string, record nodeops.Record) error {
 	deleting := !machine.DeletionTimestamp.IsZero()
 
@@ -153,8 +154,8 @@ func heldBeforeDrain(machine *clusterv1.Machine) bool {
 	return machine.Status.NodeRef.IsDefined() && annotations.HasWithPrefix(clusterv1.PreDrainDeleteHookAnnotationPrefix, machine.Annotations)
 }
 
-// uncordonLeftover uncordons a Node that Ichor left cordoned without an operation: its record was removed by hand, or a
-// second manager was late.
+// uncordonLeftover uncordons a Node that Ichor has cordoned although no operation runs on it. That happens if a user
+// has removed the operation's record, or if a second manager cordoned the Node after the operation had ended.
 func uncordonLeftover(ctx context.Context, s *scope.Scope, stored storedOperation) error {
 	if !stored.machine.DeletionTimestamp.IsZero() || stored.state.History.DeferredCleanup != nil {
 		return nil

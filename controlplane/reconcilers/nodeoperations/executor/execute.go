@@ -43,6 +43,7 @@ func (a *actor) execute(ctx context.Context, decision steps.Decision) error {
 		return nil
 	case steps.Confirm:
 		err := a.act(ctx, decision)
+		// For light work, confirm has marked the config as persistent in the poll, so the next decision can follow now.
 		if node := &a.seen.poll.Node; err != nil || !bytes.Equal(node.Persistent, node.Active) {
 			return err
 		}
@@ -123,7 +124,8 @@ func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 	result.RevertedObjects = a.reverted
 	a.seen.facts.Now = a.scope.Clock.Now()
 
-	// A call that must not be repeated has stored its record first. If the call was not made, that record is withdrawn.
+	// A call that must not be repeated stores the next state before it is made. If its safety check expired, it was not
+	// made, so facts.State keeps the earlier state, and saving steps.After's result withdraws the stored one.
 	if result.Expired {
 		ctrl.LoggerFrom(ctx).Info("The safety check expired before its call; checking again", "step", a.seen.facts.State.Record.Step)
 	} else {
@@ -266,8 +268,9 @@ func unpersistedConfig(node *nodeops.Node) []byte {
 	return node.Active
 }
 
-// confirm persists the config that is in try mode. No watch event follows. So it updates the last poll if the change
-// interrupts nothing, which lets this reconcile continue, and otherwise requeues the Machine.
+// confirm persists the config that is in try mode. That changes no Kubernetes object, so nothing would trigger the next
+// reconcile. For light work, confirm therefore updates the last poll, which lets this reconcile continue. For other
+// work, it requeues the Machine.
 func (a *actor) confirm(ctx context.Context) error {
 	polled := a.seen.poll
 	if err := a.scope.Talos.Confirm(ctx, a.store.machine.Name, polled.Node.Active); err != nil {

@@ -142,7 +142,8 @@ func readOperation(ctx context.Context, reader client.Reader, cluster *clusterv1
 	return storedOperation{machine: machine, state: state, lease: lease, granted: granted}, err
 }
 
-// mayBeCached reports whether it is safe to act on a stale copy. For most running operations it is not, because that
+// mayBeCached reports whether it is safe to act on a Machine and a lease from the cache, which may be stale. It is for
+// an idle Machine, and for granted light work outside the canary's steps. For other running operations, a stale copy
 // could drain a node, cancel the operation or repeat a run of the canary.
 func (o storedOperation) mayBeCached() bool {
 	record := &o.state.Record

@@ -89,7 +89,7 @@ func (o observer) observeAndDecide(ctx context.Context) (observation, steps.Deci
 		return seen, decision, nil
 	}
 
-	// A list of all Nodes is large, so only the last check gets it.
+	// Read Longhorn live. A live read of the workers lists all Nodes, which is costly, so only a reboot gets it.
 	seen.safety.Live = sets.New(safety.FactLonghorn)
 	if _, reboots := decision.Action.(steps.Reboot); reboots {
 		seen.safety.Live.Insert(safety.FactWorkers)
@@ -224,8 +224,9 @@ func (o observer) withDrain(ctx context.Context, seen observation, reads steps.R
 	return seen
 }
 
-// mayBeInstalling reports whether the installer may still run. It assumes so after an error. It also does at the start
-// of the step and during its own call, when the query could take the lock that the install is about to need.
+// mayBeInstalling reports whether the installer may still run, and assumes so after an error. Querying Talos briefly
+// takes the lock that an install needs. So it returns true without a query at the start of the step, and while this
+// manager's own install call is running.
 func (o observer) mayBeInstalling(ctx context.Context, now time.Time) bool {
 	if o.hasTask || now.Sub(o.stored.state.Record.Since) <= o.scope.OperationTiming.Grace {
 		return true
@@ -258,7 +259,7 @@ func (o observer) withDisruption(ctx context.Context, seen observation, reads st
 			facts.DeletionWaits = true
 		}
 
-		if leased && (deleted || !interruptsNothing(o.scope.Memory, m, entry.Operation)) {
+		if leased && (deleted || !staysUp(o.scope.Memory, m, entry.Operation)) {
 			disrupted = append(disrupted, entry.Node)
 		}
 	}
@@ -313,9 +314,9 @@ func (o observer) relevantMachines(ctx context.Context, reads steps.Reads) ([]cl
 	return machines, nil
 }
 
-// interruptsNothing reports whether a Machine's operation with this ID has ended, or runs without a reboot. If in
-// doubt, it is false.
-func interruptsNothing(memory *scope.Memory, machine *clusterv1.Machine, id string) bool {
+// staysUp reports whether a Machine's lease entry (by its operation ID) will not take the node down: that operation has
+// ended, or runs without a reboot. If in doubt, it returns false.
+func staysUp(memory *scope.Memory, machine *clusterv1.Machine, id string) bool {
 	state, err := memory.StateOf(machine)
 	ended := state.History.Last == id
 	runsWithoutReboot := state.Record.ID == id && !state.Record.Work.Reboots()

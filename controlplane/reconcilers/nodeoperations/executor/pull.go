@@ -195,8 +195,9 @@ func neededImages(ctx context.Context, s *scope.Scope, facts steps.Operation) (n
 	return withComponents(needs, work.Images), err
 }
 
-// bootNeeds returns what the node needs on a release. For an unknown release, it reads the images from nodes that run
-// it, and omits those that none shows. If one of those is missing, the node stays unready and is rolled back.
+// bootNeeds returns the images and services that the node needs to boot a Talos release. If Ichor does not know some
+// default images of that release, it reads them from nodes that already run it, and omits those that no node shows. If
+// the registry lacks an omitted image, the node stays unready and is rolled back.
 func bootNeeds(ctx context.Context, s *scope.Scope, config []byte, release string) (machineconfig.BootNeeds, error) {
 	const maxAsked = 3
 
@@ -306,13 +307,14 @@ func requireServedAPIs(ctx context.Context, s *scope.Scope, currentVersion strin
 	return errors.New(problem)
 }
 
-// dropFallback keeps Talos from going back to the previous image. Where Talos denies that, it installs the running
-// image again, which overwrites the previous one, so that both boot entries read etcd's data. A repeated install does
-// no harm here, so nothing is stored before the call.
+// dropFallback keeps Talos from going back by itself to the previous image, whose etcd may not read the data. If Talos
+// rejects that call, it installs the running image again, which overwrites the previous one. A repeated install does no
+// harm here, so nothing is stored before the call.
 func dropFallback(ctx context.Context, nodes *talos.Nodes, machine string, work *nodeops.Work, bootID string) error {
 	err := nodes.DropFallback(ctx, machine)
 
-	// Only the legacy call, which also drains and reboots, keeps the kernel arguments of the config.
+	// A legacy upgrade cannot be repeated: only the legacy call keeps the config's kernel arguments, and it also
+	// reboots.
 	if !errors.Is(err, talos.ErrRefused) || work.Impact == nodeops.ImpactLegacyUpgrade {
 		return err
 	}

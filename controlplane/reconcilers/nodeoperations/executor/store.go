@@ -82,8 +82,8 @@ func (s *stateStore) write(ctx context.Context, seen observation, next nodeops.S
 	return nil
 }
 
-// once returns the guard for a call that must not be repeated: the call is made only after the next state has been
-// stored, and before its verdict expires.
+// once returns the guard for a Talos call that must not be repeated. The call is made only after the next state has
+// been stored on the Machine, and only while the safety check that allowed it is still recent.
 func (s *stateStore) once(seen observation, next nodeops.State) talos.Once {
 	return talos.Once{BootID: seen.facts.Node.BootID, Checked: seen.checked(), Claim: func(ctx context.Context) error {
 		return s.claim(ctx, seen, next.At(next.Record.Step, s.scope.Clock.Now()))
@@ -91,8 +91,8 @@ func (s *stateStore) once(seen observation, next nodeops.State) talos.Once {
 }
 
 // claim stores the state that precedes a call to the node. It fails if the Cluster is paused, because clusterctl move
-// then copies the Machines. It reads the pause live, except for work that interrupts nothing on an unchanged worker:
-// the scheduler has just checked.
+// then copies the Machines. It reads the pause live, except for light work on a worker, for which the scheduler has
+// just checked it. If the write then conflicts, something has changed, so the live read follows after all.
 func (s *stateStore) claim(ctx context.Context, seen observation, next nodeops.State) error {
 	lightOnWorker := next.Record.Work.Light() && !util.IsControlPlaneMachine(s.machine)
 
@@ -196,8 +196,9 @@ func annotateVolumes(annotations map[string]string, polled poll, before, next no
 	return err
 }
 
-// annotateNextVersion records on a control-plane Machine which Kubernetes version of an upgrade path it is getting,
-// until it has it. Nothing else on the Machine shows that version before its last component is upgraded.
+// annotateNextVersion records on a control-plane Machine which Kubernetes version of an upgrade path the node is
+// getting, and removes the annotation once the node runs that version. Until the last component is upgraded, nothing
+// else on the Machine shows that the upgrade has begun.
 func annotateNextVersion(s *scope.Scope, machine *clusterv1.Machine, polled poll, next nodeops.State) {
 	onPath := s.TCP.Spec.NodeOperations.UpgradePath.Enabled() && util.IsControlPlaneMachine(machine)
 	_, recorded := machine.Annotations[controlplanev1.KubernetesHopAnnotation]

@@ -43,7 +43,8 @@ func gatesOpenAt(tcp *controlplanev1.TalosControlPlane) time.Time {
 	return recorded
 }
 
-// readGates evaluates the gates. It stores when they were open, to trace a later closing to a config change.
+// readGates evaluates the gates. If they are open for the first time, or for the first time since a config change, it
+// stores the time. Should they close later, that tells which changes may have closed them.
 func (s *pass) readGates(ctx context.Context, v *clusterView) error {
 	v.Checks.Gates = checkGates(ctx, s.Scope, v.Spec.Gates)
 
@@ -78,7 +79,8 @@ func holdDeletions(ctx context.Context, s *scope.Scope, v *clusterView) error {
 	return releaseDeletion(ctx, s, v, gates, waiting)
 }
 
-// DeletionBlocker returns what a deleted Machine waits for. Cluster API only names the hook, so storage comes first.
+// DeletionBlocker returns what a deleted Machine waits for. It prefers the storage condition, which explains the wait,
+// to Cluster API's Deleting condition, which only names the deletion hook.
 func DeletionBlocker(m *clusterv1.Machine) nodeops.Blocker {
 	if m.DeletionTimestamp.IsZero() {
 		return nodeops.Blocker{}

@@ -247,7 +247,8 @@ func (s *pass) machineOf(v *clusterView, object *clusterv1.Machine, last scope.R
 	return m
 }
 
-// controlPlaneChanging reports whether the spec is unreconciled, or its Machines are being added, removed or replaced.
+// controlPlaneChanging reports whether control-plane Machines are being added, removed or replaced, or may be about to,
+// because the TalosControlPlane's latest spec is not reconciled yet.
 func controlPlaneChanging(tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) bool {
 	replaces := controlplane.StrategyOf(&tcp.Spec) == controlplanev1.RollingUpdateRollout
 	count := int32(0)

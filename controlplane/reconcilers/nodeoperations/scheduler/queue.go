@@ -50,7 +50,8 @@ func (s *pass) keepPass(v *clusterView) {
 	}
 }
 
-// continuePass gives free slots to waiting work. It returns when to call it again, or zero if a full pass is due.
+// continuePass avoids a full pass while light work only waits for slots (see keptPass): it gives free slots to waiting
+// Machines. It returns when to call it again, or zero if a full pass is due.
 func (s *pass) continuePass(ctx context.Context) time.Duration {
 	kept := s.own.pass
 	if kept == nil {

@@ -170,7 +170,8 @@ func (s watcher) storeFailure(ctx context.Context, v *clusterView) error {
 // sampledWorkers is how many workers are queried, to tell an outage of the control plane from one of the network.
 const sampledWorkers = 2
 
-// nothingResponds is true if neither the endpoint nor a node responds, and for a PollInterval, to renew all polls.
+// nothingResponds reports whether neither the endpoint nor any node responds, which points to the manager's own
+// network. It stays true for a PollInterval afterwards, until the polls that failed in the outage have been repeated.
 func (s watcher) nothingResponds(ctx context.Context, v *clusterView, endpointFails bool) bool {
 	if endpointFails && !s.anyNodeResponds(ctx, v) {
 		s.own.lastNoResponse = s.Clock.Now()

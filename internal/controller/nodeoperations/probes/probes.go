@@ -120,7 +120,8 @@ type Prober struct {
 // New returns a Prober for a Machine's running operation.
 func New(s *scope.Scope, subject Subject) *Prober { return &Prober{Subject: subject, scope: s} }
 
-// Run returns a check for each probe of the work, in the steps just before and after the change.
+// Run runs the work's probes, and returns a check for each. Just before the change, they record a Baseline of what
+// works, with which the steps after the change compare. In other steps, it returns nil.
 func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 	record := &p.Record
 	before := record.Step == nodeops.StepApply || record.Step == nodeops.StepPrepare
@@ -150,7 +151,8 @@ func (p *Prober) Run(ctx context.Context, baselines *Baselines) health.Checks {
 
 	running.Wait()
 
-	// Talos' controllers need a moment to act on a new config, so a probe that passes before then is not remembered as passed.
+	// A probe of a rate-limited service is not repeated once it has passed with this config. Talos' controllers need a
+	// moment to act on a new config, so a pass before then is not remembered.
 	inEffect := before || p.Now.Sub(record.Since) > probeTimeout
 
 	for i, name := range record.Work.Probes {

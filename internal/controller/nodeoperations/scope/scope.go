@@ -233,7 +233,8 @@ func (s *Scope) NodeName(machine *clusterv1.Machine) string {
 	return s.Memory.UnjoinedNode(machine.Name).Name
 }
 
-// NeverServed reports whether no API server can ever have responded. It reads annotations too, as a move drops status.
+// NeverServed reports whether it is certain that no API server of the cluster has ever served. It checks annotations as
+// well as status, because clusterctl move drops the status.
 func (s *Scope) NeverServed(machines []clusterv1.Machine) bool {
 	mayBeBootstrapped := controlplane.BootstrapMarkOf(s.TCP.Annotations).MayBeDone()
 	initialized := ptr.Deref(s.TCP.Status.Initialization.ControlPlaneInitialized, false)

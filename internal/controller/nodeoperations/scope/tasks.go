@@ -37,7 +37,8 @@ func (t *Tasks) Start(ctx context.Context) error {
 	return nil
 }
 
-// Run starts a task that outlives ctx, and calls done after it, unless the Machine has one or the manager has stopped.
+// Run starts a Machine's task in the background, where it outlives ctx, and then calls done with its result. It does
+// nothing if the Machine already has a task, or if the manager has stopped.
 func (t *Tasks) Run(ctx context.Context, machine client.ObjectKey, task func(context.Context) error, done func(error)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -160,8 +160,8 @@ func (s *Taker) take(ctx context.Context, upgrade string) error {
 	return s.AnnotateTCP(ctx, controlplanev1.EtcdSnapshotAnnotation, string(encoded))
 }
 
-// reportedTalos returns the oldest version in the Machines' statuses, or "". The TalosControlPlane has none right after
-// the manager starts, which is when up takes its snapshot.
+// reportedTalos returns the oldest Talos version in the Machines' statuses, or "". It replaces the version in the
+// TalosControlPlane's status, which is empty just after the manager starts, when the up command takes its snapshot.
 func (s *Taker) reportedTalos(ctx context.Context) string {
 	machines, _ := s.Machines(ctx) // A snapshot without the version is better than none.
 

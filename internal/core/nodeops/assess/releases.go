@@ -90,7 +90,8 @@ func (a *assessor) lacksImagesOf(release version.Talos) bool {
 	return len(needs.Unknown) > 0
 }
 
-// reassurances are for a preview only, because the plan would show them as warnings.
+// reassurances returns remarks that a known defect does not affect the node's upgrade, although others warn of it. Only
+// a preview shows them, because the plan would list them as warnings.
 func (a *assessor) reassurances(target nodeops.System) []string {
 	settings, _ := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels) // the upgrade reports invalid settings
 

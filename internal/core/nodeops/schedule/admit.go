@@ -306,8 +306,8 @@ func (s *scheduler) count(m queued) {
 }
 
 // hold records that a Machine has a lease entry, or has just been granted one, in the tables and counts that the
-// preconditions of other Machines check. A worker takes one of the MaxLightOperations slots if its work interrupts
-// nothing, and otherwise counts against maxUnavailableWorkers, as a pool's first node always does.
+// preconditions of other Machines check. A worker with light work takes one of the MaxLightOperations slots, unless it
+// is its pool's canary node. Urgent work without a reboot does too. Others count against maxUnavailableWorkers.
 func (s *scheduler) hold(m queued) {
 	work := m.Work()
 

@@ -219,8 +219,9 @@ func handleOtherConfig(o *Operation) Decision {
 const maxUnconfirmed = 3
 
 // undoUnconfirmed undoes a change that was not confirmed in time. If the node showed a problem, the change is
-// investigated or blamed. If not, the manager was probably away, so the change is retried up to maxUnconfirmed times.
-// On a control-plane node it fails at once, because it may be what stopped a manager that runs in the cluster.
+// investigated or blamed. If not, the manager was probably away, so the change gets up to maxUnconfirmed attempts. It
+// fails at once if it may be what stopped the manager: it is on a control-plane node, and the manager needs the
+// cluster.
 func undoUnconfirmed(o *Operation, _ string) nodeops.State {
 	if cause := likeliestHarm(o); cause.Problem != "" {
 		return investigateOrBlame(o, o.State, cause).At(nodeops.StepUndo, o.Now)
