@@ -39,7 +39,7 @@ func (a crossObjectChecks) workerTaints(ctx context.Context, patch *bootstrapv1.
 			continue
 		}
 
-		// Talos 1.14 brought both the newer etcd and worker taints.
+		// Workers can set taints from Talos 1.14 on. That release also brought etcd 3.7, so one check detects both.
 		config, _ := machineconfig.SelectClusterConfig(cluster, configs.Items)
 		if config == nil || fieldSelectingEtcd37(config) != "" {
 			continue

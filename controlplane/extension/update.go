@@ -37,7 +37,7 @@ func (e *Extension) UpdateMachine(ctx context.Context, request *hooksv1.UpdateMa
 	respond(response, err)
 }
 
-// waitFor returns what an update waits for, or "" if it has ended.
+// waitFor returns what a Machine's in-place update still waits for, or "" if Cluster API may consider it done.
 func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineRequestObjects) (string, error) {
 	machine := &clusterv1.Machine{}
 	config := &bootstrapv1.TalosConfig{}
@@ -74,7 +74,8 @@ func (e *Extension) waitFor(ctx context.Context, desired *hooksv1.UpdateMachineR
 	case onlyReported:
 		return "Waiting, because node operations only report the changes of this Machine; " + plan + " names the setting", nil
 	case cacheCurrent && awaitsWindow:
-		// Cluster API counts an updating Machine as unavailable. The node still gets the change, because the specs already have it.
+		// End the update now, or Cluster API would count the Machine as unavailable until the maintenance window. The
+		// node still gets the change, because the specs already have it.
 		return "", nil
 	default:
 		return "Waiting for the node to run the new config; see " + plan, nil

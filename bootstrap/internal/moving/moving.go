@@ -61,16 +61,17 @@ type attempt struct {
 	at      time.Time
 }
 
-// Label labels the existing objects among keys, unless paused names a Cluster, which may be in the middle of a move. It
-// reads and changes nothing else in them. It returns the Movable condition, or nil if none of the objects exists. On
-// error the caller must retry, and the condition is nil unless the failure is persistent.
+// Label adds the clusterctl move label to the existing objects among keys, and reads and changes nothing else in them.
+// It writes nothing if paused lists any Cluster, because a paused Cluster may be in the middle of a move. It returns
+// the Movable condition, or nil if none of the objects exists. On error the caller must retry, and the condition is nil
+// unless the failure is persistent.
 func (l *Labeller) Label(ctx context.Context, namespace string, paused []string, keys ...machineconfig.ObjectKey) (*metav1.Condition, error) {
 	var (
-		faults      prose.Findings
-		reason      string
-		exist       bool
-		failed      []error
-		unexplained bool
+		unlabeled     prose.Findings
+		reason        string
+		exist         bool
+		failed        []error
+		failedBriefly bool
 	)
 
 	for _, key := range keys {
@@ -85,36 +86,37 @@ func (l *Labeller) Label(ctx context.Context, namespace string, paused []string,
 
 		exist = true
 
-		fault, err := l.label(ctx, key, object, len(paused) > 0)
+		missing, err := l.label(ctx, key, object, len(paused) > 0)
 		if err != nil {
 			failed = append(failed, err)
-			unexplained = unexplained || fault == (missingLabel{})
+			failedBriefly = failedBriefly || missing == (missingLabel{})
 		}
 
-		if fault != (missingLabel{}) {
-			faults.Add(key.Kind+" "+key.Name, fault.message)
-			reason = max(reason, fault.reason)
+		if missing != (missingLabel{}) {
+			unlabeled.Add(key.Kind+" "+key.Name, missing.message)
+			reason = max(reason, missing.reason)
 		}
 	}
 
 	err := errors.Join(failed...)
 
 	switch {
-	case !exist || unexplained:
+	case !exist || failedBriefly:
 		return nil, err
-	case faults.Empty():
+	case unlabeled.Empty():
 		return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionTrue, bootstrapv1.MovableReason, "")), nil
 	}
 
-	return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionFalse, reason, faults.String())), err
+	return new(reporting.Condition(bootstrapv1.MovableCondition, metav1.ConditionFalse, reason, unlabeled.String())), err
 }
 
 type missingLabel struct{ reason, message string }
 
 const label = clusterctlv1.ClusterctlMoveLabel
 
-// label labels one object. It ignores a stale cache after the patch. A failed patch returns an error, and also a
-// missingLabel once the failure persists.
+// label labels one object, or returns why the label is missing. An object that still has the resourceVersion from
+// before a successful patch comes from a stale cache, and counts as labeled. A failed patch returns an error, and also
+// a missingLabel once the failure persists.
 func (l *Labeller) label(ctx context.Context, key machineconfig.ObjectKey, object *metav1.PartialObjectMetadata, paused bool) (missingLabel, error) {
 	if _, labelled := object.Labels[label]; labelled {
 		return missingLabel{}, nil

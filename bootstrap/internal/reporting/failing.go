@@ -85,7 +85,7 @@ func (f *Failing) Message(object types.UID, err error) string {
 		reported = PersistentFailure
 	}
 
-	// Keep the message stable when errors vary.
+	// Errors may vary between retries, so replace a reported message at most once per ReportDelay, and never clear it.
 	if reported != known.reported && (known.reported == "" || (reported != "" && now.Sub(known.reportedAt) >= ReportDelay)) {
 		known.reported = reported
 		known.reportedAt = now

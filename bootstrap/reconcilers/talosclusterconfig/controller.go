@@ -120,8 +120,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 
 	// A labeling failure must not block the status update.
 	result, err := r.writer.Write(ctx, before, config)
-	again := slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })
-	if result.IsZero() && (!registered || !found.notices.Empty() || again) {
+	bundleNeedsRecheck := slices.ContainsFunc(found.bundles, func(finding bundleFinding) bool { return finding.again })
+	if result.IsZero() && (!registered || !found.notices.Empty() || bundleNeedsRecheck) {
 		result.RequeueAfter = recheckInterval
 	}
 

@@ -95,6 +95,7 @@ func (r *Reconciler) evaluate(ctx context.Context, seen observation) (evaluation
 	return found, nil
 }
 
+// evaluateObject validates the TalosClusterConfig and its registry credentials. It caches the result.
 func (r *Reconciler) evaluateObject(ctx context.Context, seen observation) (objectEvaluation, error) {
 	if last, ok := r.objects.Get(seen.config.UID); ok && last.state.equal(seen.object) {
 		return last.found, nil
@@ -121,6 +122,7 @@ func (r *Reconciler) evaluateObject(ctx context.Context, seen observation) (obje
 	return found, nil
 }
 
+// evaluateCluster returns the problems of one Cluster's secrets bundle. It caches them while state is unchanged.
 func (r *Reconciler) evaluateCluster(ctx context.Context, config *bootstrapv1.TalosClusterConfig, cluster *clusterv1.Cluster, state clusterState,
 	read secretReader,
 ) ([]bundleFinding, error) {
@@ -130,7 +132,7 @@ func (r *Reconciler) evaluateCluster(ctx context.Context, config *bootstrapv1.Ta
 		return last.found, nil
 	}
 
-	made, faults, err := r.Secrets.Check(ctx, cluster, config, func(ctx context.Context, name string) (*corev1.Secret, error) {
+	bundleExists, faults, err := r.Secrets.Check(ctx, cluster, config, func(ctx context.Context, name string) (*corev1.Secret, error) {
 		return read(ctx, name, state.versionOf(name))
 	})
 	if err != nil {
@@ -140,13 +142,13 @@ func (r *Reconciler) evaluateCluster(ctx context.Context, config *bootstrapv1.Ta
 	var found []bundleFinding
 
 	// These results depend on state outside the cache key: the machines, or another Cluster's bundle.
-	uncacheable := !made && config.Spec.SecretsRef != nil
+	uncacheable := !bundleExists && config.Spec.SecretsRef != nil
 	for _, fault := range faults {
 		found = append(found, bundleFinding{fault.Reason, cluster.Name, fault.Error(), fault.Again})
 		uncacheable = uncacheable || fault.Leftover || fault.Again
 	}
 
-	if !made && len(faults) == 0 {
+	if !bundleExists && len(faults) == 0 {
 		found = append(found, bundleFinding{
 			bootstrapv1.SecretsBundleNotCreatedReason, cluster.Name,
 			fmt.Sprintf("secret %s will be created with the cluster's first machine", secrets.BundleName(cluster.Name)),

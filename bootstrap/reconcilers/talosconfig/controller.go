@@ -112,10 +112,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 
 	ctx = ctrl.LoggerInto(ctx, ctrl.LoggerFrom(ctx).WithValues(seen.logValues()...))
 
-	next, done, fault := r.act(ctx, seen)
+	next, done, actErr := r.act(ctx, seen)
 
-	if r.isBrieflyStale(config, fault) {
-		ctrl.LoggerFrom(ctx).V(3).Info("Waiting for a cache", "because", fault.Error())
+	if r.isBrieflyStale(config, actErr) {
+		ctrl.LoggerFrom(ctx).V(3).Info("Waiting for a cache", "because", actErr.Error())
 
 		return ctrl.Result{RequeueAfter: cacheDelay}, nil
 	}
@@ -123,26 +123,26 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (_ ctrl.Re
 	_, rendering := next.(render)
 	_, refreshing := next.(refresh)
 
-	if fault != nil && (rendering || refreshing) {
+	if actErr != nil && (rendering || refreshing) {
 		metrics.RenderFailed(done.fault())
 	}
 
-	done = r.explain(seen, next, done, fault)
+	done = r.explain(seen, next, done, actErr)
 
 	if err := r.notice(ctx, seen, &done); err != nil {
-		return ctrl.Result{}, errors.Join(fault, err)
+		return ctrl.Result{}, errors.Join(actErr, err)
 	}
 
-	if err := r.report(ctx, before, config, done, fault); err != nil {
+	if err := r.report(ctx, before, config, done, actErr); err != nil {
 		// Drop a terminal error, which would prevent retrying the status write.
-		if errors.Is(fault, reconcile.TerminalError(nil)) {
-			fault = nil
+		if errors.Is(actErr, reconcile.TerminalError(nil)) {
+			actErr = nil
 		}
 
-		return ctrl.Result{}, errors.Join(fault, err)
+		return ctrl.Result{}, errors.Join(actErr, err)
 	}
 
-	if err := r.logOnce(ctx, config, fault); err != nil {
+	if err := r.logOnce(ctx, config, actErr); err != nil {
 		return ctrl.Result{}, err
 	}
 

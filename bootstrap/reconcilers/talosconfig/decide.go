@@ -165,7 +165,8 @@ func decideSecret(seen observation) action {
 			return claim{seen.secret}
 		}
 
-		// A Machine keeps its original bootstrap data. A pool may get a new instance at any time.
+		// A Machine keeps its original bootstrap data. A MachinePool's must stay current for instances that start
+		// later.
 		if seen.owner.machine.Kind == machineconfig.KindMachinePool && renderBlocker(seen) == (wait{}) {
 			return refresh{seen.secret}
 		}

@@ -35,7 +35,7 @@ import (
 // dataKey is the data Secret key required by Cluster API's bootstrap contract.
 const dataKey = "value"
 
-// execute runs the action and returns its outcome. Input errors are terminal, because a watch reports the fix.
+// execute runs the action and returns its outcome. Input errors are not retried: fixing an input triggers a watch.
 func (r *Reconciler) execute(ctx context.Context, seen observation, next action) (outcome, error) {
 	switch next := next.(type) {
 	case wait:

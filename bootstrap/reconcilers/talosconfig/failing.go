@@ -21,26 +21,26 @@ import (
 
 // explain adds a condition message for failures unrelated to inputs. Except for RBAC errors the message is fixed,
 // because varying error text would cause a write per retry. Conflicts are just retried.
-func (r *Reconciler) explain(seen observation, next action, done outcome, fault error) outcome {
+func (r *Reconciler) explain(seen observation, next action, done outcome, actErr error) outcome {
 	_, rendering := next.(render)
 
-	if unexplained := done == (outcome{}) || (rendering && done.dataSecret == (conditionState{})); fault == nil || !unexplained {
+	if unexplained := done == (outcome{}) || (rendering && done.dataSecret == (conditionState{})); actErr == nil || !unexplained {
 		r.failing.Clear(seen.config.UID)
 
 		return done
 	}
 
-	cause := r.failing.Message(seen.config.UID, fault)
+	cause := r.failing.Message(seen.config.UID, actErr)
 
 	switch {
 	case rendering:
-		return creationFailed(seen.config, done, fault, cause)
+		return creationFailed(seen.config, done, actErr, cause)
 	case cause == "":
 		return done
 	}
 
-	if follows, ok := next.(refresh); ok {
-		return outOfDate(follows.secret, cause)
+	if refreshing, ok := next.(refresh); ok {
+		return outOfDate(refreshing.secret, cause)
 	}
 
 	// The failure does not block a machine that already has its Secret.

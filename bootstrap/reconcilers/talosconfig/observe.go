@@ -99,7 +99,8 @@ func (r *Reconciler) secret(ctx context.Context, config *bootstrapv1.TalosConfig
 	return objects.FindSecret(ctx, r.APIReader, key)
 }
 
-// owner returns the owning Machine or MachinePool, or nil. An uncached one counts as none until its create event.
+// owner returns the owning Machine or MachinePool, or nil. An owner that is not cached yet counts as missing; its
+// create event triggers another reconcile.
 func (r *Reconciler) owner(ctx context.Context, config *bootstrapv1.TalosConfig) (*owner, error) {
 	machine, err := util.GetOwnerMachine(ctx, r.Client, config.ObjectMeta)
 	if client.IgnoreNotFound(err) != nil {

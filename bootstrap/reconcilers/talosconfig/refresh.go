@@ -58,9 +58,9 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	}
 
 	last, cached := r.refreshed.Get(seen.config.UID)
-	handled := cached && last.inputs == current
+	sameInputs := cached && last.inputs == current
 
-	if handled && last.secret == inputs.ContentVersion(secret) {
+	if sameInputs && last.secret == inputs.ContentVersion(secret) {
 		return last.outcome, nil
 	}
 
@@ -70,7 +70,7 @@ func (r *Reconciler) refresh(ctx context.Context, seen observation, secret *core
 	}
 
 	// Another manager rewrote the Secret for the same inputs. Keep it, or both would overwrite each other forever.
-	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && handled {
+	if !isRenderedFrom(secret, in.fingerprint) && isRendered(secret) && sameInputs {
 		ctrl.LoggerFrom(ctx).Info("Keeping the machine config that another manager rendered from the same inputs", "Secret", klog.KObj(secret))
 	} else if !isRenderedFrom(secret, in.fingerprint) {
 		config, err := r.renderConfig(ctx, observed, in)
@@ -112,14 +112,14 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 	}
 
 	// A missing value or a modified annotation counts as a change.
-	other := isEmpty(secret) || secret.Annotations[bootstrapv1.RenderedHashAnnotation] != config.Hash
+	configDiffers := isEmpty(secret) || secret.Annotations[bootstrapv1.RenderedHashAnnotation] != config.Hash
 
 	switch {
-	case other && ptr.Deref(secret.Immutable, false):
+	case configDiffers && ptr.Deref(secret.Immutable, false):
 		done, err := immutableSecret(seen, secret)
 
 		return nil, done, err
-	case other:
+	case configDiffers:
 		updated.Data[dataKey] = config.Bytes
 	case maps.Equal(secret.Annotations, updated.Annotations):
 		return secret, outcome{}, nil
@@ -142,7 +142,7 @@ func (r *Reconciler) update(ctx context.Context, seen observation, secret *corev
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.config, secretKind, updated.ResourceVersion)
 
-	if other {
+	if configDiffers {
 		r.recordUpdated(seen.config, updated, config)
 		ctrl.LoggerFrom(ctx).Info("Rendered the machine config again", "Secret", klog.KObj(updated), "contract", config.Contract.String(), "hash", config.Hash)
 	}

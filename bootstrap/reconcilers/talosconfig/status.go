@@ -48,7 +48,7 @@ func falseState(reason, message string) conditionState {
 // seeCondition is the message of a condition that is false because another is.
 func seeCondition(conditionType string) string { return "See the condition " + conditionType }
 
-// isConsequence reports whether a condition is false because another is.
+// isConsequence reports whether a condition is false only because another condition is false.
 func isConsequence(config *bootstrapv1.TalosConfig, condition *metav1.Condition) bool {
 	waits := condition.Reason == bootstrapv1.TalosConfigWaitingForInputsReason
 	if condition.Type != bootstrapv1.TalosConfigDataSecretAvailableCondition {
@@ -56,10 +56,10 @@ func isConsequence(config *bootstrapv1.TalosConfig, condition *metav1.Condition)
 	}
 
 	rendered := conditions.Get(config, bootstrapv1.TalosConfigConfigRenderedCondition)
-	unrendered := rendered != nil && rendered.Status == metav1.ConditionFalse && !isConsequence(config, rendered)
+	renderFailed := rendered != nil && rendered.Status == metav1.ConditionFalse && !isConsequence(config, rendered)
 
 	return condition.Reason == bootstrapv1.TalosConfigDataSecretNotAvailableReason &&
-		(unrendered || conditions.IsFalse(config, bootstrapv1.SecretsBundleAvailableCondition))
+		(renderFailed || conditions.IsFalse(config, bootstrapv1.SecretsBundleAvailableCondition))
 }
 
 type outcome struct {
@@ -174,7 +174,7 @@ func (r *Reconciler) report(ctx context.Context, before, config *bootstrapv1.Tal
 		status.Initialization.DataSecretCreated = new(true)
 	}
 
-	// Bootstrap data that Ichor has not rendered does not tell its contract.
+	// The contract of bootstrap data that Ichor has not rendered is unknown, so fall back to the one in the spec.
 	if done.dataSecretName != "" && done.described == nil {
 		status.ConfigContract = cmp.Or(status.ConfigContract, config.Spec.ConfigContract)
 	}
@@ -254,21 +254,21 @@ func summarize(config *bootstrapv1.TalosConfig) error {
 
 // rootCauses returns the conditions that are root causes of not being ready, or all if there are none.
 func rootCauses(config *bootstrapv1.TalosConfig) []string {
-	counting := summarized
+	relevant := summarized
 
 	// A lost bundle must not get running Machines replaced as unready. A MachinePool needs it for new instances.
 	if conditions.IsTrue(config, bootstrapv1.TalosConfigDataSecretAvailableCondition) && !ownedByPool(config) {
-		counting = []string{bootstrapv1.TalosConfigDataSecretAvailableCondition, bootstrapv1.TalosConfigConfigRenderedCondition}
+		relevant = []string{bootstrapv1.TalosConfigDataSecretAvailableCondition, bootstrapv1.TalosConfigConfigRenderedCondition}
 	}
 
-	faults := xslices.Filter(counting, func(conditionType string) bool {
+	causes := xslices.Filter(relevant, func(conditionType string) bool {
 		return conditions.IsFalse(config, conditionType) && !isConsequence(config, conditions.Get(config, conditionType))
 	})
-	if len(faults) > 0 {
-		return faults
+	if len(causes) > 0 {
+		return causes
 	}
 
-	return counting
+	return relevant
 }
 
 // faultMessage joins the errors into a deterministic message of limited length.

@@ -30,7 +30,7 @@ func (r *Reconciler) forStorage(ctx context.Context, storage *bootstrapv1.TalosS
 	})
 }
 
-// forPatch handles a patch that selects machines, and one that TalosConfigs refer to.
+// forPatch returns the waiting TalosConfigs that list the patch in spec.patchRefs, or whose machine it may affect.
 func (r *Reconciler) forPatch(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) ([]client.ObjectKey, error) {
 	referring, err := r.configs(ctx, patch.Namespace, "", func(config *bootstrapv1.TalosConfig) bool {
 		return isWaiting(config) && slices.Contains(config.Spec.PatchRefs, bootstrapv1.PatchReference{Name: patch.Name})

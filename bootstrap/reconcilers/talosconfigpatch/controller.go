@@ -109,7 +109,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	found := surveyed.patches[patch.Name]
 	unread := ""
 
-	// Report partial results once the read failure is due to be reported.
+	// After a failed read, retry silently at first. Once the failure has a message, report it with the partial results.
 	if found.unread == nil {
 		r.failing.Clear(patch.UID)
 	} else if unread = r.failing.Message(patch.UID, found.unread); unread == "" {

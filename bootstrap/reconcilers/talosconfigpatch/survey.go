@@ -131,14 +131,14 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 	selected, _ := group.Applied() // The render reports selection errors.
 
 	var (
-		applied []*findings
-		wanted  bool
+		applied             []*findings
+		anyBelowRenderLimit bool
 	)
 
 	for _, patch := range selected {
 		if found, ok := made.patches[patch.Object().Name]; ok {
 			applied = append(applied, found)
-			wanted = wanted || found.groups < maxRendered
+			anyBelowRenderLimit = anyBelowRenderLimit || found.groups < maxRendered
 		}
 	}
 
@@ -151,7 +151,7 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 		return err
 	}
 
-	if !wanted {
+	if !anyBelowRenderLimit {
 		for _, found := range applied {
 			found.skipped++
 		}
@@ -164,7 +164,7 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 	switch {
 	case err == nil:
 	case ctx.Err() != nil:
-		// There is no time left for the others.
+		// There is no time left for the other groups.
 		return err
 	default:
 		made.recordReadFailure(applied, err)
@@ -239,15 +239,16 @@ func configFailure(owner metav1.Object) string {
 	return ""
 }
 
-// runningGenerations returns a node's patch generations: from its annotation, or else, once joined, its bootstrap data.
+// runningGenerations returns the generation of each patch that a node runs. It reads the Machine's annotation, or, for
+// a joined Machine without that annotation, the inputs of the bootstrap data.
 func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map[string]int64, error) {
-	machine, ok := owner.(*clusterv1.Machine)
+	machine, isMachine := owner.(*clusterv1.Machine)
 
-	if text, noted := owner.GetAnnotations()[bootstrapv1.RunningInputsAnnotation]; noted {
+	if text, annotated := owner.GetAnnotations()[bootstrapv1.RunningInputsAnnotation]; annotated {
 		found := p.parseRunningInputs(text)
 
 		// As on a data Secret, an omitted input name means the name of the machine's TalosConfig.
-		if own, unnamed := found[""]; unnamed && ok {
+		if own, unnamed := found[""]; unnamed && isMachine {
 			found = maps.Clone(found)
 			found[machine.Spec.Bootstrap.ConfigRef.Name] = own
 		}
@@ -255,7 +256,7 @@ func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map
 		return found, nil
 	}
 
-	if !ok || !machine.Status.NodeRef.IsDefined() {
+	if !isMachine || !machine.Status.NodeRef.IsDefined() {
 		return nil, nil
 	}
 

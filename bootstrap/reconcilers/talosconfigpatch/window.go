@@ -33,31 +33,31 @@ type window struct {
 	last   *survey
 }
 
-// survey returns a survey that covers the patch, or the delay until one is allowed. Surveys run at most once per
-// Settle, or sooner for an edited patch.
+// survey returns an evaluation of all patches of the namespace that includes this version of the patch, or else the
+// delay until a new survey is allowed. Surveys run at most once per Settle, or sooner for an edited patch.
 func (r *Reconciler) survey(ctx context.Context, patch *bootstrapv1.TalosConfigPatch) (*survey, time.Duration, error) {
 	window := r.windows.GetOrAdd(patch.Namespace, &window{})
 
 	window.making.Lock()
 	defer window.making.Unlock()
 
-	// Do this before reading, so that later changes trigger another survey.
+	// Load the counter before reading any object, so that a change during the survey triggers another survey.
 	changes := window.changes.Load()
 
 	if last := window.last; last != nil {
 		age := r.Clock.Since(last.made)
-		pause := r.Settle
-		has := last.has(patch)
-		if has && last.changes == changes && age < last.lifetime(r.Settle) {
+		minInterval := r.Settle
+		coversPatch := last.has(patch)
+		if coversPatch && last.changes == changes && age < last.lifetime(r.Settle) {
 			return last, 0, nil
 		}
 
-		if !has {
-			pause /= editedPatchDivisor
+		if !coversPatch {
+			minInterval /= editedPatchDivisor
 		}
 
-		if age < pause {
-			return nil, pause - age, nil
+		if age < minInterval {
+			return nil, minInterval - age, nil
 		}
 	}
 

@@ -17,9 +17,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// hasData decides whether Machines without a TalosStorage need both hooks. A cluster that never had data to protect
-// gets only standby hooks, so its Machines stay replaceable without its API server. Other hooks record that data was
-// found, which keeps them during an outage.
+// hasData reports whether the cluster has data to protect, in which case Machines without a TalosStorage need both
+// deletion hooks. A cluster that never had such data gets only standby hooks, so its Machines stay replaceable without
+// its API server. Full hooks on any Machine show that data was found earlier, so an outage does not remove the hooks.
 func (r *Reconciler) hasData(ctx context.Context, seen *observation, tcp *controlplanev1.TalosControlPlane, machines []clusterv1.Machine) (bool, error) {
 	if slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return hasFullHooks(&m) }) {
 		return true, nil

@@ -214,6 +214,7 @@ func (p *pass) release(ctx context.Context, machine *clusterv1.Machine, hooks ..
 	return objects.UnlessExpired(ctx, p.clock, p.checked, func(ctx context.Context) error { return setHooks(ctx, p.client, machine, false, hooks...) })
 }
 
+// updateLonghorn applies a decision to the Longhorn node: it evicts, restores, or disables replica scheduling.
 func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, decision storage.DeletionDecision) error {
 	switch action := decision.Action; {
 	case !p.state.Installed() || request.Node == "" || action == storage.ActionWait:
@@ -234,7 +235,8 @@ func (p *pass) updateLonghorn(ctx context.Context, request storage.Request, deci
 	}
 
 	// Longhorn can reject every update of a node that is down (longhorn#13494). No replica is scheduled to such a node
-	// anyway. Any other error suggests that the managers, on whose status the verdict relied, do not respond.
+	// anyway. Any other error suggests that Longhorn's managers are down, so the status behind the decision may be
+	// stale.
 	rejected := apierrors.IsForbidden(err) || apierrors.IsInvalid(err)
 	harmless := !p.state.Reachable(request.Node) && (rejected || !p.state.Managed())
 

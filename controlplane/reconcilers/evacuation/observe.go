@@ -146,13 +146,15 @@ func protectedByDefault(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosCon
 	return managed && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
 }
 
+// classify sorts a Machine by the storage hooks that it needs. It skips paused Machines, and deleted ones without
+// hooks.
 func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.TalosControlPlane, hasData bool) {
 	// A TalosStorage with an invalid selector may be meant for this Machine, so an error counts as governed.
 	governing, err := storage.Select(o.cluster, o.storages, machine.Labels)
 	governed := governing != nil || err != nil
 	byDefault := protectedByDefault(o.cluster, tcp, machine)
 
-	// Hooks outlast the TalosStorage that has caused them.
+	// A Machine keeps its hooks after its TalosStorage is deleted, unless storage safety is turned off.
 	keepsHooks := hasFullHooks(machine) && tcp.Spec.NodeOperations.StorageSafety != controlplanev1.StorageSafetyOff
 	needsHooks := governed || keepsHooks || (byDefault && hasData)
 	tearingDown := !o.cluster.DeletionTimestamp.IsZero() || (!tcp.DeletionTimestamp.IsZero() && util.IsControlPlaneMachine(machine))

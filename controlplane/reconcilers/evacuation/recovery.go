@@ -114,6 +114,7 @@ func (o *observation) joined() []types.UID {
 	return joined
 }
 
+// advanceRecovery makes the Longhorn changes that are due, and records in the memo whether more are pending.
 func (r *Reconciler) advanceRecovery(ctx context.Context, seen *observation, remote client.Client) error {
 	replaced, err := longhornapi.RestoreReplaced(ctx, remote)
 	seen.memo.recovering = seen.memo.recovering || replaced

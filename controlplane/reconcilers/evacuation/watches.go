@@ -74,8 +74,8 @@ func (r *Reconciler) evacuatingCluster(ctx context.Context, lease client.Object)
 	})
 }
 
-// machineChanged ignores the steps of node operations except Heal, because each reconcile reads all Machines. The lease
-// reports their start and end.
+// machineChanged ignores the steps of node operations except Heal, because each reconcile reads all Machines. The start
+// and end of an operation still trigger a reconcile, because they change the lease.
 func machineChanged(e event.UpdateEvent) bool {
 	before, _ := e.ObjectOld.(*clusterv1.Machine)
 	after, _ := e.ObjectNew.(*clusterv1.Machine)

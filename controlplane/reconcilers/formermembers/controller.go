@@ -71,7 +71,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		Complete(r)
 }
 
-// Reconcile probes the former members once. A failure does not slow the watch down.
+// Reconcile probes the former etcd members once. It only logs a failure, so that no backoff delays the next probe.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.Client.Get(ctx, request.NamespacedName, tcp); client.IgnoreNotFound(err) != nil {
@@ -79,9 +79,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	}
 
 	members, err := former.Read(tcp.Annotations)
-	reported := metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation)
+	secondClusterReported := metav1.HasAnnotation(tcp.ObjectMeta, controlplanev1.SecondClusterAnnotation)
 
-	if (len(members) == 0 && !reported) || !tcp.DeletionTimestamp.IsZero() || !watchfilter.Selects(r.WatchFilter, tcp) {
+	if (len(members) == 0 && !secondClusterReported) || !tcp.DeletionTimestamp.IsZero() || !watchfilter.Selects(r.WatchFilter, tcp) {
 		r.lastServed.Delete(request.NamespacedName)
 		r.Talos.Forget(request.NamespacedName)
 
@@ -92,7 +92,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		ctrl.LoggerFrom(ctx).Error(err, "Failed to check the former etcd members; retrying")
 	}
 
-	if reported || slices.ContainsFunc(members, func(m former.Member) bool { return m.Restore }) {
+	if secondClusterReported || slices.ContainsFunc(members, func(m former.Member) bool { return m.Restore }) {
 		return ctrl.Result{RequeueAfter: fastInterval}, nil
 	}
 

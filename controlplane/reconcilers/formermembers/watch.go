@@ -117,6 +117,7 @@ func (w *watch) visitAll(ctx context.Context, members former.Members) []visit {
 	return visits
 }
 
+// visit probes one former etcd member, decides what to do about it, and stops its node if that is the decision.
 func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
 	seen := former.Sighting{Now: w.clock.Now(), Machines: w.machines, Restoring: w.restoring()}
 
@@ -131,7 +132,7 @@ func (w *watch) visit(ctx context.Context, m former.Member) (result visit) {
 		seen.Retained = err != nil || host.Status.Phase == infrastructurev1.HostRetained
 	}
 
-	// A stale cache must not hide the Machine that a node now belongs to.
+	// Before acting, read the Machines live: a stale cache could hide a new Machine that the node now belongs to.
 	if m.Next(seen) != former.Watch {
 		if seen.Machines, result.err = machines(ctx, w.live, w.cluster); result.err != nil {
 			return result
@@ -161,37 +162,37 @@ func (w *watch) hostOf(ctx context.Context, m former.Member) (*infrastructurev1.
 	return host, client.IgnoreNotFound(w.live.Get(ctx, client.ObjectKey{Namespace: w.cluster.Namespace, Name: m.Host}, host))
 }
 
-// stop shuts the node down unless it may be erased now.
-func (w *watch) stop(ctx context.Context, m former.Member, serves bool) error {
+// stop erases a former member's node if that is allowed and safe now, and otherwise only shuts it down.
+func (w *watch) stop(ctx context.Context, m former.Member, servesOldData bool) error {
 	var (
 		disks []string
 		age   time.Duration
 	)
 
-	kept := "it keeps its data. To erase it, " + prose.ForCluster(m.Remedy(w.cluster.Name), w.cluster.Namespace, w.cluster.Name)
+	whyKept := "it keeps its data. To erase it, " + prose.ForCluster(m.Remedy(w.cluster.Name), w.cluster.Namespace, w.cluster.Name)
 
 	switch {
 	case !m.MayErase(w.tcp.Annotations), m.Container:
-	case serves, w.restoring():
-		kept = "it is not erased while the cluster's own data cannot be checked. Switch it on again later, without any other former member"
+	case servesOldData, w.restoring():
+		whyKept = "it is not erased while the cluster's own data cannot be checked. Switch it on again later, without any other former member"
 	default:
-		disks, kept, age = w.checkErasure(ctx, m)
+		disks, whyKept, age = w.checkErasure(ctx, m)
 	}
 
-	err := w.nodes.StopFormerMember(ctx, m.Machine, kept == "", disks, w.clock.Now().Add(-age))
+	err := w.nodes.StopFormerMember(ctx, m.Machine, whyKept == "", disks, w.clock.Now().Add(-age))
 
-	// The recorder merges events that differ only in their text.
+	// Name the Machine as the related object, because the recorder merges events that differ only in their text.
 	related := &corev1.ObjectReference{APIVersion: clusterv1.GroupVersion.String(), Kind: "Machine", Namespace: w.cluster.Namespace, Name: m.Machine}
 
 	switch {
 	case errors.Is(err, talos.ErrTooSoon):
 		return nil
-	case err == nil && kept == "":
+	case err == nil && whyKept == "":
 		w.recorder.Eventf(w.tcp, related, corev1.EventTypeNormal, "FormerMemberErased", "Reset", "Erasing %s, a former etcd member", m)
 	case err == nil:
 		w.recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
-			prose.Shorten(fmt.Sprintf("Shut down %s, a former etcd member; %s", m, kept)))
-	case kept == "" && talos.Rejected(err): // for example, a disk of wipeDisks is missing
+			prose.Shorten(fmt.Sprintf("Shut down %s, a former etcd member; %s", m, whyKept)))
+	case whyKept == "" && talos.Rejected(err): // for example, a disk of wipeDisks is missing
 		w.recorder.Eventf(w.tcp, related, corev1.EventTypeWarning, "FormerMemberStopped", "Shutdown", "%s",
 			prose.Shorten(fmt.Sprintf("Shutting down %s, because its reset has failed: %s", m, talos.Message(err))))
 
@@ -216,7 +217,8 @@ func (w *watch) checkErasure(ctx context.Context, m former.Member) (disks []stri
 	return host.Spec.Release.WipeDisks, "", age
 }
 
-// checkAPIServers needs no Talos API. The restore deleted the member's Node, so an older one is the old cluster's.
+// checkAPIServers returns a message if an API server from before the restore still runs, or "". It needs no Talos API.
+// The restore deleted the member's Node, so a Node of that name from before then shows that the old data is served.
 func (w *watch) checkAPIServers(ctx context.Context, m former.Member) string {
 	if m.NodeName != "" {
 		if created, _ := workload.NodeCreated(ctx, w.client, client.ObjectKeyFromObject(w.cluster), m.NodeName); !created.IsZero() && created.Before(m.Since) {

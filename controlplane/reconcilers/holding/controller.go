@@ -82,7 +82,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 	recordPause(request.NamespacedName, cluster)
 
-	// A claim ages only across checks that all find it in the record.
+	// Drop the pending claim, so that its waiting time restarts unless this check finds it in the holder record again.
 	pending, _ := r.claims.LoadAndDelete(request.NamespacedName)
 	since, _ := pending.(pendingClaim)
 
@@ -141,23 +141,24 @@ func (r *Reconciler) observe(ctx context.Context, key client.ObjectKey) (*cluste
 	return cluster, tcp, nil
 }
 
-// hold brings the record up to date, and pauses or resumes the Cluster in memory. Those changes are valid even with an error.
+// hold updates the holder record in the workload cluster, and pauses or resumes the Cluster in memory. The caller must
+// store the changes to the Cluster even after an error.
 func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pending pendingClaim) error {
-	c, held, err := workload.FetchHolding(ctx, r.Client, r.Clusters, cluster)
+	c, record, err := workload.FetchHolding(ctx, r.Client, r.Clusters, cluster)
 
 	switch {
 	case holder.Overrules(cluster), err != nil && holder.EndsLastKnownTerm(cluster):
 		resume(cluster)
 	case err != nil && holder.IsWaitingCopy(cluster):
 		r.pauseCopy(cluster)
-	case err != nil, held.AdmitsCluster(cluster), r.endsMove(held, cluster):
-	case holder.WasRefused(cluster) || !held.MaySucceed(holder.ManagerOf(cluster, "")):
-		pause(cluster, held.Refusal(cluster), held.Term())
+	case err != nil, record.AdmitsCluster(cluster), r.endsMove(record, cluster):
+	case holder.WasRefused(cluster) || !record.MaySucceed(holder.ManagerOf(cluster, "")):
+		pause(cluster, record.Refusal(cluster), record.Term())
 		delete(cluster.Annotations, controlplanev1.HolderAnnotation)
 
 		return nil
 	default:
-		if unopposed, err := r.awaitObjection(ctx, c, held, cluster, pending); !unopposed {
+		if unopposed, err := r.awaitObjection(ctx, c, record, cluster, pending); !unopposed {
 			return err
 		}
 	}
@@ -167,14 +168,14 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 	}
 
 	name := fmt.Sprintf("%s, as Cluster %s/%s with UID %s", r.Name, cluster.Namespace, cluster.Name, cluster.UID)
-	if err := held.Claim(ctx, c, cluster, name); err != nil {
+	if err := record.Claim(ctx, c, cluster, name); err != nil {
 		return err
 	}
 
 	resume(cluster)
 	r.arrivals.Delete(cluster.UID)
 	delete(cluster.Annotations, controlplanev1.RestoredAnnotation)
-	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, held.Mark())
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, record.Mark())
 
 	return nil
 }

@@ -71,8 +71,9 @@ func (r *Reconciler) endsMove(held *workload.Holding, cluster *clusterv1.Cluster
 	return arrivedPaused && !holder.WasRefused(cluster) && held.Yields(holder.ManagerOf(cluster, ""))
 }
 
-// whilePaused keeps the record of a holder that its user paused. A move deletes the kubeconfig before the Cluster, so
-// only the pause lets the source spare the target its wait. A holder whose control plane alone is paused still objects.
+// whilePaused handles a Cluster that Ichor did not pause. If this manager is the holder, it notes the pause in the
+// holder record, so that the target of a move need not wait. That cannot be done later, because a move deletes the
+// kubeconfig before the Cluster. A holder whose control plane alone is paused still objects to other managers' claims.
 func (r *Reconciler) whilePaused(ctx context.Context, cluster *clusterv1.Cluster) ctrl.Result {
 	if id, _ := holder.LastKnown(cluster); id != string(cluster.UID) {
 		r.arrivals.Store(cluster.UID, true)
@@ -82,11 +83,11 @@ func (r *Reconciler) whilePaused(ctx context.Context, cluster *clusterv1.Cluster
 
 	paused := ptr.Deref(cluster.Spec.Paused, false)
 
-	c, held, err := workload.FetchHolding(ctx, r.Client, r.Clusters, cluster)
-	if err == nil && held.ID == string(cluster.UID) && (held.Paused != paused || len(held.Claimants) > 0) {
-		held.Record = held.Objecting()
-		held.Paused = paused
-		err = held.Write(ctx, c)
+	c, record, err := workload.FetchHolding(ctx, r.Client, r.Clusters, cluster)
+	if err == nil && record.ID == string(cluster.UID) && (record.Paused != paused || len(record.Claimants) > 0) {
+		record.Record = record.Objecting()
+		record.Paused = paused
+		err = record.Write(ctx, c)
 	}
 
 	if err != nil {

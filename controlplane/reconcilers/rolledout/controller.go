@@ -111,7 +111,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	return retry.OnConflict(ctrl.Result{}, err)
 }
 
-// unfinished omits settings whose generation is rolled out, or each later rollout would write to all of them.
+// unfinished lists the TalosClusterConfigs, patches and TalosStorages whose current generation is not rolled out yet.
+// The others are left alone, or each later rollout would write to all of them.
 func (r *Reconciler) unfinished(ctx context.Context, namespace string) (settings []setting, _ error) {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	patches := &bootstrapv1.TalosConfigPatchList{}
@@ -221,23 +222,26 @@ func (r *Reconciler) observe(ctx context.Context, namespace string) (map[string]
 	return found, nil
 }
 
-// reasonOf returns RolloutPendingReason only for a state that ends by itself, because Argo CD's next sync wave waits.
+// reasonOf returns the RolledOut reason for a cluster. It is RolloutPendingReason while the control plane or Cluster
+// still reports the previous rollout as finished. That state must end by itself, because Argo CD's next sync wave waits
+// for it, so a paused cluster is never pending.
 func reasonOf(cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane, plan schedule.Summary, revision string) string {
 	reason := controlplanev1.RolloutInProgressReason
 	if plan.Settings == revision {
 		reason = controlplane.RolledOut(plan.Reason, "").Reason
 	}
 
-	unreported := conditions.IsTrue(tcp, controlplanev1.RolledOutCondition) || (reportsOn(cluster) && conditions.IsTrue(cluster, controlplanev1.RolledOutCondition))
+	stillShowsRolledOut := conditions.IsTrue(tcp, controlplanev1.RolledOutCondition) || (reportsOn(cluster) && conditions.IsTrue(cluster, controlplanev1.RolledOutCondition))
 
-	if reason != controlplanev1.RolledOutReason && unreported && !annotations.IsPaused(cluster, tcp) {
+	if reason != controlplanev1.RolledOutReason && stillShowsRolledOut && !annotations.IsPaused(cluster, tcp) {
 		return controlplanev1.RolloutPendingReason
 	}
 
 	return reason
 }
 
-// conditionOf is true without a Cluster, so that a GitOps tool goes on to create it. It omits changing details.
+// conditionOf returns a setting's RolledOut condition, without details that change during a rollout. It is true while
+// no Cluster uses the setting, so that a GitOps tool goes on to create the Cluster.
 func conditionOf(s setting, clusters map[string]progress) metav1.Condition {
 	_, isPatch := s.object.(*bootstrapv1.TalosConfigPatch)
 	names := map[string][]string{}

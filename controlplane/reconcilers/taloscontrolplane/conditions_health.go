@@ -39,7 +39,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		return falseCondition(condition, controlplanev1.EtcdClusterNotHealthyReason, capitalize(members.Problem))
 	}
 
-	var problems, silent []string
+	var problems, unreachable []string
 
 	// Report each alarm once, with its member.
 	reportedAlarms := map[etcd.MemberID]bool{}
@@ -56,7 +56,7 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 		case member.Healthy():
 		case seen.etcdMemberStatus(member.Host) == metav1.ConditionTrue: // unreachable within the grace period
 		case seen.etcdMemberStatus(member.Host) == metav1.ConditionUnknown && !alarmed(members, member.ID):
-			silent = append(silent, fmt.Sprintf("member %s %s", member, member.Problem))
+			unreachable = append(unreachable, fmt.Sprintf("member %s %s", member, member.Problem))
 		default:
 			problems = append(problems, fmt.Sprintf("member %s %s", member, member.Problem))
 			reportedAlarms[member.ID] = true
@@ -71,9 +71,9 @@ func etcdCondition(seen *observation, members etcd.Cluster) metav1.Condition {
 
 	switch {
 	case len(problems) > 0:
-		return falseCondition(condition, controlplanev1.EtcdClusterNotHealthyReason, capitalize(prose.Named(slices.Concat(problems, silent))))
-	case len(silent) > 0:
-		return unknownCondition(condition, controlplanev1.EtcdClusterHealthUnknownReason, capitalize(prose.Named(silent)))
+		return falseCondition(condition, controlplanev1.EtcdClusterNotHealthyReason, capitalize(prose.Named(slices.Concat(problems, unreachable))))
+	case len(unreachable) > 0:
+		return unknownCondition(condition, controlplanev1.EtcdClusterHealthUnknownReason, capitalize(prose.Named(unreachable)))
 	default:
 		return trueCondition(condition, controlplanev1.EtcdClusterHealthyReason, "")
 	}
@@ -104,7 +104,7 @@ func (o *observation) allTrue(condition string) bool {
 func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 	condition := controlplanev1.ControlPlaneComponentsHealthyCondition
 
-	var unhealthy, silent []string
+	var unhealthy, unknown []string
 
 	for _, machine := range machines {
 		if machine.Spec.ProviderID == "" {
@@ -114,7 +114,7 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 		for name := range components {
 			switch c := conditions.Get(machine, name); {
 			case c == nil || c.Status == metav1.ConditionUnknown:
-				silent = append(silent, "Machine "+machine.Name)
+				unknown = append(unknown, "Machine "+machine.Name)
 			case c.Status == metav1.ConditionFalse:
 				unhealthy = append(unhealthy, prose.WithCause("Machine "+machine.Name, c.Message))
 			}
@@ -124,8 +124,8 @@ func componentsCondition(machines []*clusterv1.Machine) metav1.Condition {
 	switch {
 	case len(unhealthy) > 0:
 		return falseCondition(condition, controlplanev1.ControlPlaneComponentsNotHealthyReason, prose.Named(unhealthy))
-	case len(silent) > 0:
-		return unknownCondition(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "Component health is unknown on "+prose.Names(silent))
+	case len(unknown) > 0:
+		return unknownCondition(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "Component health is unknown on "+prose.Names(unknown))
 	case !slices.ContainsFunc(machines, func(m *clusterv1.Machine) bool { return m.Spec.ProviderID != "" }):
 		return unknownCondition(condition, controlplanev1.ControlPlaneComponentsUnknownReason, "No machine is provisioned")
 	default:
@@ -148,11 +148,11 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 		return falseCondition(condition, controlplanev1.NotAvailableReason, "See the condition "+controlplanev1.CertificatesAvailableCondition)
 	}
 
-	serving, maybe := countByStatus(seen.own(), slices.Collect(maps.Keys(components))...)
-	healthy, uncertain := countByStatus(seen.own(), controlplanev1.MachineEtcdMemberHealthyCondition)
+	serving, maybeServing := countByStatus(seen.own(), slices.Collect(maps.Keys(components))...)
+	healthy, maybeHealthy := countByStatus(seen.own(), controlplanev1.MachineEtcdMemberHealthyCondition)
 
 	voters := members.Voters()
-	if members.Agreement < etcd.Unsettled {
+	if members.Agreement < etcd.Unsettled { // no usable member list, so assume one voter per Machine
 		voters = len(seen.own())
 	}
 
@@ -173,7 +173,7 @@ func availableCondition(seen *observation, members etcd.Cluster) metav1.Conditio
 		return falseCondition(condition, controlplanev1.NotAvailableReason, capitalize(seen.operations.EndpointDown))
 	case len(problems) == 0:
 		return trueCondition(condition, controlplanev1.AvailableReason, "")
-	case healthy+uncertain >= quorum && serving+maybe > 0:
+	case healthy+maybeHealthy >= quorum && serving+maybeServing > 0:
 		return unknownCondition(condition, controlplanev1.AvailableUnknownReason, message)
 	default:
 		return falseCondition(condition, controlplanev1.NotAvailableReason, message)

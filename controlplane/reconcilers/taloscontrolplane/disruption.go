@@ -57,7 +57,7 @@ func (r actor) acquireLease(ctx context.Context, seen *observation, action contr
 		}
 	}
 
-	// The plan orders concurrent deletions itself, so the one control-plane entry passes from one to the next.
+	// The lease allows one control-plane entry. The plan orders concurrent deletions itself, so take that entry over.
 	var previous []string
 
 	for holder, entry := range seen.lease.Entries {

@@ -53,7 +53,7 @@ func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decis
 }
 
 // eventSubject returns the Machine that an action concerns, if any, and whether it warrants an event.
-func eventSubject(action controlplane.Action) (machine string, news bool) {
+func eventSubject(action controlplane.Action) (machine string, emitEvent bool) {
 	switch action := action.(type) {
 	case controlplane.Rest, controlplane.Wait, controlplane.RecordBootstrap, controlplane.RecordRemediation, controlplane.ClearRemediation:
 		return "", false

@@ -56,7 +56,7 @@ func (o *observation) evaluateHealth(gracePeriod time.Duration) {
 	}
 
 	members := controlplane.EtcdOf(o.snapshot)
-	disconnectedSince := o.disconnectedFor()
+	disconnectedFor := o.disconnectedFor()
 	ready := o.readyNodes()
 
 	for i, m := range o.machines {
@@ -67,32 +67,33 @@ func (o *observation) evaluateHealth(gracePeriod time.Duration) {
 
 		setCondition(m.object, o.withPath(m.object, upToDate(m.object, out.Differences)), maxMachineMessage)
 
-		last, asked := o.plane.views[m.object.UID]
-		asked = asked && o.nodes != nil
-		node := o.lastObservation(last, asked)
+		last, probed := o.plane.views[m.object.UID]
+		probed = probed && o.nodes != nil
+		node := o.lastObservation(last, probed)
 		othersReady := ready > 1 || (ready == 1 && !node.KubernetesReady())
-		now := health(out.Name, node, members, othersReady)
+		current := health(out.Name, node, members, othersReady)
 		out.Steady = node.Steady()
 		out.ComponentsStarting = node.ComponentsStarting()
 		out.ServiceError = node.ServiceError()
 
 		if m.config != nil {
-			noteHostname(now, hostnameMismatch(&m.config.Spec, out.Name, node))
+			noteHostname(current, hostnameMismatch(&m.config.Spec, out.Name, node))
 		}
 
-		silent := disconnectedSince
-		if asked {
-			silent = last.silent(o.snapshot.Now)
+		unreachableFor := disconnectedFor
+		if probed {
+			unreachableFor = last.silent(o.snapshot.Now)
 		}
 
-		for _, each := range now {
-			setCondition(m.object, withGracePeriod(gracePeriod, each, conditions.Get(m.stored, each.Type), silent), maxMachineMessage)
+		for _, each := range current {
+			setCondition(m.object, withGracePeriod(gracePeriod, each, conditions.Get(m.stored, each.Type), unreachableFor), maxMachineMessage)
 		}
 
-		// A briefly unreachable node is not unhealthy, but it blocks disrupting others.
+		// The planner gets the conditions without the grace period: a briefly unreachable node is not reported as
+		// unhealthy, but it blocks disrupting other nodes.
 		out.Conditions = slices.Clone(m.object.Status.Conditions)
 
-		for _, each := range now {
+		for _, each := range current {
 			replace(out.Conditions, each)
 		}
 	}
@@ -217,12 +218,12 @@ func memberHealth(name string, node talos.Node, members etcd.Cluster) metav1.Con
 	}
 }
 
-// followsVotingLeader is true only for a voter. It implies quorum, because a leader without one steps down.
+// followsVotingLeader reports whether the node is a voter with a leader. A leader without quorum would step down.
 func followsVotingLeader(node talos.Node, members etcd.Cluster) bool {
-	leader, known := members.Member(node.Etcd.Leader)
-	self, votes := members.Member(node.Etcd.Self)
+	leader, leaderListed := members.Member(node.Etcd.Leader)
+	self, selfListed := members.Member(node.Etcd.Self)
 
-	return node.Etcd.Answered && known && votes && !leader.Learner && !self.Learner
+	return node.Etcd.Answered && leaderListed && selfListed && !leader.Learner && !self.Learner
 }
 
 // stuckMemberAdvice is the advice for a member that is not promoted.
@@ -284,7 +285,7 @@ func (o *observation) readyNodes() int {
 	ready := 0
 
 	for i, m := range o.machines {
-		if last, asked := o.plane.views[m.object.UID]; asked && o.nodes != nil && o.snapshot.Machines[i].Ours && last.node.KubernetesReady() {
+		if last, probed := o.plane.views[m.object.UID]; probed && o.nodes != nil && o.snapshot.Machines[i].Ours && last.node.KubernetesReady() {
 			ready++
 		}
 	}

@@ -118,8 +118,8 @@ func (r prober) isProbeDue(seen *observation) bool {
 	interval := r.intervals.of(seen.plane.settled)
 
 	for i, m := range seen.machines {
-		last, asked := seen.plane.views[m.object.UID]
-		if !asked || last.of != probeKey(&seen.snapshot.Machines[i]) || !seen.snapshot.Now.Before(last.at.Add(interval)) {
+		last, probed := seen.plane.views[m.object.UID]
+		if !probed || last.of != probeKey(&seen.snapshot.Machines[i]) || !seen.snapshot.Now.Before(last.at.Add(interval)) {
 			return true
 		}
 	}
@@ -181,7 +181,7 @@ func (r prober) workloadNodes(ctx context.Context, cluster types.NamespacedName)
 	return controlplane.Nodes{Known: true, Items: nodes}
 }
 
-// apiServerResponds checks for the first response after etcd is bootstrapped, which the bootstrap record then keeps.
+// apiServerResponds probes the API server once etcd is bootstrapped. The bootstrap record keeps the first success.
 func (r prober) apiServerResponds(ctx context.Context, seen *observation, s *controlplane.Snapshot) bool {
 	if s.ControlPlane.Deleting || seen.cluster == nil || !s.ControlPlane.Bootstrap.Set {
 		return false
@@ -302,11 +302,11 @@ func (r intervals) fastProbe(seen *observation, i int) time.Duration {
 	m := seen.machines[i].object
 	known := &seen.snapshot.Machines[i]
 
-	kept := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
+	heldByHook := known.Deletion != nil && known.Hook && known.ShutdownCalled.IsZero()
 	started := seen.initialized() && passesReadinessGates(m)
 
 	// A Machine without an address cannot be probed; a watch reports the address.
-	if seen.nodes == nil || seen.snapshot.ControlPlane.Deleting || !known.Ours || kept || started || len(m.Status.Addresses) == 0 {
+	if seen.nodes == nil || seen.snapshot.ControlPlane.Deleting || !known.Ours || heldByHook || started || len(m.Status.Addresses) == 0 {
 		return 0
 	}
 

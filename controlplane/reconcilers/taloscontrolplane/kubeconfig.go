@@ -141,6 +141,7 @@ func (r maintainer) createKubeconfig(ctx context.Context, seen *observation, aut
 	return nil
 }
 
+// renewKubeconfig makes the control plane own the kubeconfig Secret, and regenerates it when due or requested.
 func (r maintainer) renewKubeconfig(ctx context.Context, seen *observation, authority, existing *corev1.Secret) error {
 	wanted := existing.DeepCopy()
 	owner := *metav1.NewControllerRef(seen.controlPlane, controlplanev1.GroupVersion.WithKind(talosControlPlaneKind))

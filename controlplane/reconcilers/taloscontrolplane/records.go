@@ -82,7 +82,8 @@ var bootstrapNotStartedErrors = []error{
 	talos.ErrNotReady, talos.ErrNotFound, talos.ErrPrecondition, talos.ErrUnsupported,
 }
 
-// bootstrap verifies the record with a live read, then calls Bootstrap.
+// bootstrap bootstraps etcd on a Machine, after a live read confirms that the bootstrap record still names that
+// Machine.
 func (r actor) bootstrap(ctx context.Context, seen *observation, machine string) error {
 	tcp := &controlplanev1.TalosControlPlane{}
 	if err := r.live.Get(ctx, client.ObjectKeyFromObject(seen.controlPlane), tcp); err != nil {
@@ -170,8 +171,9 @@ func (r actor) shutDownNode(ctx context.Context, seen *observation, machine stri
 	return err
 }
 
+// stopNode shuts down the node of a deleted Machine, or resets it if it is a TalosHost that is not retained.
 func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) error {
-	// Nothing can power a TalosHost on again, so it gets the reset that its release would bring.
+	// Nothing can power a TalosHost on again, so reset it now, as releasing the host would do later.
 	if name := m.object.Labels[infrastructurev1.HostLabel]; name != "" {
 		host := &infrastructurev1.TalosHost{}
 		if err := r.live.Get(ctx, client.ObjectKey{Namespace: m.object.Namespace, Name: name}, host); err != nil {

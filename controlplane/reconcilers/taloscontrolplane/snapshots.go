@@ -15,8 +15,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
-// awaitSnapshot holds each step of a rollout until a recent etcd snapshot exists. The scheduler of node operations
-// takes it when it sees the reason. A remediation does not wait.
+// awaitSnapshot delays each step of a rollout until a recent etcd snapshot exists. The scheduler of node operations
+// takes the snapshot when it sees PlanSnapshotBeforeRolloutReason. A remediation does not wait.
 func (r *Reconciler) awaitSnapshot(seen *observation, decision controlplane.Decision) controlplane.Decision {
 	tcp := seen.controlPlane
 	wanted := cmp.Or(tcp.Spec.NodeOperations.EtcdSnapshot, r.DefaultSnapshots).Mode == controlplanev1.SnapshotBeforeUpgrade

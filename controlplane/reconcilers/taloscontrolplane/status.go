@@ -356,14 +356,14 @@ func isOnlyNotFound(err error) bool {
 
 // remediation returns the update of a Machine's OwnerRemediated condition, its removal after recovery, or nil.
 func remediation(machine *clusterv1.Machine, note *controlplane.RemediationNote) func(*clusterv1.Machine) {
-	asked := conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition)
+	requested := conditions.IsFalse(machine, controlplanev1.MachineOwnerRemediatedCondition)
 
 	switch {
-	case note != nil && note.Machine == machine.Name && asked:
+	case note != nil && note.Machine == machine.Name && requested:
 		return func(machine *clusterv1.Machine) {
 			setCondition(machine, falseCondition(controlplanev1.MachineOwnerRemediatedCondition, note.Reason, note.Message), maxMachineMessage)
 		}
-	case asked && conditions.IsTrue(machine, clusterv1.MachineHealthCheckSucceededCondition) && machine.DeletionTimestamp.IsZero():
+	case requested && conditions.IsTrue(machine, clusterv1.MachineHealthCheckSucceededCondition) && machine.DeletionTimestamp.IsZero():
 		return func(machine *clusterv1.Machine) {
 			conditions.Delete(machine, controlplanev1.MachineOwnerRemediatedCondition)
 		}

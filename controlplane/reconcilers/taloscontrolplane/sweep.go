@@ -70,8 +70,9 @@ func (r maintainer) listOwn(ctx context.Context, seen *observation, list client.
 		client.MatchingLabels{clusterv1.ClusterNameLabel: seen.clusterName, clusterv1.MachineControlPlaneLabel: ""})
 }
 
+// sweepOne deletes an object that was created for a Machine whose own creation then failed.
 func (r maintainer) sweepOne(ctx context.Context, seen *observation, object client.Object) error {
-	// Restored objects may arrive before their Machines. Their owner has this name but another UID.
+	// Restored objects may arrive before their Machines. They are spared because their owner reference has an old UID.
 	if seen.machine(object.GetName()) != nil || !ownedBy(object, seen.controlPlane) || metav1.GetControllerOf(object) != nil ||
 		!object.GetDeletionTimestamp().IsZero() || seen.snapshot.Now.Sub(object.GetCreationTimestamp().Time) < sweepAge {
 		return nil

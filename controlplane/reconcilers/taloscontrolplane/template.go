@@ -55,7 +55,7 @@ const kindReadTimeout = 5 * time.Second
 // kindReads holds the kinds that could not be read in this reconcile, with the reason.
 type kindReads struct{ failed map[schema.GroupKind]error }
 
-// try skips kinds that have already failed. NotFound is not a failure.
+// try runs read with a timeout, unless reading this kind has already failed. NotFound is not a failure.
 func (k *kindReads) try(ctx context.Context, kind schema.GroupKind, read func(context.Context) error) error {
 	if err := k.failed[kind]; err != nil {
 		return err

@@ -134,6 +134,7 @@ func (s *survey) diskProblem(c cluster, m machine) string {
 	return cmp.Or(c.state.UnaddedDisks(spec, m.node.Name), problem, c.state.AdditionalDiskProblem(spec, m.node.Name))
 }
 
+// checkVolumes records the volumes that would block a reboot of each Machine, or its deletion if that has begun.
 func (s *survey) checkVolumes(c cluster) {
 	const maxNamespace, maxName, maxDetail = 63, 253, 2048 // the limits of the fields; a longer value would fail every write of the status
 

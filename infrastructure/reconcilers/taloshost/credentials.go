@@ -19,8 +19,9 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=patch
 
-// keepCredentials keeps a cluster's bundle and talosconfig until its last host is wiped. Each retained host owns them
-// beside the Cluster. So does one host in service, or a foreground deletion would remove them before any is retained.
+// keepCredentials protects a cluster's bundle and talosconfig from garbage collection until its last host is wiped.
+// Each retained host owns these Secrets beside the Cluster. So does one provisioned host, or a foreground deletion of
+// the Cluster would remove them before any host is retained.
 func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Record) error {
 	cluster := s.Record.Claim.ClusterName
 	if cluster == "" || (next.Phase == s.Record.Phase && next.Phase != infrastructurev1.HostProvisioned) {
@@ -41,6 +42,7 @@ func (e executor) keepCredentials(ctx context.Context, s *scope, next hosts.Reco
 	return nil
 }
 
+// updateOwners adds or removes the host as an owner of the Secret, and deletes a Secret that is left without owners.
 func (e executor) updateOwners(ctx context.Context, s *scope, secret *corev1.Secret, next hosts.Record) error {
 	self := secrets.HostReference(s.host)
 	changed := secret.DeepCopy()

@@ -39,7 +39,7 @@ func readData(ctx context.Context, live client.Reader, s *scope, renewed bool) (
 		return nil, hosts.DataMissing, fmt.Errorf(`read bootstrap data Secret %s: it has no key "value"`, name)
 	}
 
-	// The admission policy in config/infrastructure/policy allows deleting only such a Secret.
+	// Old data gets deleted, and the policy in config/infrastructure/policy allows that only if a TalosConfig owns it.
 	owner := metav1.GetControllerOf(secret)
 	rendered := owner != nil && owner.Kind == "TalosConfig" && strings.HasPrefix(owner.APIVersion, bootstrapv1.GroupVersion.Group+"/")
 
@@ -50,8 +50,8 @@ func readData(ctx context.Context, live client.Reader, s *scope, renewed bool) (
 	return secret, hosts.DataCurrent, nil
 }
 
-// trackData remembers that a host was seen without bootstrap data. That data is current until the host has to wait with
-// it for any reason, or the manager restarts.
+// trackData remembers that a host was seen without bootstrap data, so data that appears next is freshly rendered. That
+// data counts as current until the host has to wait with it for any reason, or the manager restarts.
 func (r *Reconciler) trackData(s *scope, before hosts.Record, decision hosts.Decision) {
 	key := client.ObjectKeyFromObject(s.host)
 	absent := decision.Record.Phase == infrastructurev1.HostAvailable || s.Install.Data == hosts.DataMissing || decision.Call == hosts.DiscardData

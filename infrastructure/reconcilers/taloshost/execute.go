@@ -27,7 +27,7 @@ type executor struct {
 	recorder events.EventRecorder
 }
 
-// execute stores the decision's record, and then makes its call.
+// execute stores the decision's record on the host, makes the call that the decision names, and stores the result.
 func (e executor) execute(ctx context.Context, s *scope, decision hosts.Decision) (err error) {
 	if err := e.keepCredentials(ctx, s, decision.Record); err != nil {
 		return err

@@ -53,6 +53,7 @@ type claimObjects struct {
 	paused bool
 }
 
+// readClaim reads the TalosHostMachine, Machine and Cluster that the host's claim names, and summarizes their state.
 func readClaim(ctx context.Context, reader, live client.Reader, s *scope) (claimObjects, hosts.Claimant, error) {
 	found := claimObjects{paused: hosts.Paused(s.host)}
 
@@ -124,15 +125,17 @@ func drained(machine *clusterv1.Machine) bool {
 	return conditions.GetReason(machine, clusterv1.MachineDeletingCondition) == clusterv1.MachineDeletingWaitingForInfrastructureDeletionReason
 }
 
-// drainSkipped also holds if the TalosHostMachine was deleted first. Cluster API skips that drain from 1.14 on.
+// drainSkipped reports whether Cluster API may have skipped the Node's drain although the user did not exclude it, or
+// the Machine is deleted in the foreground. From 1.14 on, Cluster API skips it if the TalosHostMachine was deleted
+// first.
 func drainSkipped(machine *clusterv1.Machine, hostMachine *infrastructurev1.TalosHostMachine) bool {
 	_, excluded := machine.Annotations[clusterv1.ExcludeNodeDrainingAnnotation]
 	started := machine.Status.Deletion != nil && !machine.Status.Deletion.NodeDrainStartTime.IsZero()
 	foreground := slices.Contains(machine.Finalizers, metav1.FinalizerDeleteDependents)
 	deletedFirst := hostMachine.DeletionTimestamp.Before(machine.DeletionTimestamp)
-	inOrder := started && !deletedFirst
+	drainedNormally := started && !deletedFirst
 
-	return machine.Status.NodeRef.IsDefined() && (foreground || (!excluded && !inOrder))
+	return machine.Status.NodeRef.IsDefined() && (foreground || (!excluded && !drainedNormally))
 }
 
 // hasSpare reports whether a Machine like the claim's could claim another host now.
@@ -216,7 +219,7 @@ func (p prober) probeMember(ctx context.Context, s *scope) (hosts.Node, *talos.N
 
 	node := nodes.InspectHost(ctx, machine.Name)
 
-	// A release records what its reset is to wipe.
+	// The host is about to be released, so read its disks: the release records which of them the reset must wipe.
 	if node.Mode == hosts.Member && s.Claimant.HostMachine != hosts.Present && !node.InContainer() {
 		if err := nodes.ReadDisks(ctx, machine.Name, &node); err != nil {
 			return hosts.Node{Problem: talos.Message(err)}, nodes

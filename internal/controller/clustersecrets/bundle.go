@@ -278,10 +278,10 @@ func (k *Keeper) readUserBundle(ctx context.Context, read reader, cluster *clust
 // compareUserBundle returns an error if the user's bundle changed after it was copied. Deleting the source is allowed.
 // A matching version is read only once.
 func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig,
-	bundle *secrets.Bundle, made *corev1.Secret,
+	bundle *secrets.Bundle, stored *corev1.Secret,
 ) error {
 	ref := userBundle(config)
-	if ref == "" || ref == made.Name {
+	if ref == "" || ref == stored.Name {
 		return nil
 	}
 
@@ -290,19 +290,19 @@ func (k *Keeper) compareUserBundle(ctx context.Context, read reader, cluster *cl
 		return err
 	}
 
-	return k.verifyOnce(proof{bundle: inputs.ContentVersion(made), object: current}, func() error {
-		theirs, _, err := k.readUserBundle(ctx, read, cluster, config)
-		if theirs == nil || err != nil {
+	return k.verifyOnce(proof{bundle: inputs.ContentVersion(stored), object: current}, func() error {
+		source, _, err := k.readUserBundle(ctx, read, cluster, config)
+		if source == nil || err != nil {
 			return err
 		}
 
-		rotation, err := secrets.CARotationOf(made)
+		rotation, err := secrets.CARotationOf(stored)
 		if err != nil {
 			return invalid(err)
 		}
 
-		if err := rotation.CheckSameBundle(bundle, ref, theirs); err != nil {
-			return mismatch(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: %w; Secret %s was copied from it once", config.Name, err, made.Name))
+		if err := rotation.CheckSameBundle(bundle, ref, source); err != nil {
+			return mismatch(fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: %w; Secret %s was copied from it once", config.Name, err, stored.Name))
 		}
 
 		return nil

@@ -34,12 +34,12 @@ func (k *Keeper) ensure(ctx context.Context, cluster *clusterv1.Cluster, bundleS
 		return err
 	}
 
-	settled := len(found) == len(derivedNames(cluster)) && owned(bundleSecret, cluster, pin) == nil
+	upToDate := len(found) == len(derivedNames(cluster)) && owned(bundleSecret, cluster, pin) == nil
 	for _, secret := range found {
-		settled = settled && belongs(secret, cluster)
+		upToDate = upToDate && belongs(secret, cluster)
 	}
 
-	if settled {
+	if upToDate {
 		return nil
 	}
 

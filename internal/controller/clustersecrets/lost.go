@@ -78,30 +78,30 @@ func Initialized(cluster *clusterv1.Cluster) bool {
 
 // unlessCopyable clears a lost-bundle error if the TalosClusterConfig names a bundle to copy, because copying
 // regenerates nothing. The source Secret is required only while the copy is missing.
-func (k *Keeper) unlessCopyable(ctx context.Context, read, others reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, fault error) error {
+func (k *Keeper) unlessCopyable(ctx context.Context, read, readOther reader, cluster *clusterv1.Cluster, config *bootstrapv1.TalosClusterConfig, lostErr error) error {
 	ref := userBundle(config)
-	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason || ref == "" || ref == secrets.BundleName(cluster.Name) {
-		return fault
+	if ReasonOf(lostErr) != bootstrapv1.SecretsBundleMissingReason || ref == "" || ref == secrets.BundleName(cluster.Name) {
+		return lostErr
 	}
 
-	theirs, _, err := k.readUserBundle(ctx, read, cluster, config)
+	source, _, err := k.readUserBundle(ctx, read, cluster, config)
 	if err != nil {
 		return err
 	}
 
-	if theirs == nil {
+	if source == nil {
 		return &FaultError{Reason: bootstrapv1.SecretsBundleMissingReason, Err: fmt.Errorf(
-			"%w, or create the missing Secret %s named in spec.secretsRef of TalosClusterConfig %s", fault, ref, config.Name)}
+			"%w, or create the missing Secret %s named in spec.secretsRef of TalosClusterConfig %s", lostErr, ref, config.Name)}
 	}
 
 	// Only the talosconfig records the Talos API CA, which differs in a bundle built from the Kubernetes PKI alone. Check
 	// it now, before Keep overwrites it.
-	talosconfig, err := others(ctx, keyOf(cluster, secrets.TalosconfigName(cluster.Name)))
+	talosconfig, err := readOther(ctx, keyOf(cluster, secrets.TalosconfigName(cluster.Name)))
 	if talosconfig == nil || err != nil {
 		return err
 	}
 
-	if err := secrets.CheckTalosAuthority(theirs, cluster.Name, talosconfig); err != nil {
+	if err := secrets.CheckTalosAuthority(source, cluster.Name, talosconfig); err != nil {
 		return &FaultError{Reason: bootstrapv1.SecretsBundleMismatchReason, Again: true, Err: fmt.Errorf(
 			"TalosClusterConfig %s: spec.secretsRef: secret %s is not the bundle of the running Cluster %s: %w", config.Name, ref, cluster.Name, err)}
 	}

@@ -31,7 +31,7 @@ func belongs(secret *corev1.Secret, cluster *clusterv1.Cluster) bool {
 // the contract annotation unless one is set. If a different pin was set concurrently, own returns a conflict and the
 // caller must reselect the contract.
 func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *corev1.Secret, pin string) error {
-	chosen := pin != "" && secret.Annotations[secrets.ConfigContractAnnotation] == ""
+	setsPin := pin != "" && secret.Annotations[secrets.ConfigContractAnnotation] == ""
 
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		wanted := owned(secret, cluster, pin)
@@ -56,8 +56,8 @@ func (k *Keeper) own(ctx context.Context, cluster *clusterv1.Cluster, secret *co
 		return err
 	})
 
-	if theirs := secret.Annotations[secrets.ConfigContractAnnotation]; err == nil && chosen && theirs != "" && theirs != pin {
-		return apierrors.NewConflict(corev1.Resource("secrets"), secret.Name, fmt.Errorf("has been pinned to config contract %.6q in the meantime", theirs))
+	if storedPin := secret.Annotations[secrets.ConfigContractAnnotation]; err == nil && setsPin && storedPin != "" && storedPin != pin {
+		return apierrors.NewConflict(corev1.Resource("secrets"), secret.Name, fmt.Errorf("has been pinned to config contract %.6q in the meantime", storedPin))
 	}
 
 	return redactedWriteError(secret, "set its owner and label", err)
@@ -88,7 +88,8 @@ func owned(secret *corev1.Secret, cluster *clusterv1.Cluster, pin string) *corev
 		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, secrets.ConfigContractAnnotation, pin)
 	}
 
-	// A cluster whose bundle the user or another provider created gets its first config with the first pin.
+	// A bundle from the user or another provider lacks the known rules. The first pin marks the first render, so add
+	// them.
 	if pin != "" && !metav1.HasAnnotation(secret.ObjectMeta, bootstrapv1.KnownRulesAnnotation) {
 		metav1.SetMetaDataAnnotation(&wanted.ObjectMeta, bootstrapv1.KnownRulesAnnotation, rules.ForNewMachines())
 	}

@@ -82,12 +82,12 @@ func (k *Keeper) renew(ctx context.Context, cluster *clusterv1.Cluster, bundle *
 		changed = secrets.SettleRotation(wanted)
 	}
 
-	given, err := k.setEndpoints(ctx, cluster, wanted)
+	endpointsChanged, err := k.setEndpoints(ctx, cluster, wanted)
 	if err != nil {
 		return time.Time{}, err
 	}
 
-	if !changed && !given {
+	if !changed && !endpointsChanged {
 		return review.Next, nil
 	}
 

@@ -142,25 +142,25 @@ func IsTalosConfig(ref metav1.OwnerReference) bool {
 }
 
 func firstUser(cluster string, machines []clusterv1.Machine, pools []clusterv1.MachinePool) string {
-	var carriers []string
+	var users []string
 
 	for i := range machines {
 		if machine := &machines[i]; machine.Spec.ClusterName == cluster && machineUsesSecrets(machine) {
-			carriers = append(carriers, "Machine "+machine.Name)
+			users = append(users, "Machine "+machine.Name)
 		}
 	}
 
 	for i := range pools {
 		if pool := &pools[i]; pool.Spec.ClusterName == cluster && poolUsesSecrets(pool) {
-			carriers = append(carriers, "MachinePool "+pool.Name)
+			users = append(users, "MachinePool "+pool.Name)
 		}
 	}
 
-	if len(carriers) == 0 {
+	if len(users) == 0 {
 		return ""
 	}
 
-	return slices.Min(carriers)
+	return slices.Min(users)
 }
 
 func machineUsesSecrets(machine *clusterv1.Machine) bool {

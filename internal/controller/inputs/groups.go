@@ -93,7 +93,7 @@ func TouchesHostname(patch *bootstrapv1.TalosConfigPatch) bool {
 		slices.ContainsFunc(spec.Deletions, func(deletion bootstrapv1.PatchDeletion) bool { return sets(deletion.Kind) })
 }
 
-// groupKey is the same for machines of one group.
+// groupKey is equal for machines that one render can stand for. Unless named is set, it ignores a valid hostname.
 func groupKey(subject Subject, named bool) (string, error) {
 	machine := subject.Machine
 	hostname := ""

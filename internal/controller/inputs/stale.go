@@ -80,7 +80,7 @@ func (r *Reader) staleObject(ctx context.Context, namespace, kind string, cached
 	return difference(known, live), nil
 }
 
-// difference names an object whose cached state predates the live list.
+// difference returns the first name whose cached state predates the live list, or "". It modifies known.
 func difference(known map[string]metav1.Object, live *metav1.PartialObjectMetadataList) string {
 	var names []string
 
@@ -94,7 +94,7 @@ func difference(known map[string]metav1.Object, live *metav1.PartialObjectMetada
 		delete(known, now.Name)
 	}
 
-	// An object missing from the list is either deleted or newer than the list.
+	// A cached object that the list lacks is either deleted or newer than the list. Only a deleted one is stale.
 	for name, object := range known {
 		if order, err := resourceversion.CompareResourceVersion(object.GetResourceVersion(), live.ResourceVersion); err == nil && order <= 0 {
 			names = append(names, name)

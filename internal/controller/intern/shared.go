@@ -51,7 +51,7 @@ func (s *Shared) text(text string) string {
 		return known
 	}
 
-	// Strings that were already returned stay valid.
+	// Bound the memory by starting over. Strings that were already returned stay valid.
 	if len(s.texts) >= maxTexts || s.bytes+len(text) > maxTextBytes {
 		clear(s.texts)
 

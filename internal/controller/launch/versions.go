@@ -49,7 +49,7 @@ func logUnsupportedVersions(ctx context.Context, config *rest.Config, log logr.L
 		log.Error(nil, "Unsupported Kubernetes version: upgrade the management cluster to "+OldestKubernetes+" or later", "version", server.GitVersion)
 	}
 
-	// Every client may read the schemas, but not Cluster API's Deployment. OldestClusterAPI added this field.
+	// Cluster API's Deployment may be unreadable, so infer the version from a field that OldestClusterAPI added.
 	if _, recent := machine.Properties["status"].Properties["failureDomain"]; served && !recent {
 		log.Error(nil, "Unsupported Cluster API version: upgrade it to "+OldestClusterAPI+" or later")
 	}

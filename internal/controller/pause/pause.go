@@ -75,8 +75,8 @@ func Ensure(ctx context.Context, c client.Client, cluster *clusterv1.Cluster, ob
 		whilePaused()
 	}
 
-	stillRunning := !paused && conditions.IsFalse(before, clusterv1.PausedCondition)
-	if stillRunning || equality.Semantic.DeepEqual(before, object) {
+	staysUnpaused := !paused && conditions.IsFalse(before, clusterv1.PausedCondition)
+	if staysUnpaused || equality.Semantic.DeepEqual(before, object) {
 		return paused, "", nil
 	}
 

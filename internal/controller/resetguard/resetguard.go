@@ -32,7 +32,7 @@ import (
 )
 
 // Obstacle returns why the host of a deleted Machine must not be reset now, or "". nodeName is the name that the host
-// reports for its Node, if that is known. The storage is read live, and age is that of the oldest fact on return.
+// reports for its Node, if that is known. The storage is read live, and age is how old that state is on return.
 func Obstacle(ctx context.Context, cached, live client.Reader, cluster *clusterv1.Cluster, machine *clusterv1.Machine, nodeName string,
 ) (obstacle string, age time.Duration) {
 	if cluster == nil || cluster.Name == "" || !cluster.DeletionTimestamp.IsZero() {
@@ -167,7 +167,8 @@ func (r *reset) obstacle(state *longhorn.State, source storage.Source) string {
 	return ""
 }
 
-// unreadable holds a reset only after a sign of data, so that an unreachable cluster's broken node stays replaceable.
+// unreadable returns the obstacle to a reset if the storage state cannot be read. It blocks only after a sign that the
+// cluster has data, so that the broken node of an unreachable cluster stays replaceable.
 func (r *reset) unreadable(state *longhorn.State) string {
 	reason, _ := state.Unavailable()
 	hadHooks := conditions.Has(r.machine, controlplanev1.MachineStorageEvacuatedCondition)

@@ -57,7 +57,8 @@ func (c Config) acceptsIssuerOf(other Config) bool {
 	return containsValue(accepted, map[string]any{"crt": other.text(legacyKind, "machine", "ca", "crt")})
 }
 
-// swapsKubernetesCAs is like swapsTalosCAs. In both layouts, Talos lists the issuing CA as the first accepted one.
+// swapsKubernetesCAs reports whether the old and the new config accept each other's issuing Kubernetes CA, as in a
+// rotation. In both config layouts, Talos lists the issuing CA first among the accepted CAs.
 func (c *comparison) swapsKubernetesCAs(Change) bool {
 	if !c.loaded() || c.before.K8sAPIServerCAConfig() == nil || c.after.K8sAPIServerCAConfig() == nil {
 		return false
@@ -66,7 +67,8 @@ func (c *comparison) swapsKubernetesCAs(Change) bool {
 	before := c.before.K8sAPIServerCAConfig().AcceptedCAs()
 	after := c.after.K8sAPIServerCAConfig().AcceptedCAs()
 
-	// A worker issues nothing, so the swap alone changes nothing for it. It gets the swap when it drops the old CA.
+	// A worker issues no certificates, so it sees the swap only when it drops the old CA. One direction is enough
+	// there.
 	return alsoAcceptsIssuer(before, after) && (c.running.isWorker() || alsoAcceptsIssuer(after, before))
 }
 

@@ -131,10 +131,10 @@ func (c Config) respelled() Config {
 	return respelled
 }
 
-// alters reports whether a change contributes to a difference in what Talos reads. Spelling out a default affects no
-// value. Each half of a moved field affects some, but those are equal in both configs.
+// alters reports whether a change contributes to a difference in the values that Talos reads. Spelling out a default
+// does not. Nor does moving a field: the removal and the addition each affect values, but those end up equal.
 func (c *comparison) alters(change Change) bool {
-	// Machinery's default images are those of its own release, not the node's.
+	// A pinned image may equal machinery's default, yet differ from the default of the node's Talos release.
 	pinsImage := change.under("/cluster/etcd/image", "/cluster/coreDNS/image", "KubeCoreDNSConfig/image")
 
 	if !c.loaded() || pinsImage || change.Type == Reordered {

@@ -99,7 +99,7 @@ func (c Changes) Effect() Effect {
 	return effect
 }
 
-// With returns the changes that have an effect.
+// With returns the changes that have the given effect.
 func (c Changes) With(effect Effect) Changes {
 	return slices.DeleteFunc(slices.Clone(c), func(change Change) bool { return change.Effect != effect })
 }
@@ -160,7 +160,7 @@ func Diff(running, desired Config, talos version.Talos, node Node) Changes {
 func differences(running, desired Config) Changes {
 	var changes Changes
 
-	last := map[string]int{}
+	lastIndexOfKind := map[string]int{}
 
 	for _, d := range desired.documents {
 		i := running.index(d.kind, d.name)
@@ -171,11 +171,11 @@ func differences(running, desired Config) Changes {
 		}
 
 		// Talos evaluates authorizers in document order, and until 1.12 also link aliases.
-		if i < last[d.kind] && (d.kind == "KubeAuthorizerConfig" || d.kind == "LinkAliasConfig") {
+		if i < lastIndexOfKind[d.kind] && (d.kind == "KubeAuthorizerConfig" || d.kind == "LinkAliasConfig") {
 			changes = append(changes, Change{Kind: d.kind, Name: d.name, Type: Reordered})
 		}
 
-		last[d.kind] = i
+		lastIndexOfKind[d.kind] = i
 		changes = compare(changes, Change{Kind: d.kind, Name: d.name}, running.documents[i].fields, d.fields)
 	}
 

@@ -12,11 +12,12 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// Revert returns the config that takes a running node back to a previous one as far as possible, and what must stay.
+// Revert returns the config that takes a running node back to a previous config as far as possible, and the changes
+// that it leaves out: irreversible ones, and those that would change a component's Kubernetes minor version.
 func Revert(running, previous Config, talos version.Talos, node Node) (Config, Changes) {
 	changes := Diff(running, previous, talos, node)
 
-	// A key may have been removed because it was compromised.
+	// Never bring back a removed encryption key: it may have been removed because it was compromised.
 	keyRemoved := len(VolumesLosingKeys(previous, running, talos)) > 0
 
 	var minorUpgrades []Component

@@ -60,6 +60,7 @@ func configuresAPIServer(changes Changes) bool {
 	return slices.ContainsFunc(changes.Effective(), func(c Change) bool { return c.Component == NoComponent && changes.upgradedWith(c) == APIServer })
 }
 
+// firstStage returns a filter for the changes of the earliest non-empty stage. NextStage lists the stages.
 func firstStage(changes Changes, apiServerAlone bool) func(Change) bool {
 	component := changes.NextComponent()
 	interrupts := func(c Change) bool { return c.Effect == Restart || c.Effect >= Reboot }

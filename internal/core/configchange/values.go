@@ -62,6 +62,7 @@ func (v values) readInstall(c config.Config) {
 	}
 }
 
+// read stores a value under its path, descending into lists, maps and the results of an interface's methods.
 func (v values) read(path string, value reflect.Value) {
 	switch kind, of := value.Kind(), value.Type(); {
 	case kind == reflect.Interface && value.IsNil(), kind == reflect.Slice && value.Len() == 0, slices.Contains(readElsewhere, path):

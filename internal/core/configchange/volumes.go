@@ -173,11 +173,11 @@ func (c *comparison) growsVolume(change Change) bool {
 	limitRaised := before.MaxSize.absolute() && after.MaxSize.absolute() && after.MaxSize.bytes > before.MaxSize.bytes
 	growthEnabled := !before.Grow && after.MaxSize == before.MaxSize
 
-	// Only the node knows what a percentage has come to.
+	// Only the node knows a percentage in bytes, so compare a new absolute limit with the volume's actual size.
 	id := volumeID(change)
-	shareReplaced := volumes.IsData(id) && before.MaxSize.percent > 0 && after.MaxSize.absolute() && after.MaxSize.bytes >= c.node.Volumes.Of(id).Size
+	percentReplaced := volumes.IsData(id) && before.MaxSize.percent > 0 && after.MaxSize.absolute() && after.MaxSize.bytes >= c.node.Volumes.Of(id).Size
 
-	return after.Grow && (limitLifted || limitRaised || growthEnabled || shareReplaced)
+	return after.Grow && (limitLifted || limitRaised || growthEnabled || percentReplaced)
 }
 
 // growsPastShare holds if the next boot grows a partition whose limit is a percentage.

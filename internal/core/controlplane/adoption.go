@@ -28,7 +28,7 @@ func adoptionHold(p *planner) *Decision {
 	return do(RecordAdoption{}, controlplanev1.PlanRecordingReason, "Recording that every etcd member has a Machine")
 }
 
-// adoptionGap returns what would make Ichor change the control plane if the hold ended now, or "".
+// adoptionGap returns what would make Ichor change the control plane if the adoption ended now, or "".
 func adoptionGap(p *planner) string {
 	switch foreign := foreignMachines(p); {
 	case p.ControlPlane.SecretsProblem != "":

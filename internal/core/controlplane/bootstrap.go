@@ -57,13 +57,14 @@ func planBootstrap(p *planner) *Decision {
 	return d
 }
 
+// bootstrapOnce returns the next step toward the first API server: record a Machine, call Bootstrap on it, or wait.
 func bootstrapOnce(p *planner) *Decision {
-	record, complete := p.record()
+	record, inBothCopies := p.record()
 
-	if holder := p.machineWithEtcdData(); holder != nil {
-		if record == nil || !complete {
-			return do(RecordBootstrap{BootstrapRecord{Machine: recordedOr(record, holder.Name)}}, controlplanev1.PlanRecordingReason,
-				"Machine %s has etcd data: etcd is bootstrapped", holder.Name)
+	if withData := p.machineWithEtcdData(); withData != nil {
+		if record == nil || !inBothCopies {
+			return do(RecordBootstrap{BootstrapRecord{Machine: recordedOr(record, withData.Name)}}, controlplanev1.PlanRecordingReason,
+				"Machine %s has etcd data: etcd is bootstrapped", withData.Name)
 		}
 
 		return awaitAPIServer(p, *record)
@@ -74,7 +75,7 @@ func bootstrapOnce(p *planner) *Decision {
 	}
 
 	if record != nil {
-		return callBootstrap(p, *record, complete)
+		return callBootstrap(p, *record, inBothCopies)
 	}
 
 	candidate := p.bootstrapCandidate()
@@ -91,14 +92,14 @@ func bootstrapOnce(p *planner) *Decision {
 }
 
 // callBootstrap calls Bootstrap on the recorded Machine, for the first time or after an unknown outcome.
-func callBootstrap(p *planner, record BootstrapRecord, complete bool) *Decision {
+func callBootstrap(p *planner, record BootstrapRecord, inBothCopies bool) *Decision {
 	m := p.machine(record.Machine)
 
 	switch {
 	case m == nil: // do not restore the record: the user may be removing its two copies one at a time
 		return wait(controlplanev1.PlanBootstrapMachineGoneReason,
 			"Machine %s was chosen to bootstrap etcd but no longer exists. If its node and data are permanently gone, %s", record.Machine, etcdLostAdvice(p))
-	case !complete:
+	case !inBothCopies:
 		return do(RecordBootstrap{record}, controlplanev1.PlanRecordingReason, "Preparing to bootstrap etcd on Machine %s", record.Machine)
 	case m.Deletion != nil:
 		return nil // leave removes its hook, and then the user must confirm the loss of etcd
@@ -207,18 +208,18 @@ func (p *planner) record() (*BootstrapRecord, bool) {
 // recordDone completes the record once the API server has responded, so that the fact survives loss of status. It needs
 // the bundle Secret, without which nothing is bootstrapped either.
 func recordDone(p *planner) *Decision {
-	record, complete := p.record()
-	if (record != nil && record.Done && complete) || p.ControlPlane.SecretsProblem != "" {
+	record, inBothCopies := p.record()
+	if (record != nil && record.Done && inBothCopies) || p.ControlPlane.SecretsProblem != "" {
 		return nil
 	}
 
 	var machine string
 
-	switch holder := p.machineWithEtcdData(); {
+	switch withData := p.machineWithEtcdData(); {
 	case record != nil:
 		machine = record.Machine
-	case holder != nil:
-		machine = holder.Name
+	case withData != nil:
+		machine = withData.Name
 	case len(p.ours) > 0:
 		machine = p.ours[0].Name
 	default:
@@ -259,7 +260,7 @@ func (p *planner) bootstrapCandidate() *Machine {
 	return nil
 }
 
-// awaitEtcdDataReports names the machines that may have etcd data.
+// awaitEtcdDataReports waits for each Machine that may have run etcd to report that it has no etcd data.
 func awaitEtcdDataReports(p *planner) *Decision {
 	var uncertain []string
 
@@ -367,7 +368,7 @@ func (m *Machine) notProvisioned() string {
 		{clusterv1.MachineInfrastructureReadyCondition, "its infrastructure machine is not ready"},
 	}
 
-	// The config may in turn wait for the infrastructure, as it does for a host.
+	// The config may itself wait for the infrastructure, such as a TalosHost, so report a problem there first.
 	if c := meta.FindStatusCondition(m.Conditions, clusterv1.MachineInfrastructureReadyCondition); c != nil && reasons.Of(c.Reason).Class == reasons.NeedsUser {
 		slices.Reverse(steps)
 	}

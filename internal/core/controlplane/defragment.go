@@ -50,7 +50,8 @@ func planDefragmentation(p *planner) *Decision {
 	return defragmentNext(p, func(d etcd.Database) bool { return d.Fills(threshold) && d.Frees(worthFreeing) })
 }
 
-// endAlarm waits for no operation and no window: nothing can be written, and the alarm holds every reboot.
+// endAlarm defragments etcd and then disarms its NOSPACE alarm. It waits for no node operation or maintenance window,
+// because etcd accepts no writes and the alarm blocks every reboot.
 func endAlarm(p *planner) *Decision {
 	members := p.etcd.Following()
 	unknown := func(m etcd.MemberState) bool { return p.etcd.Database(m).Quota == 0 }

@@ -11,7 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// planDeletion ignores etcd. Unless the Cluster is gone, it waits for workers, whose drain needs the API server.
+// planDeletion deletes the Machines of a deleted control plane, without removing their etcd members. Unless the Cluster
+// is gone, it first waits for the workers, whose drain needs the API server.
 func planDeletion(p *planner) *Decision {
 	if !p.ControlPlane.Deleting {
 		return nil

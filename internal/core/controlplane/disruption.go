@@ -72,8 +72,8 @@ func (p *planner) needsSurge() bool {
 // heldByStorage reports whether a deleted Machine waits for storage, and keeps a working etcd member meanwhile.
 func (m *Machine) heldByStorage() bool { return m.Hook && m.StorageBlocker != "" }
 
-// removeHeldMember removes the dead member of a Machine that storage holds, because no other can join until then. The
-// condition stays true during a short outage.
+// removeHeldMember removes the dead etcd member of a Machine whose deletion waits for storage, because no new member
+// can join until then. A short outage does not count as dead: EtcdMemberHealthy stays true during its grace period.
 func removeHeldMember(p *planner, m *Machine) *Decision {
 	members := p.etcd.MembersOf(m.Name)
 	dead := len(members) > 0 && p.obstructs(m) && !m.isConditionTrue(controlplanev1.MachineEtcdMemberHealthyCondition)

@@ -23,7 +23,7 @@ func planLeave(p *planner) *Decision {
 		return d
 	}
 
-	var blocked, begun *Decision
+	var firstWait, firstAction *Decision
 
 	for _, m := range p.leaving {
 		d := leaveInTurn(p, m)
@@ -33,27 +33,27 @@ func planLeave(p *planner) *Decision {
 		}
 
 		if Acts(d.Action) {
-			begun = cmp.Or(begun, d)
+			firstAction = cmp.Or(firstAction, d)
 		} else {
-			blocked = cmp.Or(blocked, d)
+			firstWait = cmp.Or(firstWait, d)
 		}
 	}
 
-	if begun != nil {
-		return begun
+	if firstAction != nil {
+		return firstAction
 	}
 
 	// Let later steps run when only they can help: the last member needs a new Machine, even before the drain ends, and
 	// unhealthy or stuck members need remediation.
-	switch blocked.Reason {
+	switch firstWait.Reason {
 	case controlplanev1.PlanEtcdLastMemberReason, controlplanev1.PlanEtcdQuorumAtRiskReason, controlplanev1.PlanEtcdChangingReason:
 	default:
 		if !p.lastMachineDeleting() && !p.needsSurge() && !p.remediatesDuringStorageWait() {
-			return blocked
+			return firstWait
 		}
 	}
 
-	p.hold(blocked)
+	p.hold(firstWait)
 
 	return nil
 }
@@ -110,6 +110,7 @@ func leaveInTurn(p *planner, m *Machine) *Decision {
 	return d
 }
 
+// leaveOne returns the next step for one deleted Machine: wait for its drain, remove its etcd member, or release it.
 func leaveOne(p *planner, m *Machine) *Decision {
 	if d := removeHeldMember(p, m); d != nil {
 		return d
@@ -133,7 +134,7 @@ func leaveOne(p *planner, m *Machine) *Decision {
 		return releaseMachine(p, m)
 	}
 
-	// Remove a stopped member first.
+	// Only a running member has the strongest evidence, BySelf, so this order removes a stopped member first.
 	slices.SortStableFunc(members, func(a, b etcd.MemberState) int { return int(a.Evidence) - int(b.Evidence) })
 
 	return removeMember(p, m, members[0])
@@ -259,9 +260,9 @@ func (p *planner) accounted(m *Machine) bool {
 // Machines know their members, it belongs to this Machine or to one that is gone.
 func removeUnmatchedMember(p *planner, m *Machine) *Decision {
 	unmatchedMember, uncertainty := p.unmatchedMember(func(name string) bool {
-		going := p.machine(name).Deletion
+		deletion := p.machine(name).Deletion
 
-		return going != nil && (going.AtHook || !going.beforeInfrastructure()) // until then it is draining and needs its member
+		return deletion != nil && (deletion.AtHook || !deletion.beforeInfrastructure()) // until then it is draining and needs its member
 	})
 	if unmatchedMember == nil {
 		return wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s: %s", m.Name, uncertainty)
@@ -285,10 +286,10 @@ func removeUnmatchedMember(p *planner, m *Machine) *Decision {
 	}
 
 	// A Machine without an address is unlikely to have joined. The voter may be a rebooting node that has no Machine.
-	if left := graceOf(p, unmatchedMember.ID); left > 0 && !m.HadAddress && unmatchedMember.Evidence == etcd.NoEvidence && !unmatchedMember.Learner {
+	if graceLeft := graceOf(p, unmatchedMember.ID); graceLeft > 0 && !m.HadAddress && unmatchedMember.Evidence == etcd.NoEvidence && !unmatchedMember.Learner {
 		d := wait(controlplanev1.PlanEtcdUnaccountedReason, "Waiting to delete Machine %s, which never had an address: etcd member %s matches no Machine and will be removed if still unmatched after %s",
 			m.Name, unmatchedMember, minutes(OrphanGrace))
-		d.RetryAfter = min(left, pollInterval)
+		d.RetryAfter = min(graceLeft, pollInterval)
 
 		return d
 	}
@@ -328,8 +329,8 @@ func shutDown(p *planner, m *Machine) *Decision {
 	}
 }
 
-// mayJoin holds a starting Machine that cannot be shut down because it has not confirmed that it has no etcd data. It
-// could become the second voter and then break quorum unnoticed, for example during a pause.
+// mayJoin delays deleting a starting Machine that cannot be shut down, because it has not confirmed that it has no etcd
+// data. Its node could become the second voter and then break quorum unnoticed, for example during a pause.
 func mayJoin(p *planner, m *Machine) *Decision {
 	isStarting := p.isNew(m) && m.HadAddress && len(m.RecordedMembers) == 0
 	if !isStarting || p.etcd.Voters() > 1 || m.hasNoEtcdData() || !m.ShutdownCalled.IsZero() {

@@ -121,7 +121,8 @@ func orphansOf(cluster etcd.Cluster) []etcd.MemberID {
 // NeedsNodes reports whether the decision needs the workload cluster's Nodes, which an unmatched member may run on.
 func NeedsNodes(s Snapshot) bool { return len(EtcdOf(s).Unowned()) > 0 }
 
-// unmatchedMember returns a member that certainly belongs to no Machine but excused ones, or why that is uncertain.
+// unmatchedMember returns an etcd member that certainly belongs to no Machine, or else why that is uncertain. Machines
+// for which excused is true are ignored, so the member may belong to one of those.
 func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.MemberState, uncertainty string) {
 	unowned := p.etcd.Unowned()
 	if len(unowned) == 0 {
@@ -131,16 +132,16 @@ func (p *planner) unmatchedMember(excused func(name string) bool) (member *etcd.
 	// Learners go first, because no other member can be removed while one is joining.
 	slices.SortStableFunc(unowned, func(a, b etcd.MemberState) int { return boolToInt(b.Learner) - boolToInt(a.Learner) })
 
-	var silent []string
+	var unreported []string
 
 	for i := range p.Machines {
 		if m := &p.Machines[i]; !excused(m.Name) && !p.etcd.Accounted(m.Name) {
-			silent = append(silent, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
+			unreported = append(unreported, fmt.Sprintf("%s (%s)", m.Name, m.notStartedReason()))
 		}
 	}
 
-	if len(silent) > 0 {
-		return nil, fmt.Sprintf("etcd member %s may belong to a Machine that has not reported its member ID: %s", unowned[0], prose.Named(silent))
+	if len(unreported) > 0 {
+		return nil, fmt.Sprintf("etcd member %s may belong to a Machine that has not reported its member ID: %s", unowned[0], prose.Named(unreported))
 	}
 
 	if !p.Nodes.Known {

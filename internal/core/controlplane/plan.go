@@ -188,7 +188,7 @@ func (p *planner) note(d Decision) *RemediationNote {
 	return nil
 }
 
-// heldWaits merges the held waits, using the first one's reason.
+// heldWaits merges the waits that steps recorded with hold, using the first reason and the shortest retry delay.
 func heldWaits(p *planner, last Decision) Decision {
 	all := p.held
 	if _, waits := last.Action.(Wait); waits {
@@ -298,8 +298,8 @@ func recordMember(p *planner) *Decision {
 func recordAddress(p *planner) *Decision {
 	for _, m := range p.ours {
 		// Removing the member of a released Machine is more urgent (see awaitUnhookedDeletions).
-		noted := m.AddressRecorded || len(m.RecordedMembers) > 0 || (m.Deletion != nil && !m.Hook)
-		if !noted && (len(m.Addresses) > 0 || m.NodeName != "") {
+		skip := m.AddressRecorded || len(m.RecordedMembers) > 0 || (m.Deletion != nil && !m.Hook)
+		if !skip && (len(m.Addresses) > 0 || m.NodeName != "") {
 			return do(RecordAddress{m.Name}, controlplanev1.PlanRecordingReason, "Recording that Machine %s has an address", m.Name)
 		}
 	}

@@ -162,26 +162,27 @@ func otherOperation(p *planner, beside *Machine) *Decision {
 	return nil
 }
 
-// othersHealthy requires all remaining Machines to be healthy. During remediation one complete Kubernetes control plane
-// is enough, or two simultaneous failures could never be repaired. A separate precondition checks etcd.
+// othersHealthy requires all Machines but m, the one to delete, to be healthy. m is nil for a creation. To create a
+// remediation's replacement, one Machine with healthy components is enough, or two simultaneous failures could never be
+// repaired. A separate precondition checks etcd.
 func othersHealthy(p *planner, m *Machine) *Decision {
 	// The message names one cause. An unhealthy Machine takes precedence over one that is starting.
 	var unhealthy, starting string
 
-	serve := false
+	anotherServes := false
 
 	// Keep the last Machine with healthy control-plane components until there is another, even if all are outdated.
-	last := m != nil && m.componentsHealthy() && !slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() })
+	isLastServing := m != nil && m.componentsHealthy() && !slices.ContainsFunc(p.ours, func(other *Machine) bool { return other != m && other.componentsHealthy() })
 
 	for _, other := range p.ours {
 		if other == m || p.heldOutsideEtcd(other) {
 			continue
 		}
 
-		serve = serve || other.componentsHealthy()
+		anotherServes = anotherServes || other.componentsHealthy()
 
 		needs := other.requiredConditions()
-		if last {
+		if isLastServing {
 			needs = required
 		}
 
@@ -193,7 +194,7 @@ func othersHealthy(p *planner, m *Machine) *Decision {
 	}
 
 	switch {
-	case m == nil && p.replaces() != nil && serve:
+	case m == nil && p.replaces() != nil && anotherServes:
 		return nil
 	case unhealthy != "":
 		return wait(controlplanev1.PlanMachineUnhealthyReason, "%s", unhealthy)

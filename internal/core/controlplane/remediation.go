@@ -205,9 +205,9 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	spec := p.ControlPlane.Spec.Remediation
 	next := RemediationRecord{Machine: m.Name, Timestamp: p.Now.UTC().Truncate(time.Second)}
 
-	healthy := minHealthyPeriod
+	healthyPeriod := minHealthyPeriod
 	if spec.MinHealthyPeriodSeconds != nil {
-		healthy = time.Duration(*spec.MinHealthyPeriodSeconds) * time.Second
+		healthyPeriod = time.Duration(*spec.MinHealthyPeriodSeconds) * time.Second
 	}
 
 	// The new record replaces the previous one but keeps its retry count.
@@ -216,7 +216,7 @@ func nextRecord(p *planner, m *Machine) (RemediationRecord, *rejection) {
 	}
 
 	last := m.RemediationFor
-	if last == nil || !last.Timestamp.Add(healthy).After(p.Now) {
+	if last == nil || !last.Timestamp.Add(healthyPeriod).After(p.Now) {
 		return next, nil
 	}
 
@@ -256,6 +256,8 @@ func retryLimits(p *planner, m *Machine) *rejection {
 	return n
 }
 
+// noOtherDeletion defers remediating m while another Machine is being deleted. If m has no healthy etcd member, it
+// ignores deletions that wait for etcd or storage.
 func noOtherDeletion(p *planner, m *Machine) *rejection {
 	if slices.ContainsFunc(p.etcd.MembersOf(m.Name), etcd.MemberState.Healthy) {
 		return deferral(noMachineDeleting(p, m))
@@ -280,8 +282,10 @@ func noOtherDeletion(p *planner, m *Machine) *rejection {
 	return nil
 }
 
+// replacementFirst defers remediating m until the previously remediated Machine is replaced, unless m prevents that.
 func replacementFirst(p *planner, m *Machine) *rejection {
-	// A remaining deleted Machine waits for a new member (see noOtherDeletion), which cannot be added until this one is gone.
+	// If a Machine is still being deleted, it waits for a new member (see noOtherDeletion), which cannot be added until
+	// m is gone.
 	record := p.replaces()
 	if record == nil || p.obstructs(m) || len(p.leaving) > 0 {
 		return nil
@@ -328,8 +332,8 @@ func noMachineStarting(p *planner, m *Machine) *rejection {
 	}
 
 	for _, other := range p.live {
-		waits := len(p.etcd.MembersOf(other.Name)) == 0 && p.obstructs(m)
-		if other != m && other.NodeName == "" && !other.unhealthy() && !waits {
+		blockedByUnhealthy := len(p.etcd.MembersOf(other.Name)) == 0 && p.obstructs(m)
+		if other != m && other.NodeName == "" && !other.unhealthy() && !blockedByUnhealthy {
 			return deferRemediation("Machine %s is still starting", other.Name)
 		}
 	}

@@ -65,7 +65,8 @@ func explainLostQuorum(p *planner, d Decision) Decision {
 		prose.Names(lost), prose.Command("etcd", "snapshot", "--cluster", p.Cluster.Name))
 }
 
-// membersThatCostQuorum needs a survivor without a leader. Otherwise, the manager's own network could be the cause.
+// membersThatCostQuorum returns the Machines whose loss has cost etcd its quorum, or nil. At least one surviving member
+// must respond and report no leader. Otherwise, the manager's own network could be the cause.
 func membersThatCostQuorum(p *planner) (lost []string) {
 	var members, survivors int
 

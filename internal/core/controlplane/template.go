@@ -44,6 +44,8 @@ func clonedFrom(stored Stored) (groupKind, name string, known bool) {
 	return groupKind, name, hasName && hasKind
 }
 
+// infrastructureDifference returns nil if the Machine's template is unknown, or has the wanted kind and name or
+// content.
 func infrastructureDifference(want clusterv1.ContractVersionedObjectReference, stored Stored) *Difference {
 	groupKind, name, known := clonedFrom(stored)
 	record := templateRecordOf(stored.Machine)

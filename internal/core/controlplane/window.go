@@ -33,20 +33,20 @@ func (p *planner) versionUntilWindow() string {
 	}
 
 	var (
-		newest  version.Kubernetes
-		spelled string
+		newest     version.Kubernetes
+		newestText string
 	)
 
 	for _, m := range p.ours {
-		if has, err := version.ParseKubernetes(m.Version); err == nil && (spelled == "" || has.Compare(newest) > 0) {
+		if has, err := version.ParseKubernetes(m.Version); err == nil && (newestText == "" || has.Compare(newest) > 0) {
 			newest = has
-			spelled = m.Version
+			newestText = m.Version
 		}
 	}
 
-	if spelled == "" || newest.Compare(wanted) >= 0 {
+	if newestText == "" || newest.Compare(wanted) >= 0 {
 		return ""
 	}
 
-	return spelled
+	return newestText
 }

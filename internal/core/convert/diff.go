@@ -35,6 +35,7 @@ func (d *differ) add(node *yaml.Node, tokens []string) {
 	d.removed = append(d.removed, removal{Deletion: merge.Deletion{Tokens: slices.Clone(tokens), Line: node.Line}, id: d.id, place: d.place})
 }
 
+// reduce strips s down to what differs from the base document, and marks s as done if nothing does.
 func (d *differ) reduce(s *source) error {
 	data, err := encoder.NewEncoder(d.document, encoder.WithComments(encoder.CommentsDisabled)).Encode()
 	if err != nil {
@@ -82,7 +83,8 @@ func (d *differ) node(base, want *yaml.Node, tokens []string) bool {
 	return len(want.Content) > 0
 }
 
-// fields reduces a map. The keys in keep identify it and always stay.
+// fields removes from the map want what base already has, and records deletions for what only base has. The keys in
+// keep identify the map and always stay. It reports whether any other key remains.
 func (d *differ) fields(base, want *yaml.Node, tokens []string, keep ...string) (needed bool) {
 	for pair := range slices.Chunk(base.Content, 2) {
 		_, value := yamlsyntax.Child(want, pair[0].Value)

@@ -231,7 +231,8 @@ func talosJSON(converted *machineconfigv1alpha1.Document, secret *valueStore) ([
 	})
 }
 
-// leaves returns a document's values by pointer. Entries of reordered lists are keyed by variable name.
+// leaves returns a document's values by pointer, without the differences in spelling that conversion may introduce.
+// Entries of reordered lists are keyed by variable name.
 func (w *walker) leaves(document config.Document) map[string]string {
 	out := map[string]string{}
 

@@ -271,19 +271,19 @@ func (s *source) reportLoadErrors(err error) *merge.Patch {
 			return nil
 		}
 
-		rest, failed := yaml.Marshal(tree)
-		if failed != nil {
+		rest, marshalErr := yaml.Marshal(tree)
+		if marshalErr != nil {
 			return nil
 		}
 
-		patch, again := merge.Load(rest)
-		if again == nil {
+		patch, loadErr := merge.Load(rest)
+		if loadErr == nil {
 			s.root = tree
 
 			return patch
 		}
 
-		err = again
+		err = loadErr
 	}
 }
 

@@ -350,7 +350,7 @@ func freeForm(node *yaml.Node) any {
 
 // verifyRoundTrip verifies that the converted document and the input decode to the same Talos values.
 func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
-	const other = "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
+	const unrepresentable = "cannot be represented in a TalosConfigPatch: use the format shown in the Talos reference"
 
 	sampled := values.Fill(converted, func(field values.Field) string { return cmp.Or(w.s.samples[field.Pointer], field.Text) })
 
@@ -385,7 +385,7 @@ func (w *walker) verifyRoundTrip(converted *machineconfigv1alpha1.Document) {
 			continue
 		}
 
-		message := other
+		message := unrepresentable
 		if node := yamlsyntax.Find(w.s.root, pointer); node != nil && yamlsyntax.IsNull(node) {
 			message = "is null, which a TalosConfigPatch cannot keep: remove it, or to remove what other patches set, write {$patch: delete} instead"
 		}

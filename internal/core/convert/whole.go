@@ -42,6 +42,7 @@ type Whole struct {
 	Bundle *corev1.Secret
 }
 
+// isWholeConfig reports whether s is the legacy document of a complete config, which has secrets that patches lack.
 func (s *source) isWholeConfig() bool {
 	if s.done || s.id.Kind != merge.LegacyKind || describeForeign(s.root) != "" {
 		return false

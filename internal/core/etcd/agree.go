@@ -134,8 +134,8 @@ func (l *claim) quorum() (MemberID, bool) {
 	return 0, false
 }
 
-// followed is the leader that most of the list's voters follow, and how many. Voters are counted by member, since two
-// machines may show the same node for a while.
+// followed returns the leader that most of the list's voters follow, and the number of its followers. It counts each
+// member ID once, since two machines may show the same node for a while.
 func (l *claim) followed() (leader MemberID, most int) {
 	for _, host := range l.hosts {
 		if !voter(l.members, host.View.Leader) {

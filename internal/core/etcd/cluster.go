@@ -223,9 +223,9 @@ func (c Cluster) Accounted(host string) bool {
 	case len(c.MembersOf(host)) > 0:
 		return true
 	default:
-		told := len(h.Recorded) > 0 || (h.View.Answered && h.View.Data == DataAbsent)
+		knownAbsent := len(h.Recorded) > 0 || (h.View.Answered && h.View.Data == DataAbsent)
 
-		return told && !slices.ContainsFunc(c.Members, func(m MemberState) bool { return slices.Contains(m.Candidates, host) })
+		return knownAbsent && !slices.ContainsFunc(c.Members, func(m MemberState) bool { return slices.Contains(m.Candidates, host) })
 	}
 }
 

@@ -46,6 +46,7 @@ func (c *claimants) one() bool { return c.first != "" && len(c.others) == 0 }
 // evidence holds a member's matching machines for each kind of evidence.
 type evidence struct{ self, record, address, name claimants }
 
+// gather collects the machines that match a member by their own report, by Ichor's record, by address and by name.
 func gather(m Member, hosts []Host) evidence {
 	var (
 		e      evidence
@@ -83,6 +84,7 @@ func gather(m Member, hosts []Host) evidence {
 		}
 	}
 
+	// A record that the node contradicts counts only if no other machine has recorded the member.
 	if e.record.none() {
 		e.record = denied
 	}
@@ -232,7 +234,7 @@ func (c *Cluster) own(m MemberState) (*View, bool) {
 }
 
 // problem explains why a member is unhealthy. The message is stable while the cause persists.
-func (c *Cluster) problem(m MemberState, farthest uint64) string {
+func (c *Cluster) problem(m MemberState, highestApplied uint64) string {
 	var alarms []string
 
 	for _, alarm := range c.Alarms {
@@ -258,7 +260,7 @@ func (c *Cluster) problem(m MemberState, farthest uint64) string {
 		return "follows a different leader than the quorum"
 	case len(view.Errors) > 0 && len(c.Alarms) == 0:
 		return "reports: " + view.Errors[0]
-	case farthest-view.Applied > maxLag:
+	case highestApplied-view.Applied > maxLag:
 		return fmt.Sprintf("is more than %d entries behind", maxLag)
 	default:
 		return ""

@@ -69,18 +69,18 @@ func (c Cluster) MayRemove(id MemberID) Verdict {
 		return no(MembersChanging, "etcd member %s is still joining", joining)
 	}
 
-	left := c.Voters()
+	votersLeft := c.Voters()
 	if !m.Learner {
-		left--
+		votersLeft--
 	}
 
-	if healthy := c.healthyBeside(id); healthy < Quorum(left) {
+	if healthy := c.healthyBeside(id); healthy < Quorum(votersLeft) {
 		return no(QuorumAtRisk, "without etcd member %s, %d of %d voting members would be healthy and %d are needed: %s",
-			m, healthy, left, Quorum(left), c.complaints(id))
+			m, healthy, votersLeft, Quorum(votersLeft), c.complaints(id))
 	}
 
 	return Verdict{OK: true, Reason: OK, Message: fmt.Sprintf("without etcd member %s, %d of %d voting members are healthy, %d are needed",
-		m, c.healthyBeside(id), left, Quorum(left))}
+		m, c.healthyBeside(id), votersLeft, Quorum(votersLeft))}
 }
 
 // MaySpare reports whether a member without a known machine may be removed. It is stricter than MayRemove: even if the

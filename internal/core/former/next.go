@@ -47,7 +47,8 @@ const (
 	Forget
 )
 
-// Next stops only a node that is certain to be the former member: a new Machine can have its address and its name.
+// Next decides whether to watch, stop or forget a former etcd member. It stops only a node that is certain to be that
+// member, because a new Machine can have the same address and name.
 func (m Member) Next(s Sighting) Action {
 	if i := slices.IndexFunc(s.Machines, func(machine clusterv1.Machine) bool { return machine.Name == m.Machine }); i >= 0 {
 		if restoreCanceled := m.Restore && !s.Restoring && s.Machines[i].DeletionTimestamp.IsZero(); restoreCanceled {

@@ -8,7 +8,7 @@ import (
 	infrastructurev1 "github.com/maesh-dev/ichor/api/infrastructure/v1alpha1"
 )
 
-// Adoptable reports whether a Machine may adopt a host. A retained one is still the node that it was.
+// Adoptable reports whether a Machine may adopt a host. A retained host qualifies, because it was never reset.
 func Adoptable(host *infrastructurev1.TalosHost) bool {
 	record, err := RecordOf(host)
 	unclaimed := record.Phase == infrastructurev1.HostAvailable || record.Phase == infrastructurev1.HostRetained

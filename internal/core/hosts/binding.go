@@ -144,7 +144,7 @@ func (b Binding) choose() BindingDecision {
 	return BindingDecision{Claim: chosen, ClaimPhase: infrastructurev1.HostClaimed}
 }
 
-// survivor returns a worker of the Machine's cluster that has outlived its own Machine, or nil.
+// survivor returns a host that still runs as a worker of the Machine's cluster after its own Machine is gone, or nil.
 func (b Binding) survivor(request Request) (first *infrastructurev1.TalosHost) {
 	if _, controlPlane := b.Machine.Labels[clusterv1.MachineControlPlaneLabel]; controlPlane {
 		return nil

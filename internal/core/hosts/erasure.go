@@ -126,6 +126,7 @@ func (s Snapshot) leftovers() leftovers {
 	return left
 }
 
+// checkSystemVolumes records the Talos data partitions that a reset should have wiped and that still hold data.
 func (s Snapshot) checkSystemVolumes(left *leftovers) {
 	systems := len(xslices.Filter(s.Node.Disks, func(disk infrastructurev1.HostDisk) bool { return disk.Use == infrastructurev1.DiskSystem }))
 
@@ -153,7 +154,8 @@ func (s Snapshot) checkSystemVolumes(left *leftovers) {
 	}
 }
 
-// checkWipeDisks finds each disk by the identity that it had at the release, or else by its name.
+// checkWipeDisks records the disks of spec.release.wipeDisks that are missing or not known to be empty. It finds each
+// disk by the hardware ID recorded at the release, or else by name. Only a disk with that ID is listed for wiping.
 func (s Snapshot) checkWipeDisks(left *leftovers) {
 	ids := map[string]string{}
 

@@ -72,8 +72,9 @@ func (s Snapshot) wrongPlatform(image bootstrapv1.InstallerSpec) Status {
 		s.Node.Platform, image.Platform)
 }
 
-// wrongSchematic lets a schematic that the user has specified drop extensions, as an upgrade does. An installer serves
-// every architecture, unless it has the overlay of an arm64 board.
+// wrongSchematic returns why the installer with this schematic ID does not suit the host, if so. Only a schematic that
+// the user specified may drop extensions, as in an upgrade. An installer serves every architecture, unless it has the
+// overlay of an arm64 board.
 func (s Snapshot) wrongSchematic(id string) Status {
 	vanilla := schematic.ID(&bootstrapv1.Schematic{})
 	id = cmp.Or(id, vanilla)

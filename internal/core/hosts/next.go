@@ -72,6 +72,7 @@ func (s Snapshot) available() Decision {
 	return s.stay(Status{Reason: infrastructurev1.AvailableReason})
 }
 
+// claimed returns the next step of a claimed host: free it, adopt it, or install Talos once its config is checked.
 func (s Snapshot) claimed() Decision {
 	hasOtherHost := s.Claimant.Host != "" && s.Claimant.Host != s.Name
 	if !s.Claimant.wantsHost() || hasOtherHost {
@@ -139,6 +140,7 @@ func (s Snapshot) waitingForData() Status {
 		"is waiting for the bootstrap data of Machine %s; if this lasts, see its TalosConfig", s.Record.Claim.MachineName)
 }
 
+// provisioning waits for a configured host to run the installed Talos, and retries if it stays in maintenance mode.
 func (s Snapshot) provisioning() Decision {
 	if s.Claimant.HostMachine != Present {
 		return s.release()

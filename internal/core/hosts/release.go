@@ -33,6 +33,7 @@ func (s Snapshot) release() Decision {
 	return s.releasing()
 }
 
+// releasing returns the next step of a host that is being released: reset it, free it once wiped, or retain it.
 func (s Snapshot) releasing() Decision {
 	if s.Record.Wiped || s.wiped() {
 		return s.freeAfterMachine()
@@ -81,7 +82,7 @@ func (s Snapshot) releasing() Decision {
 	return s.reset(status)
 }
 
-// UnreachableSinceRelease reports whether a releasing host was unreachable for a call's duration without being reset.
+// UnreachableSinceRelease reports whether a host, released at least Timing.Retry ago, is unreachable and got no reset.
 func (s Snapshot) UnreachableSinceRelease() bool {
 	waited := s.Now.Sub(s.Record.Released) >= s.Timing.Retry
 

@@ -123,8 +123,8 @@ func (r *render) attribute(f rules.Finding, culprit int) *Error {
 	return fault
 }
 
-// narrow identifies the field that causes a finding, by removing the edit's values one at a time. If that fails and the
-// document existed before the edit, it returns the common parent of those values.
+// narrow returns the document and field that cause a finding, by removing the culprit edit's values one at a time. If
+// that fails and the document existed before the edit, it returns the common parent of those values.
 func (r *render) narrow(culprit int, f rules.Finding, document string) (string, string) {
 	merged := merge.New(r.provider)
 

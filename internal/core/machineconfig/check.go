@@ -93,7 +93,7 @@ func (r *render) check(merged *merge.Config) error {
 	return nil
 }
 
-// blocking returns the findings that are errors. An override on one patch does not cover another patch's errors.
+// blocking returns the findings that are errors. A rule that one patch allows still blocks if another patch breaks it.
 func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 	var blocking, overridden []rules.Finding
 

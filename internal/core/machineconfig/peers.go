@@ -92,9 +92,9 @@ func (r *render) otherControlPlanes() [][]config.Document {
 	return configs
 }
 
-// sharedWithJoinedNode reports whether a finding in an object that nodes run is also theirs. That of an install rule
-// need not be, because their own patches may supply the address or the room that this machine lacks. Nor need one that
-// depends on the Kubernetes version.
+// sharedWithJoinedNode reports whether a joined node has the same finding, given that nodes already run the object that
+// causes it. That is assumed, with two exceptions that are checked: findings that depend on the Kubernetes version, and
+// those of install rules, since a node's own patches may supply the address or disk space that this machine lacks.
 func (r *render) sharedWithJoinedNode(finding rules.Finding) bool {
 	rule := finding.Rule
 
@@ -115,9 +115,9 @@ func (r *render) sharedWithJoinedNode(finding rules.Finding) bool {
 	})
 }
 
-// mayHaveRun reports whether machines that are gone may have run the cause of a finding before its rule existed. Only a
-// node to which the cause applies could show otherwise. There is none for a pool at zero, a sole worker that is
-// replaced without surge, or a MachinePool, whose instances have no TalosConfig.
+// mayHaveRun reports whether machines that are gone may have run the cause of a finding before its rule existed. That
+// is assumed unless the cause applies to a joined node, which shows what it runs. No such node exists for a pool at
+// zero, a sole worker that is replaced without surge, or a MachinePool, whose instances have no TalosConfig.
 func (r *render) mayHaveRun(finding rules.Finding, cause ObjectKey) bool {
 	if !finding.Enforced || finding.Rule == rules.DuplicateHostname || !slices.Contains(r.in.NewerRules, finding.Rule) {
 		return false

@@ -24,9 +24,9 @@ func (f filledFields) has(fault *Error) bool {
 	return fault.Reason != ReasonInvalidReference && merge.WithinAny(fault.Field, f[fault.Source.Path])
 }
 
-// sampled reports whether the sample for a value may have caused the error.
+// sampled reports whether an error may be due to the sample value that stands in for a per-machine placeholder.
 func (p *Patch) sampled(fault *Error) bool {
-	// These hold for any value. A secret next to a placeholder, for example, is stored in the patch.
+	// These rules are broken whatever the real value is. A secret next to a placeholder, for example, is still stored.
 	certain := []rules.ID{rules.PlaintextSecret, rules.ClusterSecret, rules.ControlPlaneOnly}
 	if fault.Reason == ReasonInvalidReference || slices.Contains(certain, fault.Rule) {
 		return false

@@ -272,6 +272,7 @@ func mergeEdit(source Source, patch *merge.Patch) edit {
 	}
 }
 
+// addPatches resolves the references of the patches, and appends their documents and deletions to the edits.
 func (r *render) addPatches(patches []*Patch) error {
 	var errs []error
 

@@ -37,7 +37,7 @@ func (r *render) checkSize(encoded []byte) error {
 	return r.tooLarge(fmt.Sprintf("the machine config has %d bytes, and a Secret holds %d at most", len(encoded), corev1.MaxSecretSize))
 }
 
-// checkReferences rejects a config before references are copied in. The limit allows for values that patches replace.
+// checkReferences rejects oversized references before they are copied in. The limit allows for overridden values.
 func (r *render) checkReferences() error {
 	const limit = 4 * corev1.MaxSecretSize
 

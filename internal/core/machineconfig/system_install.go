@@ -120,7 +120,7 @@ func (r *render) settleInstall(merged *merge.Config) error {
 var errNoInstaller = errors.New("a patch sets the install disk, but the config has no installer image, so Talos installs its default image " +
 	"without the schematic and the installer of spec.talos: set the disk in spec.install of the TalosConfig or its template")
 
-// warnOfMissingInstaller does not add the image, because that would change the configs of running nodes.
+// warnOfMissingInstaller warns of an install without the cluster's installer. Adding it would change running nodes.
 func (r *render) warnOfMissingInstaller(merged *merge.Config) {
 	hasOwnInstaller := r.settings.SchematicID != "" || r.settings.Installer != bootstrapv1.InstallerSpec{}
 	isInstalled := r.platform() == bootstrapv1.PlatformContainer || r.infrastructure() == tinkerbellCluster

@@ -34,7 +34,7 @@ func IsRecord(key string) bool {
 	return isHook || (strings.HasSuffix(domain, "ichor.maesh.dev") && !isRequest)
 }
 
-// Keep adds to a replacement the records of the stored object that it has no value for.
+// Keep copies Ichor's state from a stored object to its replacement, except where the replacement sets its own.
 func Keep(stored, replacement *unstructured.Unstructured) {
 	annotations := stored.GetAnnotations()
 	_, operationRuns := annotations[controlplanev1.OperationAnnotation]
@@ -69,7 +69,7 @@ func merge(stored, given map[string]string, keeps func(key string) bool) map[str
 	return merged
 }
 
-// keepFinalizers includes Cluster API's, without which a deleted Machine would be gone at once, whatever its hooks.
+// keepFinalizers keeps Ichor's and Cluster API's finalizers. Without the latter, a Machine's hooks would be skipped.
 func keepFinalizers(stored, replacement *unstructured.Unstructured) {
 	for _, finalizer := range stored.GetFinalizers() {
 		needed := IsRecord(finalizer) || finalizer == clusterv1.MachineFinalizer || finalizer == clusterv1.ClusterFinalizer

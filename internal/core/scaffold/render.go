@@ -23,7 +23,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 
 var plain = regexp.MustCompile(`^[A-Za-z/][A-Za-z0-9./_-]*$`)
 
-// quote returns a YAML string, plain where that is safe. All that the unauthenticated hosts report goes through it.
+// quote returns a YAML string, unquoted where safe. Hosts are unauthenticated, so all their values go through it.
 func quote(value string) string {
 	var decoded any
 

@@ -126,7 +126,7 @@ func (r CARotation) AcceptedFor(ca CA) []byte {
 	return r.Accepted
 }
 
-// TrustProblem returns why a client must be renewed, or "". It trusts the PEM CAs in cas, of which the first issues.
+// TrustProblem returns why a client that trusts cas must be renewed, or "". cas is PEM, with the issuing CA first.
 func (r CARotation) TrustProblem(ca CA, cas []byte) string {
 	trusted, accepted := Fingerprints(cas), Fingerprints(r.AcceptedFor(ca))
 

@@ -12,7 +12,7 @@ import (
 
 // IsRefusal reports whether a write was rejected permanently, by a quota, admission policy, webhook or validation rule.
 // A webhook denial defaults to code 400 without a reason but may use any code, so every 4xx status counts except the
-// transient ones in passing.
+// transient ones, which the map passing lists.
 func IsRefusal(err error) bool {
 	var status apierrors.APIStatus
 	if !errors.As(err, &status) {

@@ -38,7 +38,7 @@ type Review struct {
 // A talosconfig other than the last issued one is user-managed. It is still renewed if it has an admin certificate from
 // the bundle's CA, like those from other Talos providers and talosctl. Otherwise it is Foreign.
 func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, now time.Time) Review {
-	ours, err := talosCertificate(bundle)
+	ca, err := talosCertificate(bundle)
 	if err != nil {
 		// Renewal needs a valid CA. Check reports the bundle error.
 		return Review{}
@@ -53,18 +53,18 @@ func ReviewTalosconfig(object *corev1.Secret, cluster string, bundle *Bundle, no
 		return Review{Renew: true, Reason: talosconfigRotation.Reason()}
 	}
 
-	certificate, issued, reason := clientCertificate(object, cluster, ours)
+	certificate, issued, reason := clientCertificate(object, cluster, ca)
 	if reason != "" {
 		return Review{Renew: issued, Foreign: !issued, Reason: reason}
 	}
 
 	// The certificate was issued by a clock that was ahead. A new one could start no earlier than the CA.
-	if certificate.NotBefore.After(later(now, ours.NotBefore)) {
+	if certificate.NotBefore.After(later(now, ca.NotBefore)) {
 		return Review{Renew: true, Reason: "its client certificate is not valid yet"}
 	}
 
-	// A new certificate would also expire with the CA.
-	if !certificate.NotAfter.Before(ours.NotAfter) {
+	// The certificate already lasts as long as the CA, so a new one would not last longer.
+	if !certificate.NotAfter.Before(ca.NotAfter) {
 		return Review{}
 	}
 
@@ -138,11 +138,11 @@ func GiveEndpoints(object *corev1.Secret, cluster string, endpoints []string) (b
 		return false, nil //nolint:nilerr // user-managed; ReviewTalosconfig reports it
 	}
 
-	given := object.Annotations[GivenEndpointsAnnotation]
-	has := strings.Join(opened.context.Endpoints, ",")
+	lastSetByIchor := object.Annotations[GivenEndpointsAnnotation]
+	current := strings.Join(opened.context.Endpoints, ",")
 	wanted := strings.Join(endpoints, ",")
-	upToDate := has == wanted && given == wanted
-	setByUser := has != "" && has != given && has != wanted
+	upToDate := current == wanted && lastSetByIchor == wanted
+	setByUser := current != "" && current != lastSetByIchor && current != wanted
 
 	if upToDate || setByUser {
 		return false, nil

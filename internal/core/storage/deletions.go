@@ -123,27 +123,27 @@ func (q *deletionQueue) next(d Deletion) DeletionDecision {
 		return DeletionDecision{Action: ActionAllowTermination, Reason: controlplanev1.StorageEvacuatedReason, Message: why}
 	}
 
-	joint := d.Request
+	withDisrupted := d.Request
 	for _, entry := range q.entries {
-		joint.Disrupted = append(joint.Disrupted, entry.Node)
+		withDisrupted.Disrupted = append(withDisrupted.Disrupted, entry.Node)
 	}
 
-	verdict := q.guards(d).Delete(joint)
-	own, held := q.entries[d.Machine]
+	verdict := q.guards(d).Delete(withDisrupted)
+	leaseEntry, holdsLease := q.entries[d.Machine]
 
 	switch {
 	case verdict.Result == ResultUnknown:
 		return DeletionDecision{Action: ActionWait, Reason: controlplanev1.StorageUnknownReason, Message: verdict.Message()}
 	case verdict.Eviction == EvictionInfeasible:
 		decision := q.blocked(d)
-		if own.Evacuating && !d.Request.Drained {
+		if leaseEntry.Evacuating && !d.Request.Drained {
 			decision.Action = ActionYield
 		}
 
 		return decision
-	case !held && verdict.OK() && !q.disrupts(d):
+	case !holdsLease && verdict.OK() && !q.disrupts(d):
 		return q.proceed(d, verdict)
-	case !held && q.exhausted(d):
+	case !holdsLease && q.exhausted(d):
 		return q.enqueue(d)
 	}
 

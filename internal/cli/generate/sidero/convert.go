@@ -68,7 +68,7 @@ type conversion struct {
 	patchOwners map[string]string
 }
 
-// object is a document of the input that may concern the conversion. Tokens stand for its variables.
+// object is a document of the input that may concern the conversion. Placeholders stand for its variables.
 type object struct {
 	convert.Document
 

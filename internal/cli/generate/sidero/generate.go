@@ -129,7 +129,7 @@ func (t *translation) settleNetwork(field string, own, generated []string, prese
 func (t *translation) compareIdentity(field, own, given, instead string) error {
 	switch {
 	case own == given:
-	case given == "" || token.MatchString(own+given):
+	case given == "" || placeholder.MatchString(own+given):
 		t.warnings = append(t.warnings, fmt.Sprintf("%s is left out, because Ichor takes it from the Cluster: if that differs from %s, set %s", field, own, instead))
 	default:
 		return fmt.Errorf("a patch sets %s to %q, but Ichor takes it from the Cluster, which has %q: remove it from the patch, and set %s",

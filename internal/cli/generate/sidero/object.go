@@ -289,7 +289,7 @@ func (c *conversion) admit(o *object, root *yaml.Node) error {
 			}
 		}
 
-		if !token.MatchString(node.Value) {
+		if !placeholder.MatchString(node.Value) {
 			c.warn(o, "%s: %s %s: %s", rejected, content.GetKind(), found.Field, found.Message)
 		}
 	}

@@ -23,13 +23,13 @@ var (
 	// variable matches what clusterctl, Flux and envsubst substitute, with any default value.
 	variable = regexp.MustCompile(`\$\{[A-Za-z_](?:[^{}\n\\]|\{[^{}\n]*\})*\}|\$[A-Z][A-Z0-9_]+\b`)
 
-	// token stands for a variable. It is valid in any YAML context, and in the name of an object.
-	token = regexp.MustCompile(`ichorvar(\d+)x`)
+	// placeholder matches the text that replaces a variable. It is valid in any YAML context and in an object name.
+	placeholder = regexp.MustCompile(`ichorvar(\d+)x`)
 
 	defaultValue = regexp.MustCompile(`\$\{\w+:?[-=]["']?([^}"']*)["']?\}`)
 )
 
-// variables holds the text of each variable by the number of its token.
+// variables holds the text of each variable by the number of its placeholder.
 type variables []string
 
 func (v *variables) hide(text string) string {
@@ -43,8 +43,8 @@ func (v *variables) hide(text string) string {
 }
 
 func (v *variables) restore(text string) string {
-	return token.ReplaceAllStringFunc(text, func(found string) string {
-		if i, err := strconv.Atoi(token.FindStringSubmatch(found)[1]); err == nil && i < len(*v) {
+	return placeholder.ReplaceAllStringFunc(text, func(found string) string {
+		if i, err := strconv.Atoi(placeholder.FindStringSubmatch(found)[1]); err == nil && i < len(*v) {
 			return (*v)[i]
 		}
 
@@ -80,9 +80,9 @@ func (v *variables) tree(generated any) (*yaml.Node, error) {
 
 // quote leaves a variable alone whose default value has quotes of its own.
 func (v *variables) quote(node *yaml.Node) {
-	hasQuotes := strings.ContainsAny(v.restore(strings.Join(token.FindAllString(node.Value, -1), "")), `"'`)
+	hasQuotes := strings.ContainsAny(v.restore(strings.Join(placeholder.FindAllString(node.Value, -1), "")), `"'`)
 
-	if node.Style == 0 && token.MatchString(node.Value) && !hasQuotes {
+	if node.Style == 0 && placeholder.MatchString(node.Value) && !hasQuotes {
 		node.Style = yaml.SingleQuotedStyle
 	}
 }
@@ -102,7 +102,7 @@ func (t *translation) useSamples(patch *yaml.Node) {
 	kind := cmp.Or(yamlsyntax.Text(patch, "/kind"), merge.LegacyKind)
 
 	replace := func(node *yaml.Node, path []string) {
-		if !token.MatchString(node.Value) {
+		if !placeholder.MatchString(node.Value) {
 			return
 		}
 

@@ -56,14 +56,14 @@ func (t *translation) verify(o *object) error {
 		}
 	}
 
-	t.warnings = append(t.warnings, slices.DeleteFunc(config.Warnings, token.MatchString)...)
+	t.warnings = append(t.warnings, slices.DeleteFunc(config.Warnings, placeholder.MatchString)...)
 
 	return nil
 }
 
 // withRealNetwork leaves out variables, for which Talos' defaults then stand.
 func (s surroundings) withRealNetwork(sample *clusterv1.Cluster) *clusterv1.Cluster {
-	literal := func(field string) []string { return slices.DeleteFunc(s.network(field), token.MatchString) }
+	literal := func(field string) []string { return slices.DeleteFunc(s.network(field), placeholder.MatchString) }
 
 	cluster := sample.DeepCopy()
 	cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = literal("pods/cidrBlocks")
@@ -114,15 +114,20 @@ func (t *translation) compare(rendered []byte) error {
 	return errors.Join(errs...)
 }
 
-// dependsOnVariable reports whether an error may disappear once the variables have their values.
+// dependsOnVariable reports whether an error may disappear once the variables have their values. Until then, each
+// variable is replaced by a placeholder, or by a sample value in a field that Talos parses. The error may be due to
+// such a replacement if it quotes a placeholder, or concerns a field or document that contains a replacement.
 func (t *translation) dependsOnVariable(err *machineconfig.Error) bool {
-	isCause := func(leaf merge.Leaf) bool {
-		return leaf.ID.String() == err.Document && merge.Within(leaf.Pointer, err.Field) && token.MatchString(leaf.Value.Reveal())
+	putsPlaceholderInField := func(leaf merge.Leaf) bool {
+		return leaf.ID.String() == err.Document && merge.Within(leaf.Pointer, err.Field) && placeholder.MatchString(leaf.Value.Reveal())
 	}
 
-	isSampled := func(s sample) bool {
-		return (s.kind != merge.LegacyKind && strings.HasPrefix(err.Document, s.kind)) || (err.Field != "" && merge.Within(merge.JoinPointer(s.path), err.Field))
+	mayCauseError := func(s sample) bool {
+		inDocument := s.kind != merge.LegacyKind && strings.HasPrefix(err.Document, s.kind)
+		inField := err.Field != "" && merge.Within(merge.JoinPointer(s.path), err.Field)
+
+		return inDocument || inField
 	}
 
-	return token.MatchString(err.Error()) || slices.ContainsFunc(merge.New(t.patched).Leaves(), isCause) || slices.ContainsFunc(t.samples, isSampled)
+	return placeholder.MatchString(err.Error()) || slices.ContainsFunc(merge.New(t.patched).Leaves(), putsPlaceholderInField) || slices.ContainsFunc(t.samples, mayCauseError)
 }

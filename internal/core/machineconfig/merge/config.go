@@ -108,6 +108,7 @@ func (c *Config) Apply(p *Patch, observe Observer) error {
 	return nil
 }
 
+// applyDocument applies a patch document's deletions, then merges its explicitly set fields into the config.
 func (c *Config) applyDocument(pd *patchDocument, observe Observer) error {
 	for _, del := range pd.deletions {
 		if _, err := c.delete(pd.id, del, observe); err != nil {

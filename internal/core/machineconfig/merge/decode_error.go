@@ -66,6 +66,7 @@ func firstScalarError(s *presence, p *plan, secrets *secretNode) error {
 	return scalarError(s.node, p, secrets)
 }
 
+// scalarError decodes one value, and explains a failure without quoting anything that may be a secret.
 func scalarError(node *yaml.Node, p *plan, secrets *secretNode) error {
 	err := node.Decode(reflect.New(p.typ).Interface())
 

@@ -108,6 +108,7 @@ func namesOfEnum(t reflect.Type) []string {
 // maxEnumValue bounds the enum values to test. VLAN protocols are 16-bit EtherTypes.
 const maxEnumValue = 1 << 16
 
+// findEnumNames returns the names of an integer enum, by printing small numbers and keeping those that parse back.
 func findEnumNames(t reflect.Type) []string {
 	var names []string
 

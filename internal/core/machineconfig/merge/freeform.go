@@ -56,6 +56,7 @@ func (m *merging) mergeObject(base, patch map[string]any) error {
 	return nil
 }
 
+// mergeAny merges untyped values: maps are merged by key, lists are appended, and scalars are replaced.
 func (m *merging) mergeAny(base, patch any) (any, error) {
 	if base == nil || patch == nil {
 		m.rec.mark()

@@ -144,6 +144,7 @@ func implements(t, iface reflect.Type) bool {
 	return t.Implements(iface) || reflect.PointerTo(t).Implements(iface)
 }
 
+// buildPlan describes how to merge and print values of type t. outer lists the enclosing types, to detect recursion.
 func buildPlan(t reflect.Type, outer []reflect.Type) (*plan, error) {
 	if slices.Contains(outer, t) {
 		return nil, fmt.Errorf("type %v contains itself, which merging does not support", t)

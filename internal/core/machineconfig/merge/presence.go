@@ -245,20 +245,20 @@ func (r *reader) readList(node *yaml.Node, p *plan) (*presence, error) {
 	s := &presence{node: node, items: make([]*presence, 0, len(node.Content))}
 
 	for i, item := range node.Content {
-		is, err := r.read(item, p.elem)
-		if err == nil && is == nil {
+		itemPresence, err := r.read(item, p.elem)
+		if err == nil && itemPresence == nil {
 			if p.elem.shape == shapePointer || p.elem.shape == shapeStruct {
 				err = at(item, errors.New("null is not allowed in this list; remove it"))
 			}
 
-			is = wholeValue
+			itemPresence = wholeValue
 		}
 
 		if err != nil {
 			return nil, atField(strconv.Itoa(i), err)
 		}
 
-		s.items = append(s.items, is)
+		s.items = append(s.items, itemPresence)
 	}
 
 	return s, nil

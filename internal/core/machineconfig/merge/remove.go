@@ -217,21 +217,21 @@ func itemAt(list reflect.Value, p *plan, token string) int {
 		}
 	}
 
-	sp := p.elem.target()
+	element := p.elem.target()
 
 	if i, err := strconv.Atoi(token); err == nil && strconv.Itoa(i) == token {
-		if i >= 0 && i < list.Len() && !p.list.hasNumericKey(sp) {
+		if i >= 0 && i < list.Len() && !p.list.hasNumericKey(element) {
 			return i
 		}
 
 		return -1
 	}
 
-	if key, value := splitFieldSelector(token); sp.field(key) != nil {
+	if key, value := splitFieldSelector(token); element.field(key) != nil {
 		return selected(list, p, key, value)
 	}
 
-	if sp.shape == shapeScalar {
+	if element.shape == shapeScalar {
 		for i := range list.Len() {
 			if text, ok := printed(list.Index(i), p.elem); ok && text == token {
 				return i
@@ -239,9 +239,9 @@ func itemAt(list reflect.Value, p *plan, token string) int {
 		}
 	}
 
-	for i := range sp.fields {
-		if sp.fields[i].plan.shape == shapeScalar {
-			return selected(list, p, sp.fields[i].name, token)
+	for i := range element.fields {
+		if element.fields[i].plan.shape == shapeScalar {
+			return selected(list, p, element.fields[i].name, token)
 		}
 	}
 
@@ -281,6 +281,7 @@ func (r *remover) removeAny(value any, tokens []string) (any, bool) {
 	}
 }
 
+// removeAnyItem deletes an item of an untyped list, or a value in it. The first token is an index, selector or value.
 func (r *remover) removeAnyItem(list []any, tokens []string) (any, bool) {
 	i := slices.IndexFunc(list, func(item any) bool {
 		object, isMap := item.(map[string]any)

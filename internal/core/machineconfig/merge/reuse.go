@@ -12,14 +12,14 @@ func (c *Config) Reuse(previous *Config) {
 	}
 
 	for _, d := range c.docs {
-		twin := previous.find(d.id)
-		if twin == nil || !reflect.DeepEqual(d.doc, twin.doc) {
+		same := previous.find(d.id)
+		if same == nil || !reflect.DeepEqual(d.doc, same.doc) {
 			continue
 		}
 
-		d.encoded = twin.encoded
+		d.encoded = same.encoded
 
 		// The base determines which part of the legacy document is decoded.
-		d.decodes = twin.decodes && reflect.DeepEqual(d.base, twin.base)
+		d.decodes = same.decodes && reflect.DeepEqual(d.base, same.base)
 	}
 }

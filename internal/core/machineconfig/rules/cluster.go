@@ -24,7 +24,7 @@ import (
 func (m *Machine) fromCluster(documents []config.Document) []Finding {
 	var findings []Finding
 
-	was := xslices.ToMap(networksIn(m.Base), func(each networkSetting) (string, string) { return each.from, fmt.Sprint(each.value) })
+	inBase := xslices.ToMap(networksIn(m.Base), func(each networkSetting) (string, string) { return each.from, fmt.Sprint(each.value) })
 
 	_, modern := merge.Find[*k8s.KubeNetworkConfigV1Alpha1](documents)
 
@@ -33,7 +33,7 @@ func (m *Machine) fromCluster(documents []config.Document) []Finding {
 		value := fmt.Sprint(each.value)
 		unused := modern && each.id == legacyID && (value == "" || value == "[]")
 
-		if !unused && was[each.from] != value {
+		if !unused && inBase[each.from] != value {
 			findings = append(findings, Finding{Document: each.id, Field: each.pointer, Err: fromClusterError(each.from)})
 		}
 	}

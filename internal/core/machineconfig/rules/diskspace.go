@@ -45,10 +45,10 @@ func ephemeralFillsSystemDisk(documents []config.Document) bool {
 		if volume, ok := document.(*block.VolumeConfigV1Alpha1); ok && volume.MetaName == constants.EphemeralPartitionLabel {
 			provisioning := volume.Provisioning()
 			size := volume.ProvisioningSpec.ProvisioningMaxSize
-			selector, moved := provisioning.DiskSelector().Get()
+			selector, hasSelector := provisioning.DiskSelector().Get()
 			unlimited := size.IsZero() || (!size.IsNegative() && provisioning.RelativeMaxSize().ValueOrZero() == wholeDisk)
 
-			return unlimited && (!moved || onSystemDisk(selector, documents))
+			return unlimited && (!hasSelector || onSystemDisk(selector, documents))
 		}
 	}
 

@@ -192,7 +192,7 @@ func duplicateAuthorizers(documents []config.Document) []Finding {
 
 	seen := map[string]string{}
 	checkField := func(document merge.ID, pointer, kind, name string) {
-		if first, double := seen[kind]; double && kind != string(apiserver.TypeWebhook) {
+		if first, duplicate := seen[kind]; duplicate && kind != string(apiserver.TypeWebhook) {
 			findings = append(findings, findingf(document, pointer+"/type",
 				"an authorizer of type %s already exists, named %s, and the API server accepts only one: remove this one", kind, first))
 		}

@@ -202,9 +202,9 @@ func kubeletCgroups(c *kubeletv1beta1.KubeletConfiguration) []fieldProblem {
 		problems = append(problems, fieldProblem{"/cgroupsPerQOS", errors.New("can be false only with enforceNodeAllocatable: [none]")})
 	}
 
-	for _, sort := range []string{"system-reserved", "kube-reserved"} {
-		if slices.Contains(c.EnforceNodeAllocatable, sort) && slices.Contains(c.EnforceNodeAllocatable, sort+"-compressible") {
-			problems = append(problems, fieldProblem{"/enforceNodeAllocatable", fmt.Errorf("has %s and %s-compressible: remove one", sort, sort)})
+	for _, reservation := range []string{"system-reserved", "kube-reserved"} {
+		if slices.Contains(c.EnforceNodeAllocatable, reservation) && slices.Contains(c.EnforceNodeAllocatable, reservation+"-compressible") {
+			problems = append(problems, fieldProblem{"/enforceNodeAllocatable", fmt.Errorf("has %s and %s-compressible: remove one", reservation, reservation)})
 		}
 	}
 

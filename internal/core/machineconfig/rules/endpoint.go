@@ -158,7 +158,7 @@ func (m *Machine) wrongAPIPort(documents []config.Document) []Finding {
 	return []Finding{found.enforcedIf(true)}
 }
 
-// movedAPIPort only warns, because a load balancer may already forward to both ports.
+// movedAPIPort warns of a new API server port. It is no error, because a load balancer may forward to both ports.
 func (m *Machine) movedAPIPort(documents []config.Document) []Finding {
 	at, port := listenPort(documents)
 	_, running := listenPort(m.Running)

@@ -96,16 +96,16 @@ func (p neededPort) closedBy(document config.Document, advice string) Finding {
 func (m *Machine) neededPorts(documents []config.Document, flannel *k8s.KubeFlannelCNIConfigV1Alpha1) []neededPort {
 	const tcp, udp = nethelpers.ProtocolTCP, nethelpers.ProtocolUDP
 
-	direct := !hasKubeSpan(documents) && !m.SoleMachine
-	needed := []neededPort{{tcp, constants.ApidPort, "the Talos API", true}, {tcp, constants.KubeletPort, "the kubelet", direct}}
+	reachedByPeers := !hasKubeSpan(documents) && !m.SoleMachine
+	needed := []neededPort{{tcp, constants.ApidPort, "the Talos API", true}, {tcp, constants.KubeletPort, "the kubelet", reachedByPeers}}
 
 	if m.ControlPlane {
 		_, port := listenPort(documents)
 		needed = append(needed,
 			neededPort{tcp, port, "the API server", true},
-			neededPort{tcp, constants.TrustdPort, "trustd", direct},
-			neededPort{tcp, constants.EtcdClientPort, "etcd", direct && !m.SoleControlPlane},
-			neededPort{tcp, constants.EtcdPeerPort, "etcd", direct && !m.SoleControlPlane},
+			neededPort{tcp, constants.TrustdPort, "trustd", reachedByPeers},
+			neededPort{tcp, constants.EtcdClientPort, "etcd", reachedByPeers && !m.SoleControlPlane},
+			neededPort{tcp, constants.EtcdPeerPort, "etcd", reachedByPeers && !m.SoleControlPlane},
 		)
 	}
 
@@ -115,7 +115,7 @@ func (m *Machine) neededPorts(documents []config.Document, flannel *k8s.KubeFlan
 
 	// The other backends do not use backendPort.
 	if fallback, ok := map[string]int{"vxlan": linuxVXLANPort, "udp": flannelUDPPort}[flannel.FlannelBackendType]; ok {
-		needed = append(needed, neededPort{udp, cmp.Or(int(flannel.FlannelBackendPort), fallback), "Flannel", direct})
+		needed = append(needed, neededPort{udp, cmp.Or(int(flannel.FlannelBackendPort), fallback), "Flannel", reachedByPeers})
 	}
 
 	return needed

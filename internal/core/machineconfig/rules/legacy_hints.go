@@ -34,17 +34,17 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 		return nil
 	}
 
-	refused := map[string]merge.ID{}
+	conflicting := map[string]merge.ID{}
 
 	for _, document := range documents {
 		if validator, ok := document.(container.V1Alpha1ConflictValidator); ok && validator.V1Alpha1ConflictValidate(legacyDocument) != nil {
 			id := merge.IDOf(document)
-			refused[document.Kind()] = id
-			refused[id.String()] = id
+			conflicting[document.Kind()] = id
+			conflicting[id.String()] = id
 		}
 	}
 
-	if len(refused) == 0 {
+	if len(conflicting) == 0 {
 		return nil
 	}
 
@@ -54,15 +54,15 @@ func misplaced(contract version.Contract, documents []config.Document) []Finding
 	}
 
 	present := xslices.Filter(movedSettings(), func(row modern.Setting) bool {
-		_, isRefused := refused[row.Kind]
+		_, conflicts := conflicting[row.Kind]
 
-		return isRefused && isSet(settings, row.Pointer)
+		return conflicts && isSet(settings, row.Pointer)
 	})
 
 	var findings []Finding
 
 	for _, row := range deepest(present) {
-		found := misplacedFinding(row, contract, refused[row.Kind])
+		found := misplacedFinding(row, contract, conflicting[row.Kind])
 		if !slices.ContainsFunc(findings, found.Same) {
 			findings = append(findings, found)
 		}

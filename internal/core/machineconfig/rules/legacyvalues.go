@@ -129,12 +129,12 @@ func (s *valueChecker) disk(at string, disk *v1alpha1.MachineDisk) {
 	for i, partition := range disk.DiskPartitions {
 		pointer := fmt.Sprintf("%s/partitions/%d/mountpoint", at, i)
 
-		switch owned, own := overlapsReservedPath(partition.DiskMountPoint); {
+		switch reserved, overlaps := overlapsReservedPath(partition.DiskMountPoint); {
 		case partition.DiskMountPoint == "":
 		case path.Clean(partition.DiskMountPoint) == constants.EtcdDataPath:
 			s.add(pointer, withRule(DataLoss, fmt.Errorf("%q would hide the data that etcd already has there: set it only on new machines", partition.DiskMountPoint)))
-		case own:
-			s.add(pointer, withRule(ClusterSecret, fmt.Errorf("%q would hide %s, which is reserved for Talos: use a dedicated directory, such as /var/mnt/data", partition.DiskMountPoint, owned)))
+		case overlaps:
+			s.add(pointer, withRule(ClusterSecret, fmt.Errorf("%q would hide %s, which is reserved for Talos: use a dedicated directory, such as /var/mnt/data", partition.DiskMountPoint, reserved)))
 		case !strings.HasPrefix(path.Clean(partition.DiskMountPoint), "/var/"):
 			s.add(pointer, fmt.Errorf("%q is not under /var, and Talos' file system is read-only elsewhere: such as /var/mnt/data", partition.DiskMountPoint))
 		}

@@ -150,11 +150,11 @@ func duplicateNames(documents []config.Document) []Finding {
 	var findings []Finding
 
 	taken := map[string]merge.ID{}
-	claim := func(id merge.ID, pointer, sort, name string) {
-		key := sort + " " + name
-		if other, double := taken[key]; double && name != "" {
+	claim := func(id merge.ID, pointer, resourceKind, name string) {
+		key := resourceKind + " " + name
+		if other, duplicate := taken[key]; duplicate && name != "" {
 			findings = append(findings, findingf(id, pointer,
-				"%s has the same name, but each %s needs a unique one: choose another, or remove one of the two", other, sort))
+				"%s has the same name, but each %s needs a unique one: choose another, or remove one of the two", other, resourceKind))
 		} else {
 			taken[key] = id
 		}

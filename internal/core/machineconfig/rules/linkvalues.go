@@ -237,7 +237,7 @@ func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
 	for i, peer := range link.WireguardPeers {
 		at := fmt.Sprintf("/peers/%d", i)
 
-		if first, double := peers[peer.WireguardPublicKey]; double && peer.WireguardPublicKey != "" {
+		if first, duplicate := peers[peer.WireguardPublicKey]; duplicate && peer.WireguardPublicKey != "" {
 			s.add(at+"/publicKey", withRule(IneffectiveValue, fmt.Errorf("is the key of peer %d too, and WireGuard identifies peers by their keys: write one peer with all its allowedIPs", first)))
 
 			continue
@@ -254,7 +254,7 @@ func (s *valueChecker) wireguard(link *network.WireguardConfigV1Alpha1) {
 				continue
 			}
 
-			if first, double := networks[network.Masked()]; double && first != i {
+			if first, duplicate := networks[network.Masked()]; duplicate && first != i {
 				s.add(fmt.Sprintf("%s/allowedIPs/%d", at, j), withRule(IneffectiveValue, fmt.Errorf("%s is also assigned to peer %d, but WireGuard routes it to only one peer: remove it from the other", network, first)))
 			}
 

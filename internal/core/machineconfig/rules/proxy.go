@@ -9,7 +9,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/merge"
 )
 
-// unpinnedProxy finds a kube-proxy left to Talos' default image. Filling it in would change running nodes' configs.
+// unpinnedProxy finds a kube-proxy left to Talos' default image. Ichor sets none, or running nodes would change.
 func (m *Machine) unpinnedProxy(documents []config.Document) []Finding {
 	if !m.ControlPlane || hasKind(documents, k8s.KubeProxyConfig) {
 		return nil

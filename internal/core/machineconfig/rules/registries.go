@@ -119,7 +119,8 @@ func (c *registryChecker) mirror(mirror string) {
 			"an image's name: move it to host %[1]s", registries.DockerHub)
 	}
 
-	// With skipFallback, the last endpoint is no table of hosts.toml, so it may repeat another.
+	// containerd's hosts.toml has one table per endpoint, and keys must be unique. With skipFallback, the last has
+	// none.
 	tables := len(endpoints)
 	if c.SkipsFallback(mirror) {
 		tables--

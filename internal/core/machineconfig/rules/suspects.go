@@ -74,7 +74,7 @@ func Suspects(document config.Document) []string {
 	return pointers
 }
 
-// isSuspect gets all values of the document, by pointer.
+// isSuspect reports whether a value may be a secret. texts has all values of its document, by pointer.
 func isSuspect(leaf merge.Leaf, texts map[string]string) bool {
 	text := texts[leaf.Pointer]
 	parent, name := lastTokens(leaf.Pointer)
@@ -146,9 +146,9 @@ func assignsSecret(form *regexp.Regexp, text string) bool {
 	return slices.ContainsFunc(form.FindAllStringSubmatch(text, -1), func(match []string) bool {
 		name, value := match[1], match[2]
 
-		ofScheduling := name == "key" || name == "topologyKey"
+		isSchedulingField := name == "key" || name == "topologyKey"
 
-		return !ofScheduling && (suggestsSecret(name) || loginName.MatchString(name)) && !harmlessValue.MatchString(value)
+		return !isSchedulingField && (suggestsSecret(name) || loginName.MatchString(name)) && !harmlessValue.MatchString(value)
 	})
 }
 

@@ -116,7 +116,7 @@ func topFields(merged *merge.Config, id merge.ID) []string {
 	return fields
 }
 
-// missingInstallDisk applies if the platform needs one and the contract sets it in the legacy document.
+// missingInstallDisk finds a legacy config without an install disk, on a platform that installs Talos.
 func (m *Machine) missingInstallDisk(merged *merge.Config) []Finding {
 	_, hasDocument := merge.Find[*runtime.UnattendedInstallConfigV1Alpha1](merged.Documents())
 

@@ -160,7 +160,7 @@ func (q *query) keepsQuorum() *obstacle {
 	return nil
 }
 
-// osdsUp ignores an OSD that is out, because Ceph no longer counts on it.
+// osdsUp blocks while another node's OSD is down. It ignores an OSD that is out, because Ceph does not need it.
 func (q *query) osdsUp() *obstacle {
 	down := names(q.daemons, func(d daemon) bool { return q.osds[d.name].in() && !q.isOwn(d) && q.stopped(d) })
 	if len(down) > 0 && len(q.runningOSDs()) > 0 {
@@ -190,8 +190,8 @@ func (q *query) recovered() *obstacle {
 	return nil
 }
 
-// rebalanced waits for as long as Rook's PodDisruptionBudgets may reject the eviction of an OSD. That need never end if
-// an OSD of this node is down or out.
+// rebalanced waits while Rook's PodDisruptionBudgets may reject the eviction of an OSD. It does not wait if an OSD of
+// this node is either down or out, because Ceph may then never become clean.
 func (q *query) rebalanced() *obstacle {
 	causedHere := slices.ContainsFunc(q.own, func(d daemon) bool {
 		o, exists := q.osds[d.name]
@@ -220,7 +220,8 @@ func (q *query) mayStop() *obstacle {
 		"placement groups would become inactive without %s, so check that each pool has min_size copies on other nodes", prose.Names(running))
 }
 
-// emptied also requires clean placement groups, because safe-to-destroy agrees while new copies are being written.
+// emptied blocks until the node's OSDs hold no data. safe-to-destroy agrees even while new copies are being written, so
+// the placement groups must also be clean.
 func (q *query) emptied() *obstacle {
 	doomed := names(q.own, func(d daemon) bool {
 		_, exists := q.osds[d.name]

@@ -44,7 +44,7 @@ var (
 	}
 )
 
-// placementOf counts a volume as hidden unless its type, its driver or its topology shows otherwise.
+// placementOf returns where a volume keeps its data. If neither its type, driver nor topology shows that, it is hidden.
 func placementOf(spec *corev1.PersistentVolumeSpec) placement {
 	driver := driverOf(spec)
 	affinity := affinityOf(spec)

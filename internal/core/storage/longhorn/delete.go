@@ -76,11 +76,11 @@ func (s *State) removal(request *storage.Request, evict bool, operation string) 
 	return verdict
 }
 
-// check applies the strategy, and then the guard to a deletion that the strategy would permit.
+// check evaluates a volume under the strategy. If that permits a deletion, the data-loss guard must agree too.
 func (r *removal) check(v *volumeState) storage.VolumeVerdict {
 	result := r.state.hosts.ifCurrent(r.volume)(v)
 
-	// What needs the user is reported before the eviction starts.
+	// Report an attachment that only the user can undo now, rather than after the eviction.
 	if engine := checkEngine(r.state, v, r.host.name); r.operation == "delete" && engine != pass() {
 		if result.Result == storage.ResultOK || (result.Evictable && engine.NeedsUser) {
 			result = engine
@@ -114,7 +114,7 @@ func (r *removal) acceptLoss(name string, result storage.VolumeVerdict) storage.
 	return result
 }
 
-// volume also moves empty replicas, because a volume faults at its first attachment if all their nodes are gone.
+// volume evaluates one volume. Even empty replicas move: a volume faults when attached if all their nodes are gone.
 func (r *removal) volume(v *volumeState) storage.VolumeVerdict {
 	losesReplica := r.operation == "delete" && v.hasReplicaOn(r.host.name)
 
@@ -146,6 +146,7 @@ func (r *removal) evictsEmpty(v *volumeState) bool {
 	return v.operation().Result == storage.ResultOK
 }
 
+// usedVolume evaluates a volume that has been attached before, and so may hold data.
 func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 	stored := v.storedOn(r.host.name)
 	activity := r.state.hosts.activity(v, r.host.name)
@@ -183,6 +184,7 @@ func (r *removal) unreachable(v *volumeState) storage.VolumeVerdict {
 	return r.redundancy.require(v, c, 1)
 }
 
+// reachable evaluates a volume with data on a reachable node. A nil scheduler means that nothing is evicted.
 func (r *removal) reachable(v *volumeState) storage.VolumeVerdict {
 	c := r.redundancy.copies(v)
 

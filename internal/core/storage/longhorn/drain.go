@@ -99,7 +99,7 @@ func (t Ticket) wait() storage.VolumeVerdict {
 	return pending(storage.ReasonVolumeBusy, fmt.Sprintf("waiting for its %s to finish (attachment ticket %s)", task, t.ID))
 }
 
-// lastReplica blocks on a volume for whose replica Longhorn keeps the budget, unless it may go down with the node.
+// lastReplica blocks if Longhorn's PodDisruptionBudget protects the volume's replica here, unless it may go offline.
 func (b reboot) lastReplica(v *volumeState) storage.VolumeVerdict {
 	policy := b.state.settings.v1[settingDrainPolicy]
 	released := policy == policyAlwaysAllow || (policy == policyAllowIfStopped && v.detached())
@@ -146,6 +146,7 @@ func (s *State) KeptBudget(request storage.Request) string {
 	return ""
 }
 
+// keepsBudget returns why a volume would keep Longhorn's PodDisruptionBudget on the node, or "".
 func keepsBudget(hosts hostIndex, policy string, v *volumeState, node string) string {
 	switch {
 	case v.Spec.Standby && v.runsOn(node):

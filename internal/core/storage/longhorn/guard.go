@@ -40,6 +40,7 @@ func (g guard) check(v *volumeState, l loss) storage.VolumeVerdict {
 	return result
 }
 
+// otherCopy checks that a volume has a complete replica on a ready disk that is not about to be lost.
 func (g guard) otherCopy(v *volumeState, l loss) storage.VolumeVerdict {
 	if v.sharded() {
 		return g.hosts.tolerates(v, &storage.Request{Node: l.node, Disrupted: l.disrupted})
@@ -71,7 +72,7 @@ func (s *State) Erase(request storage.Request) storage.Verdict {
 	return s.evaluateVolumes(request.Node, volumesAtRisk(s, &request), func(v *volumeState) storage.VolumeVerdict { return s.guard().erase(v, &request) })
 }
 
-// erase applies the guard to a volume that may have data on the node.
+// erase checks that erasing the node loses none of a volume's data, even on a disk that Longhorn has not identified.
 func (g guard) erase(v *volumeState, request *storage.Request) storage.VolumeVerdict {
 	stored := v.storedOn(request.Node)
 	mayHaveMovedHere := g.hosts.get(request.Node).hasUnknownDisk() && slices.ContainsFunc(v.replicas, g.disks.onMissingDisk)

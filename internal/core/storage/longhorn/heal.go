@@ -141,6 +141,7 @@ func (h *host) serves(r *Replica, before Baseline) bool {
 	})
 }
 
+// healedVolume waits for a volume's replica on the rebooted node, if Longhorn can be expected to rebuild it.
 func healedVolume(s *State, v *volumeState, h *host, before Baseline) storage.VolumeVerdict {
 	rebuilding := pending(storage.ReasonWaitingForRebuild, "waiting for Longhorn to rebuild its replica"+v.progressSuffix())
 	if v.sharded() && v.attached() && v.group.Status.State != "healthy" {

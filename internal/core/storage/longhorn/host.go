@@ -97,7 +97,7 @@ func (h *host) isStorageNode() bool {
 	return registered && h.longhorn.Spec.AllowScheduling && slices.ContainsFunc(h.disks, func(d *disk) bool { return d.AllowScheduling })
 }
 
-// mayHoldReplicas includes a new Node that Longhorn has yet to register. Its manager pod is created once it is ready.
+// mayHoldReplicas is also true for a new Node that Longhorn has yet to register, or to start a manager pod on.
 func (h *host) mayHoldReplicas() bool {
 	registering := h.longhorn == nil && (h.hasManagerPod || !h.reachable())
 

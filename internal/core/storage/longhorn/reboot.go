@@ -118,6 +118,7 @@ func (s *State) SkipsInstanceManagers(request storage.Request) bool {
 	return request.Policy.Reboot.InstanceManagerPods == bootstrapv1.InstanceManagerPodsSkip || s.Reboot(request).KeepsPods
 }
 
+// volume checks that a volume stays available, or may go offline, while the node reboots.
 func (b reboot) volume(v *volumeState) storage.VolumeVerdict {
 	stored := v.storedOn(b.request.Node)
 

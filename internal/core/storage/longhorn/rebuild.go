@@ -50,15 +50,16 @@ func (b rebuilds) hasEnded(v *volumeState) bool {
 	return b.state.disks.intactReplicas(v) >= b.attainableReplicas(v) || v.faulted() || v.Spec.OfflineRebuilding == offlineDisabled
 }
 
-// needsOffline respects a volume's own choice. A replica whose node is only down needs no rebuild.
+// needsOffline reports whether Ichor should enable offline rebuilding for a volume that lacks replicas. It respects a
+// volume's own setting, and a replica whose node is only down needs no rebuild.
 func (b rebuilds) needsOffline(v *volumeState) bool {
 	leftToIchor := v.Spec.OfflineRebuilding == offlineIgnored && !v.settings.enabled(settingOfflineRebuilding, "")
 	if !leftToIchor || v.deleting() || b.state.hosts.recordedReplicas(v) >= b.attainableReplicas(v) {
 		return false
 	}
 
-	// Longhorn counts such a replica as healthy, and does not check the volume again when it is removed (longhorn-manager,
-	// controller/volume_rebuilding_controller.go).
+	// Wait until a replica on a lost disk is removed. Longhorn counts it as healthy, and would not check the volume
+	// again afterward (longhorn-manager, controller/volume_rebuilding_controller.go).
 	if slices.ContainsFunc(v.replicas, func(r *Replica) bool { return r.Spec.FailedAt == "" && onLostDisk(b.state, r) }) {
 		return false
 	}

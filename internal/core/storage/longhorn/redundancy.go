@@ -47,6 +47,7 @@ type copies struct {
 	colocated, rebuildingHere, rebuildingElsewhere bool
 }
 
+// copies counts a volume's healthy replicas on the node and on other nodes, and records why the rest do not count.
 func (n redundancy) copies(v *volumeState) copies {
 	var c copies
 

@@ -74,6 +74,7 @@ func (h *host) previousDisks() []string {
 	return strings.Split(h.longhorn.Annotations.PreviousDisks, ",")
 }
 
+// recoverNode plans to remove the records of a reinstalled node's lost disks, and updates its list of previous disks.
 func recoverNode(s *State, h *host, recovery *Recovery) {
 	previous := h.previousDisks()
 

@@ -137,7 +137,7 @@ func (s *scheduler) place(v *volumeState) *obstacle {
 	for p := s.placement(v); len(p.used) < p.wanted; {
 		var best *disk
 
-		furthest := ruleNode
+		latestViolatedRule := ruleNode
 
 		for i := range s.targets {
 			d := &s.targets[i]
@@ -146,7 +146,7 @@ func (s *scheduler) place(v *volumeState) *obstacle {
 			}
 
 			rule := p.violatedRule(d)
-			furthest = max(furthest, rule)
+			latestViolatedRule = max(latestViolatedRule, rule)
 
 			if rule == allRulesMet {
 				best = d
@@ -154,7 +154,7 @@ func (s *scheduler) place(v *volumeState) *obstacle {
 		}
 
 		if best == nil {
-			return &obstacles[furthest]
+			return &obstacles[latestViolatedRule]
 		}
 
 		best.StorageScheduled += p.size

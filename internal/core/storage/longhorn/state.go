@@ -133,7 +133,7 @@ func (s *State) evaluate(node string, check func(*volumeState) storage.VolumeVer
 	})
 }
 
-// evaluateVolumes also applies check to volumes that were never attached.
+// evaluateVolumes combines the results of check for the volumes, including those that were never attached.
 func (s *State) evaluateVolumes(node string, volumes []*volumeState, check func(*volumeState) storage.VolumeVerdict) storage.Verdict {
 	h := s.hosts.get(node)
 

@@ -103,19 +103,19 @@ func (l layout) riskOf(r request) (risk, edit string) {
 		}
 	}
 
-	// Without its system disk, a node does not boot.
+	// The remaining risk is a boot without this disk, which cannot happen for the system disk.
 	if own.System {
 		return "", ""
 	}
 
 	others := slices.DeleteFunc(slices.Clone(l), func(d Disk) bool { return d.Path == own.Path })
 
-	again := slices.Clone(others).placePartition(r)
-	if !again.creates {
+	withoutOwnDisk := slices.Clone(others).placePartition(r)
+	if !withoutOwnDisk.creates {
 		return "", ""
 	}
 
-	risk = "Talos creates an empty one on " + again.Disk.Path + " if its disk is missing at a boot"
+	risk = "Talos creates an empty one on " + withoutOwnDisk.Disk.Path + " if its disk is missing at a boot"
 
 	wholeGigabytes := partition.Size / 1e9
 	if slices.ContainsFunc(others, func(d Disk) bool { return r.selects(d) && d.largestSpace().Size >= wholeGigabytes*1e9 }) {

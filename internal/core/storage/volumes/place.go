@@ -143,7 +143,7 @@ func (l layout) placePartition(r request) Placement {
 	return r.without("%s", prose.InOrder(rejected))
 }
 
-// placeWhole takes the only selected disk. Talos counts used and read-only ones too, and before 1.12.5 takes the first.
+// placeWhole places a whole-disk volume, whose selector must match one disk. Used and read-only disks count as matches.
 func (l layout) placeWhole(r request) Placement {
 	var (
 		paths []string

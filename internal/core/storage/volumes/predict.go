@@ -65,7 +65,7 @@ func installsOn(c config.Config, d Disk) bool {
 // ForChange returns what another config does to the disks of a running node. It places every data volume that is
 // missing or has failed, even an unchanged one, because a change can unblock it. disks is called only if the configs
 // differ in their volumes, and may return nil.
-func ForChange(running, desired []byte, has Statuses, disks func() []Disk) []Placement {
+func ForChange(running, desired []byte, statuses Statuses, disks func() []Disk) []Placement {
 	before, beforeErr := configloader.NewFromBytes(running)
 	after, afterErr := configloader.NewFromBytes(desired)
 
@@ -88,7 +88,7 @@ func ForChange(running, desired []byte, has Statuses, disks func() []Disk) []Pla
 	for _, r := range requestsOf(after) {
 		edited := slices.ContainsFunc(changed, func(document config.Document) bool { return idOf(document) == r.id })
 
-		if status := has.Of(r.id); IsData(r.id) && (status.Failed() || !status.Exists()) {
+		if status := statuses.Of(r.id); IsData(r.id) && (status.Failed() || !status.Exists()) {
 			placements = append(placements, l.place(r))
 		} else if growth, grows := l.growth(r); grows && edited && IsData(r.id) {
 			placements = append(placements, growth)
