@@ -62,7 +62,7 @@ func Pages[L client.ObjectList](ctx context.Context, list Lister[L], options met
 	return func(yield func(L, error) bool) {
 		for options.Limit = pageSize; ; {
 			page, err := list(ctx, options)
-			limitIgnored := options.ResourceVersion == "0"
+			limitIgnored := options.ResourceVersion == "0" // The API server's cache may then return everything at once.
 			options.ResourceVersion = ""
 
 			if errors.Is(err, ErrResponseTooLarge) && options.Limit > 1 {

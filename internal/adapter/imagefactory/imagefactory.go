@@ -69,7 +69,7 @@ var aliases = map[string]string{
 	"siderolabs/xe-guest-utilities":             "siderolabs/xen-guest-agent",
 }
 
-// checkExtensions finds names that the factory would accept, and then fail to build an image with.
+// checkExtensions rejects unknown extension names. The factory would accept the schematic, and fail only at the build.
 func checkExtensions(ctx context.Context, url string, use schematic.Use) error {
 	if use.Version == "" || len(use.Schematic.Extensions) == 0 {
 		return nil

@@ -48,6 +48,7 @@ func (a api) catchUp(ctx context.Context, lists []listed) error {
 
 				return err
 			})
+			// A watch has no signal for having caught up, so only one that has run for long enough counts.
 			if err == nil && time.Since(began) < catchUpDuration/2 {
 				return errors.New("the API server ended the watch early")
 			}

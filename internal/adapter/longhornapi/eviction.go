@@ -49,6 +49,7 @@ func Restore(ctx context.Context, c client.Client, namespace, node string) error
 	return update(ctx, c, namespace, node, restored)
 }
 
+// restrict disables scheduling on a Longhorn node, with evict also requests its eviction, and records the old values.
 func restrict(ctx context.Context, c client.Client, namespace, name string, evict bool) error {
 	node := &corev1.Node{}
 	if err := c.Get(ctx, client.ObjectKey{Name: name}, node); client.IgnoreNotFound(err) != nil {
@@ -58,7 +59,8 @@ func restrict(ctx context.Context, c client.Client, namespace, name string, evic
 	return update(ctx, c, namespace, name, func(spec Scheduling, record *Record) (Scheduling, *Record) {
 		applied := Scheduling{EvictionRequested: evict || spec.EvictionRequested}
 
-		// A deletion is always recorded, because RestoreReplaced learns from the record that the node's disks were given up.
+		// If the spec already has these values, only DisableScheduling still needs a record. It precedes a deletion,
+		// and RestoreReplaced learns from the record that the node's disks were given up.
 		if applied == spec && (evict || record != nil) {
 			return spec, record
 		}
@@ -69,7 +71,7 @@ func restrict(ctx context.Context, c client.Client, namespace, name string, evic
 	})
 }
 
-// restored is the three-way merge of the original, applied and current values.
+// restored undoes the recorded change, and drops the record. A field that a user has changed since keeps its value.
 func restored(spec Scheduling, record *Record) (Scheduling, *Record) {
 	if record == nil {
 		return spec, nil

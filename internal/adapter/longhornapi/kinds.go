@@ -68,7 +68,6 @@ func kinds(o *longhorn.Objects) []kind {
 	}
 }
 
-// selects reports whether an object of the kind has its labels.
 func (k kind) selects(object *unstructured.Unstructured) bool {
 	return len(k.labels) == 0 || k.labels.AsSelector().Matches(labels.Set(object.GetLabels()))
 }

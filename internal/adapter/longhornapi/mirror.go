@@ -115,7 +115,7 @@ func (m *mirror) apply(k kind, e event) error {
 // maxIndexAge bounds how long an unchanged state is reused. A block disk counts as failed only after some time.
 const maxIndexAge = time.Minute
 
-// state waits for the initial lists.
+// state returns the mirrored objects once they have first been listed, and postpones the mirror's idle shutdown.
 func (m *mirror) state(ctx context.Context) *longhorn.State {
 	m.expiry.Reset(m.idle)
 

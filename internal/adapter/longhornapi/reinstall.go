@@ -108,7 +108,7 @@ func Recover(ctx context.Context, c client.Client, namespace string, recovery lo
 		apply(nodeKind, disk.Node, func(o client.Object) error { return c.Status().Patch(ctx, o, forget) })
 	}
 
-	// The annotation is what causes a retry.
+	// The annotation of a node's previous disks causes a retry, so it is updated only if all else has succeeded.
 	if len(errs) == 0 {
 		for node, uuids := range recovery.PreviousDisks {
 			apply(nodeKind, node, func(o client.Object) error {

@@ -12,7 +12,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// connect creates the admin config, kubeconfig and client.
 func (c *Cluster) connect() (err error) {
 	if c.admin, err = c.UserConfig("admin", "system:masters"); err != nil {
 		return err

@@ -57,7 +57,6 @@ func newCertificateAuthority() (*certificateAuthority, error) {
 
 func (a *certificateAuthority) pem() []byte { return certs.EncodeCertPEM(a.certificate) }
 
-// client signs a client certificate for a user and groups.
 func (a *certificateAuthority) client(user string, groups []string) (keyPair, error) {
 	return a.sign(certs.Config{CommonName: user, Organization: groups, Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}})
 }

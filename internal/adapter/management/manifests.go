@@ -22,7 +22,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 )
 
-// fieldOwner is the field manager of everything that Apply applies.
 const fieldOwner = client.FieldOwner("ichor-management")
 
 // NewScheme returns a new scheme with Kubernetes' own kinds, CustomResourceDefinition and Cluster API's core kinds.

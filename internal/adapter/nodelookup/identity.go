@@ -117,7 +117,8 @@ func (i Identity) Find(nodes []corev1.Node) string {
 	return name
 }
 
-// evidence ranks a Node, and is 0 for one that is not the Machine's. Each fact outweighs all later ones.
+// evidence ranks how well a Node matches the Machine, and is 0 if it belongs to another. Each argument of rankOf
+// outweighs all later ones.
 func (i Identity) evidence(node *corev1.Node) int {
 	sameProviderID := i.providerID != "" && node.Spec.ProviderID == i.providerID
 	reportedName := i.NodeName != "" && node.Name == i.NodeName
@@ -129,7 +130,7 @@ func (i Identity) evidence(node *corev1.Node) int {
 	ready := health.NodeReady(node)
 
 	switch {
-	case sameProviderID:
+	case sameProviderID: // overrides the exclusions below
 	case i.taken[node.Name], i.taken[node.Spec.ProviderID]:
 		return 0
 	case OtherSystem(node, i.systemUUID) && !sameAddress:

@@ -28,14 +28,14 @@ func (v *verifier) Read(buffer []byte) (int, error) {
 	const maxRead = 1 << 20 // bounds tail
 
 	n, err := v.source.Read(buffer[:min(len(buffer), maxRead)])
-	v.tail = append(v.tail, buffer[:n]...)
+	v.tail = append(v.tail, buffer[:n]...) // A snapshot ends with its SHA-256, so the last bytes are not hashed.
 
 	if content := len(v.tail) - sha256.Size; content > 0 {
 		v.hash.Write(v.tail[:content])
 		v.tail = append(v.tail[:0], v.tail[content:]...)
 	}
 
-	// The S3 client takes io.ErrUnexpectedEOF for the regular end of the last part.
+	// An io.ErrUnexpectedEOF must not be passed on: the S3 client would take it for the regular end of the last part.
 	if errors.Is(err, io.ErrUnexpectedEOF) || (errors.Is(err, io.EOF) && !bytes.Equal(v.hash.Sum(nil), v.tail)) {
 		return n, ErrCorrupt
 	}

@@ -20,7 +20,8 @@ type bootedImage struct {
 	secureBoot, uki          bool
 }
 
-// bootedImage reads a ready node once in each boot. A node that is still booting may not have published everything.
+// bootedImage returns the image that the node has booted, cached until its next boot. The result for a node that is not
+// ready is not cached, because that node may not have published everything yet.
 func (s *session) bootedImage(ctx context.Context) (bootedImage, error) {
 	cluster := s.nodes.cluster
 

@@ -65,7 +65,6 @@ func classifyResponse(code codes.Code, responseText string, where candidate) *no
 	}
 }
 
-// reachabilityAdvice is the advice appended to connection errors.
 const reachabilityAdvice = "check that the machine is powered on and its Talos API can be reached from the management cluster"
 
 // classify explains a call that got no response.

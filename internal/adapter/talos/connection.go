@@ -113,7 +113,6 @@ func (c *connection) drop() {
 	}
 }
 
-// fresh reports whether the connection may be reused.
 func (c *connection) fresh(clock clock.PassiveClock) bool { return clock.Now().Before(c.until) }
 
 // trace records why a connection failed, which gRPC reports only as a string.
@@ -208,7 +207,6 @@ func (c *tracedCredentials) Clone() credentials.TransportCredentials {
 	return &tracedCredentials{TransportCredentials: c.TransportCredentials.Clone(), trace: c.trace}
 }
 
-// replayingConn replays the byte that awaitFirstByte consumed.
 type replayingConn struct {
 	net.Conn
 

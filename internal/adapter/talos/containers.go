@@ -23,7 +23,7 @@ import (
 // pod's status does not show that on the only control-plane node: Talos gets it from the kubelet, which needs an API
 // server to authorize the request.
 func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check health.Check, crashes bool) {
-	_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { // After an error, the status counts.
+	_ = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { // An error reports no crash.
 		pod, container, err := s.exitedContainer(ctx, k8s.APIServerID)
 		if err != nil || container == nil {
 			return err
@@ -34,7 +34,7 @@ func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check healt
 			return err
 		}
 
-		// A pod that is being replaced has an exited container too.
+		// A pod that is being replaced has an exited container too, but its log does not end with an error.
 		log := strings.TrimSpace(s.containerLog(ctx, container.GetId()))
 		if log == "" || isInformational(log[strings.LastIndex(log, "\n")+1:]) {
 			return nil
@@ -52,7 +52,9 @@ func (n *Nodes) APIServerCrash(ctx context.Context, machine string) (check healt
 	return check, crashes
 }
 
-// exitedContainer returns a pod and a container, if all have exited. Source: Talos, internal/pkg/containers/cri.
+// exitedContainer returns a component's pod and one of its containers if all of those have exited, and otherwise no
+// container. The CRI lists the pod's sandbox as a container with the pod's ID. Source: Talos,
+// internal/pkg/containers/cri.
 func (s *session) exitedContainer(ctx context.Context, component string) (pod, exited *machineapi.ContainerInfo, _ error) {
 	request := &machineapi.ContainersRequest{Namespace: constants.K8sContainerdNamespace, Driver: common.ContainerDriver_CRI}
 	response, err := invoke(ctx, s, s.readTimeout(), s.conn.machine.Containers, request)

@@ -120,8 +120,9 @@ func (s *session) readVolumes(ctx context.Context, node *nodeops.Node) error {
 	return err
 }
 
-// identifyVolumes names the disk of each volume, and those with a copy. It also adds the UUID of a whole-disk volume,
-// which its status lacks in the boot that formats it. Source: Talos, controllers/block/internal/volumes/locate.go.
+// identifyVolumes sets the disk name of each volume, and lists other disks that have a partition with its label. It
+// also adds the UUID of a whole-disk volume, which its status lacks in the boot that formats it. Source: Talos,
+// controllers/block/internal/volumes/locate.go.
 func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses) error {
 	if !slices.ContainsFunc(statuses, func(status volumes.Status) bool { return status.Disk != "" }) {
 		return nil
@@ -134,7 +135,7 @@ func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses
 	for _, disk := range disks {
 		spec := disk.TypedSpec()
 
-		// A virtual machine's own volumes can be attached to the node.
+		// Skip attached storage: it can be the disk of a virtual machine, whose partitions are not copies.
 		if volumes.IsAttached(spec.DevPath, spec.Transport, spec.Model) {
 			continue
 		}
@@ -153,7 +154,7 @@ func (s *session) identifyVolumes(ctx context.Context, statuses volumes.Statuses
 			found := volume.TypedSpec()
 			otherDisk := names[found.ParentDevPath]
 
-			// Each path of a multipath device shows the same partition.
+			// A copy must have another UUID, because each path of a multipath device shows the same partition.
 			if status.UUID != "" && found.PartitionLabel == status.ID && found.PartitionUUID != status.UUID && otherDisk != "" {
 				status.Copies = append(status.Copies, otherDisk)
 			} else if status.UUID == "" && found.DevPath == status.Disk && found.Name != "gpt" {

@@ -21,7 +21,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/etcd"
 )
 
-// etcdService is the ID of Talos' service.
 const etcdService = "etcd"
 
 // observeEtcd calls etcd only if its service is running, because the calls would otherwise block for seconds.
@@ -52,7 +51,6 @@ func (s *session) observeEtcd(ctx context.Context, node *Node) {
 	node.Etcd = view
 }
 
-// queryEtcd queries the node's own member.
 func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	var (
 		own                              *machineapi.EtcdMemberStatus
@@ -63,7 +61,7 @@ func (s *session) queryEtcd(ctx context.Context, node *Node, view *etcd.View) {
 	)
 
 	reads.Go(func() { own, statusErr = s.etcdStatus(ctx) })
-	reads.Go(func() { members, membersErr = s.etcdMembers(ctx, true) })
+	reads.Go(func() { members, membersErr = s.etcdMembers(ctx, ownMember) })
 	reads.Go(func() { alarms, alarmsErr = s.etcdAlarms(ctx) })
 	reads.Wait()
 
@@ -111,6 +109,12 @@ func (s *session) etcdStatus(ctx context.Context) (*machineapi.EtcdMemberStatus,
 
 	return own, err
 }
+
+// ownMember and anyMember select the etcd member that a member list comes from.
+const (
+	ownMember = true
+	anyMember = false
+)
 
 // etcdMembers lists the members, from the node's own member if local is set, and otherwise from any that the node can reach.
 func (s *session) etcdMembers(ctx context.Context, local bool) ([]etcd.Member, error) {
@@ -171,13 +175,13 @@ func (s *session) etcdData(ctx context.Context) (etcd.DataState, error) {
 
 // dataStateOf evaluates a listing of the data directory, which includes the directory itself.
 func dataStateOf(next func() (*machineapi.FileInfo, error)) (etcd.DataState, error) {
-	seen := false
+	sawDirectory := false
 
 	for {
 		file, err := next()
 
 		switch {
-		case errors.Is(err, io.EOF) && seen:
+		case errors.Is(err, io.EOF) && sawDirectory:
 			return etcd.DataAbsent, nil
 		case errors.Is(err, io.EOF):
 			return etcd.DataUnknown, status.Error(codes.Internal, "the etcd data directory is missing from its own listing")
@@ -190,7 +194,7 @@ func dataStateOf(next func() (*machineapi.FileInfo, error)) (etcd.DataState, err
 		case !file.GetIsDir():
 			return etcd.DataUnknown, status.Error(codes.Internal, fmt.Sprintf("%s is not a directory", constants.EtcdDataPath))
 		default:
-			seen = true
+			sawDirectory = true
 		}
 	}
 }

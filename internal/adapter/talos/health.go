@@ -102,8 +102,9 @@ func (n Node) serviceProblems() (unhealthy, waiting []string) {
 	return unhealthy, waiting
 }
 
-// Problems follows Talos' readiness, but tolerates a NotReady Node while no other Node is ready. That indicates a
-// missing or broken CNI, which the control plane does not need. Notes do not make the node unhealthy.
+// Problems returns why the node is unhealthy, and notes, which do not make it so. It follows Talos' readiness, but
+// tolerates a NotReady Node while no other Node is ready: that indicates a missing or broken CNI, which the control
+// plane does not need.
 func (n Node) Problems(othersReady bool) (problems, notes []string) {
 	unhealthy, waiting := n.serviceProblems()
 
@@ -180,7 +181,7 @@ func (n Node) Checks() health.Checks {
 		return append(checks, health.ChecksWithoutPods(components)...)
 	}
 
-	// The mirror pods have the status that Talos lacks.
+	// Workers have no components. If Talos lacks the pods' status, the mirror pods in Kubernetes have it.
 	if !n.ControlPlane || n.PodStatusUnavailable() {
 		return checks
 	}
@@ -217,7 +218,8 @@ func (n Node) exitedBesideAPIServer(pod StaticPod) bool {
 	return server.Ready && !server.readySince.IsZero() && pod.lastStarted.Sub(server.readySince) > apiServerStart
 }
 
-// podCheck waits for a crashing component's error, which is gone once the change is undone.
+// podCheck evaluates a component's static pod. It reports a crash only once the component's last error is known,
+// because a crash causes the change to be undone, and the error can no longer be read then.
 func (n Node) podCheck(component string) health.Check {
 	check := health.Check{Name: component}
 

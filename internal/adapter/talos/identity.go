@@ -55,7 +55,8 @@ func (n *Nodes) identify(m *Machine, f facts) (proof, error) {
 	return n.identifyByAddress(m, f)
 }
 
-// identifyByAddress is for a machine that has not joined yet.
+// identifyByAddress identifies a machine without a Node name. It passes if the node reports an address that only this
+// Machine has. With weaker evidence, it also passes if nothing points to another Machine, as behind NAT.
 func (n *Nodes) identifyByAddress(m *Machine, f facts) (proof, error) {
 	var others []string
 

@@ -25,7 +25,7 @@ func (n *Nodes) DefaultImages(ctx context.Context, machine, release string) (ver
 		return nil, err
 	}
 
-	left, err := machineconfig.ImagesLeftToTalos(node.Active)
+	notOverridden, err := machineconfig.ImagesLeftToTalos(node.Active)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +40,7 @@ func (n *Nodes) DefaultImages(ctx context.Context, machine, release string) (ver
 
 	defaults := version.Images{}
 
-	for _, image := range left {
+	for _, image := range notOverridden {
 		if used[image] != "" {
 			defaults[image] = used[image]
 		}

@@ -26,7 +26,8 @@ type earlierInstall struct {
 	release string
 }
 
-// readEarlierInstall ignores what the node does not have, such as the firmware's variables on a node with GRUB.
+// readEarlierInstall looks for signs that an upgrade is installed but not booted yet. It ignores what the node does not
+// have, such as the firmware's variables on a node with GRUB.
 func (s *session) readEarlierInstall(ctx context.Context) (found earlierInstall, _ error) {
 	// Source: Talos, internal/app/lifecycle. The log is a ring buffer, so it loses the line eventually.
 	log, err := s.serviceLog(ctx, "machined")
@@ -37,8 +38,9 @@ func (s *session) readEarlierInstall(ctx context.Context) (found earlierInstall,
 	found.logged = strings.Contains(log, "starting upgrade")
 
 	name, release, err := s.sdBootEntry(ctx)
-	if _, invalid := version.ParseTalos(release); invalid == nil && release != s.facts.version {
-		// The firmware keeps the variable when the disk is imaged anew. sd-boot then ignores it, because it finds no such entry.
+	if _, parseErr := version.ParseTalos(release); parseErr == nil && release != s.facts.version {
+		// The firmware still names the boot entry after the disk is reimaged. sd-boot then finds no such entry and
+		// ignores the name, so it counts only if the entry exists or the log shows the upgrade.
 		var entries string
 		if entries, err = s.efiVariable(ctx, "LoaderEntries"); found.logged || strings.Contains(entries, name) {
 			found.release = release

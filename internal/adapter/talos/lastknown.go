@@ -36,7 +36,8 @@ func (m *Machine) KnownAddresses() []clusterv1.MachineAddress {
 	return append(slices.Clip(m.Addresses), m.fallback().Addresses...)
 }
 
-// fallback is empty while the provider reports an IP address, and if the record identifies no node.
+// fallback returns the node that LastKnownNodeAnnotation records, for a Machine whose infrastructure provider reports
+// no IP address. It is empty for any other Machine, and if the annotation names no Node.
 func (m *Machine) fallback() lastKnown {
 	if m.LastKnown == "" || m.ReportsIP() {
 		return lastKnown{}
@@ -90,6 +91,7 @@ func (k lastKnown) has(route candidate) bool {
 func (k lastKnown) verify(f facts) error {
 	sameName := strings.EqualFold(k.NodeName, f.nodeName)
 	sameSystem := SameUUID(k.SystemUUID, f.uuid)
+	// SameUUID is false for a missing or invalid UUID, even against itself.
 	bothHaveUUID := SameUUID(k.SystemUUID, k.SystemUUID) && SameUUID(f.uuid, f.uuid)
 
 	switch {

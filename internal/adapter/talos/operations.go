@@ -82,11 +82,12 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		own, err := s.etcdStatus(ctx)
 
+		// The member is not running on this node, which is a success only if it has already left.
 		if err != nil || etcd.MemberID(own.GetMemberId()) != member {
-			gone, listed := s.isRemoved(ctx, member, false)
+			gone, listErr := s.isRemoved(ctx, member, anyMember)
 
 			switch {
-			case listed == nil && gone:
+			case listErr == nil && gone:
 				return nil
 			case err != nil:
 				return &nodeError{ErrNotReady, fmt.Sprintf("etcd is not responding on the node, so member %s cannot leave: %s", member, asNodeError(err).message)}
@@ -96,7 +97,7 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 		}
 
 		if n.cluster.electionHasFormerMember() {
-			if held, _ := s.holdsVIP(ctx); held {
+			if hasVIP, _ := s.holdsVIP(ctx); hasVIP {
 				return &nodeError{ErrTooSoon, "its node holds the virtual IP, which can move only a minute after the previous member has left etcd"}
 			}
 		}
@@ -115,7 +116,7 @@ func (n *Nodes) LeaveEtcd(ctx context.Context, machine string, member etcd.Membe
 
 		n.cluster.recordLeave()
 
-		return s.verifyRemoved(ctx, member, false)
+		return s.verifyRemoved(ctx, member, anyMember)
 	})
 }
 
@@ -132,7 +133,7 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 			return &nodeError{ErrPrecondition, fmt.Sprintf("etcd member %s runs on this node and must be removed through another", member)}
 		}
 
-		gone, err := s.isRemoved(ctx, member, true)
+		gone, err := s.isRemoved(ctx, member, ownMember)
 		if gone || err != nil {
 			return err
 		}
@@ -146,7 +147,7 @@ func (n *Nodes) RemoveEtcdMember(ctx context.Context, through string, member etc
 			return err
 		}
 
-		return s.verifyRemoved(ctx, member, true)
+		return s.verifyRemoved(ctx, member, ownMember)
 	})
 }
 
@@ -205,7 +206,6 @@ func (n *Nodes) sessionFor(ctx context.Context, m *Machine, of role.Role) (*sess
 	return n.open(ctx, m, of)
 }
 
-// verifyNoEtcdData fails unless the node confirms that it has no etcd data.
 func (s *session) verifyNoEtcdData(ctx context.Context) error {
 	data, err := s.etcdData(ctx)
 

@@ -18,15 +18,16 @@ import (
 // maxSampleImages limits the registries that a probe contacts.
 const maxSampleImages = 6
 
-// SampleImages returns the smallest pod image of each registry on a node, except for images that Talos itself has pulled.
+// SampleImages returns one image for each registry that a node's pods use, to test that registry with. It chooses the
+// smallest, but none that is in Talos' system store, because startPull removes the image from there.
 func (n *Nodes) SampleImages(ctx context.Context, machine string) (samples []string, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		system, err := s.images(ctx, true)
+		system, err := s.images(ctx, systemStore)
 		if err != nil {
 			return err
 		}
 
-		pods, err := s.images(ctx, false)
+		pods, err := s.images(ctx, podStore)
 		sampled := map[string]bool{}
 
 		for _, name := range pods {
@@ -96,19 +97,21 @@ func (n *Nodes) PullFailures(ctx context.Context, machine string, samples []stri
 	return failures, err
 }
 
-// startPull pulls a pod's image into Talos' own store, because Talos skips stored images. It stops at the first layer,
-// when the registry has served the manifest. Source: Talos, internal/app/images and internal/pkg/containers/image.
+// startPull tests a registry by starting to pull a pod's image from it. Talos does not contact the registry for an
+// image that the target store already has, so the pull goes to the system store instead of the pods' store. It is
+// canceled at the first progress message, which shows that the registry has served the manifest. Source: Talos,
+// internal/app/images and internal/pkg/containers/image.
 func (s *session) startPull(ctx context.Context, image string) error {
 	service := machineapi.NewImageServiceClient(s.conn.grpc)
-	store := imageStore(true)
+	store := imageStore(systemStore)
 
-	// A small image can arrive before its pull is canceled.
 	remove := func() error {
 		_, err := service.Remove(ctx, &machineapi.ImageServiceRemoveRequest{Containerd: store, ImageRef: image})
 
 		return err
 	}
 
+	// An earlier test may have left the image in the store. The call also detects Talos 1.12, which lacks this API.
 	if codeOf(remove()) == codes.Unimplemented {
 		return s.reachRegistry(ctx, image)
 	}
@@ -122,7 +125,7 @@ func (s *session) startPull(ctx context.Context, image string) error {
 
 	cancel()
 
-	_ = remove() // Usually there is nothing to remove.
+	_ = remove() // A small image can arrive before its pull is canceled.
 
 	return err
 }
@@ -132,7 +135,7 @@ func (s *session) reachRegistry(ctx context.Context, image string) error {
 	absent := image + "@sha256:" + strings.Repeat("0", 64)
 
 	//nolint:staticcheck // It is the only pull of Talos 1.12.
-	_, err := s.conn.machine.ImagePull(ctx, &machineapi.ImagePullRequest{Namespace: imageStore(true).GetNamespace(), Reference: absent})
+	_, err := s.conn.machine.ImagePull(ctx, &machineapi.ImagePullRequest{Namespace: imageStore(systemStore).GetNamespace(), Reference: absent})
 	if codeOf(err) == codes.NotFound {
 		return nil
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/health"
 )
 
-// check runs a probe on a node.
 func (n *Nodes) check(ctx context.Context, machine string, probe func(context.Context, *session) (health.Check, error)) (result health.Check, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error { result, err = probe(ctx, s); return err })
 

@@ -28,7 +28,7 @@ func (s *session) queryTime(ctx context.Context, server string) error {
 }
 
 // CheckTimeServers tests whether one of a node's time servers responds to it before ctx expires. Talos' own status
-// stays synchronized until the next boot.
+// cannot show that: once synchronized, it stays so until the next boot.
 func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Check, error) {
 	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		disabled := false
@@ -48,7 +48,7 @@ func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Ch
 			go func() { results <- s.queryTime(ctx, server) }()
 		}
 
-		anyExists := false
+		anyResolves := false
 
 		for range servers.NTPServers {
 			err := <-results
@@ -56,10 +56,10 @@ func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Ch
 				return health.Check{}, nil
 			}
 
-			anyExists = anyExists || !strings.Contains(err.Error(), noSuchHost)
+			anyResolves = anyResolves || !strings.Contains(err.Error(), noSuchHost)
 		}
 
-		if servers.UseNTS && anyExists {
+		if servers.UseNTS && anyResolves {
 			return health.Skips("its time servers use NTS, which the Talos API cannot query"), nil
 		}
 

@@ -43,7 +43,6 @@ func (c candidate) String() string {
 // host is the node's own address.
 func (c candidate) host() string { return cmp.Or(c.node, nodeaddress.HostOf(c.dial)) }
 
-// maxCandidates limits the routes tried per node.
 const maxCandidates = 6
 
 // candidates returns the routes to a Machine's node, best first. why explains an empty or truncated result.
@@ -78,7 +77,6 @@ func (r Reach) candidates(m *Machine, shared nodeaddress.Owners) (routes []candi
 	return routes, why
 }
 
-// sharedAddresses maps each address to the Machines that have it.
 func sharedAddresses(machines []Machine) nodeaddress.Owners {
 	owners := nodeaddress.Owners{}
 	for i := range machines {

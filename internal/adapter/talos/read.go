@@ -171,35 +171,35 @@ func (s *session) readNode(ctx context.Context) Node {
 	}
 
 	var (
-		services, pods, wanted error
-		reads                  sync.WaitGroup
+		servicesErr, podsErr, wantedErr error
+		reads                           sync.WaitGroup
 	)
 
-	reads.Go(func() { node.Services, services = s.readServices(ctx) })
+	reads.Go(func() { node.Services, servicesErr = s.readServices(ctx) })
 
 	if f.controlPlane {
-		reads.Go(func() { wanted = s.readWantedPods(ctx, &node) })
+		reads.Go(func() { wantedErr = s.readWantedPods(ctx, &node) })
 		reads.Go(func() {
-			// Talos then keeps the last status that it could read.
+			// Once the kubelet's certificate has expired, Talos only has the last pod status that it could read.
 			if expires := s.kubeletCertificateExpires(ctx); !expires.IsZero() && expires.Before(time.Now()) {
 				node.KubeletCertificateExpired = true
 
 				return
 			}
 
-			node.StaticPods, pods = s.readStaticPods(ctx)
-			node.PodsKnown = pods == nil
+			node.StaticPods, podsErr = s.readStaticPods(ctx)
+			node.PodsKnown = podsErr == nil
 
 			if node.PodsKnown && len(node.StaticPods) == 0 {
-				pods = read(ctx, s, runtimeres.NewDiagnostic(runtimeres.NamespaceName, "kubelet-csr"), func(*runtimeres.Diagnostic) { node.KubeletCSRPending = true })
+				podsErr = read(ctx, s, runtimeres.NewDiagnostic(runtimeres.NamespaceName, "kubelet-csr"), func(*runtimeres.Diagnostic) { node.KubeletCSRPending = true })
 			}
 		})
 	}
 
 	reads.Wait()
 
-	node.gap("its services", services)
-	node.gap("its static pods", cmp.Or(pods, wanted))
+	node.gap("its services", servicesErr)
+	node.gap("its static pods", cmp.Or(podsErr, wantedErr))
 	s.quoteErrors(ctx, &node)
 
 	if !f.controlPlane {
@@ -208,6 +208,7 @@ func (s *session) readNode(ctx context.Context) Node {
 
 	s.observeEtcd(ctx, &node)
 
+	// A node that was identified only by address is another Machine's if it runs that Machine's etcd member.
 	if owner := s.nodes.ownerOfMember(s.m, node.Etcd.Self); owner != "" && s.proof < byUUID {
 		return unobserved(s.m.Name, &nodeError{ErrAnotherNode, fmt.Sprintf("the node of Machine %s responded: it is etcd member %s", owner, node.Etcd.Self)})
 	}

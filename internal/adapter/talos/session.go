@@ -132,7 +132,6 @@ func (n *Nodes) race(ctx context.Context, m *Machine, routes []candidate, of rol
 	return nil, mostRelevantError(failures)
 }
 
-// discardOthers closes the sessions of slower routes.
 func discardOthers(results <-chan attempt, pending int) {
 	for range pending {
 		if result := <-results; result.err == nil {
@@ -179,9 +178,11 @@ func (n *Nodes) try(ctx context.Context, m *Machine, route candidate, of role.Ro
 	return s, nil
 }
 
+// verifyIdentity reads the node's facts, and fails unless they show that it is the Machine's node. A node at a last
+// known address must also match the recorded identity.
 func (s *session) verifyIdentity(ctx context.Context) error {
-	known := s.m.fallback()
-	nameSuffices := s.m.NodeName != "" && !known.has(s.route)
+	recorded := s.m.fallback()
+	nameSuffices := s.m.NodeName != "" && !recorded.has(s.route)
 
 	var err error
 
@@ -195,8 +196,8 @@ func (s *session) verifyIdentity(ctx context.Context) error {
 		return err
 	}
 
-	if known.has(s.route) {
-		if err := known.verify(s.facts); err != nil {
+	if recorded.has(s.route) {
+		if err := recorded.verify(s.facts); err != nil {
 			return err
 		}
 	}
@@ -231,7 +232,6 @@ func (s *session) outgoing(ctx context.Context) context.Context {
 // readTimeout is half the node timeout, so that a hung read leaves time for the next.
 func (s *session) readTimeout() time.Duration { return s.nodes.cluster.timeout / 2 }
 
-// query makes a read call.
 func (s *session) query(ctx context.Context, call func(context.Context) error) error {
 	return s.call(ctx, s.readTimeout(), call)
 }
@@ -248,10 +248,10 @@ func (s *session) call(ctx context.Context, bound time.Duration, call func(conte
 	}
 
 	failed := classify(ctx, err, s.conn.trace.failure(), s.route)
-	refused := errors.Is(failed, ErrRefused) && codeOf(err) != codes.PermissionDenied
+	certificateRejected := errors.Is(failed, ErrRefused) && codeOf(err) != codes.PermissionDenied
 
 	broken := slices.ContainsFunc([]error{ErrUnreachable, ErrSlow, ErrForeign, ErrClock, ErrNotReady}, func(class error) bool { return errors.Is(failed, class) })
-	if refused || broken {
+	if certificateRejected || broken {
 		s.failed.Store(true)
 		s.nodes.cluster.discard(s.conn, s.route.dial)
 	}

@@ -22,7 +22,7 @@ func (s *session) refresh(ctx context.Context) error {
 		return nil
 	}
 
-	// The boot ID is read last, so that it also vouches for the status.
+	// The boot ID is read last: if it is unchanged, the status was read in the same boot too.
 	var now facts
 	if err := s.readStatus(ctx, &s.facts); err != nil {
 		return err
@@ -66,7 +66,7 @@ func (i *idleSession) take(m *Machine) *session {
 	return s
 }
 
-// keep reports whether it has taken over the session.
+// keep stores a session for reuse, unless it has failed or one is already stored. If not, the caller still owns it.
 func (i *idleSession) keep(s *session) bool {
 	if i == nil || s.failed.Load() {
 		return false

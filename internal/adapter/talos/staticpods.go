@@ -105,7 +105,7 @@ func staticPodOf(found *k8s.StaticPodStatus) (StaticPod, error) {
 		return pod, fmt.Errorf("the status of static pod %s cannot be read", name)
 	}
 
-	// A pod that the kubelet only replaces can fail too, but has no reason.
+	// A pod is also Failed while the kubelet replaces it, but then has no reason.
 	if reported.Phase == corev1.PodFailed && reported.Reason != "" {
 		pod.Ended = true
 		pod.Problem = prose.WithCause("its kubelet has ended it ("+reported.Reason+")", prose.Shorten(reported.Message))

@@ -45,42 +45,42 @@ func (c *Cluster) recordDuration(machine string, node Node, took time.Duration) 
 	}
 }
 
-// queryAll queries the nodes concurrently. Recently unreachable nodes are canceled shortly after the others finish, or
-// get the full timeout if there are no others.
+// queryAll queries the nodes concurrently. So that nodes which recently timed out do not delay the result again, their
+// queries are canceled shortly after the others finish. If there are no others, they get the full timeout.
 func (n *Nodes) queryAll(ctx context.Context, names []string, query func(context.Context, string) Node) map[string]Node {
 	var (
-		mu             sync.Mutex
-		others, silent sync.WaitGroup
-		alone          = true
+		mu                  sync.Mutex
+		others, unreachable sync.WaitGroup
+		allUnreachable      = true
 	)
 
 	cancelable, cancelUnreachable := context.WithCancel(ctx)
 	defer cancelUnreachable()
 
 	found := make(map[string]Node, len(names))
-	free := make(chan struct{}, maxConcurrentQueries)
+	slots := make(chan struct{}, maxConcurrentQueries)
 
 	for _, name := range names {
 		group := &others
-		bound := ctx
+		queryCtx := ctx
 
-		last, known := n.cluster.recentTimeout(name)
-		if known {
-			group = &silent
-			bound = cancelable
+		last, timedOut := n.cluster.recentTimeout(name)
+		if timedOut {
+			group = &unreachable
+			queryCtx = cancelable
 		} else {
-			alone = false
+			allUnreachable = false
 		}
 
 		group.Go(func() {
-			free <- struct{}{}
-			defer func() { <-free }()
+			slots <- struct{}{}
+			defer func() { <-slots }()
 
 			begun := time.Now()
-			node := query(bound, name)
+			node := query(queryCtx, name)
 
 			// A query canceled early keeps its previous result and does not count as a timeout.
-			if node.Err != nil && bound.Err() != nil && ctx.Err() == nil {
+			if node.Err != nil && queryCtx.Err() != nil && ctx.Err() == nil {
 				node = last
 			} else {
 				n.cluster.recordDuration(name, node, time.Since(begun))
@@ -95,11 +95,11 @@ func (n *Nodes) queryAll(ctx context.Context, names []string, query func(context
 
 	others.Wait()
 
-	if !alone {
+	if !allUnreachable {
 		defer time.AfterFunc(stagger, cancelUnreachable).Stop()
 	}
 
-	silent.Wait()
+	unreachable.Wait()
 
 	return found
 }

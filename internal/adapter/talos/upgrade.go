@@ -35,7 +35,6 @@ type Once struct {
 	Claim func(context.Context) error
 }
 
-// requireBoot fails unless the node is still in the given boot.
 func (s *session) requireBoot(ctx context.Context, bootID string) error {
 	current, err := s.bootID(ctx)
 	if err == nil && (current != bootID || s.facts.goingDown()) {
@@ -94,6 +93,13 @@ func Permanent(err error) bool {
 }
 
 // imageStore is the containerd instance for Talos' own images (installer, kubelet) or for those of pods.
+// systemStore and podStore are arguments of imageStore. A node keeps the images that Talos runs itself, such as the
+// installer and the kubelet, apart from those of pods.
+const (
+	systemStore = true
+	podStore    = false
+)
+
 func imageStore(system bool) *common.ContainerdInstance {
 	if system {
 		return &common.ContainerdInstance{Driver: common.ContainerDriver_CRI, Namespace: common.ContainerdNamespace_NS_SYSTEM}
@@ -180,7 +186,7 @@ func (n *Nodes) InstallUpgrade(ctx context.Context, machine, image, target strin
 // images after an hour. The installer's output may quote the config, so only its last error is kept, redacted.
 func (n *Nodes) Install(ctx context.Context, machine, image string, once Once) error {
 	return n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
-		name, err := s.pull(ctx, image, imageStore(true))
+		name, err := s.pull(ctx, image, imageStore(systemStore))
 		if err != nil {
 			return err
 		}
@@ -193,9 +199,11 @@ func (n *Nodes) Install(ctx context.Context, machine, image string, once Once) e
 	})
 }
 
+// install runs the installer image and waits for its exit code. Once the installer has sent output, a broken stream
+// leaves the outcome unknown, so it is reported as ErrUnreachable.
 func (s *session) install(ctx context.Context, name string) error {
 	stream, err := machineapi.NewLifecycleServiceClient(s.conn.grpc).Upgrade(ctx, &machineapi.LifecycleServiceUpgradeRequest{
-		Containerd: imageStore(true), Source: &machineapi.InstallArtifactsSource{ImageName: name},
+		Containerd: imageStore(systemStore), Source: &machineapi.InstallArtifactsSource{ImageName: name},
 	})
 	if err != nil {
 		return err
@@ -279,7 +287,8 @@ func (n *Nodes) Reboot(ctx context.Context, machine string, options RebootOption
 				return err
 			}
 
-			// The node has the config now, so the record of the call must stand. The caller treats the reboot as lost.
+			// The node has the config now, so the error must not claim that nothing was sent. ErrSlow leaves the
+			// outcome unknown: the record of the call stays, and the caller treats the reboot as lost.
 			if err := once.requireCurrent(s); err != nil {
 				return &nodeError{ErrSlow, err.Error()}
 			}

@@ -124,15 +124,16 @@ func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload)
 	return outages, nil
 }
 
-// outageOf returns the zero value for an available workload. onNode are its pods on the Node.
+// outageOf compares a workload with its state before the operation, and returns the zero value if it is as available.
+// onNode are its pods on the Node.
 func (a Availability) outageOf(ctx context.Context, w nodeops.Workload, onNode []*corev1.Pod) (nodeops.Outage, error) {
-	stayed := !w.InManifests && count(onNode, a.available) >= max(w.OnNode, 1)
-	ended := w.Kind == nodeops.KindPod && count(onNode, shouldRun) == 0
+	podsStayed := !w.InManifests && count(onNode, a.available) >= max(w.OnNode, 1)
+	podEnded := w.Kind == nodeops.KindPod && count(onNode, shouldRun) == 0
 
 	switch {
-	case ended && w.Operator != "":
+	case podEnded && w.Operator != "":
 		return a.operatorOutage(ctx, w)
-	case stayed, ended, a.unwanted(w):
+	case podsStayed, podEnded, a.unwanted(w):
 		return nodeops.Outage{}, nil
 	case w.Kind == nodeops.KindPod, w.Kind == nodeops.KindStaticPod:
 		outage := a.outageOnNode(onNode)
@@ -173,7 +174,8 @@ func (a Availability) operatorOutage(ctx context.Context, w nodeops.Workload) (n
 	return nodeops.Outage{Cause: "its operator has no ready replacement for it"}, nil
 }
 
-// outageOnNode explains why none of some pods serves. One that may still do so takes precedence over one that has ended.
+// outageOnNode explains why none of the pods serves. It describes a pod that may still start, if there is one, and
+// otherwise one that has ended or cannot be scheduled, which makes the outage Stalled.
 func (a Availability) outageOnNode(pods []*corev1.Pod) nodeops.Outage {
 	outage := nodeops.Outage{Cause: "it has no Pod on the node", Blamed: true, Stalled: true}
 
@@ -187,11 +189,13 @@ func (a Availability) outageOnNode(pods []*corev1.Pod) nodeops.Outage {
 	return outage
 }
 
+// controllerOutage evaluates a workload with a controller. A DaemonSet needs its pod on this Node, unless it may no
+// longer run there. Any other needs as many available replicas in the cluster as before, or as it now wants.
 func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, found controller, onNode []*corev1.Pod) (nodeops.Outage, error) {
-	perNode := w.Kind == nodeops.KindDaemonSet
+	isDaemonSet := w.Kind == nodeops.KindDaemonSet
 	availableInCluster := found.available - count(onNode, a.restarted)
 
-	if !perNode && availableInCluster >= min(w.Available, found.desired) {
+	if !isDaemonSet && availableInCluster >= min(w.Available, found.desired) {
 		return nodeops.Outage{}, nil
 	}
 
@@ -200,17 +204,17 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 		return nodeops.Outage{}, fmt.Errorf("failed to read Node %s: %w", a.Node, err)
 	}
 
-	unplaced, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=", func(*corev1.Pod) bool { return true })
-	if err != nil || (perNode && !mayRunOn(found.pod, node)) {
+	unscheduled, err := found.pods(ctx, a.Client, w.Namespace, "spec.nodeName=", func(*corev1.Pod) bool { return true })
+	if err != nil || (isDaemonSet && !mayRunOn(found.pod, node)) {
 		return nodeops.Outage{}, err
 	}
 
-	missing := a.missingPods(node, onNode, unplaced, perNode)
+	missing := a.missingPods(node, onNode, unscheduled, isDaemonSet)
 
 	switch {
-	case !perNode && node.Spec.Unschedulable:
+	case !isDaemonSet && node.Spec.Unschedulable:
 		return nodeops.Outage{Cause: "the Node is cordoned"}, nil // its pods may fit nowhere else
-	case perNode:
+	case isDaemonSet:
 		return a.outageOnNode(missing), nil
 	case len(missing) > 0:
 		return a.replicaOutage(ctx, w, found, missing)
@@ -221,7 +225,8 @@ func (a Availability) controllerOutage(ctx context.Context, w nodeops.Workload, 
 	}
 }
 
-// replicaOutage does not blame the operation for unscheduled pods if all that it displaced have available replacements.
+// replicaOutage describes the missing replicas. If none of them is on the Node, the operation is blamed only while the
+// Node's former pods lack available replacements, which are the pods created since w.Seen.
 func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, found controller, missing []*corev1.Pod) (nodeops.Outage, error) {
 	outage := a.outageOnNode(missing)
 	if w.Seen == 0 || slices.ContainsFunc(missing, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == a.Node }) {
@@ -234,13 +239,14 @@ func (a Availability) replicaOutage(ctx context.Context, w nodeops.Workload, fou
 	return outage, err
 }
 
-// missingPods returns a controller's pods that wait on the Node, or for one. A ReplicaSet keeps old failed pods.
-func (a Availability) missingPods(node *corev1.Node, onNode []*corev1.Pod, unplaced []corev1.Pod, perNode bool) []*corev1.Pod {
-	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return a.available(pod) || (finished(pod) && !perNode) })
+// missingPods returns a controller's unavailable pods on the Node, and its unscheduled pods: for a DaemonSet, only
+// those meant for the Node. Finished pods count only for a DaemonSet, because a ReplicaSet keeps old failed pods.
+func (a Availability) missingPods(node *corev1.Node, onNode []*corev1.Pod, unscheduled []corev1.Pod, isDaemonSet bool) []*corev1.Pod {
+	missing := slices.DeleteFunc(slices.Clone(onNode), func(pod *corev1.Pod) bool { return a.available(pod) || (finished(pod) && !isDaemonSet) })
 
-	for i := range unplaced {
-		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unplaced[i]).Match(node); forNode || !perNode {
-			missing = append(missing, &unplaced[i])
+	for i := range unscheduled {
+		if forNode, _ := nodeaffinity.GetRequiredNodeAffinity(&unscheduled[i]).Match(node); forNode || !isDaemonSet {
+			missing = append(missing, &unscheduled[i])
 		}
 	}
 

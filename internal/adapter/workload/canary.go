@@ -97,7 +97,8 @@ func CanaryStorageClass(ctx context.Context, c kubernetes.Interface, node, speci
 	return class.Name, nil
 }
 
-// PeerNode selects the Node for the peer of a canary on another, or returns "". The same Nodes give the same result.
+// PeerNode selects a healthy, schedulable Node other than own for the canary's peer pod, or returns "". It takes the
+// first by name, so that every call agrees.
 func PeerNode(nodes []corev1.Node, own string) string {
 	var peer string
 

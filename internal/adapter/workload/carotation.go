@@ -103,7 +103,7 @@ func StalePods(ctx context.Context, management client.Reader, cluster client.Obj
 		for _, pod := range page.Items {
 			running := pod.Status.Phase == corev1.PodRunning && pod.DeletionTimestamp.IsZero()
 
-			// The annotation does not depend on the API server's clock.
+			// A restart annotation shows that a pod is new, even if the API server's clock is behind.
 			older := pod.CreationTimestamp.Time.Before(switched) && restartTime(pod.Annotations).Before(switched)
 
 			if running && older && slices.ContainsFunc(pod.Spec.Volumes, hasRootCA) {

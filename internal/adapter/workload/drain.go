@@ -66,14 +66,16 @@ func (p Pending) Evicts() bool {
 	return slices.ContainsFunc(p.pods, func(pod corev1.Pod) bool { return pod.DeletionTimestamp == nil })
 }
 
-// Pending returns the pods that are due or, once the workloads are gone, the volumes that are still attached.
+// Pending returns what the drain waits for: the next batch of pods or, once only Ceph's pods are left, the volumes that
+// are still attached.
 func (d *Drain) Pending(ctx context.Context) (Pending, error) {
 	pods, err := d.podsToDrain(ctx)
 	if err != nil {
 		return Pending{}, err
 	}
 
-	// A volume is unmapped after its pod is gone, which hangs without Ceph. Without a kubelet, nothing unmounts.
+	// A volume is unmapped after its pod is gone, which hangs without Ceph, so Ceph's pods wait for that. On a Node
+	// that is not ready, no kubelet unmounts anything, so waiting is pointless.
 	workloadsGone := !slices.ContainsFunc(pods, func(pod drainedPod) bool { return !ceph.Serves(pod.Pod) })
 	if workloadsGone && !d.Storage && health.NodeReady(d.Node) {
 		if volumes, err := d.pendingVolumes(ctx); err != nil || volumes.Message != "" {

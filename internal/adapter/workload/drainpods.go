@@ -19,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/ceph"
 )
 
-// drainedPod is a pod that the drain evicts or waits for.
 type drainedPod struct {
 	*corev1.Pod
 	treatment
@@ -48,7 +47,7 @@ func (d *Drain) podsToDrain(ctx context.Context) ([]drainedPod, error) {
 		switch {
 		case treatment.behavior == skip:
 			keepsShareManager = keepsShareManager || (isShareManager(&pod) && !finished(&pod))
-		case d.Storage == d.servesVolumes(&pod):
+		case d.Storage == d.servesVolumes(&pod): // The storage drain takes Longhorn's pods, and the other one the rest.
 			pods = append(pods, drainedPod{&pod, treatment})
 		}
 	}

@@ -105,7 +105,8 @@ func FetchHolding(ctx context.Context, management client.Reader, clients Clients
 	return c, held, err
 }
 
-// Claim records a Cluster as the holder, and objects to its copies. If the name is empty, a later call fills it in.
+// Claim records a Cluster as the holder, and refuses the copies of it that have asked to become the holder. name is the
+// holder's name; if it is empty, a later call fills it in.
 func (h *Holding) Claim(ctx context.Context, c client.Writer, cluster *clusterv1.Cluster, name string) error {
 	self := holder.ManagerOf(cluster, name)
 	isHolder := h.ID == self.ID
@@ -131,17 +132,19 @@ func (h *Holding) Claim(ctx context.Context, c client.Writer, cluster *clusterv1
 // HeldElsewhere reports whether the record names another holder. A reconciler calls it before it changes a node,
 // because the pause follows only with the next periodic check.
 func HeldElsewhere(ctx context.Context, management client.Reader, clients Clients, cluster *clusterv1.Cluster) bool {
-	c, held, err := FetchHolding(ctx, management, clients, cluster)
+	c, record, err := FetchHolding(ctx, management, clients, cluster)
 	if err != nil {
+		// The record is unreadable. A copy of a Cluster then assumes another holder, unless the user has taken over.
 		return holder.IsWaitingCopy(cluster) && !holder.Overrules(cluster) && !holder.EndsLastKnownTerm(cluster)
 	}
 
 	if !holder.Overrules(cluster) {
-		return !held.AdmitsCluster(cluster)
+		return !record.AdmitsCluster(cluster)
 	}
 
-	// The claim stops any real manager before this one acts. A workload cluster that rejects it must not stop this one.
-	_ = held.Claim(ctx, c, cluster, "")
+	// The user has made this Cluster the holder, whatever the record is. Writing that stops any other manager. An error
+	// is ignored, so that a workload cluster cannot block the takeover by rejecting the write.
+	_ = record.Claim(ctx, c, cluster, "")
 
 	return false
 }

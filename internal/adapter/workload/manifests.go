@@ -89,7 +89,7 @@ func inApplyOrder(objects []map[string]any) []*unstructured.Unstructured {
 	return ordered
 }
 
-// applyExtra returns the tool that has taken the object over, if any.
+// applyExtra applies an object of the extra manifests. If another tool manages it, it only returns that tool's name.
 func applyExtra(ctx context.Context, c client.Client, object *unstructured.Unstructured) (string, error) {
 	if err := settleNamespace(c, object); err != nil {
 		return "", err
@@ -100,7 +100,8 @@ func applyExtra(ctx context.Context, c client.Client, object *unstructured.Unstr
 		return tool, err
 	}
 
-	// Talos 1.12 creates objects without server-side apply. An apply removes only fields that were applied before.
+	// Talos 1.12 creates objects without server-side apply, and an apply removes only fields that were applied before.
+	// So those fields are first marked as applied.
 	upgrade, err := csaupgrade.UpgradeManagedFieldsPatch(existing, sets.New(talosManager), talosManager)
 	if err == nil && upgrade != nil {
 		err = c.Patch(ctx, existing, client.RawPatch(types.JSONPatchType, upgrade))
@@ -150,7 +151,7 @@ func takenOverBy(object, inManifest *unstructured.Unstructured) string {
 	labels := object.GetLabels()
 	annotations := object.GetAnnotations()
 
-	// The output of helm template has Helm's label too.
+	// A manifest from helm template has Helm's label too, so the label counts only if Talos did not set it.
 	labeledByTalos := inManifest.GetLabels()[managedByLabel] != "" || hasManager(object, func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Manager == talosManager && entry.FieldsV1 != nil && bytes.Contains(entry.FieldsV1.GetRawBytes(), []byte(managedByLabel))
 	})
@@ -212,7 +213,7 @@ func PruneManifests(ctx context.Context, c client.Client, former, current []node
 	return deleted, nil
 }
 
-// readOutside returns nil if the object is among some others, or does not exist.
+// readOutside reads an object from the cluster. It returns nil if the object is among others, or does not exist.
 func readOutside(ctx context.Context, c client.Client, ref nodeops.ObjectRef, others []nodeops.ObjectRef) (*unstructured.Unstructured, error) {
 	object := objectOf(ref)
 	err := settleNamespace(c, object)

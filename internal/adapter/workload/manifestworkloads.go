@@ -64,8 +64,8 @@ func (c controller) rolloutStatus(kind string) (*status.Result, error) {
 	return status.Compute(object)
 }
 
-// provenPods is how many pods must be available with an update before the rest of a long rollout is left to Kubernetes.
-const provenPods = 4
+// enoughUpdatedPods is how many updated pods must be available before the rest of a long rollout is left to Kubernetes.
+const enoughUpdatedPods = 4
 
 // updateOutage evaluates a workload whose pods the manifests may have replaced. It may lack as many pods as it did before.
 func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, found controller) (nodeops.Outage, error) {
@@ -80,8 +80,8 @@ func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, foun
 		return nodeops.Outage{}, err
 	}
 
-	lost := max(found.lacking()-w.Unavailable, 0)
-	proven := found.updated - lost
+	newlyUnavailable := max(found.lacking()-w.Unavailable, 0)
+	updatedAvailable := found.updated - newlyUnavailable
 	reachedAll := found.updated >= found.desired-w.Unavailable
 
 	switch {
@@ -91,11 +91,11 @@ func (a Availability) updateOutage(ctx context.Context, w nodeops.Workload, foun
 		return nodeops.Outage{}, nil
 	case found.observedGeneration < found.generation:
 		return nodeops.Outage{Cause: "its update has not begun"}, nil
-	case reachedAll && lost == 0, !reachedAll && proven >= provenPods:
+	case reachedAll && newlyUnavailable == 0, !reachedAll && updatedAvailable >= enoughUpdatedPods:
 		return nodeops.Outage{}, nil
 	default:
 		// An update that works for most of its pods is only slow.
-		return nodeops.Outage{Cause: "its update has not finished (" + rollout.Message + ")", Blamed: lost > proven}, nil
+		return nodeops.Outage{Cause: "its update has not finished (" + rollout.Message + ")", Blamed: newlyUnavailable > updatedAvailable}, nil
 	}
 }
 

@@ -54,7 +54,7 @@ func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 		"not observed yet":           {func(w *workloads) { w.proxy.Generation++ }, "proxy: its update has not begun"},
 		"the first pod is not ready": {func(w *workloads) { w.updateProxy(1, 8) }, "proxy: its update has not finished (Updated: 1/9), blamed"},
 		"the second pod starts":      {func(w *workloads) { w.updateProxy(2, 8) }, "proxy: its update has not finished (Updated: 2/9)"},
-		"a long rollout":             {func(w *workloads) { w.updateProxy(provenPods+1, 8) }, ""},
+		"a long rollout":             {func(w *workloads) { w.updateProxy(enoughUpdatedPods+1, 8) }, ""},
 		"no updated pod is ready":    {func(w *workloads) { w.updateProxy(9, 0) }, "proxy: its update has not finished (Available: 0/9), blamed"},
 		"all are":                    {func(w *workloads) { w.updateProxy(9, 9) }, ""},
 		"a StatefulSet is not ready": {func(w *workloads) { w.updateDB(1, 0) }, "db: its update has not finished (Ready: 0/1), blamed"},

@@ -32,8 +32,8 @@ type Overwritten struct {
 	Time    time.Time `json:"time"`
 }
 
-// FindOverwritten returns what applying some objects would overwrite, without Rollout and Time. It leaves out the
-// objects of the previous manifests, which restore them, and those that Talos has created since the change began.
+// FindOverwritten returns what applying some objects would overwrite, without Rollout and Time. It leaves out objects
+// of the previous manifests, because applying those again restores them, and those that Talos has created since began.
 func FindOverwritten(ctx context.Context, c client.Client, objects []map[string]any, previous []nodeops.ObjectRef, began time.Time) ([]Overwritten, error) {
 	var found []Overwritten
 
@@ -66,7 +66,8 @@ func createdByTalos(object *unstructured.Unstructured, since time.Time) bool {
 	return (unmanaged || writtenByTalos(object)) && !object.GetCreationTimestamp().Time.Before(since.Add(-clockSkew))
 }
 
-// undoOf covers only what the apply can change, so that the undo keeps what others write meanwhile.
+// undoOf returns the merge patch that reverts an apply. It covers only the fields that the apply can change, so that it
+// keeps what others write meanwhile.
 func undoOf(existing, applied *unstructured.Unstructured) map[string]any {
 	before, after := contentOf(existing), contentOf(applied)
 
@@ -100,8 +101,8 @@ func contentOf(object *unstructured.Unstructured) map[string]any {
 	return content
 }
 
-// previousValues returns a merge patch for the fields that after sets. withOmitted adds the others, which an apply by
-// their own manager removes.
+// previousValues returns a merge patch that resets the fields that after sets to their values in before. withOmitted
+// also restores the fields that only before has, because an apply removes those if the same field manager wrote them.
 func previousValues(before, after map[string]any, withOmitted bool) map[string]any {
 	patch := map[string]any{}
 	if withOmitted {

@@ -39,9 +39,9 @@ func evicts(node corev1.Node, pod *corev1.PodSpec) bool {
 	return !mayRunOn(pod, &node)
 }
 
-// Stranded names the workloads on the Node that no Node admits once all have their pending labels and taints, and the
-// storage drivers that lose this Node, for which no other can stand in. own is the change of this
-// Node. all returns those of the cluster by Node, and is called only if a workload has to leave this one.
+// Stranded names the workloads on the Node that could run on no Node once all pending label and taint changes are made.
+// It also names storage drivers that would leave this Node, because their pods elsewhere cannot serve its volumes. own
+// is this Node's change. all returns the change of each Node, and is called only if a workload has to leave.
 func (a Availability) Stranded(
 	ctx context.Context, own configchange.PlacementChange, all func() (map[string]configchange.PlacementChange, error),
 ) ([]string, error) {
@@ -55,7 +55,7 @@ func (a Availability) Stranded(
 		return nil, err
 	}
 
-	// The Nodes are read last, so that a change that is no longer pending is on its Node.
+	// The Nodes are read after the pending changes, so a change that completes in between is seen on its Node.
 	pending, err := all()
 	if err != nil {
 		return nil, err

@@ -44,8 +44,9 @@ func serving(pod *corev1.Pod) bool {
 	return podCondition(pod, corev1.PodReady).Status == corev1.ConditionTrue && !finished(pod) && pod.DeletionTimestamp == nil
 }
 
-// shouldRun reports whether a Pod has neither been deleted nor may be ending by itself. Only the kubelet gives a
-// failure another reason.
+// shouldRun reports whether a Pod is expected to be running: it is not deleted, and has not ended or will not end by
+// itself. A Pod that the kubelet has ended, as by eviction, should run. Only such a Pod has a status reason other than
+// DeadlineExceeded.
 func shouldRun(pod *corev1.Pod) bool {
 	runsToCompletion := pod.Spec.RestartPolicy == corev1.RestartPolicyNever || pod.Spec.RestartPolicy == corev1.RestartPolicyOnFailure
 	endedByKubelet := pod.Status.Reason != "" && pod.Status.Reason != "DeadlineExceeded"
@@ -116,7 +117,6 @@ func podProblem(pod *corev1.Pod) string {
 	}
 }
 
-// describePod names a Pod that is not available, with the reason.
 func describePod(pod *corev1.Pod) string {
 	if serving(pod) {
 		return "Pod " + pod.Name + " has just restarted after a crash"

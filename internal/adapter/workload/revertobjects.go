@@ -85,6 +85,8 @@ func RevertObjects(ctx context.Context, c client.Client, change UndoneChange) (_
 	return w.RevertedObjects, err
 }
 
+// restore applies the undo patches. One that the API server rejects is recorded as unrestored, unless a policy that was
+// just removed may be the cause. That case and all other failures return an error.
 func (w *reverter) restore(ctx context.Context, overwritten []Overwritten) (first error) {
 	policyMayLinger := len(w.Removed) > 0 // Admission learns of a deletion only after a moment.
 
@@ -102,6 +104,7 @@ func (w *reverter) restore(ctx context.Context, overwritten []Overwritten) (firs
 	return first
 }
 
+// remove deletes the created objects of some kinds, except for those that have finalizers or are needed.
 func (w *reverter) remove(ctx context.Context, kinds []string, isNeeded func(context.Context, *unstructured.Unstructured) (bool, error)) (first error) {
 	for _, object := range w.created {
 		if !slices.Contains(kinds, object.GroupVersionKind().GroupKind().String()) || len(object.GetFinalizers()) > 0 {
@@ -157,7 +160,8 @@ func (w *reverter) workloadNeeded(ctx context.Context, object *unstructured.Unst
 	return serves, nil
 }
 
-// servesWebhook covers the webhooks that a workload registers by itself. Without its pods, they would reject requests.
+// servesWebhook reports whether an admission webhook calls a Service of the pods. A workload may register such a
+// webhook by itself, and without its pods the API server would reject the requests that the webhook matches.
 func (w *reverter) servesWebhook(ctx context.Context, namespace string, podLabels labels.Set) (bool, error) {
 	services := &corev1.ServiceList{}
 	err := w.client.List(ctx, services, client.InNamespace(namespace))

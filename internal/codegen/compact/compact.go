@@ -25,6 +25,7 @@ func Schema(root *apiextensionsv1.JSONSchemaProps) map[string]string {
 	return originals
 }
 
+// compact shrinks a schema and its children in place. It saves each description that it changes in originals.
 func compact(schema *apiextensionsv1.JSONSchemaProps, path string, originals map[string]string) {
 	if kept := keptDescription(path, schema.Description); kept != schema.Description {
 		originals[path] = schema.Description

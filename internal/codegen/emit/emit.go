@@ -130,7 +130,6 @@ func typeName(t model.Type) string {
 	}
 }
 
-// baseTypes are the underlying Go types of scalars.
 var baseTypes = map[model.Base]string{
 	model.String: "string", model.Integer: "int64", model.Bytes: "[]byte", model.Arguments: "[]string",
 	model.IntOrString: "intstr.IntOrString", model.Number: "intstr.IntOrString",

@@ -138,7 +138,7 @@ func (c *comparison) document(kind string, old, now Document, before, next *Rele
 		switch {
 		case !known:
 			// A field introduced with its parent inherits the parent's version.
-			if _, along := old[path.Dir(pointer)]; along || path.Dir(pointer) == "/" {
+			if _, parentExisted := old[path.Dir(pointer)]; parentExisted || path.Dir(pointer) == "/" {
 				set(c.table.FirstFields, kind, pointer, next.Minor)
 			}
 		case was.Form != field.Form:

@@ -23,7 +23,6 @@ type source struct {
 	packages    map[string]*pkg
 }
 
-// pkg is the syntax of one package.
 type pkg struct {
 	// path is the import path relative to the module.
 	path    string
@@ -141,7 +140,6 @@ func (p *pkg) constants(group *ast.GenDecl) {
 	}
 }
 
-// importOf resolves a package name in a file to its import path.
 func importOf(file *ast.File, name string) string {
 	for _, spec := range file.Imports {
 		imported := literal(spec.Path)

@@ -38,7 +38,6 @@ type Field struct {
 // Document holds the fields of a kind by JSON Pointer, in which "*" stands for any list index or map key.
 type Document map[string]Field
 
-// walker follows the fields of one document.
 type walker struct {
 	source *source
 	fields Document
@@ -68,6 +67,7 @@ func (p place) element() place {
 	return p
 }
 
+// walk records the field at p, and all fields below it, from the expression of its type.
 func (w *walker) walk(p place, expr ast.Expr) error {
 	switch e := expr.(type) {
 	case *ast.StarExpr:

@@ -142,7 +142,6 @@ func typePatterns(names []string) ([]string, error) {
 	return out, errors.Join(errs...)
 }
 
-// findTypes looks up the named types in the loaded packages.
 func findTypes(pkgs []*packages.Package, names []string) (map[string]*types.Named, error) {
 	found := map[string]*types.Named{}
 

@@ -49,6 +49,7 @@ func registrations(pkg *packages.Package, register string) ([]Kind, error) {
 	return kinds, errors.Join(errs...)
 }
 
+// registration reads the kind and its type from a call of the form Register(Kind, func(...) { return &Type{} }).
 func registration(info *types.Info, call *ast.CallExpr) (Kind, error) {
 	if len(call.Args) != 2 {
 		return Kind{}, fmt.Errorf("registration with %d arguments, want a kind and a function", len(call.Args))

@@ -146,7 +146,6 @@ func isNamed(named *types.Named) bool {
 		types.Identical(sig.Results().At(0).Type(), types.Typ[types.String])
 }
 
-// methodOf returns a method of a type or of its pointer, or nil.
 func methodOf(named *types.Named, name string) *types.Func {
 	obj, _, _ := types.LookupFieldOrMethod(types.NewPointer(named), true, named.Obj().Pkg(), name)
 	fn, _ := obj.(*types.Func)

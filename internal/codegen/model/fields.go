@@ -74,6 +74,8 @@ func (b *builder) inlined(v *types.Var, key, at string) []*Field {
 	return b.fields(named, st, at)
 }
 
+// field mirrors one field as rejected, overridden or its own type. key is its Go name in the tables, wire its
+// serialized name, and at its path for errors. It returns nil if the type cannot be mirrored.
 func (b *builder) field(v *types.Var, key, wire, at string) *Field {
 	f := &Field{source: key, goType: v.Type(), Name: goName(wire), JSON: wire}
 	f.Note = b.rows.note(key)
@@ -126,7 +128,6 @@ func (b *builder) overrideType(form Form, at string) Type {
 	return scalar
 }
 
-// bound sets the default bounds for a field's type.
 func (b *builder) bound(f *Field, t types.Type) {
 	bounds := b.rows.tables.Bounds
 	leaf := f.Type
@@ -151,6 +152,7 @@ func (b *builder) bound(f *Field, t types.Type) {
 	}
 }
 
+// limit applies the field's row in the Limits table over its default bounds.
 func (b *builder) limit(f *Field, key, at string) {
 	row, _ := lookup[Limit](b.rows, inLimits, key)
 

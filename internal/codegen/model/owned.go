@@ -50,12 +50,12 @@ func checkOwners(tables Tables) error {
 }
 
 // ownedFields records a document's owned fields. One inside a list or map is an error, because it cannot be compared.
-func (b *builder) ownedFields(kind string, s *Struct, pointer string, compares bool) {
+func (b *builder) ownedFields(kind string, s *Struct, pointer string, outsideCollection bool) {
 	for _, f := range s.Fields {
 		at := pointer + "/" + f.JSON
 
 		if row, refused := lookup[Refusal](b.rows, inRefusals, f.source); refused && row.Owner != "" {
-			if !compares {
+			if !outsideCollection {
 				b.fail("kind %s: %s: field %s has an owner and is within a list or map; such a value cannot be compared with the owner's", kind, at, f.source)
 			}
 
@@ -63,14 +63,14 @@ func (b *builder) ownedFields(kind string, s *Struct, pointer string, compares b
 		}
 
 		t := f.Type
-		alone := compares
+		stillOutside := outsideCollection
 		for t.Elem != nil {
 			t = *t.Elem
-			alone = false
+			stillOutside = false
 		}
 
 		if t.Shape == StructRef {
-			b.ownedFields(kind, t.Struct, at, alone)
+			b.ownedFields(kind, t.Struct, at, stillOutside)
 		}
 	}
 }

@@ -62,7 +62,6 @@ const (
 	fromSuffix   = "From"
 )
 
-// withSibling returns a field and its reference sibling, if any.
 func (b *builder) withSibling(v *types.Var, key, wire, at string) []*Field {
 	f := b.field(v, key, wire, at)
 	if f == nil {

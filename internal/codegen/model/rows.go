@@ -110,7 +110,6 @@ func checkNoteLengths(tables Tables) error {
 	return errors.Join(errs...)
 }
 
-// checkKindsUnique reports kinds that appear in more than one table.
 func checkKindsUnique(tables Tables) error {
 	var errs []error
 

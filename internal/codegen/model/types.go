@@ -129,7 +129,6 @@ func (b *builder) namedScalar(name, source string, row ScalarRow, at string) *Sc
 	return s
 }
 
-// constants returns the values of a type's exported constants.
 func constants(named *types.Named) map[string]bool {
 	values := map[string]bool{}
 	scope := named.Obj().Pkg().Scope()

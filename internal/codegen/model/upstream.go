@@ -105,7 +105,6 @@ func (b *builder) upstreamForm(f *Field, name, at string) {
 	}
 }
 
-// upstreamStruct finds a struct that was loaded.
 func (b *builder) upstreamStruct(name, at string) (*types.Named, *types.Struct) {
 	named := b.catalog.Types[name]
 	if named == nil {
@@ -156,7 +155,6 @@ func isTypeMeta(v *types.Var) bool {
 	return ok && v.Embedded() && named.Obj().Name() == "TypeMeta"
 }
 
-// typeMetaFields returns an object's apiVersion and kind fields.
 func (b *builder) typeMetaFields(owner *types.Named, at string) []*Field {
 	source := b.rows.shortType(owner)
 

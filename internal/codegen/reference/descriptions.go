@@ -27,7 +27,6 @@ func form(f *model.Field) string {
 	}
 }
 
-// describeItems names the items of a list or map.
 func describeItems(f *model.Field, t model.Type) string {
 	switch t.Shape {
 	case model.Bool:
@@ -136,7 +135,6 @@ func between(f *model.Field) string {
 	}
 }
 
-// listRule describes a list's custom merge behavior.
 type listRule struct {
 	words string
 	// items is set if items merge field by field instead of being replaced.
@@ -153,7 +151,8 @@ var listRules = map[string]listRule{
 	"config/types/v1alpha1.ClusterInlineManifests":    {words: "an item replaces the one of the same `name`"},
 }
 
-// describeMerge describes how a field merges and reports whether its children merge individually.
+// describeMerge describes how a field merges, and whether its children merge individually (below). withItem is true
+// within a list item or other value that merges as a whole.
 func describeMerge(f *model.Field, known history.Field, withItem bool) (words string, below bool) {
 	switch {
 	case f.Refusal != "":

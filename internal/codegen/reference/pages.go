@@ -64,7 +64,6 @@ type group struct {
 	Kinds       []kindPage
 }
 
-// kindPage is the page of a kind.
 type kindPage struct {
 	*model.Document
 

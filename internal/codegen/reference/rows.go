@@ -12,7 +12,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/codegen/model"
 )
 
-// row is one line of a table of fields.
 type row struct {
 	Path, Form, Since, Merge, Text string
 }
@@ -20,7 +19,6 @@ type row struct {
 // freeForm is machinery's type for unstructured content. The corresponding upstream type gets a separate page.
 const freeForm = "config/types/meta.Unstructured"
 
-// rowBuilder builds the table rows for one document.
 type rowBuilder struct {
 	in Input
 	// kind is machinery's name for the kind. It is empty for a struct outside any document, which has no version history.

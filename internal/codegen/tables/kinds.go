@@ -44,7 +44,6 @@ func networkKinds() []model.OfferedKind {
 	}
 }
 
-// storageKinds configure disks and memory.
 func storageKinds() []model.OfferedKind {
 	return []model.OfferedKind{
 		{Kind: "ExistingVolumeConfig", Doc: "Mounts an existing partition, at /var/mnt/<name>."},
@@ -62,7 +61,6 @@ func storageKinds() []model.OfferedKind {
 	}
 }
 
-// kubernetesKinds configure the Kubernetes components that Talos runs.
 func kubernetesKinds() []model.OfferedKind {
 	return []model.OfferedKind{
 		{Kind: "KubeAPIServerConfig", Doc: "Sets up the Kubernetes API server (Talos 1.14)."},
@@ -87,7 +85,6 @@ func kubernetesKinds() []model.OfferedKind {
 	}
 }
 
-// machineKinds are the remaining kinds.
 func machineKinds() []model.OfferedKind {
 	return []model.OfferedKind{
 		{Kind: "CRIBaseRuntimeSpecConfig", Doc: "Overrides the OCI runtime specification that containers start with (Talos 1.14)."},

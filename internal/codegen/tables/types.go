@@ -19,7 +19,6 @@ func scalars() []model.ScalarRow {
 	return slices.Concat(generalScalars(), fileScalars(), addressScalars(), legacyScalars(), enums())
 }
 
-// generalScalars lists the general-purpose types.
 func generalScalars() []model.ScalarRow {
 	return []model.ScalarRow{
 		{
@@ -105,7 +104,6 @@ func addressScalars() []model.ScalarRow {
 	}
 }
 
-// legacyScalars lists the types used only by the legacy document.
 func legacyScalars() []model.ScalarRow {
 	return []model.ScalarRow{
 		{

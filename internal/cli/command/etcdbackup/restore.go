@@ -144,19 +144,20 @@ func (r *restoration) adviceIfUnfinished() string {
 	return "check " + r.etcd.forTarget(prose.Talosctl(r.uploadedTo, "logs", "etcd")) + ", and run the command again"
 }
 
-// begin leads to a control plane without its old Machines, whose etcd is declared lost.
+// begin deletes the old control-plane Machines, protects the workers, and declares etcd lost. It resumes an interrupted
+// run: progress is RestoreHold while the Machines are deleted, and the snapshot's checksum afterward.
 func (r *restoration) begin(ctx context.Context) error {
 	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
 		return err
 	}
 
-	held := r.progress() == controlplane.RestoreHold(r.checksum)
+	deletionBegun := r.progress() == controlplane.RestoreHold(r.checksum)
 
 	switch {
 	case len(machines) > 0 && r.progress() == r.checksum:
 		return nil // an earlier run has already replaced the Machines
-	case len(machines) > 0 || held:
+	case len(machines) > 0 || deletionBegun:
 		if err := r.discardControlPlane(ctx, machines); err != nil {
 			return err
 		}
@@ -210,7 +211,8 @@ func (r *restoration) annotate(ctx context.Context, object client.Object, key, v
 	return r.etcd.Client.Patch(ctx, object, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, key, value)))
 }
 
-// advance uploads the snapshot once in each boot of the node, because a reboot loses an acknowledged request.
+// advance takes the next step of a restore, and is done once etcd is bootstrapped on a new Machine. It uploads the
+// snapshot again after each reboot of the node, because a reboot loses even an acknowledged upload.
 func (r *restoration) advance(ctx context.Context) (done bool, err error) {
 	if err := r.refresh(ctx, r.checksum); err != nil {
 		return false, err

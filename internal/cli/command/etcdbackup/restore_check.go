@@ -77,7 +77,8 @@ func (r *restoration) checkNotSelfHosted(ctx context.Context, ca []byte) error {
 	return err
 }
 
-// checkSnapshotCA also accepts a snapshot from before a rotation. No CA encrypts or signs what etcd stores.
+// checkSnapshotCA verifies that the snapshot is of this cluster, by the Kubernetes CA in it. A CA from before a
+// rotation passes too: no CA encrypts or signs what etcd stores, so such a snapshot can still be restored.
 func (r *restoration) checkSnapshotCA(current []byte, former [][]byte) error {
 	if r.SkipCACheck {
 		return nil

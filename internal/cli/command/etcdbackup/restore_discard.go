@@ -97,7 +97,8 @@ func (r *restoration) held(ctx context.Context) (bool, error) {
 	return r.etcd.ControlPlane.Status.Plan.Reason == controlplanev1.PlanWaitingForRestoreReason, err
 }
 
-// deleteMachines verifies the hold after listing the Machines, so it never deletes one created for the restore.
+// deleteMachines deletes the old control-plane Machines, and is done once none is left. The controller creates no
+// Machine while RestoreHold is set, so checking that after the list ensures that no new Machine is deleted.
 func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error) {
 	machines, err := r.etcd.controlPlaneMachines(ctx)
 	if err != nil {
@@ -108,7 +109,8 @@ func (r *restoration) deleteMachines(ctx context.Context) (done bool, err error)
 		return true, err
 	}
 
-	// Cluster API drains a Machine only while another one is not deleted, so all are deleted before any is released.
+	// Cluster API skips the drain once all control-plane Machines are deleted, so all are deleted before any loses its
+	// deletion hooks.
 	for i := range machines {
 		if err := r.deleteWithoutDrain(ctx, &machines[i]); client.IgnoreNotFound(err) != nil {
 			return false, fmt.Errorf("delete Machine %s: %w", machines[i].Name, err)

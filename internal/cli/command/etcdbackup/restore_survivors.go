@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
-// findSurvivors looks for free TalosHosts that respond as workers of the cluster. If the Cluster still has its
-// Machines, such a host was removed on purpose, unless the user or an earlier run has marked it.
+// findSurvivors looks for unclaimed TalosHosts that still respond as workers of the cluster. Unless the Cluster was
+// recreated, such a host was removed on purpose, and counts only if the user or an earlier run has marked it.
 func (r *restoration) findSurvivors(ctx context.Context) error {
 	machines, err := analysis.ListMachines(ctx, r.etcd.Client, r.etcd.Cluster)
 	r.recreated = r.progress() == "" && !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.Status.NodeRef.IsDefined() })

@@ -24,14 +24,16 @@ type database struct {
 	applied uint64
 }
 
-// copySurvivor saves the most advanced database as a snapshot. It compares copies, because etcd may not be running.
+// copySurvivor saves the database of the member that has applied the most writes as a snapshot. It copies each member's
+// database to compare them, because etcd may not be running and then cannot be queried.
 func (e *Etcd) copySurvivor(ctx context.Context, nodes *talos.Nodes, file string) error {
 	machines, err := e.controlPlaneMachines(ctx)
 	if err != nil {
 		return err
 	}
 
-	// The copies hold the cluster's Secrets, so they stay where the user wants those.
+	// The copies hold the cluster's Secrets, so they go beside the snapshot instead of the system's temporary
+	// directory.
 	directory, err := os.MkdirTemp(filepath.Dir(file), ".partial-")
 	if err != nil {
 		return err

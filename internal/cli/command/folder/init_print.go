@@ -23,7 +23,6 @@ var diskUses = map[infrastructurev1.DiskUse]string{
 	infrastructurev1.DiskData:       "HAS DATA",
 }
 
-// hostsTable lists the disks and links of each host.
 func hostsTable(found []scaffold.Host) string {
 	var text strings.Builder
 
@@ -44,7 +43,6 @@ func hostsTable(found []scaffold.Host) string {
 	return console.AlignColumns(text.String(), 2)
 }
 
-// erasedDisksTable lists the disks that applying the manifests erases.
 func erasedDisksTable(erased []scaffold.Erasure) string {
 	if len(erased) == 0 {
 		return "That erases no disk.\n"

@@ -117,7 +117,6 @@ func (j *Journal) record(ctx context.Context, begun int) error {
 	return nil
 }
 
-// retryUntilDone takes a step until it has nothing to wait for.
 func (j *Journal) retryUntilDone(ctx context.Context, description string, step func(context.Context) (waiting string, _ error)) error {
 	j.Report(description)
 

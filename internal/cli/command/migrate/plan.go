@@ -185,7 +185,8 @@ func (p *planner) stopOldProviders() {
 		p.plan.Old = append(p.plan.Old, refTo(p.templates[name]))
 	}
 
-	// A rollback also needs the wait: with a stale cache, an unpaused MachineDeployment would start a rollout.
+	// The steps that await a MachineDeployment also serve a rollback: unpaused with a stale cache, it would start a
+	// rollout.
 	for i := range p.deployments {
 		deployment := &p.deployments[i]
 		deployment.TypeMeta = adopt.TypeOf(clusterv1.GroupVersion, inventory.KindMachineDeployment)

@@ -119,7 +119,8 @@ func (s *source) endpointAmong(machine *clusterv1.Machine) string {
 	return ""
 }
 
-// bundle falls back to the bootstrap data of a control-plane Machine, because generateType none leaves no bundle.
+// bundle returns the cluster's secrets bundle from its Secret, or else from the bootstrap data of a control-plane
+// Machine, because the old provider creates no such Secret for generateType none.
 func (s *source) bundle() (*secrets.Bundle, error) {
 	clock := machinerysecrets.NewClock()
 

@@ -198,7 +198,6 @@ func (s *source) checkMachine(machine *clusterv1.Machine) error {
 	}
 }
 
-// restrictsJoin searches a spec of the community fork for the setting.
 func restrictsJoin(value any) bool {
 	fields, _ := value.(map[string]any)
 

@@ -315,7 +315,6 @@ func (o *ConvertOptions) check(result *convert.Result) error {
 	return o.PrintFindings(found)
 }
 
-// missingField matches Talos validation errors about missing fields.
 var missingField = regexp.MustCompile(`\b(?:is|are) required\b|\bmust (?:always )?be (?:set|specified|provided)\b|\bcannot be empty\b`)
 
 // isMissingField reports whether another patch could resolve the error by completing the document.

@@ -120,7 +120,6 @@ func (o *ConvertOptions) suggestFlags(result *convert.Result, failed version.Con
 	return "", false
 }
 
-// checkWithoutRendering validates the patch without rendering it.
 func checkWithoutRendering(result *convert.Result, found *analysis.Findings) {
 	patch := machineconfig.ParsePatch(result.Patch)
 	reported := patch.UnfilledVariables() // result.Warnings has these, with line numbers

@@ -47,7 +47,8 @@ func (o *ConvertOptions) convertRepository(read []manifest.Document) error {
 		return err
 	}
 
-	// An overlay that renames a Cluster or replaces its patches does not do the same to a generated TalosClusterConfig.
+	// If an overlay fails, retry without generating a TalosClusterConfig: an overlay that renames a Cluster or replaces
+	// its patches would not do the same to that new object.
 	options.KeepInstallers = true
 	if len(result.faults) > 0 && len(r.overlays) > 0 {
 		if plain, err := r.convert(options); err == nil && len(plain.faults) == 0 {

@@ -100,6 +100,7 @@ func (c *Cluster) checkVolumes(ctx context.Context, m *clusterv1.Machine, uuids 
 	known := xslices.Map(state.Volumes, func(volume volumes.Identity) string { return volume.UUID })
 
 	for _, row := range plan.Nodes {
+		// The plan's message suggests a command with --erase UUID,UUID, which ends at a space or a quote.
 		if _, offered, found := strings.Cut(row.Message, "--erase "); found && row.Machine == m.Name {
 			known = append(known, strings.Split(offered[:strings.IndexAny(offered+" ", " '")], ",")...)
 		}

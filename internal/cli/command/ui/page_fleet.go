@@ -191,7 +191,7 @@ func clusterStatus(plan clusterPlan, state analysis.FleetRow) status {
 		return status{toneBad, "No manager"}
 	case !plan.cluster.DeletionTimestamp.IsZero():
 		return status{toneBusy, "Deleting"}
-	case state.State == reasons.NeedsUser && !reasons.Of(state.Reason).Expected:
+	case state.State == reasons.NeedsUser && !reasons.Of(state.Reason).Expected: // outranks the cases below
 	case slices.ContainsFunc(plan.Nodes, unhealthy):
 		return statusUnhealthy
 	case plan.Reason == "":

@@ -57,6 +57,8 @@ type machine struct {
 	subject *inventory.Subject
 }
 
+// findMachine looks up the Machine and the render subject that the URL names. If no Machine has that name, the subject
+// is one that a template would create.
 func findMachine(r *request) (found machine, ok bool) {
 	name := r.PathValue("machine")
 	found.object = manifest.Find(r.MachinesOf(r.cluster), r.cluster.Namespace, name)

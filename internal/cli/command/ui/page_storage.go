@@ -204,7 +204,8 @@ func (v *storageView) volumeRow(volume *longhorn.VolumeOverview, column map[stri
 	return row
 }
 
-// evaluate makes the controllers' requests: with each Machine's policy and annotations, and the holders of the lease.
+// evaluate returns the reboot and delete verdicts of each node. Like the controllers, it uses the Machine's policy and
+// annotations, and counts the nodes in the disruption lease as down.
 func (v *storageView) evaluate(r *request, state *longhorn.State, nodes []longhorn.NodeOverview) []storageNode {
 	var operated []string
 

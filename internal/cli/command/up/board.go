@@ -81,6 +81,8 @@ func (b *board) update(current progress, now time.Time) {
 	b.rows = rows
 }
 
+// showsDetail reports whether a line that has lasted for some time shows its detail. Facts appear at once, unless the
+// node only waits for its turn. Advice waits for a while, and for other nodes to stop making progress.
 func (l line) showsDetail(lasted time.Duration, othersMove bool) bool {
 	switch {
 	case l.queued && othersMove:
@@ -126,7 +128,8 @@ func (b *board) remaining() string {
 	return ""
 }
 
-// unloggedLines returns the lines that the log lacks. A wait for a turn is one only if no node has had one for a while.
+// unloggedLines returns the lines whose step or detail has lasted long enough and is not logged yet, and marks them as
+// logged. A queued node is logged only with a detail, which it shows once no other node makes progress.
 func (b *board) unloggedLines(now time.Time) progress {
 	var lines progress
 

@@ -44,14 +44,15 @@ type changes struct {
 
 func (c *changes) pending(prune bool) bool { return len(c.changed) > 0 || (prune && len(c.left) > 0) }
 
-// compare reads the stored objects. After an adoption, it leaves the control-plane Machines to their TalosControlPlane.
+// compare finds the folder's objects that differ from the stored ones, and the applied objects that have left the
+// folder. After an adoption, it skips the control-plane Machines, which their TalosControlPlane then manages.
 func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, error) {
 	c := &changes{stored: map[manifest.Ref]*unstructured.Unstructured{}, accepted: map[manifest.Ref]*unstructured.Unstructured{}}
-	handedOver := func(entry local.Entry) bool { return adoptionComplete && appliedOnce(entry) }
-	remaining := slices.DeleteFunc(slices.Clone(r.State.Objects), handedOver)
+	leftToControlPlane := func(entry local.Entry) bool { return adoptionComplete && appliedOnce(entry) }
+	notInFolder := slices.DeleteFunc(slices.Clone(r.State.Objects), leftToControlPlane)
 
 	for _, each := range r.Folder.manifests {
-		if handedOver(each.Entry) {
+		if leftToControlPlane(each.Entry) {
 			continue
 		}
 
@@ -61,12 +62,12 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 
 		entry := each.Entry
 		previous := ""
-		if i := slices.IndexFunc(remaining, func(other local.Entry) bool { return other.Ref == each.Ref }); i >= 0 {
-			previous = remaining[i].Digest
-			remaining = slices.Delete(remaining, i, i+1)
+		if i := slices.IndexFunc(notInFolder, func(other local.Entry) bool { return other.Ref == each.Ref }); i >= 0 {
+			previous = notInFolder[i].Digest
+			notInFolder = slices.Delete(notInFolder, i, i+1)
 		}
 
-		// The digest shows a removed field, and the comparison an edit with kubectl.
+		// The digest detects a field that was removed from the file, and contains detects an edit with kubectl.
 		if stored := c.stored[each.Ref]; stored == nil || previous != each.Digest || !contains(stored.Object, each.content.Object) {
 			c.changed = append(c.changed, each)
 			entry.Digest = ""
@@ -75,9 +76,11 @@ func (r *run) compare(ctx context.Context, adoptionComplete bool) (*changes, err
 		c.entries = append(c.entries, entry)
 	}
 
-	return c, c.addRemaining(ctx, r.reader, remaining)
+	return c, c.addRemaining(ctx, r.reader, notInFolder)
 }
 
+// addRemaining keeps track of the objects that have left the folder but still exist. Unless they are marked Keep, they
+// can be pruned.
 func (c *changes) addRemaining(ctx context.Context, reader client.Reader, remaining []local.Entry) error {
 	for _, entry := range remaining {
 		// An earlier release served more kinds.

@@ -43,7 +43,8 @@ func (r *run) recordFolder(ctx context.Context, c *changes) {
 	r.State.Objects = c.entries
 }
 
-// checkout counts an object that need not stay in the folder as unchanged when it is missing.
+// checkout returns the digests of the folder's objects. An object that may be missing from the folder, such as one of
+// the secrets file, gets its last applied digest, so that it counts as unchanged.
 func (r *run) checkout() checkout.Folder {
 	path, _ := filepath.Abs(r.Folder.Path) // The folder has just been read.
 	folder := checkout.Folder{ID: local.Digest([]string{r.Share.Name, path}), Digests: map[string]string{}}

@@ -100,7 +100,8 @@ func (f *follower) originsOf(ctx context.Context, m *clusterv1.Machine, state no
 	return nil
 }
 
-// originsOfTrial compares with the kept config, because the node may be unreachable or may still have the change.
+// originsOfTrial returns the objects that caused a Machine's last config change. It compares with the previous config,
+// which a Secret keeps, because the node may be unreachable or may still have the change.
 func (f *follower) originsOfTrial(ctx context.Context, m *clusterv1.Machine, trial *nodeops.Trial) []manifest.Ref {
 	kept := &corev1.Secret{}
 	ignore := func(string) {}

@@ -34,7 +34,8 @@ type Connection struct {
 	Writes, Cancels bool
 }
 
-// Run calls run with the path of the management cluster's kubeconfig, and starts the API server unless up is running.
+// Run calls run with the path of the management cluster's kubeconfig. It starts the API server unless another process
+// has locked the state. If run writes or needs the managers, that process must be up.
 func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error) error {
 	cluster, state, err := c.findState()
 	if err != nil {

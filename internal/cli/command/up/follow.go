@@ -121,6 +121,7 @@ func (f *follower) askForPending(ctx context.Context) error {
 	return nil
 }
 
+// poll reads the cluster once, updates the display and the credential files, and reports whether the run is finished.
 func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 	reading, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
@@ -141,7 +142,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		return true, nil
 	}
 
-	// This continues, because clusterctl move still needs the API server.
+	// The run does not end here, because a clusterctl move in progress still needs this API server.
 	if s.cluster == nil {
 		f.last = nil
 		f.complete = true
@@ -162,7 +163,7 @@ func (f *follower) poll(ctx context.Context) (finished bool, err error) {
 		l.cause = f.run.forFolder(l.cause)
 	}
 
-	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last)
+	f.complete = len(current.pending()) == 0 && slices.Equal(current, f.last) // Two polls in a row must agree.
 
 	if !slices.EqualFunc(current, f.last, line.sameState) {
 		f.changed = time.Now()

@@ -42,7 +42,8 @@ func (f *follower) interrupted(ctx context.Context) error {
 	return errors.Join(refusef("%s", message), stopErr)
 }
 
-// leftovers returns a line for each effect of an unfinished rollout, with its hosts. It omits changes done by since.
+// leftovers returns a line for each effect that an unfinished rollout leaves, with its hosts. It omits config changes
+// that had succeeded before since.
 func (s snapshot) leftovers(since time.Time) progress {
 	states := make([]nodeops.State, len(s.machines))
 	failed := map[string]bool{}

@@ -51,7 +51,8 @@ type preview struct {
 	inPlace map[string]bool
 }
 
-// newPreview compares the stored objects with the accepted ones. pending is how the nodes differ from the stored ones.
+// newPreview describes what applying the folder would change and disrupt. It compares the stored objects with those
+// that the API server's dry run returned (c.accepted). pending is how the nodes differ from the stored objects.
 func newPreview(c *changes, prune bool, now snapshot, pending []analysis.MachineDiff) (*preview, error) {
 	p := &preview{disruptions: consent.Set{}, inPlace: map[string]bool{}}
 
@@ -141,7 +142,8 @@ func (p *preview) addDiffs(diffs []analysis.MachineDiff, now snapshot, pending [
 			p.compared = append(p.compared, consent.HostOf(m))
 		}
 
-		// A scale-down's note advises an annotation, but here a removed host file chooses the Machine for the question.
+		// Skip a scale-down: its note advises annotating a Machine, but up chooses the Machine by the removed host
+		// file.
 		scalesDown := diff.Effect == analysis.EffectReset && (diff.Object.Kind == kindDeployment || diff.Object.Kind == kindControlPlane)
 
 		if scalesDown || diff.Effect == analysis.EffectCreated || (diff.Effect == analysis.EffectUnchanged && !diff.NewTemplate) {
@@ -278,7 +280,8 @@ func (p *preview) addRebootRequests(c *changes, now snapshot) {
 	}
 }
 
-// addRotationRequest counts any other value as a request, also one from an older commit.
+// addRotationRequest adds a CA rotation for each request annotation that has a new value. Any different value is a
+// request, even one that returns with an older commit.
 func (p *preview) addRotationRequest(c *changes, now snapshot) {
 	for ref, accepted := range c.accepted {
 		stored := c.stored[ref]

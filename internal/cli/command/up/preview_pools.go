@@ -59,7 +59,8 @@ func (p *preview) addPruned(left []local.Entry, now snapshot) snapshot {
 	return staying
 }
 
-// addPools compares each pool with its existing Machines. That covers what an earlier run stored and not carried out.
+// addPools adds the replacements, scale-downs and installs that each pool needs. It compares with the existing Machines
+// instead of the stored pool, to cover what an earlier run stored but did not carry out.
 func (p *preview) addPools(after analysis.Side, now snapshot) {
 	for _, each := range poolsOf(p.after) {
 		var machines, installed int
@@ -117,8 +118,8 @@ func (p *preview) addKubernetesUpgrades(now snapshot) {
 	}
 }
 
-// addReplacement adds the deletion of a Machine, and another config for the Talos that its reset leaves. The guard asks
-// for the volumes once the host shows what they will find.
+// addReplacement adds the deletion of a Machine and, if its host is reset, the new install on the same system disk.
+// Consent for the data volumes is requested later, once the host shows what its disks hold.
 func (p *preview) addReplacement(m *clusterv1.Machine, now snapshot) {
 	p.inPlace[consent.HostOf(m)] = false
 

@@ -119,7 +119,8 @@ func (p progress) String() string {
 	return text.String()
 }
 
-// assessProgress needs a snapshot with a Cluster. Its lines name each Machine by its host.
+// assessProgress returns a line for each node, then for retained hosts and unfinished pools. The snapshot must have a
+// Cluster. The lines name each Machine by its host.
 func assessProgress(s snapshot) progress {
 	var lines progress
 
@@ -323,7 +324,8 @@ func joiningStatus(row schedule.Row) line {
 	return status
 }
 
-// queuedStatus names at once what pending work waits for, but holds back advice.
+// queuedStatus returns the line of a node whose operation has not started. If the wait ends by itself, its cause is
+// shown at once (factual). Advice to the user is delayed.
 func queuedStatus(m *clusterv1.Machine, row schedule.Row) line {
 	status := lineFor("Waiting to "+cmp.Or(row.Description, "be updated"), row.Reason, row.Message, m)
 	status.queued = row.Reason == controlplanev1.OperationQueuedReason

@@ -52,7 +52,7 @@ func newFrame(rows []row, started, watchEnds, now time.Time) frame {
 
 		// A blocker without its detail may still pass by itself. A retained host holds nothing up, but is no success either.
 		mark := marks[r.activity]
-		mayPass := r.activity >= down && r.detail == "" && !r.factual
+		mayPass := (r.activity == down || r.activity == blocked) && r.detail == "" && !r.factual
 		if retained := r.activity == done && r.pool; mayPass || retained {
 			mark = marks[waiting]
 		}

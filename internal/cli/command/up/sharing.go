@@ -77,7 +77,9 @@ func (o Options) checkFirstRun(ctx context.Context) error {
 	return o.checkNew(ctx)
 }
 
-// hold makes this run the holder. Where the cluster cannot confirm that the state is the latest, the nodes must.
+// hold makes this run the cluster's holder. If the cluster is unreachable, it cannot confirm that this state is the
+// latest. The run then continues only if this state was the last holder and knows each node's running config, or with a
+// takeover.
 func (r *run) hold(ctx context.Context) error {
 	standing := r.Share.Standing()
 
@@ -86,8 +88,8 @@ func (r *run) hold(ctx context.Context) error {
 		err = r.Share.Hold(ctx, r.server.Export, r.lose)
 	}
 
-	unreachable, alone := errors.AsType[*share.UnreachableError](err)
-	if err != nil && !alone {
+	unreachable, offline := errors.AsType[*share.UnreachableError](err)
+	if err != nil && !offline {
 		return err
 	}
 
@@ -99,11 +101,11 @@ func (r *run) hold(ctx context.Context) error {
 	name := r.Folder.Cluster.Name
 
 	switch remedy := remedyForOldState(standing); {
-	case alone && !standing.LastHolder && !r.Share.TakeOver:
+	case offline && !standing.LastHolder && !r.Share.TakeOver:
 		return errors.Join(refusef(cannotKnow+"another computer has used it after this one: %s", name, unreachable, remedy), r.Share.Abandon())
-	case alone && len(changed) > 0 && !r.Share.TakeOver:
+	case offline && len(changed) > 0 && !r.Share.TakeOver:
 		return errors.Join(refusef(cannotKnow+"the config of %s was changed from elsewhere: %s", name, unreachable, prose.Names(changed), remedy), r.Share.Abandon())
-	case alone && standing.Shared:
+	case offline && standing.Shared:
 		r.printf("Note: "+cannotKnow+"another computer may have used it since. This run stops if one changes a node\n", name, unreachable)
 	}
 

@@ -73,7 +73,8 @@ func (model *Model) assignLayers() error {
 		ofWorkers = append(ofWorkers, model.takeShared(workers)...)
 	}
 
-	// What a whole role has in common needs no values. Machines from templates have no TalosHost.
+	// Settings that are already equal are shared first. useValues then makes more of them equal, by moving the
+	// differences to the TalosHosts, which Machines from templates do not have.
 	takeWidest()
 
 	if !model.FromTemplates {

@@ -15,15 +15,16 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
-// recordErrors annotates the patches that cause config errors. One can hide others, so it repeats until none is added.
-func (p *verifier) recordErrors() {
+// exemptErrors annotates the patches that cause config errors, so that the violated rules let them pass. One error can
+// hide others, so it repeats until no annotation is added.
+func (p *verifier) exemptErrors() {
 	for added := true; added; {
 		added = false
 		renderer := p.renderer()
 
 		for _, patch := range renderer.AllPatches()[p.model.Namespace] {
 			for _, fault := range machineconfig.Errors(patch.Check()) {
-				added = p.record(patch.Object().Name, annotationFor(fault.Rule), fault.Rule) || added
+				added = p.exempt(patch.Object().Name, annotationFor(fault.Rule), fault.Rule) || added
 			}
 		}
 
@@ -31,7 +32,7 @@ func (p *verifier) recordErrors() {
 			_, err := renderer.Render(p.machines[m.Name], false)
 
 			for _, fault := range machineconfig.Errors(err) {
-				added = p.record(m.patchFor(fault.Source), annotationFor(fault.Rule), fault.Rule) || added
+				added = p.exempt(m.patchFor(fault.Source), annotationFor(fault.Rule), fault.Rule) || added
 			}
 		}
 	}
@@ -46,10 +47,10 @@ func annotationFor(rule rules.ID) string {
 	return bootstrapv1.AllowAnnotation
 }
 
-// recordWarnings accepts what validate warns of, and returns whether that changed anything.
-func (p *verifier) recordWarnings(findings []*analysis.Finding) (added bool) {
+// exemptWarnings adds the rule of each finding to its patch's accept annotation, and reports whether any was new.
+func (p *verifier) exemptWarnings(findings []*analysis.Finding) (added bool) {
 	for _, finding := range findings {
-		added = p.record(finding.Patch, bootstrapv1.AcceptAnnotation, finding.Rule) || added
+		added = p.exempt(finding.Patch, bootstrapv1.AcceptAnnotation, finding.Rule) || added
 	}
 
 	return added
@@ -67,8 +68,8 @@ func (m *Member) patchFor(source machineconfig.Source) string {
 	}
 }
 
-// record adds a rule to a patch's annotation, in the model and the loaded manifests, and reports whether it was new.
-func (p *verifier) record(name, annotation string, rule rules.ID) (added bool) {
+// exempt adds a rule to a patch's annotation, in the model and the loaded manifests, and reports whether it was new.
+func (p *verifier) exempt(name, annotation string, rule rules.ID) (added bool) {
 	if rule.Severity() == rules.SeverityProtected || rule == rules.PlaintextSecret {
 		return false
 	}

@@ -72,7 +72,8 @@ func settingsOf(result *convert.Result) ([]setting, error) {
 		}
 	}
 
-	// A hostname replaces the generated one by itself. A shared deletion would leave new machines without any.
+	// A node with its own hostname needs no deletion of the generated one. That deletion could end up in a shared
+	// patch, which would leave new machines without any hostname.
 	named := slices.ContainsFunc(s.settings, func(each setting) bool { return each.under(legacyHostnameLocation, hostnameKind) })
 
 	for _, deletion := range result.Patch.Spec.Deletions {
@@ -91,6 +92,8 @@ type splitter struct {
 	settings []setting
 }
 
+// split adds a setting for each part of a document that nodes can share separately. It descends to the kind's
+// splitDepth, and into splitMaps.
 func (s *splitter) split(kind string, document map[string]any) {
 	var visit func(path []string, value any)
 

@@ -36,7 +36,6 @@ var (
 	firstQuoted = regexp.MustCompile(`^([^"]*")([^"]+)(".*)$`)
 )
 
-// maxValues is the limit of a TalosHost's spec.values.
 const maxValues = 64
 
 // variant is one node's form of a setting that several nodes have with other strings.
@@ -48,7 +47,7 @@ type variant struct {
 
 // useValues moves the strings in which the nodes' settings differ to their TalosHosts, so that patches can share them.
 func (model *Model) useValues() {
-	// A patch with values would replace the config's own text too.
+	// If a config already has text that looks like a placeholder, a patch with values would replace that text too.
 	if slices.ContainsFunc(model.Members, func(m *Member) bool { return len(values.In(string(m.Config))) > 0 }) {
 		return
 	}
@@ -95,6 +94,7 @@ func (model *Model) variants() [][]variant {
 				return "\n" + key
 			})
 
+			// A node's nth setting of a shape joins the nth group of that shape.
 			if seen[shape] == len(byShape[shape]) {
 				byShape[shape] = append(byShape[shape], len(groups))
 				groups = append(groups, nil)
@@ -160,6 +160,7 @@ func sharedText(group []variant, position int, key string) string {
 		}
 	}
 
+	// If the texts differ only within their first quotes, only that part becomes a value. A newline marks its place.
 	frame, framed := commonForm(group, position, func(_ *Member, text string) string { return firstQuoted.ReplaceAllString(text, "$1\n$3") })
 	if !framed {
 		frame = "\n"

@@ -69,17 +69,19 @@ func (p *verifier) renderer() *inventory.Renderer {
 
 // Verify renders manifests as validate would, and compares the result with each node's config. It fails on a difference
 // that is not accepted, and on one that no running node can take.
-func (model *Model) Verify(manifests []byte, accepted []string, schemas *admission.Rules) error {
+func (model *Model) Verify(manifests []byte, acceptedChanges []string, schemas *admission.Rules) error {
 	p, err := model.newVerifier(manifests, schemas)
 	if err != nil {
 		return err
 	}
 
-	return p.check(accepted)
+	return p.check(acceptedChanges)
 }
 
-// VerifiedFolder returns a Folder that passes Verify and validate. It records findings in the configs as accepted.
-func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) (*Folder, error) {
+// VerifiedFolder returns a Folder that passes Verify and the validate command. acceptedChanges are the paths from
+// --accept-change. It changes the model: the nodes already run these settings, so each validation rule that they
+// violate is exempted in an annotation of the patch, and the findings become notes.
+func (model *Model) VerifiedFolder(acceptedChanges []string, schemas *admission.Rules) (*Folder, error) {
 	draft, err := model.folder()
 	if err != nil {
 		return nil, err
@@ -90,14 +92,15 @@ func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) 
 		return nil, err
 	}
 
-	p.recordErrors()
+	p.exemptErrors()
 
-	if err := p.check(accepted); err != nil {
+	if err := p.check(acceptedChanges); err != nil {
 		return nil, err
 	}
 
+	// Exempting a warning annotates a patch in the model, so the folder must then be built again.
 	folder, result, err := model.validate(schemas)
-	if err == nil && p.recordWarnings(result.Findings) {
+	if err == nil && p.exemptWarnings(result.Findings) {
 		folder, result, err = model.validate(schemas)
 	}
 
@@ -112,7 +115,7 @@ func (model *Model) VerifiedFolder(accepted []string, schemas *admission.Rules) 
 	return folder, err
 }
 
-// validate returns the current folder, with the result of the validate command. Errors in that are returned as such.
+// validate builds the folder from the model, and runs the validate command on it. Error findings become the error.
 func (model *Model) validate(schemas *admission.Rules) (*Folder, analysis.ValidateResult, error) {
 	folder, err := model.folder()
 	if err != nil {
@@ -131,7 +134,9 @@ func (model *Model) validate(schemas *admission.Rules) (*Folder, analysis.Valida
 	})...)
 }
 
-func (p *verifier) check(accepted []string) error {
+// check renders each node's config from the manifests, and fails on differences from the running config, except for
+// acceptedChanges. A template that does not render only gets a note.
+func (p *verifier) check(acceptedChanges []string) error {
 	renderer := p.renderer()
 
 	for _, subject := range p.templates {
@@ -155,7 +160,7 @@ func (p *verifier) check(accepted []string) error {
 		errs = append(errs, found.compare(m, rendered.Bytes))
 	}
 
-	return errors.Join(append(errs, p.model.evaluate(found, accepted))...)
+	return errors.Join(append(errs, p.model.evaluate(found, acceptedChanges))...)
 }
 
 // remedyFor completes the message of a failed render.
@@ -218,7 +223,7 @@ func (d *differences) compare(m *Member, rendered []byte) error {
 	return nil
 }
 
-func (model *Model) evaluate(found *differences, accepted []string) error {
+func (model *Model) evaluate(found *differences, acceptedChanges []string) error {
 	var errs []error
 
 	for _, each := range found.all {
@@ -228,14 +233,14 @@ func (model *Model) evaluate(found *differences, accepted []string) error {
 		switch {
 		case each.effect == configchange.Impossible:
 			errs = append(errs, fmt.Errorf("%s. Ichor cannot make that change on a running node: make the nodes agree with talosctl first", what))
-		case slices.Contains(accepted, each.path):
+		case slices.Contains(acceptedChanges, each.path):
 			model.note("%s (%s), once node operations are enabled", what, each.effect)
 		default:
 			errs = append(errs, fmt.Errorf("%s. The effect is %s: to accept it, pass --accept-change %s", what, each.effect, each.path))
 		}
 	}
 
-	for _, path := range accepted {
+	for _, path := range acceptedChanges {
 		if !slices.ContainsFunc(found.all, func(each difference) bool { return each.path == path }) {
 			model.note("--accept-change %s matches no difference", path)
 		}

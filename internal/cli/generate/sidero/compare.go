@@ -50,7 +50,6 @@ func Compare(before, after, credentials []byte, options Options) error {
 	return nil
 }
 
-// output holds built objects.
 type output []*unstructured.Unstructured
 
 // clustersIn returns the objects that define clusters, by a name for messages. Patches and their values stand in place
@@ -103,6 +102,7 @@ func (objects output) inline(namespace, field string, value any) any {
 	}
 }
 
+// resolve returns the patch spec, or the value of a Secret or ConfigMap, that a reference in field points to.
 func (objects output) resolve(namespace, field string, ref map[string]any) (target any) {
 	key, _ := ref["key"].(string)
 	kind := "Secret"
@@ -118,7 +118,7 @@ func (objects output) resolve(namespace, field string, ref map[string]any) (targ
 	}
 
 	for _, o := range objects {
-		// No kustomization sets the namespace in the secrets file.
+		// A Secret in another namespace is a fallback, because no kustomization sets the namespace in the secrets file.
 		if o.GetKind() == kind && o.GetName() == ref["name"] && (o.GetNamespace() == namespace || (kind == "Secret" && target == nil)) {
 			target, _, _ = unstructured.NestedFieldNoCopy(o.Object, path...)
 		}

@@ -49,7 +49,6 @@ type Result struct {
 	Warnings, Notes []convert.Fault
 }
 
-// conversion is one run of Convert.
 type conversion struct {
 	Options
 	Result

@@ -71,7 +71,8 @@ func (t *translation) applyPatches(spec *yaml.Node) error {
 	return err
 }
 
-// settleClusterValues compares the patches with the Cluster, which supplies these values. The base config has samples.
+// settleClusterValues handles patches that set the cluster's networks, name or endpoint, which Ichor takes from the
+// Cluster. It compares them with the Cluster, and resets them to the base config's placeholders.
 func (t *translation) settleClusterValues() error {
 	_, base := merge.Legacy(t.base.Documents())
 	_, patched := merge.Legacy(t.patched.Documents())

@@ -54,7 +54,7 @@ func (o *object) config() *yaml.Node {
 
 // convertObject returns the text of Ichor's object, followed by its patch. An overlay may have only some of the fields.
 func (c *conversion) convertObject(o *object) (string, error) {
-	// Other objects still read the original.
+	// Edit a new tree, because the conversion of other objects still reads o.root.
 	parsed, err := convert.Parse([]byte(o.text))
 	if err != nil {
 		return "", err

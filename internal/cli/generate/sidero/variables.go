@@ -97,7 +97,8 @@ type sample struct {
 
 var listIndex = regexp.MustCompile(`^\d+$`)
 
-// useSamples replaces the variables of an old patch that Talos could not decode.
+// useSamples replaces the ${VARIABLES} of an old patch that Talos could not decode, such as in a number, with temporary
+// values of the right type. It records each as a sample, so that the variable can be put back.
 func (t *translation) useSamples(patch *yaml.Node) {
 	kind := cmp.Or(yamlsyntax.Text(patch, "/kind"), merge.LegacyKind)
 
@@ -116,7 +117,7 @@ func (t *translation) useSamples(patch *yaml.Node) {
 
 		value := convert.Sample(kind, path, node.Value, len(t.samples))
 
-		// The patch keeps only what differs from the base config.
+		// The new patch keeps only what differs from the base config, so a value equal to the base would be lost.
 		if preset, _ := merge.New(t.base).Value(merge.ID{Kind: kind}, merge.JoinPointer(path)); value == true && preset.Reveal() == "true" {
 			value = false
 		}

@@ -23,7 +23,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// fileComparison compares two sets of manifests.
 type fileComparison struct {
 	before, after fileSide
 	paths         Paths
@@ -116,7 +115,8 @@ func (c *fileComparison) keepEndpoints() {
 	}
 }
 
-// machines pairs the subjects by their owner too, because a Machine cannot move to another one.
+// machines compares the machines of the earlier and the new files. A pair needs the same owner too, because a Machine
+// cannot move to another one. complete also reports edited templates that none of the compared machines uses.
 func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, complete bool) []MachineDiff {
 	var compared []*inventory.Subject
 
@@ -142,7 +142,7 @@ func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, comple
 	}
 
 	for _, old := range remaining {
-		// A pool is a subject itself only until it selects a host.
+		// A pool is listed by itself only while it selects no host, so an empty pool that got hosts is not deleted.
 		gotHosts := slices.ContainsFunc(subjects, func(subject *inventory.Subject) bool { return onHost(subject) && subject.Owner() == old.Ref })
 
 		if onHost(old) {
@@ -159,7 +159,8 @@ func (c *fileComparison) machines(earlier, subjects []*inventory.Subject, comple
 	return append(diffs, c.shrunkPools(earlier, subjects)...)
 }
 
-// changed returns false if the earlier config does not render. all are the machines of the new files.
+// changed compares a machine that both sets of files have, and sets subject's contract and running config for that. It
+// returns false if the earlier config does not render. all are the machines of the new files.
 func (c *fileComparison) changed(old, subject *inventory.Subject, all []*inventory.Subject) (MachineDiff, bool) {
 	before, err := c.before.render(old)
 	if err != nil {
@@ -289,8 +290,8 @@ func (s diffSide) installed() nodeops.System {
 	return system
 }
 
-// diffFromFiles assumes a node that runs exactly what the earlier files specify, unless its image is known. After a
-// partial upgrade, that is another one.
+// diffFromFiles compares without reading the node: it assumes a node that runs what the earlier files specify. If the
+// node's real image is known and differs, as after a partial upgrade, that image is used instead.
 func (s diffSide) diffFromFiles(object manifest.Ref, before diffSide) MachineDiff {
 	specified := before.installed()
 

@@ -78,7 +78,6 @@ func forNewMachine(forecast assess.Forecast, running assess.Subject) assess.Fore
 	return forecast
 }
 
-// addRollout adds what happens to the Machines of a group.
 func (c *fileComparison) addRollout(diff *MachineDiff, r groupRollout, old, subject *inventory.Subject) {
 	diff.NewTemplate = r.treatment != controlplane.UpToDate
 	cause := "the new " + strings.Join(r.causes, " and ")

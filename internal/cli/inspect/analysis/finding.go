@@ -114,7 +114,7 @@ func (fs *Findings) Set() *manifest.Set { return fs.set }
 // All returns the findings in the order in which they were added.
 func (fs *Findings) All() []*Finding { return fs.all }
 
-// Add adds a finding. machine is empty if the finding does not depend on one.
+// Add adds a finding, or only adds the machine to an equal one. machine is empty if the finding depends on none.
 func (fs *Findings) Add(finding Finding, machine string) {
 	if finding.Object != nil && finding.Location == nil {
 		finding.Location = fs.set.Locate(*finding.Object, finding.Path)

@@ -55,7 +55,6 @@ const (
 // planReaders is how many plans are read at once, which hides the latency of a distant management cluster.
 const planReaders = 16
 
-// byAttention orders the states.
 var byAttention = []reasons.Class{reasons.NeedsUser, reasons.Wait, reasons.Progress, reasons.Done}
 
 func attention(state reasons.Class) int { return slices.Index(byAttention, state) }
@@ -165,7 +164,7 @@ func (r FleetRow) withStateOf(plan *ClusterPlan, cluster *clusterv1.Cluster) Fle
 	}
 }
 
-// stateOf never takes the reason of a newer release for done.
+// stateOf returns the state for a reason. An unknown reason, as from a newer release, never counts as done.
 func stateOf(reason string) reasons.Class { return cmp.Or(reasons.Of(reason).Class, reasons.Wait) }
 
 func (r FleetRow) with(state reasons.Class, reason, message string) FleetRow {

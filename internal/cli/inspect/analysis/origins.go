@@ -40,7 +40,7 @@ func Origins(set *manifest.Set, subject *inventory.Subject, previous []byte, pre
 
 	for _, input := range inputs {
 		switch ref := refTo(input.Kind, input.Name); {
-		case input.Generation == nil: // Only its values show an edit.
+		case input.Generation == nil: // An edit of this input shows only in the values that it sets.
 		case *input.Generation == set.Generation(ref):
 			untouched = append(untouched, ref)
 		default:

@@ -59,7 +59,7 @@ func PathsBetween(before, after *manifest.Set) Paths {
 	return paths
 }
 
-// pathNodes also names the nodes that do not follow the Kubernetes hops.
+// pathNodes returns each machine's versions before and after. late names those that do not follow the Kubernetes hops.
 func pathNodes(before, after *manifest.Set, cluster *clusterv1.Cluster) (nodes []upgradepath.Node, late []string) {
 	// Unresolved references are reported when the machines are selected.
 	earlier, _, _ := inventory.Subjects(before)

@@ -64,7 +64,7 @@ func (p *ClusterPlan) Headline() string {
 func (p *ClusterPlan) Remark() string {
 	own := p.ControlPlane
 
-	// A window can hold both the nodes and the replacement of a Machine.
+	// A maintenance window can block both the nodes and a Machine's replacement, so there the messages must match too.
 	repeatsNodes := own.Reason == p.Reason && (own.Reason != controlplanev1.OutsideWindowReason || own.Message == p.Message)
 
 	switch {
@@ -91,7 +91,8 @@ func (p *ClusterPlan) Watch(now time.Time) string {
 // leaseMargin allows for this computer's clock, and for the restart of an API server.
 const leaseMargin = 45 * time.Second
 
-// Staleness reports that a plan's manager no longer runs, or returns "". A manager at rest writes only its Lease.
+// Staleness reports that a plan's manager no longer runs, or returns "". It reads the leader's Lease, because an idle
+// manager writes nothing else.
 func Staleness(ctx context.Context, c client.Reader, leader string, now time.Time) (string, error) {
 	namespace, name, elected := strings.Cut(leader, "/")
 	if !elected {

@@ -55,7 +55,8 @@ func readYAML(s *stream, d *document) error {
 	}
 }
 
-// endsBefore reports whether line belongs to the next document. Output appended with >> has a repeated key, no marker.
+// endsBefore reports whether line belongs to the next document. Output that was appended with >> has no "---", and is
+// recognized by a repeated top-level key.
 func (r *yamlReader) endsBefore(line []byte) bool {
 	if !isTopLevel(line) {
 		return false

@@ -44,7 +44,7 @@ func (r *Renderer) bundleOf(subject *Subject, config *bootstrapv1.TalosClusterCo
 		return known, nil
 	}
 
-	// The sides of a comparison share a bundle, unless each has one.
+	// Both sides of a comparison use the bundle that was found first, unless it is real and this side has its own.
 	known := r.bundles[cluster]
 	if known != nil && (known.throwaway || userSecret(r.set, config) == nil) {
 		return known, nil
@@ -77,11 +77,12 @@ func (b *bundle) rotatedFrom(other *bundle) bool {
 	return b.rotation.Started() && !other.rotation.Started() && b.rotation.CheckSameBundle(b.content, "", other.content) == nil
 }
 
+// read loads the managed bundle Secret, else the user's, and fails if they disagree. Without either, it sets throwaway.
 func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) (err error) {
-	own := manifest.Find(r.set.Secrets, b.cluster.Namespace, secrets.BundleName(b.cluster.Name))
+	managed := manifest.Find(r.set.Secrets, b.cluster.Namespace, secrets.BundleName(b.cluster.Name))
 
-	users := userSecret(r.set, config)
-	if users == nil && config != nil && config.Spec.SecretsRef != nil && !r.AllowMissing {
+	provided := userSecret(r.set, config)
+	if provided == nil && config != nil && config.Spec.SecretsRef != nil && !r.AllowMissing {
 		return &machineconfig.Error{
 			Reason: machineconfig.ReasonInvalidReference,
 			Source: machineconfig.Source{
@@ -92,41 +93,41 @@ func (b *bundle) read(r *Renderer, config *bootstrapv1.TalosClusterConfig) (err 
 	}
 
 	switch {
-	case own == nil && users == nil:
+	case managed == nil && provided == nil:
 		b.throwaway = true
 
 		return nil
-	case own == nil:
-		b.content, _, err = decode(users)
+	case managed == nil:
+		b.content, _, err = decode(provided)
 		if err != nil {
 			return err
 		}
 
 		b.content, err = secrets.Adopt(b.content, b.cluster.Name, b.supplied...)
 
-		return bundleError(users.Name, err)
+		return bundleError(provided.Name, err)
 	}
 
-	b.knownRules = own.Annotations[bootstrapv1.KnownRulesAnnotation]
+	b.knownRules = managed.Annotations[bootstrapv1.KnownRulesAnnotation]
 
-	if b.content, b.contract, err = decode(own); err != nil {
+	if b.content, b.contract, err = decode(managed); err != nil {
 		return err
 	}
 
-	if b.rotation, err = secrets.CARotationOf(own); err != nil {
-		return bundleError(own.Name, err)
+	if b.rotation, err = secrets.CARotationOf(managed); err != nil {
+		return bundleError(managed.Name, err)
 	}
 
-	if err = b.rotation.CheckSupplied(b.content, b.cluster.Name, b.supplied...); err != nil || users == nil {
-		return bundleError(own.Name, err)
+	if err = b.rotation.CheckSupplied(b.content, b.cluster.Name, b.supplied...); err != nil || provided == nil {
+		return bundleError(managed.Name, err)
 	}
 
-	other, _, err := decode(users)
+	other, _, err := decode(provided)
 	if err != nil {
 		return err
 	}
 
-	return bundleError(users.Name, b.rotation.CheckSameBundle(b.content, users.Name, other))
+	return bundleError(provided.Name, b.rotation.CheckSameBundle(b.content, provided.Name, other))
 }
 
 // userSecret returns the Secret named by the TalosClusterConfig's secretsRef, or nil.

@@ -33,7 +33,7 @@ func linkPeers(subjects []*Subject) {
 		subject.controlPlanes = controlPlanes[subject.Cluster]
 		subject.completeClusterStatus()
 
-		// A template stands for the Machines that it has already created, so it is only compared with itself.
+		// A template would conflict with the Machines that it has already created, so its only peer is its own replica.
 		if !subject.IsTemplate() {
 			subject.Machines = machines[subject.Cluster]
 		} else if subject.Replicas > 1 {

@@ -53,8 +53,8 @@ func (r *Renderer) renderWithPlaceholders(render func(machineconfig.Input) (mach
 	}
 }
 
-// resolve looks up the referenced objects. With AllowMissing, it substitutes each missing one, records those of the
-// TalosClusterConfig in the result, and returns the patches' references to them.
+// resolve looks up the referenced Secrets and ConfigMaps. With AllowMissing, it substitutes the missing ones. It
+// records those of the TalosClusterConfig in result, and returns the patches' references to missing objects.
 func (r *Renderer) resolve(observed inputs.Observed, bundle *bundle, result *Result) (machineconfig.Input, []missingReference, error) {
 	namespace := observed.Cluster.Namespace
 	config := observed.ClusterConfig

@@ -28,15 +28,17 @@ type Sample struct {
 // maxMixedClaims is how many of a machine's address claims can differ in their IP family.
 const maxMixedClaims = 4
 
-// Render renders the config of one machine. Use machineconfig.Errors to inspect the error.
+// Render renders the config of one machine. provenance records the source of each value. With Samples or AllowMissing,
+// example values stand in for an endpoint and addresses that are not assigned yet. machineconfig.Errors splits the
+// error.
 func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 	if !r.Samples && !r.AllowMissing {
 		return r.render(subject, provenance)
 	}
 
-	attempt := func(ipv6 int) (Result, error) {
+	attempt := func(ipv6Mask int) (Result, error) {
 		own := *subject
-		samples := append(own.sampleEndpoint(r.AllowMissing), own.sampleAddresses(ipv6)...)
+		samples := append(own.sampleEndpoint(r.AllowMissing), own.sampleAddresses(ipv6Mask)...)
 
 		result, err := r.render(&own, provenance)
 		result.Samples = samples
@@ -46,9 +48,9 @@ func (r *Renderer) Render(subject *Subject, provenance bool) (Result, error) {
 
 	result, err := attempt(0)
 
-	// Only the pool knows its IP family, so a config is wrong only if it fits no combination.
-	for ipv6 := 1; err != nil && ipv6 < 1<<min(len(subject.openClaims()), maxMixedClaims); ipv6++ {
-		if other, otherErr := attempt(ipv6); otherErr == nil {
+	// The IP family of an IPAM claim is unknown, so try each combination: a set bit makes that claim IPv6.
+	for ipv6Mask := 1; err != nil && ipv6Mask < 1<<min(len(subject.openClaims()), maxMixedClaims); ipv6Mask++ {
+		if other, otherErr := attempt(ipv6Mask); otherErr == nil {
 			return other, nil
 		}
 	}

@@ -70,6 +70,7 @@ type localFiles struct {
 	rejected, missing error
 }
 
+// ReadFile gives Kustomize a file, or its replacement. It rejects remote entries, and records missing ones.
 func (l *localFiles) ReadFile(file string) (data []byte, err error) {
 	if data = l.replaced[Resolved(file)]; data == nil {
 		if data, err = l.FileSystem.ReadFile(file); err != nil {

@@ -87,7 +87,8 @@ func unmarshal(data []byte, into any) bool {
 // reference is a path or a URL. Its field is in lowercase, because kustomize ignores the case.
 type reference struct{ field, target string }
 
-// isPlainPath is false for inline text, which may hold a secret, and for fields that may locate a value in an object.
+// isPlainPath reports whether the target is certainly a relative file name, and so is safe to print. Inline text may
+// hold a secret, and the path in a patch may instead locate a value in an object.
 func (r reference) isPlainPath() bool {
 	return slices.Contains(otherFields, r.field) && !strings.ContainsAny(r.target, ":=") && !filepath.IsAbs(r.target)
 }

@@ -15,7 +15,7 @@ import (
 // Encrypted reports whether the object is still encrypted with SOPS.
 func (o *Object) Encrypted() bool { return o.sealed || isEncrypted(o.content) }
 
-// hidesContent is false for an object that only shares a file with encrypted ones.
+// hidesContent reports whether an object has encrypted values, or has SOPS metadata and may be a Secret.
 func (o *Object) hidesContent() bool {
 	mayBeSecret := o.Kind == "Secret" || o.Kind == ""
 

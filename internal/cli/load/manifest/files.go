@@ -252,6 +252,7 @@ func Split(file string, data []byte) []Document {
 
 		documents = append(documents, Document{
 			Location{File: file, Document: index, Line: each.line},
+			// The leading newlines make the parser report the file's line numbers.
 			[]byte(strings.Repeat("\n", each.line-1) + strings.Join(each.text, "")), each.commented,
 		})
 	}

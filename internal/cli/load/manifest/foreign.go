@@ -37,7 +37,8 @@ func (d Document) resemblesManifest() bool {
 	return resemblesObject(content)
 }
 
-// resemblesObject needs two signs: a chart has an apiVersion, its values may have a kind, and a Talos document both.
+// resemblesObject reports whether content looks like a Kubernetes object. A type alone is not enough: a Helm chart has
+// an apiVersion, its values may have a kind, and a Talos document has both.
 func resemblesObject(content any) bool {
 	fields, _ := content.(map[string]any)
 	has := func(names ...string) bool {

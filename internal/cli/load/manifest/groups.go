@@ -56,6 +56,7 @@ func wrongGroups(object *Object, own []schema.GroupVersionKind) []Problem {
 	return wrongReferences(object, "spec", object.content["spec"], own)
 }
 
+// wrongReferences finds the references below a value that name one of Ichor's kinds with another API group.
 func wrongReferences(object *Object, path string, value any, own []schema.GroupVersionKind) (problems []Problem) {
 	items, _ := value.([]any)
 	for i, item := range items {

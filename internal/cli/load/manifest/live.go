@@ -77,9 +77,10 @@ func FromObjects(items []*unstructured.Unstructured) *Set {
 	return set
 }
 
-// addLive skips admission, which a stored object has passed.
+// addLive adds an object from the API server without admission checks, which a stored object has passed.
 func (s *Set) addLive(item *unstructured.Unstructured) {
-	// These get no new configs, and what they refer to may be gone. A MachineDeployment represents its MachineSets.
+	// Skip an owned MachineSet, which its MachineDeployment represents, and a deleted Machine. Neither gets a new
+	// config, and the objects that they refer to may be gone.
 	if (item.GetKind() == "MachineSet" && metav1.GetControllerOf(item) != nil) || (item.GetKind() == "Machine" && item.GetDeletionTimestamp() != nil) {
 		return
 	}

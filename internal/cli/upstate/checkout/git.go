@@ -76,7 +76,7 @@ func (d Directory) RelationTo(ctx context.Context, applied Origin) Relation {
 	case !own.Shallow:
 		return Lacks
 	case applied.Shallow && applied.Committed && own.Time > applied.Time:
-		return Includes // CI jobs check out one branch, so the times order them.
+		return Includes // Shallow clones, as in CI, are taken to be of one branch, so the later includes the earlier.
 	default:
 		return Unknown
 	}

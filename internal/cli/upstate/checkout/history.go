@@ -65,7 +65,8 @@ func (h *History) Differing(f Folder) []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return h.Objects[name].Applied == f.Digests[name] })
 }
 
-// Compare returns what a folder lacks of the last edit. git is how its repository relates to the Origin.
+// Compare returns the applied edits that a folder lacks: Undone if applying it would revert them, and Conflicting if
+// that cannot be told. git is how the folder's Git history relates to the last applied folder.
 func (h *History) Compare(f Folder, git Relation) Missing {
 	var reverted, unseen []string
 

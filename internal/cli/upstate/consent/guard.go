@@ -57,7 +57,7 @@ func (g *Guard) Admits(before, after runtime.Object) bool {
 	return len(needed) == 0
 }
 
-// needs returns the disruptions that follow from a write.
+// needs returns the disruptions that follow from a controller's write. after is nil for a deletion.
 func (g *Guard) needs(before, after runtime.Object) Set {
 	needed := Set{}
 

@@ -60,6 +60,8 @@ func (g *Guard) Serve(ctx context.Context, cluster *management.Cluster, scheme *
 	return nil
 }
 
+// handler denies a write that lacks the user's consent. A write that changes a controller's record is first passed to
+// announce, which stores it in the workload cluster's copy of the state.
 func (g *Guard) handler(decoder runtime.Decoder, announce Announcer) admission.HandlerFunc {
 	return func(ctx context.Context, request admission.Request) admission.Response {
 		if ptr.Deref(request.DryRun, false) {

@@ -107,7 +107,7 @@ func Find(cluster *clusterv1.Cluster, version string) (*State, error) {
 	return state, state.read()
 }
 
-// Siblings returns the directories that hold a Cluster of the same name with another endpoint.
+// Siblings returns the other state directories for this Cluster's name, which have another endpoint.
 func (s *State) Siblings() []string {
 	withoutEndpoint := s.Dir[:strings.LastIndex(s.Dir, "_")+1]
 	records, _ := filepath.Glob(filepath.Join(withoutEndpoint+"*", recordFile)) // a path that is no pattern has no matches

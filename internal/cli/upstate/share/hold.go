@@ -146,7 +146,7 @@ type Standing struct {
 	OtherCA bool
 }
 
-// Standing must be called between Join and Hold.
+// Standing reports what is known about whether this state is the latest. It must be called between Join and Hold.
 func (s *Session) Standing() Standing {
 	shared := s.position.Version.Number > 0
 
@@ -231,6 +231,8 @@ func (s *Session) push(ctx context.Context, active bool) error {
 	return err
 }
 
+// write stores this state in the workload cluster, unless another manager holds that. active marks the run as still in
+// progress. It does nothing before the cluster has a key and an API server, or after the Cluster has moved away.
 func (s *Session) write(ctx context.Context, active bool) error {
 	archive, cluster, err := s.snapshot(ctx)
 	if err != nil || !s.keyChosen || s.awaitsFirstAPIServer(ctx, archive, cluster) {
@@ -247,17 +249,17 @@ func (s *Session) write(ctx context.Context, active bool) error {
 		}
 	}
 
-	c, held, err := s.read(ctx, s.access, max(contactTimeout, 2*s.latency))
+	c, record, err := s.read(ctx, s.access, max(contactTimeout, 2*s.latency))
 	if err != nil {
 		return &UnreachableError{err}
 	}
 
-	if s.gone = self.ID == ""; s.gone && held.ID != s.position.Manager {
+	if s.gone = self.ID == ""; s.gone && record.ID != s.position.Manager {
 		return nil
 	}
 
-	if err := s.admit(held, self); err != nil {
-		// A move may have ended since the snapshot.
+	if err := s.admit(record, self); err != nil {
+		// A move may have removed the local Cluster since the snapshot. Another holder is then expected.
 		if _, cluster, failure := s.snapshot(ctx); failure == nil && cluster.UID == "" {
 			return nil
 		}
@@ -265,11 +267,11 @@ func (s *Session) write(ctx context.Context, active bool) error {
 		return err
 	}
 
-	if held.State, err = s.seal(archive); err != nil {
+	if record.State, err = s.seal(archive); err != nil {
 		return err
 	}
 
-	return s.store(ctx, c, held, active)
+	return s.store(ctx, c, record, active)
 }
 
 // store writes the next version. It saves its ID first, so this directory recognizes the write if the reply is lost.
@@ -309,39 +311,40 @@ func (s *Session) awaitsFirstAPIServer(ctx context.Context, archive *local.Archi
 }
 
 // admit makes this state the holder in a record, unless that has another manager or a newer state.
-func (s *Session) admit(held *workload.Holding, self holder.Manager) error {
+func (s *Session) admit(record *workload.Holding, self holder.Manager) error {
 	self.ID = cmp.Or(self.ID, s.position.Manager)
-	neverShared := held.ID == self.ID && held.Run.Number == 0
-	vacant := held.ID == "" || (held.ID != self.ID && held.Released)
+	neverShared := record.ID == self.ID && record.Run.Number == 0
+	vacant := record.ID == "" || (record.ID != self.ID && record.Released)
 
 	switch {
-	case held.ID == self.ID && s.position.isAt(held.Record):
-		if held.Run.ID == s.attempt {
+	case record.ID == self.ID && s.position.isAt(record.Record):
+		if record.Run.ID == s.attempt {
 			s.attempt = ""
 		}
 
-		s.position.Version = held.Run.Version
-	case neverShared, vacant, s.position.covers(held.Record):
-	case s.takesOver(held, self):
-		if held.ID != self.ID {
-			s.position.Ended = termOf(held.Record)
+		s.position.Version = record.Run.Version
+	case neverShared, vacant, s.position.covers(record.Record):
+	case s.takesOver(record, self):
+		if record.ID != self.ID {
+			s.position.Ended = termOf(record.Record)
 		}
-	case held.ID != self.ID || !s.opens(held):
-		return s.otherManager(held)
+	case record.ID != self.ID || !s.opens(record):
+		return s.otherManager(record)
 	default:
-		return heldf("%s has taken Cluster %s over, so this run has stopped: run the command again to continue from its state", held.Name, s.Cluster.Name)
+		return heldf("%s has taken Cluster %s over, so this run has stopped: run the command again to continue from its state", record.Name, s.Cluster.Name)
 	}
 
-	held.Record = held.HeldBy(self)
+	record.Record = record.HeldBy(self)
 
 	return nil
 }
 
-// takesOver is false once a take-over has succeeded, and never discards a newer state that this computer could resume.
-func (s *Session) takesOver(held *workload.Holding, self holder.Manager) bool {
-	unreadable := s.found != nil && !s.HasCopy() && held.Run.Version == s.found.Run.Version
+// takesOver reports whether --take-over replaces the record: that of another manager, or a state that no key opens. It
+// applies only until it has succeeded, and never discards a newer state that this computer could resume.
+func (s *Session) takesOver(record *workload.Holding, self holder.Manager) bool {
+	unreadable := s.found != nil && !s.HasCopy() && record.Run.Version == s.found.Run.Version
 
-	return s.TakeOver && !s.claimed && (held.ID != self.ID || unreadable)
+	return s.TakeOver && !s.claimed && (record.ID != self.ID || unreadable)
 }
 
 func (s *Session) opens(held *workload.Holding) bool {
@@ -369,7 +372,8 @@ func (s *Session) snapshot(ctx context.Context) (*local.Archive, *clusterv1.Clus
 	return &local.Archive{Record: record, Objects: objects}, cluster, cmp.Or(client.IgnoreNotFound(err), s.chooseKey(ctx, reader))
 }
 
-// announced returns the announced writes that have not reached etcd yet.
+// announced returns the writes that the webhook has passed to Announce, and that have not reached etcd yet. It forgets
+// each once the stored object changes, or after commitTimeout.
 func (s *Session) announced(stored local.Objects) local.Objects {
 	pending := local.Objects{}
 

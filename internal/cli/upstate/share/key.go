@@ -68,7 +68,8 @@ func (s *Session) readCA(ctx context.Context, objects client.Reader) (statekey.C
 	return statekey.CAOf(stored), secrets.CARotation{}, err
 }
 
-// chooseKey settles on a key for the CA that the cluster really has. It leaves none while the cluster has no CA yet.
+// chooseKey selects the key that encrypts the shared state, for the cluster's current Kubernetes CA, and saves it in
+// the state directory. While the cluster has no CA, it selects none.
 func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 	ca, rotation, err := s.readCA(ctx, objects)
 	if err != nil {
@@ -84,7 +85,7 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 	given := s.Given
 	path := s.State.Path(local.SecretsFile)
 
-	// An earlier run has applied the secrets file, and ended before the cluster had a CA.
+	// Without a key, use the stored one: an earlier run may have applied the secrets file before the cluster had a CA.
 	if applied, err := s.readSecret(ctx, objects, statekey.Name(s.Cluster.Name)); err == nil && given == nil && s.key == nil {
 		given, _ = statekey.FromSecret(applied) // That run has checked it.
 	}
@@ -113,7 +114,8 @@ func (s *Session) chooseKey(ctx context.Context, objects client.Reader) error {
 	return writeKey(s.State, s.key, s.Cluster)
 }
 
-// followRotation replaces the key before any copy holds the new CA, and asks for a new secrets file.
+// followRotation replaces the key during or after a rotation of the Kubernetes CA, so that the old secrets file opens
+// no state that holds the new CA. It tells the user to replace that file.
 func (s *Session) followRotation(ca statekey.CA, rotation secrets.CARotation, givenIsOlder bool) {
 	if rotation.KubernetesRequest == "" {
 		return

@@ -44,7 +44,8 @@ func (p *position) isAt(r holder.Record) bool {
 	return r.ID == p.Manager && (r.Run.Version == p.Version || wrotePending)
 }
 
-// covers reports whether this state may replace a record. It is older if an etcd snapshot was restored.
+// covers reports whether this state may replace a record: it is the last one seen, an older one that an etcd restore
+// has brought back, or the same manager's while this state Prevails.
 func (p *position) covers(r holder.Record) bool {
 	older := (r.ID == p.Manager && r.Run.Number < p.Version.Number) || p.Ended == termOf(r)
 

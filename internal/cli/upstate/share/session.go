@@ -124,7 +124,7 @@ func (s *Session) Find(ctx context.Context) (err error) {
 	return nil
 }
 
-// readFirst leaves it to Hold to report an unreachable cluster.
+// readFirst sets found with the first of the key's CAs that works. It returns no error, because Hold reports that.
 func (s *Session) readFirst(ctx context.Context, key *statekey.Key) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -199,13 +199,13 @@ func (s *Session) otherManager(held *workload.Holding) error {
 		s.Cluster.Name, held.Name, local.SecretsFile)
 }
 
-// Join brings a locked state up to the copy that Find has found. A command that writes must first have its turn.
+// Join updates a locked state from the copy that Find has found. If writes is set, it first waits for any other run.
 func (s *Session) Join(ctx context.Context, writes bool) error {
 	if err := s.position.load(s.State); err != nil {
 		return err
 	}
 
-	// The same key can serve two adoptions of a cluster.
+	// The key opens the copy, but another manager wrote it, as when a cluster was adopted twice with the same key.
 	if s.HasCopy() && s.State.Created && cmp.Or(s.position.Manager, s.found.ID) != s.found.ID {
 		if s.TakeOver || s.position.covers(s.found.Record) {
 			return nil
@@ -247,7 +247,8 @@ func (s *Session) deletedElsewhere() bool {
 	return deleted && s.found.ID == s.position.Manager && !s.position.covers(s.found.Record)
 }
 
-// awaitTurn returns an error if the run on another computer is active. Clocks could not tell that from a killed run.
+// awaitTurn watches the record of another computer's unfinished run, and fails if it still changes. Its timestamp
+// cannot tell an active run from a killed one, because the computers' clocks may differ.
 func (s *Session) awaitTurn(ctx context.Context) error {
 	last := s.found.Record
 	s.notef("The run of %s has not ended. Waiting up to %s to see whether it is still active", last.Name, silence)

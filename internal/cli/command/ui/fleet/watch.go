@@ -90,6 +90,8 @@ func (m *mirror) start(ctx context.Context, c client.WithWatch) {
 	go wait.UntilWithContext(logr.NewContext(ctx, logr.Discard()), m.run, retryInterval)
 }
 
+// run lists and watches once, and records the outcome. An optional kind that is not served counts as empty, and run
+// then waits for absentInterval before it returns.
 func (m *mirror) run(ctx context.Context) {
 	err := m.reflector.ListAndWatchWithContext(ctx)
 
