@@ -84,7 +84,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return r.report(cluster, next, err)
 }
 
-// recordClusterConfig names the TalosClusterConfig on its Cluster, so that its loss does not select Talos' defaults.
+// recordClusterConfig names the TalosClusterConfig on its Cluster. If the object is lost, renders can then tell that
+// from a Cluster that never had one, instead of falling back to Talos' defaults.
 func (r *Reconciler) recordClusterConfig(ctx context.Context, cluster *clusterv1.Cluster) error {
 	configs := &bootstrapv1.TalosClusterConfigList{}
 	if err := r.Client.List(ctx, configs, client.InNamespace(cluster.Namespace), client.UnsafeDisableDeepCopy); err != nil {

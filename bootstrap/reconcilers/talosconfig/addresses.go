@@ -97,7 +97,7 @@ func poolOf(wanted bootstrapv1.AddressClaim) ipamv1.IPPoolReference {
 	return ipamv1.IPPoolReference{APIGroup: wanted.PoolRef.APIGroup, Kind: wanted.PoolRef.Kind, Name: wanted.PoolRef.Name}
 }
 
-// whyUnusable returns why a claim gives no address now, or "". That of an earlier, same-named Machine is soon released.
+// whyUnusable returns why a claim has no usable address, or "". A claim of an earlier Machine of this name is unusable.
 func whyUnusable(claim *ipamv1.IPAddressClaim, machine *owner, wanted bootstrapv1.AddressClaim) string {
 	pool := wanted.PoolRef.Kind + " " + wanted.PoolRef.Name
 

@@ -29,11 +29,11 @@ const (
 	actionReport = "Report"
 )
 
-// recordCreated emits an event only for a recreated Secret. One per machine would cost a write and memory for nothing.
-func (r *Reconciler) recordCreated(config *bootstrapv1.TalosConfig, secret *corev1.Secret, rendered machineconfig.Config, again bool) {
+// recordCreated counts a new data Secret, and emits an event only if it was recreated, to save a write per machine.
+func (r *Reconciler) recordCreated(config *bootstrapv1.TalosConfig, secret *corev1.Secret, rendered machineconfig.Config, recreated bool) {
 	metrics.Rendered()
 
-	if again {
+	if recreated {
 		before := "before the machine had joined"
 		if ownedByPool(config) {
 			before = "but new MachinePool instances need it"

@@ -156,7 +156,7 @@ func (r *Reconciler) render(ctx context.Context, seen observation, again bool) (
 	return r.createSecret(ctx, seen, again)
 }
 
-func (r *Reconciler) createSecret(ctx context.Context, seen observation, again bool) (outcome, error) {
+func (r *Reconciler) createSecret(ctx context.Context, seen observation, recreated bool) (outcome, error) {
 	// The machine boots from this render, so it must include every input created before it.
 	stale, err := r.Inputs.StaleInput(ctx, seen.config.Namespace)
 	if err != nil {
@@ -209,7 +209,7 @@ func (r *Reconciler) createSecret(ctx context.Context, seen observation, again b
 	}
 
 	r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.config, secretKind, secret.ResourceVersion)
-	r.recordCreated(seen.config, secret, config, again)
+	r.recordCreated(seen.config, secret, config, recreated)
 	ctrl.LoggerFrom(ctx).Info("Rendered the machine config", "Secret", klog.KObj(secret), "contract", config.Contract.String(), "hash", config.Hash)
 
 	return available(secret), nil

@@ -162,18 +162,18 @@ func (r *Reconciler) fingerprint(ctx context.Context, seen observation, observed
 
 // keepSecretAfterFailure reports a render failure while the existing Secret stays usable.
 func (r *Reconciler) keepSecretAfterFailure(seen observation, secret *corev1.Secret, current inputs.Fingerprint, in renderInputs, err error) (outcome, error) {
-	fault, err := failed(in, err)
-	if fault == (outcome{}) {
-		return fault, err
+	failure, err := failed(in, err)
+	if failure == (outcome{}) {
+		return failure, err
 	}
 
 	done := kept(secret)
-	done.rendered = fault.rendered
+	done.rendered = failure.rendered
 
 	// Leave the bundle condition unchanged if it is unknown.
-	done.bundle = fault.bundle
+	done.bundle = failure.bundle
 
-	// The fix may be in a Secret that the fingerprint does not cover.
+	// Do not cache a failure of the cluster's secrets: its fix may be in a Secret that the fingerprint does not cover.
 	if clustersecrets.ReasonOf(err) == "" {
 		r.refreshed.Add(seen.config.UID, refreshed{current, inputs.ContentVersion(secret), done})
 	}

@@ -95,7 +95,7 @@ func (r *Reconciler) configs(ctx context.Context, namespace, cluster string, fil
 	return objects.Keys(ctx, r.Client, &bootstrapv1.TalosConfigList{}, namespace, filter, labels)
 }
 
-// isWaiting reports whether a TalosConfig has no data Secret, or one that follows its inputs.
+// isWaiting reports whether an input change concerns a TalosConfig: it has no data Secret, or belongs to a MachinePool.
 func isWaiting(config *bootstrapv1.TalosConfig) bool {
 	created := ptr.Deref(config.Status.Initialization.DataSecretCreated, false)
 	lost := config.Status.DataSecretName == config.Name && conditions.IsFalse(config, bootstrapv1.TalosConfigDataSecretAvailableCondition)
@@ -175,7 +175,7 @@ func (r *Reconciler) forSecretMetadata(ctx context.Context, object client.Object
 		errs []error
 	)
 
-	// The manager's cache reports labeled Secrets once it has the change.
+	// A labeled Secret is also in the manager's main cache, whose own watch handles it.
 	if object.GetLabels()[clusterv1.ClusterNameLabel] == "" {
 		concerned, err := r.forSecretName(ctx, object)
 		keys = concerned

@@ -90,25 +90,25 @@ func (r *Reconciler) plan(
 	reader := workload.Storage{Management: r.Client, Clients: r.ClusterCache, Cluster: seen.key}
 
 	var (
-		source storage.Source
-		others storage.Systems
-		opened time.Time
+		source       storage.Source
+		otherSystems storage.Systems
+		othersReadAt time.Time
 	)
 
 	decide := func(state *longhorn.State) []storage.DeletionDecision {
 		now := r.Clock.Now()
 
-		// Longhorn may have taken long to read.
-		if expiry.Age(opened, now) > expiry.Recent {
+		// Read the other storage systems after Longhorn, and again if that took so long that their state has expired.
+		if expiry.Age(othersReadAt, now) > expiry.Recent {
 			source = reader.Source(ctx)
-			opened = now
-			others = seen.enforced.Open(source, now)
+			othersReadAt = now
+			otherSystems = seen.enforced.Open(source, now)
 		}
 
 		p.state = state
-		p.checked = nodeops.Earliest(opened, now.Add(-state.Age()))
+		p.checked = nodeops.Earliest(othersReadAt, now.Add(-state.Age()))
 
-		cluster := state.Cluster().With(others, source)
+		cluster := state.Cluster().With(otherSystems, source)
 		for i, identity := range identities {
 			deletions[i].Request.Node = identity.Find(cluster.Nodes)
 		}

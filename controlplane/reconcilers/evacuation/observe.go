@@ -172,8 +172,9 @@ func (o *observation) classify(machine *clusterv1.Machine, tcp *controlplanev1.T
 	}
 }
 
-// needsStandby holds a deleted Machine after a failed search. If an earlier search has found no data, that verdict
-// counts once the Node is no longer ready, so that a cluster without data can be repaired while its API server is down.
+// needsStandby reports whether a Machine gets or keeps standby hooks. A deleted Machine keeps them while the search for
+// data fails. If an earlier search found no data, that result counts once the Node is no longer ready, so that a
+// cluster without data can be repaired while its API server is down.
 func (o *observation) needsStandby(machine *clusterv1.Machine) bool {
 	if machine.DeletionTimestamp.IsZero() {
 		return true

@@ -134,7 +134,8 @@ func (r *Reconciler) reconcile(ctx context.Context, tcp *controlplanev1.TalosCon
 	return errors.Join(errs...)
 }
 
-// secondClusterReport keeps the first message until nothing has served for a while.
+// secondClusterReport returns the SecondCluster annotation. It keeps its first message until no former member has
+// served for a while.
 func (r *Reconciler) secondClusterReport(tcp *controlplanev1.TalosControlPlane, serving string) string {
 	key := client.ObjectKeyFromObject(tcp)
 	now := r.Clock.Now()

@@ -92,7 +92,7 @@ func (w *watch) restoring() bool {
 	return metav1.HasAnnotation(w.tcp.ObjectMeta, controlplanev1.EtcdRestoreAnnotation)
 }
 
-// visitAll makes all probes at once, so that a silent node delays no shutdown.
+// visitAll probes all former members concurrently, so that an unreachable node delays no shutdown.
 func (w *watch) visitAll(ctx context.Context, members former.Members) []visit {
 	var probes sync.WaitGroup
 

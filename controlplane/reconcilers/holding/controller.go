@@ -180,7 +180,8 @@ func (r *Reconciler) hold(ctx context.Context, cluster *clusterv1.Cluster, pendi
 	return nil
 }
 
-// pause also holds a deletion, which would destroy the holder's machines. The user may unpause the Cluster to let it finish.
+// pause pauses a Cluster that another manager holds. That also stops its deletion, which would destroy the holder's
+// machines. The user may unpause the Cluster to let the deletion finish.
 func pause(cluster *clusterv1.Cluster, message, term string) {
 	unpausedByUser := holder.PausedByIchor(cluster) && !ptr.Deref(cluster.Spec.Paused, false)
 	if unpausedByUser && !cluster.DeletionTimestamp.IsZero() {

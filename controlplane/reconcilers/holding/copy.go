@@ -30,21 +30,22 @@ type pendingClaim struct {
 
 func (r *Reconciler) objectionTimeout() time.Duration { return checksToObject * r.HealthInterval }
 
-// awaitObjection pauses a copy, and claims the cluster for it. It returns true once the holder has let its time pass.
-func (r *Reconciler) awaitObjection(ctx context.Context, c client.Writer, held *workload.Holding, cluster *clusterv1.Cluster, pending pendingClaim) (bool, error) {
-	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, held.Mark())
+// awaitObjection pauses a copy of the holder's Cluster, and adds its claim to the holder record. It returns true once
+// the holder has not objected within objectionTimeout.
+func (r *Reconciler) awaitObjection(ctx context.Context, c client.Writer, record *workload.Holding, cluster *clusterv1.Cluster, pending pendingClaim) (bool, error) {
+	metav1.SetMetaDataAnnotation(&cluster.ObjectMeta, controlplanev1.HolderAnnotation, record.Mark())
 	r.pauseCopy(cluster)
 
-	// As the holder, a deleted copy would destroy the machines.
+	// A copy that is being deleted must not become the holder, because it would then destroy the machines.
 	if !cluster.DeletionTimestamp.IsZero() {
 		return false, nil
 	}
 
-	if !slices.Contains(held.Claimants, string(cluster.UID)) {
-		held.Claimants = append(held.Claimants, string(cluster.UID))
+	if !slices.Contains(record.Claimants, string(cluster.UID)) {
+		record.Claimants = append(record.Claimants, string(cluster.UID))
 		pending = pendingClaim{}
 
-		if err := held.Write(ctx, c); err != nil {
+		if err := record.Write(ctx, c); err != nil {
 			return false, err
 		}
 	}
@@ -64,11 +65,12 @@ func (r *Reconciler) pauseCopy(cluster *clusterv1.Cluster) {
 	pause(cluster, holder.Waiting(cluster, r.objectionTimeout()), term)
 }
 
-// endsMove reports whether a copy may take over at once. A paused holder alone may be maintenance during a drill.
-func (r *Reconciler) endsMove(held *workload.Holding, cluster *clusterv1.Cluster) bool {
+// endsMove reports whether a copy may take over at once, because both it and the holder were paused, as in a move. A
+// paused holder alone is not enough: it may be under maintenance while a restore is rehearsed.
+func (r *Reconciler) endsMove(record *workload.Holding, cluster *clusterv1.Cluster) bool {
 	_, arrivedPaused := r.arrivals.Load(cluster.UID)
 
-	return arrivedPaused && !holder.WasRefused(cluster) && held.Yields(holder.ManagerOf(cluster, ""))
+	return arrivedPaused && !holder.WasRefused(cluster) && record.Yields(holder.ManagerOf(cluster, ""))
 }
 
 // whilePaused handles a Cluster that Ichor did not pause. If this manager is the holder, it notes the pause in the

@@ -184,25 +184,25 @@ func (r *Reconciler) reconcile(ctx context.Context, cluster *clusterv1.Cluster, 
 	}
 
 	decision := r.decide(ctx, seen)
-	fault := r.execute(ctx, seen, decision)
+	actErr := r.execute(ctx, seen, decision)
 
 	if seen.released {
 		r.forget(client.ObjectKeyFromObject(tcp))
 
-		return ctrl.Result{}, fault
+		return ctrl.Result{}, actErr
 	}
 
-	result, err := r.reporter().report(ctx, seen, decision, fault)
+	result, err := r.reporter().report(ctx, seen, decision, actErr)
 	if err != nil {
 		countAction(actionReport, err)
 	}
 
 	// Decide again once the cache has the conflicting write.
-	if apierrors.IsConflict(fault) {
+	if apierrors.IsConflict(actErr) {
 		return ctrl.Result{RequeueAfter: conflictDelay}, err
 	}
 
-	return result, reconcileError(fault, err)
+	return result, reconcileError(actErr, err)
 }
 
 // reconcileError combines the errors of an action and of the status write. A waiting action must not hide a failed write.

@@ -81,8 +81,8 @@ func quotaOf(ctx context.Context, nodes nodes, node, last talos.Node) int64 {
 	return quota
 }
 
-// defragment holds the control plane's entry of the lease during the call. If that is taken, the plan defragments only
-// a full etcd, for which the entry's operation waits.
+// defragment holds the lease's control-plane entry during the call. If another operation has that entry, it goes ahead
+// without: the plan then defragments only a full etcd, which that operation is waiting for.
 func (r actor) defragment(ctx context.Context, seen *observation, name string) error {
 	if seen.lease == nil {
 		return nil

@@ -26,15 +26,15 @@ const (
 const actionKubeconfig = "KeepKubeconfig"
 
 // recordAction emits one event per action, except for bookkeeping.
-func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decision, fault error) {
-	if _, waits := errors.AsType[*notYetError](fault); waits || apierrors.IsConflict(fault) {
+func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decision, actErr error) {
+	if _, waits := errors.AsType[*notYetError](actErr); waits || apierrors.IsConflict(actErr) {
 		return
 	}
 
 	name := controlplane.Name(decision.Action)
-	countAction(name, fault)
+	countAction(name, actErr)
 
-	machine, news := eventSubject(decision.Action)
+	machine, emitEvent := eventSubject(decision.Action)
 
 	var related runtime.Object
 	if m := seen.machine(machine); m != nil {
@@ -44,10 +44,10 @@ func (r *Reconciler) recordAction(seen *observation, decision controlplane.Decis
 	decision.Message = forClusterOf(seen.controlPlane, decision.Message)
 
 	switch {
-	case fault != nil:
+	case actErr != nil:
 		r.Recorder.Eventf(seen.controlPlane, related, corev1.EventTypeWarning, eventActionFailed, name, "%s",
-			prose.Shorten(decision.Message+": "+fault.Error()))
-	case news:
+			prose.Shorten(decision.Message+": "+actErr.Error()))
+	case emitEvent:
 		r.Recorder.Eventf(seen.controlPlane, related, corev1.EventTypeNormal, decision.Reason, name, "%s", prose.Shorten(decision.Message))
 	}
 }

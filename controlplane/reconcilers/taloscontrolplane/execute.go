@@ -57,8 +57,8 @@ func (r *Reconciler) execute(ctx context.Context, seen *observation, decision co
 	return err
 }
 
-// hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. The deletion
-// of a Cluster waits only for its pause.
+// hasLostCluster reports whether an action would change the nodes of a cluster that another manager holds. A deleted
+// Cluster is not checked: only its pause stops the deletion.
 func (r *Reconciler) hasLostCluster(ctx context.Context, seen *observation, action controlplane.Action) bool {
 	switch any(action).(type) {
 	case controlplane.CreateMachine, controlplane.DeleteMachine, controlplane.ForwardLeadership, controlplane.LeaveEtcd, controlplane.RemoveEtcdMember, controlplane.ShutDownNode,

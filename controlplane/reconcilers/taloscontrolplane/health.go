@@ -135,18 +135,18 @@ func (o *observation) lastObservation(last view, asked bool) talos.Node {
 }
 
 // withGracePeriod keeps a condition unchanged while the node is unreachable within the grace period.
-func withGracePeriod(gracePeriod time.Duration, now metav1.Condition, before *metav1.Condition, silent time.Duration) metav1.Condition {
-	never := before == nil || before.Reason == controlplanev1.MachineNotInspectedReason
+func withGracePeriod(gracePeriod time.Duration, current metav1.Condition, before *metav1.Condition, unreachableFor time.Duration) metav1.Condition {
+	neverInspected := before == nil || before.Reason == controlplanev1.MachineNotInspectedReason
 
 	switch {
-	case now.Reason != controlplanev1.MachineNotInspectedReason, never:
-		return now
-	case silent <= gracePeriod:
+	case current.Reason != controlplanev1.MachineNotInspectedReason, neverInspected:
+		return current
+	case unreachableFor <= gracePeriod:
 		return *before
 	default:
-		now.Reason = controlplanev1.MachineConnectionDownReason
+		current.Reason = controlplanev1.MachineConnectionDownReason
 
-		return now
+		return current
 	}
 }
 

@@ -99,7 +99,7 @@ func (r creator) createNamed(ctx context.Context, seen *observation, action cont
 const finalReadTimeout = 5 * time.Second
 
 // handleCreateFailure cleans up. If the outcome is unknown, the Machine may still appear, so that is left to sweep.
-func (r creator) handleCreateFailure(ctx context.Context, seen *observation, first error, name string, created ...client.Object) error {
+func (r creator) handleCreateFailure(ctx context.Context, seen *observation, createErr error, name string, created ...client.Object) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), finalReadTimeout)
 	defer cancel()
 
@@ -110,19 +110,19 @@ func (r creator) handleCreateFailure(ctx context.Context, seen *observation, fir
 		r.deferrer.DeferNextReconcileUntilCacheUpToDate(seen.controlPlane, machineGVK, machine.ResourceVersion)
 
 		return nil
-	case apierrors.IsNotFound(err) && isDefiniteRejection(first):
-		return r.cleanUp(ctx, first, created...)
+	case apierrors.IsNotFound(err) && isDefiniteRejection(createErr):
+		return r.cleanUp(ctx, createErr, created...)
 	default:
-		return first
+		return createErr
 	}
 }
 
-// isDefiniteRejection distinguishes a definite rejection from an unknown outcome.
+// isDefiniteRejection reports whether the API server rejected a request, so that it certainly had no effect.
 func isDefiniteRejection(err error) bool {
-	_, observed := errors.AsType[*apierrors.StatusError](err)
+	_, hasStatus := errors.AsType[*apierrors.StatusError](err)
 
-	// Other responses come from a proxy.
-	return observed && !apierrors.IsTimeout(err) && !apierrors.IsServerTimeout(err) && !apierrors.IsUnexpectedServerError(err)
+	// After a timeout, or an unexpected response such as that of a proxy, the outcome is unknown.
+	return hasStatus && !apierrors.IsTimeout(err) && !apierrors.IsServerTimeout(err) && !apierrors.IsUnexpectedServerError(err)
 }
 
 // maxNames limits the attempts to generate a free name. The random part makes collisions rare.

@@ -126,7 +126,7 @@ func (r reporter) requeueDelay(seen *observation, decision controlplane.Decision
 	return interval
 }
 
-func setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, fault error) {
+func setStatus(ctx context.Context, seen *observation, decision controlplane.Decision, actErr error) {
 	tcp := seen.controlPlane
 	status := &tcp.Status
 	machines := seen.own()
@@ -155,8 +155,8 @@ func setStatus(ctx context.Context, seen *observation, decision controlplane.Dec
 	setLastRemediation(seen)
 
 	problem := cmp.Or(seen.template.problem, seen.disconnected, seen.kinds.unreadable())
-	if fault != nil && !apierrors.IsConflict(fault) {
-		problem = fault.Error()
+	if actErr != nil && !apierrors.IsConflict(actErr) {
+		problem = actErr.Error()
 	}
 
 	setPlan(tcp, reportNodeOperations(seen, decision), problem, seen.snapshot.Now)

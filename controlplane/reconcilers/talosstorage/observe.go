@@ -139,8 +139,9 @@ func (r *Reconciler) converged(ctx context.Context, target *clusterv1.Cluster, m
 	})
 }
 
-// sameGeneration accepts a generation from before a move, which resets the current one to 1, only until the next edit.
-// Strict equality would never hold again for a Machine whose inputs are known only from its bootstrap data.
+// sameGeneration reports whether a node runs the current generation. A move resets the generation to 1, so any higher
+// running one counts until the next edit. Otherwise, a Machine known only by its bootstrap data would never match
+// again.
 func sameGeneration(running, current int64) bool {
 	return running == current || (current == 1 && running > 1)
 }

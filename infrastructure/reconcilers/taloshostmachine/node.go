@@ -110,7 +110,7 @@ func (s *scope) deleteNode(ctx context.Context) error {
 	return nodes.Delete(ctx, node.Name, *metav1.NewPreconditionDeleteOptions(string(node.UID)))
 }
 
-// waitingForNode does not quote a network error, which would change with every attempt.
+// waitingForNode returns the condition message for err. It quotes no network error, which changes with every attempt.
 func (s *scope) waitingForNode(err error) string {
 	if errors.Is(err, restconfig.ErrInvalid) {
 		return fmt.Sprintf("Cannot connect to Cluster %s: %v", s.machine.Spec.ClusterName, err)

@@ -109,12 +109,12 @@ func (k *Keeper) unlessCopyable(ctx context.Context, read, readOther reader, clu
 	return nil
 }
 
-// copyForRunning copies the user-provided bundle for a running cluster that lacks one, where no render may come to
-// trigger the copy. It returns nil for a new cluster, whose first machine creates the bundle.
+// copyForRunning copies the user's bundle for a running cluster that lacks one. A render normally makes that copy, but
+// a running cluster may render nothing. It returns nil for a new cluster, whose first machine creates the bundle.
 func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster) (*corev1.Secret, error) {
-	fault := k.RejectLost(ctx, cluster)
-	if ReasonOf(fault) != bootstrapv1.SecretsBundleMissingReason {
-		return nil, fault
+	lostErr := k.RejectLost(ctx, cluster)
+	if ReasonOf(lostErr) != bootstrapv1.SecretsBundleMissingReason {
+		return nil, lostErr
 	}
 
 	config, err := k.clusterConfig(ctx, cluster)
@@ -123,7 +123,7 @@ func (k *Keeper) copyForRunning(ctx context.Context, cluster *clusterv1.Cluster)
 	}
 
 	if userBundle(config) == "" {
-		return nil, fault
+		return nil, lostErr
 	}
 
 	// Bundle requirements are the same for every contract.

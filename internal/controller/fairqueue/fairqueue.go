@@ -139,7 +139,7 @@ func (b *backlog) add(request reconcile.Request, priority int) {
 	}
 }
 
-// take must not be called on an empty backlog. It skips the entries of requests whose priority has risen.
+// take removes the next request of a non-empty backlog. It skips the old entry of a request whose priority has risen.
 func (b *backlog) take() (reconcile.Request, int) {
 	for {
 		priority := slices.Max(slices.Collect(maps.Keys(b.byPriority)))

@@ -42,7 +42,8 @@ func Obstacle(ctx context.Context, c client.Reader, clients workload.Clients, cl
 	source := reader.Source(ctx)
 	state := reader.Cached(ctx, request.Policy.Namespace).Cluster().With(checks.Enforced(tcp).Open(source, time.Now()), source)
 
-	// The hooks make the full check. An unreadable state must not keep a Machine that is not linked from being replaced.
+	// The deletion hooks check again. Let a Machine without a known Node pass, so that it stays replaceable in an
+	// outage.
 	if request.Node = nodelookup.Of(machine, nil, nil).Find(state.Nodes); request.Node == "" {
 		return "", false
 	}

@@ -128,7 +128,7 @@ var manifests = []struct{ ids, settings []string }{
 }
 
 // Manifests returns the IDs of the manifests to apply after the changes reach a control-plane node: Talos creates their
-// objects but never updates them. The kubelet is in the last stage of a Kubernetes upgrade, so it brings all of them.
+// objects but never updates them. A new kubelet image ends a Kubernetes upgrade, so it selects all manifests.
 func (c Changes) Manifests() []string {
 	var ids []string
 

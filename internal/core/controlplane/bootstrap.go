@@ -310,8 +310,8 @@ func servedElsewhere(p *planner) *Decision {
 }
 
 // NeedsEndpointProbe reports whether the decision creates the first Machine, bootstraps etcd, or releases a Machine
-// that may run a preexisting etcd. The observer must then probe the endpoint for an API server. No response proves
-// nothing.
+// that may run a preexisting etcd. The observer must then probe the endpoint for an API server. A missing response
+// does not prove that there is none.
 func NeedsEndpointProbe(s Snapshot) bool {
 	p := newPlanner(&s)
 	if p.initialized {

@@ -320,12 +320,12 @@ const StartWait = 10 * time.Minute
 
 // isNew is true within StartWait of creation, or of deletion if clock skew makes that earlier.
 func (p *planner) isNew(m *Machine) bool {
-	made := m.Created
-	if m.Deletion != nil && m.Deletion.Since.Before(made) {
-		made = m.Deletion.Since
+	start := m.Created
+	if m.Deletion != nil && m.Deletion.Since.Before(start) {
+		start = m.Deletion.Since
 	}
 
-	return p.Now.Before(made.Add(StartWait))
+	return p.Now.Before(start.Add(StartWait))
 }
 
 // isStarting is true for a young, responding Machine whose components are starting or absent. That is no failure.

@@ -58,8 +58,8 @@ var remediation = []struct {
 	{"The remaining members must form a quorum.", quorumIsKept},
 }
 
-// planRemediation replaces the first unhealthy Machine that passes the preconditions, since a blocked one may be
-// waiting for it. It writes the record before deleting, so the replacement is recognized after a restart.
+// planRemediation replaces the first unhealthy Machine that passes the preconditions, which may unblock the others. It
+// writes the record before deleting, so the replacement is recognized after a restart.
 func planRemediation(p *planner) *Decision {
 	all := p.unhealthy()
 	if len(all) == 0 {

@@ -70,11 +70,11 @@ func (w *walker) referPlugin(out map[string]any, name string, node *yaml.Node, p
 		return true
 	}
 
-	credentials := len(w.plain)
+	credentialsBefore := len(w.plain)
 
 	w.forget(pointer)
 
-	if len(w.plain) == credentials {
+	if len(w.plain) == credentialsBefore {
 		out[name] = w.publish(string(data), pointer)
 	} else if moved, ok := w.put(string(data), node.Line, pointer); ok {
 		out[name] = map[string]any{"secretKeyRef": moved}

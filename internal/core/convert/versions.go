@@ -68,11 +68,11 @@ func (w *Whole) chooseVersions(provider machineryconfig.Provider, legacy *source
 		return errors.New("cannot determine the Kubernetes version: set the kubelet image with a version tag")
 	}
 
-	readers := xslices.Filter(version.Minors(), func(talos version.Talos) bool {
+	compatible := xslices.Filter(version.Minors(), func(talos version.Talos) bool {
 		return !talos.Contract().Less(w.Contract) && version.CheckKubernetes(talos, w.Kubernetes) == nil
 	})
 
-	candidates := xslices.Map(readers, version.Talos.WithBackports)
+	candidates := xslices.Map(compatible, version.Talos.WithBackports)
 	if len(candidates) == 0 {
 		return errorf(kubeletImage(legacy, file), "%v; change the cluster to a supported version with talosctl upgrade-k8s, and convert its new config",
 			version.CheckKubernetesOfAny(w.Contract, w.Kubernetes))

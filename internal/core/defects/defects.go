@@ -50,7 +50,7 @@ func Exists(id version.Defect) bool { return catalog[id].affects != nil }
 // Of returns the defects of a release that affect the machine.
 func (m *Machine) Of(talos version.Talos) []Finding { return m.Introduced(version.Talos{}, talos) }
 
-// Introduced returns the defects that a release change brings. Those that the machine has are no reason to stay.
+// Introduced returns the defects that a release change adds. It omits those that the machine already has.
 func (m *Machine) Introduced(from, to version.Talos) []Finding {
 	var findings []Finding
 

@@ -195,7 +195,7 @@ func (c Cluster) MembersOf(host string) []MemberState {
 	return out
 }
 
-// Unowned returns the members that lack a certain machine or their data. A ByNameOrAddress one may still be owned.
+// Unowned returns the members that are not certain to belong to a machine, or that their machine no longer runs.
 func (c Cluster) Unowned() []MemberState {
 	var out []MemberState
 

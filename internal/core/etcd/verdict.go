@@ -184,7 +184,7 @@ func (c Cluster) alarms() string {
 	return prose.InOrder(xslices.Map(c.Alarms, func(alarm Alarm) string { return alarm.Of() + " has the alarm " + c.Explain(alarm) }))
 }
 
-// Explain returns an alarm with its remedy. A full member is defragmented on its own node; a corrupt one is deleted.
+// Explain returns an alarm with its remedy, addressed to the member's own node for NOSPACE, and otherwise to another.
 func (c Cluster) Explain(alarm Alarm) string {
 	var address string
 

@@ -69,7 +69,7 @@ func PausedByIchor(cluster *clusterv1.Cluster) bool {
 	return paused
 }
 
-// WasRefused reports whether a Cluster was paused for good, unlike a copy that waits for an objection.
+// WasRefused reports whether Ichor paused a Cluster for good, rather than while it waits for the holder to object.
 func WasRefused(cluster *clusterv1.Cluster) bool {
 	return PausedByIchor(cluster) && !IsWaitingCopy(cluster)
 }
