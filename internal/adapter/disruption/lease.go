@@ -97,7 +97,7 @@ func OnlyWorkerOperationsChanged(before, after client.Object) bool {
 	return isLease(after) && maps.Equal(withoutWorkerOperations(before), withoutWorkerOperations(after))
 }
 
-// withoutWorkerOperations keeps the entries that cannot be decoded.
+// withoutWorkerOperations returns a lease's entries for control-plane Machines and deletions, and any undecodable ones.
 func withoutWorkerOperations(object client.Object) map[string]string {
 	lease, ok := object.(*corev1.ConfigMap)
 	if !ok {

@@ -69,7 +69,7 @@ func (a api) listAll(ctx context.Context, objects *longhorn.Objects, listed func
 	return nil
 }
 
-// list specifies no resource version, so the API server returns data that is at least as recent as the request.
+// list reads all objects of a kind. It specifies no resource version, so the data is as recent as the request.
 func (a api) list(ctx context.Context, k kind) (resourceVersion string, err error) {
 	var page metav1.ListMeta
 

@@ -41,7 +41,6 @@ type certificateAuthority struct {
 	clientTLS *tls.Config
 }
 
-// keyPair is a certificate and its key, both in PEM.
 type keyPair struct{ certificate, key []byte }
 
 func newCertificateAuthority() (*certificateAuthority, error) {

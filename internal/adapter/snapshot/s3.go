@@ -129,7 +129,7 @@ func (b Bucket) Delete(ctx context.Context, name string) error {
 	return b.describe(b.inRegion(ctx).RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
-// describe drops the server's message, which may quote credentials, and the URL, which differs for each attempt.
+// describe returns an S3 error without the server's message, which may quote credentials, or the URL, which varies.
 func (b Bucket) describe(err error) error {
 	if response, ok := errors.AsType[minio.ErrorResponse](err); ok {
 		return fmt.Errorf("bucket %s responded with %d %.40s; check etcdSnapshot.s3 and its credentials", b.name, response.StatusCode, response.Code)

@@ -54,7 +54,7 @@ func (s *session) sdBootEntry(ctx context.Context) (name, release string, err er
 	return name, release, err
 }
 
-// sdBootDefault compares the versions first, because the booted entry can be stale after kexec.
+// sdBootDefault finds sd-boot's default entry. It compares versions first: after kexec, the booted entry can be stale.
 func (s *session) sdBootDefault(ctx context.Context) (nodeops.DefaultEntry, error) {
 	name, release, err := s.sdBootEntry(ctx)
 	if err != nil {

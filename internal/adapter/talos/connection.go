@@ -124,7 +124,6 @@ type trace struct {
 	connected bool
 }
 
-// failure is a copy of a trace.
 type failure struct {
 	dial, handshake error
 	alert           uint8

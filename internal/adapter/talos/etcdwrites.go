@@ -17,7 +17,7 @@ import (
 // exiting, for example because of an unknown flag, may never have opened it, which the times of the files show.
 func (n *Nodes) EtcdWrites(ctx context.Context, node Node) etcd.Writes {
 	service, _ := node.Service(etcdService)
-	first, booted := node.Service("machined")
+	machined, booted := node.Service("machined")
 
 	switch {
 	case node.EtcdServer != "":
@@ -31,7 +31,7 @@ func (n *Nodes) EtcdWrites(ctx context.Context, node Node) etcd.Writes {
 	switch modified, err := n.etcdModified(ctx, node.Machine); {
 	case err != nil:
 		return etcd.WritesUnknown
-	case modified.Before(first.firstEvent):
+	case modified.Before(machined.firstEvent):
 		return etcd.Unwritten
 	default:
 		return etcd.Written

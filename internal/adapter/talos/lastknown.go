@@ -107,7 +107,7 @@ func (k lastKnown) verify(f facts) error {
 	}
 }
 
-// explainFallback keeps the state of whatever has a last known address now from being taken for that of the Machine's node.
+// explainFallback rewords a failure at a last known address, which may now belong to a machine other than the node.
 func explainFallback(err error, route candidate) error {
 	failed, ok := errors.AsType[*nodeError](err)
 	if !ok {

@@ -90,7 +90,7 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 		return known, nil
 	}
 
-	signs, err := newAuthority(key.Name, credentials, p.clock)
+	issuer, err := newAuthority(key.Name, credentials, p.clock)
 	if err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", key.Name, err)
 	}
@@ -99,14 +99,14 @@ func (p *Pool) open(key types.NamespacedName, credentials Credentials) (*Cluster
 		known.close()
 	}
 
-	made := &Cluster{
-		dial: p.dial, clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: signs,
+	cluster := &Cluster{
+		dial: p.dial, clock: p.clock, timeout: p.timeout, fingerprint: fingerprint, authority: issuer,
 		connections: map[string]*connection{}, last: map[string]candidate{}, silences: map[string]silence{},
 		images: map[string]bootedImage{},
 	}
-	p.clusters[key] = made
+	p.clusters[key] = cluster
 
-	return made, nil
+	return cluster, nil
 }
 
 // Forget closes the connections to a cluster's nodes. Call it when the cluster is gone.
@@ -188,25 +188,25 @@ func (c *Cluster) connect(address string, behind []string, of role.Role) (*conne
 		}
 	}
 
-	own, err := c.authority.certificate(of)
+	cert, err := c.authority.certificate(of)
 	if err != nil {
 		return nil, &nodeError{ErrFailed, err.Error()}
 	}
 
-	made, err := dial(c.dial, address, c.authority.config(own, nodeaddress.HostOf(address), behind), own.until, c.timeout)
+	conn, err := dial(c.dial, address, c.authority.config(cert, nodeaddress.HostOf(address), behind), cert.until, c.timeout)
 	if err != nil {
 		return nil, &nodeError{ErrNoAddress, fmt.Sprintf("%q cannot be dialed", address)}
 	}
 
-	made.acquire()
+	conn.acquire()
 
 	if of == role.Reader {
-		c.connections[address] = made
+		c.connections[address] = conn
 	} else {
-		made.drop() // closes on release
+		conn.drop() // closes on release
 	}
 
-	return made, nil
+	return conn, nil
 }
 
 // discard drops a failed connection, so that the next probe redials without waiting for gRPC's backoff.
@@ -220,7 +220,7 @@ func (c *Cluster) discard(failed *connection, address string) {
 	failed.drop()
 }
 
-// keep drops the connections and state of all other addresses and Machines.
+// keep retains the connections and state of the given addresses and Machines, and drops all others.
 func (c *Cluster) keep(addresses map[string]bool, machines map[string]*Machine) {
 	c.mu.Lock()
 

@@ -66,7 +66,7 @@ func (f facts) goingDown() bool {
 	return f.stage != runtimeres.MachineStageRunning.String() && f.stage != runtimeres.MachineStageBooting.String()
 }
 
-// notReady leaves out Talos' reasons, which may change with every probe.
+// notReady returns why the node is not ready, or "". It omits Talos' reasons, which may change with every probe.
 func (f facts) notReady() string {
 	unmet := xslices.Map(f.unmet, func(condition Unmet) string { return condition.Name })
 	slices.Sort(unmet)

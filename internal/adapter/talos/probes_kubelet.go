@@ -63,7 +63,7 @@ func (n *Nodes) CheckKubeletSpec(ctx context.Context, machine string, active []b
 	})
 }
 
-// checkNodeIP repeats Talos' selection, because Talos keeps its previous result if no address matches.
+// checkNodeIP repeats Talos' selection of the node IP, because Talos keeps its previous result if no address matches.
 func (s *session) checkNodeIP(ctx context.Context) (health.Check, error) {
 	var (
 		filters   []string

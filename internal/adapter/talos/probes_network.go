@@ -67,7 +67,8 @@ func (n *Nodes) CheckTimeServers(ctx context.Context, machine string) (health.Ch
 	})
 }
 
-// CheckResolver tests whether a DNS server responds to a node before ctx expires. The name is invalid and in no cache.
+// CheckResolver tests whether a DNS server responds to a node before ctx expires. It makes the node resolve a random
+// invalid name, which no cache has, by querying that as a time server. "No such host" is a response.
 func (n *Nodes) CheckResolver(ctx context.Context, machine string) (health.Check, error) {
 	return n.check(ctx, machine, func(ctx context.Context, s *session) (health.Check, error) {
 		switch err := s.queryTime(ctx, "ichor-"+strings.ToLower(rand.Text())+".invalid."); {

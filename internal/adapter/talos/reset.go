@@ -158,7 +158,7 @@ func (s *session) reset(ctx context.Context, disks []string, checked time.Time) 
 	return send(ctx, s, operationTimeout, s.conn.machine.Reset, request)
 }
 
-// systemPartitions is never empty, because Talos would then wipe the whole system disk.
+// systemPartitions returns the partitions that a reset wipes. An empty list would make Talos wipe the whole disk.
 func (s *session) systemPartitions(ctx context.Context) ([]*machineapi.ResetPartitionSpec, error) {
 	partitions := []*machineapi.ResetPartitionSpec{
 		{Label: constants.StatePartitionLabel, Wipe: true},

@@ -195,7 +195,7 @@ func (s *session) readWantedPods(ctx context.Context, node *Node) error {
 	return nil
 }
 
-// staticPodSpecs falls back to the admin role, which Talos requires from 1.15 on. Its redacted form lacks the flags.
+// staticPodSpecs reads the static pods, as admin if Talos (1.15 and later) requires it. The redacted form lacks flags.
 func (s *session) staticPodSpecs(ctx context.Context) ([]*k8s.StaticPod, error) {
 	pods, err := readAll[*k8s.StaticPod](ctx, s)
 	if s.role == admin || !errors.Is(err, ErrRefused) {

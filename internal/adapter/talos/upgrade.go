@@ -240,7 +240,8 @@ func (s *session) quoteIfSafe(ctx context.Context, log string) string {
 	return quote(log, redact)
 }
 
-// Installing reports whether an installer is running. Talos checks that before it rejects an Upgrade without an image.
+// Installing reports whether an installer is running, by requesting an upgrade without an image. Talos rejects that
+// with FailedPrecondition during an install, and otherwise with InvalidArgument.
 func (n *Nodes) Installing(ctx context.Context, machine string) (installing bool, err error) {
 	err = n.operate(ctx, machine, admin, func(ctx context.Context, s *session) error {
 		return s.query(ctx, func(ctx context.Context) error {

@@ -99,8 +99,8 @@ func (a Availability) OnNode(ctx context.Context) ([]nodeops.Workload, error) {
 	return workloads, nil
 }
 
-// Outages returns the workloads that are less available than they were, and should be. One that cannot be read hides no
-// other, because many outages need more requests than the caller may have time for.
+// Outages returns the workloads that are less available than before. A workload that cannot be read, as when time runs
+// out, is returned as an UnreadOutage, so that the other outages are still reported.
 func (a Availability) Outages(ctx context.Context, workloads []nodeops.Workload) (nodeops.Outages, error) {
 	pods, err := a.podsOnNode(ctx)
 	if err != nil {

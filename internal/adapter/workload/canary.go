@@ -220,7 +220,7 @@ func checkOf(name, what, why string) nodeops.CanaryCheck {
 	return nodeops.CanaryCheck{Name: name, Problem: what + ": " + why}
 }
 
-// unreleased reports a PersistentVolume of the run. Kubernetes deletes it only once it is detached.
+// unreleased describes a PersistentVolume that the run has left, or returns "". It is deleted only once detached.
 func (r CanaryRun) unreleased(ctx context.Context) (string, error) {
 	if r.StorageClass == "" {
 		return "", nil

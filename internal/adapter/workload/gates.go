@@ -32,7 +32,7 @@ func CheckGates(ctx context.Context, reader client.Reader, gates []controlplanev
 	return nodeops.Blocker{}
 }
 
-// checkGate keeps one page of objects at a time, because the expression may use any of their fields.
+// checkGate evaluates a gate on its objects, one page at a time: its expression may use any field, so none is trimmed.
 func checkGate(ctx context.Context, reader client.Reader, gate controlplanev1.Gate) (nodeops.Blocker, error) {
 	ref := gate.Object
 

@@ -18,8 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
-// InManifests returns the workloads among some objects. began is when the change began, since Talos creates missing
-// objects before Ichor applies them.
+// InManifests returns the workloads among some objects. One that was created after began, when the change began, is
+// New: Talos creates missing objects before Ichor applies them.
 func (a Availability) InManifests(ctx context.Context, objects []map[string]any, began time.Time) ([]nodeops.Workload, error) {
 	var workloads []nodeops.Workload
 

@@ -42,7 +42,6 @@ type UndoneChange struct {
 	Overwritten []Overwritten
 }
 
-// reverter is one attempt at RevertObjects.
 type reverter struct {
 	nodeops.RevertedObjects
 

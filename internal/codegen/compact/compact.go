@@ -56,7 +56,7 @@ func compact(schema *apiextensionsv1.JSONSchemaProps, path string, originals map
 	}
 }
 
-// keptDescription keeps Ichor's own fields, the sentence about each kind, and the reason why a field is rejected.
+// keptDescription returns what stays of a description: all for Ichor's own and rejected fields, a sentence for a kind.
 func keptDescription(path, description string) string {
 	field, inDocument := strings.CutPrefix(path, documents+".")
 

@@ -83,7 +83,6 @@ func Files(api *model.API, goPackage string) (map[string][]byte, error) {
 	return files, errors.Join(errs...)
 }
 
-// imports lists the packages that the scalar types need.
 func imports(scalars []*model.Scalar) []string {
 	if slices.ContainsFunc(scalars, func(s *model.Scalar) bool { return s.Base == model.IntOrString || s.Base == model.Number }) {
 		return []string{"k8s.io/apimachinery/pkg/util/intstr"}

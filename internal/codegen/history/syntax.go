@@ -44,7 +44,6 @@ type declared struct {
 // linux makes file selection independent of the host platform.
 var linux = build.Context{GOOS: "linux", GOARCH: "amd64", Compiler: "gc"}
 
-// load parses a package of the module, once.
 func (s *source) load(importPath string) (*pkg, error) {
 	if p, done := s.packages[importPath]; done {
 		return p, nil

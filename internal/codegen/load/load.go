@@ -121,7 +121,6 @@ func packageOf(name string) (importPath, typeName string, ok bool) {
 	return name[:dot], name[dot+1:], true
 }
 
-// typePatterns returns the import paths of the named types.
 func typePatterns(names []string) ([]string, error) {
 	var (
 		out  []string

@@ -142,7 +142,6 @@ func constants(named *types.Named) map[string]bool {
 	return values
 }
 
-// marshalMethods are the methods that customize a type's encoding.
 var marshalMethods = []string{"MarshalYAML", "UnmarshalYAML", "MarshalText", "UnmarshalText", "MarshalJSON", "UnmarshalJSON"}
 
 func customEncoder(named *types.Named) string {

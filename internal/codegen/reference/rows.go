@@ -124,7 +124,6 @@ var sinceSentence = regexp.MustCompile(` ?Since Talos 1\.[0-9]+\.$`)
 
 func minor(m int) string { return fmt.Sprintf("1.%d", m) }
 
-// sharedPage is the page of a struct that several kinds use.
 func sharedPage(s *model.Struct) string { return "type-" + s.Name + ".md" }
 
 // cell escapes text for a Markdown table cell.

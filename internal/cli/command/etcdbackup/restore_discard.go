@@ -23,7 +23,7 @@ import (
 // holdTimeout is how long the controller has to report the hold.
 const holdTimeout = 2 * time.Minute
 
-// discardControlPlane holds the control plane and deletes its Machines.
+// discardControlPlane stops the controller from creating Machines, deletes them, and waits for the API server to stop.
 func (r *restoration) discardControlPlane(ctx context.Context, machines []clusterv1.Machine) error {
 	allDeleted := !slices.ContainsFunc(machines, func(m clusterv1.Machine) bool { return m.DeletionTimestamp.IsZero() })
 
@@ -55,7 +55,7 @@ func (r *restoration) oldAPIServerStopped(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// prepareDiscard changes nothing if it fails.
+// prepareDiscard runs the checks, saves the current data and sets RestoreHold, which it reverts if unacknowledged.
 func (r *restoration) prepareDiscard(ctx context.Context, machines []clusterv1.Machine) error {
 	if err := r.checkRestorable(ctx, machines); err != nil {
 		return err

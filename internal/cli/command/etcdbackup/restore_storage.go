@@ -62,7 +62,7 @@ func (r *restoration) checkLonghorn(ctx context.Context, machines []clusterv1.Ma
 	return nil
 }
 
-// checkOtherStorage also applies the checks that only warn, because a restore erases all its nodes at once.
+// checkOtherStorage checks storage other than Longhorn. Even advisory checks block, as a restore erases nodes at once.
 func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv1.Machine) error {
 	selected := append(checks.Enforced(r.etcd.ControlPlane).OfDeletions(), checks.Advisory(r.etcd.ControlPlane)...)
 	if len(selected) == 0 || len(machines) == 0 {
@@ -71,7 +71,7 @@ func (r *restoration) checkOtherStorage(ctx context.Context, machines []clusterv
 
 	lost, err := lostWith(machines, selected, workload.ConnectStorage(ctx, r.etcd.Client, client.ObjectKeyFromObject(r.etcd.Cluster)))
 	if err != nil {
-		lost, err = lostWith(machines, selected, snapshot.Source{File: r.file.Name()})
+		lost, err = lostWith(machines, selected, snapshot.Source{File: r.file.Name()}) // The cluster may be down.
 	}
 
 	switch {

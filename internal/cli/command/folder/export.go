@@ -84,7 +84,7 @@ func (o *ExportOptions) Run(ctx context.Context) error {
 	return err
 }
 
-// exportTalos writes what it can read, because a user may need it most when a node is down.
+// exportTalos writes the credentials and node configs. It continues if a node is down, when a user may need them most.
 func (o *ExportOptions) exportTalos(ctx context.Context, c client.Client, cluster *clusterv1.Cluster) error {
 	pool := talos.NewPool(talos.Options{})
 	defer pool.Close()

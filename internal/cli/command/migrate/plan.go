@@ -354,7 +354,7 @@ func ownedByOldProvider(owner metav1.OwnerReference) bool {
 	return strings.HasPrefix(owner.APIVersion, sidero.ControlPlaneGroup+"/") || strings.HasPrefix(owner.APIVersion, sidero.BootstrapGroup+"/")
 }
 
-// reparent keeps a Secret that would lose its only owner with the old objects.
+// reparent gives a Secret of the old providers a new owner, so that it is not deleted with the old objects.
 func (p *planner) reparent(name string, owner client.Object) {
 	stored := p.secrets[name]
 	if stored == nil || !slices.ContainsFunc(stored.OwnerReferences, ownedByOldProvider) {

@@ -101,7 +101,7 @@ func (s *Step) undo(ctx context.Context, c client.Client, namespace string) (wai
 	return waiting, s.hideSecret(err)
 }
 
-// awaitPausedAgain does not wait for a manager that has never seen the control plane.
+// awaitPausedAgain waits in a rollback until the manager has seen the pause, unless it never saw the control plane.
 func (s *Step) awaitPausedAgain(ctx context.Context, c client.Client, key client.ObjectKey) (string, error) {
 	controlPlane := &controlplanev1.TalosControlPlane{}
 	if err := c.Get(ctx, key, controlPlane); err != nil || !conditions.Has(controlPlane, clusterv1.PausedCondition) {

@@ -213,7 +213,6 @@ func trialMachine(machineType string, kubernetes version.Kubernetes) *clusterv1.
 	return machine
 }
 
-// addRenderErrors adds render errors, mapped to their input locations.
 func addRenderErrors(result *convert.Result, found *analysis.Findings, subject *inventory.Subject, err error) {
 	errs := machineconfig.Errors(err)
 	if len(errs) == 0 {

@@ -219,7 +219,7 @@ func (c *Cluster) checkReplaceable(ctx context.Context, m *clusterv1.Machine) er
 	return err
 }
 
-// hasNode is false for an unlinked Machine if the workload cluster does not respond, which is why it is being replaced.
+// hasNode reports whether a Machine has a Node. An unlinked one has none if the workload cluster does not respond.
 func (c *Cluster) hasNode(ctx context.Context, m *clusterv1.Machine) bool {
 	if m.Status.NodeRef.IsDefined() {
 		return true

@@ -173,7 +173,7 @@ func newConfigView(r *request, explained explanation) configView {
 	return view
 }
 
-// selects searches only what the page shows, so that a search reveals nothing about a secret.
+// selects reports whether a value passes the filters. It searches only visible text, so as to reveal no secret.
 func (v *configView) selects(value analysis.ExplainedValue) bool {
 	dotted := jsonpointer.Unescape(strings.ReplaceAll(value.Path, "/", "."))
 

@@ -163,7 +163,7 @@ func nodeRows(r *request, plan clusterPlan) []nodeRow {
 	return rows
 }
 
-// poolOf prefers a worker's pool of node operations, which decides its order. tcp may be nil.
+// poolOf returns a worker's pool of node operations, which decides its order, or else its owner. tcp may be nil.
 func poolOf(tcp *controlplanev1.TalosControlPlane, machine *clusterv1.Machine) string {
 	owner := fleet.PoolOf(machine.Labels)
 	if tcp == nil || owner == fleet.ControlPlanePool {

@@ -80,7 +80,7 @@ func (v *verdictView) addCheck(check fleet.Check) {
 	}
 }
 
-// add keeps a status that already holds the node.
+// add appends an objection's message, and takes its status unless the verdict is already Blocked or Unknown.
 func (v *verdictView) add(objection status, message string) {
 	if v.Status != statusBlocked && v.Status != statusUnknown {
 		v.Status = objection

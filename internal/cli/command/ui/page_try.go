@@ -55,7 +55,7 @@ func (s *server) tryPage(r *request) page {
 	return page{Template: "try", Title: "Try a change on " + r.cluster.Name, Tab: "try", Static: true, View: view}
 }
 
-// tryResult responds without the form, which stays in the browser, because its values may be secrets.
+// tryResult previews a submitted patch. The response omits the form, whose values may be secrets.
 func (s *server) tryResult(r *request) page {
 	t := &trial{server: s, request: r}
 	result := page{Template: "tried", Title: "Preview for " + r.cluster.Name, Tab: "try", Static: true, View: &t.view}

@@ -40,7 +40,7 @@ func (t *trial) placeOf(path, pointer string) place {
 		}
 	}
 
-	if t.locate == nil || !strings.HasPrefix(path, "spec.d") {
+	if t.locate == nil || !strings.HasPrefix(path, "spec.d") { // spec.documents or spec.deletions
 		return place{}
 	}
 

@@ -79,7 +79,7 @@ func inspectAll(ctx context.Context, inspect Inspector, all []*infrastructurev1.
 	return found
 }
 
-// addInstalls adds the disks of hosts that are in maintenance mode now. The guard asks for any other host once it is.
+// addInstalls adds the disks of hosts that are in maintenance mode now. Consent for other hosts is requested later.
 func (p *preview) addInstalls(ctx context.Context, inspect Inspector) {
 	all := xslices.Map(p.installs, func(subject *inventory.Subject) *infrastructurev1.TalosHost { return subject.Host(p.after) })
 	renderer := inventory.NewPreviewRenderer(p.after)

@@ -55,7 +55,7 @@ func (s snapshot) stoppedMachine() (*clusterv1.Machine, nodeops.State) {
 	return nil, nodeops.State{}
 }
 
-// remedies lists the ways out of a failure, the least destructive first. The line of a stuck operation has its own.
+// remedies lists the ways out of a failure, the least destructive first. A stuck node's status line names its own.
 func (f *follower) remedies(m *clusterv1.Machine, state nodeops.State) string {
 	up := prose.ShellWords("clusterctl-ichor", "up", f.run.Folder.Path)
 	if state.Record.Stuck {

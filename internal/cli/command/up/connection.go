@@ -66,7 +66,7 @@ func (c *Connection) Run(ctx context.Context, run func(kubeconfig string) error)
 	return run(kubeconfig)
 }
 
-// findState needs only the Cluster, so it works while other files are being edited.
+// findState returns the folder's Cluster and state. Errors in other files are ignored, as a user may be editing them.
 func (c *Connection) findState() (*clusterv1.Cluster, *local.State, error) {
 	set, loadErr := manifest.Load(manifest.Files{Names: []string{c.Directory}, Recursive: true}, metav1.NamespaceDefault, admission.Embedded())
 	if set == nil {

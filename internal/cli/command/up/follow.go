@@ -293,7 +293,7 @@ func (f *follower) print(name, text string) {
 	_, _ = fmt.Fprintf(out, "%7s  %s: %s\n", time.Since(f.started).Round(time.Second), name, prose.Printable(text))
 }
 
-// writeCredentials does not wait for the cluster: without a CNI, its Nodes are ready only after the user installs one.
+// writeCredentials saves the kubeconfig and talosconfig once they exist. A user may need them to install a CNI.
 func (f *follower) writeCredentials(ctx context.Context) error {
 	cluster := f.run.Folder.Cluster
 

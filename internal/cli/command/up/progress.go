@@ -274,7 +274,7 @@ func isRetained(host *infrastructurev1.TalosHost) bool {
 	return host != nil && conditions.GetReason(host, infrastructurev1.ReadyCondition) == infrastructurev1.RetainedReason
 }
 
-// isAdopting reports whether a Machine is being linked to a running node. Only then does it name an unclaimed host.
+// isAdopting reports whether a Machine is being linked to a running node. No other Machine names an unclaimed host.
 func isAdopting(host *infrastructurev1.TalosHost, m *clusterv1.Machine) bool {
 	record, _ := hosts.RecordOf(host) // The condition reports an invalid one.
 	hasNode := m.Status.NodeRef.IsDefined()

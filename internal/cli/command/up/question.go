@@ -43,7 +43,7 @@ func (r *run) ask(ctx context.Context, heading string, disruptions consent.Set) 
 	return nil
 }
 
-// confirm keeps a CI runner, which discards the cluster's only keys, from rotating the Kubernetes CA by accident.
+// confirm asks for consent. --yes alone cannot rotate the Kubernetes CA, since a CI runner would discard the new keys.
 func (r *run) confirm(ctx context.Context, disruptions consent.Set) error {
 	if len(disruptions.Subjects(consent.Revokes)) == 0 {
 		return r.Confirm(ctx)

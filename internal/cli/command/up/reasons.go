@@ -28,7 +28,7 @@ func lineFor(step, reason, message string, m *clusterv1.Machine) line {
 	return l
 }
 
-// replaceable is false for a control-plane Machine that has joined, because it may have the last etcd member.
+// replaceable reports whether to advise replacing a Machine. A joined control plane may have the last etcd member.
 func replaceable(m *clusterv1.Machine) bool {
 	hasEtcd := util.IsControlPlaneMachine(m) && m.Status.NodeRef.IsDefined()
 

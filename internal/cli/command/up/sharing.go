@@ -164,11 +164,11 @@ func (r *run) unknownConfigs(ctx context.Context, timeout time.Duration, conside
 // announce runs before a controller stores a record of what it is about to do. An error rejects that write.
 func (r *run) announce(ctx context.Context, key string, content []byte) error {
 	err := r.Share.Announce(ctx, key, content)
-	if _, alone := errors.AsType[*share.UnreachableError](err); !alone {
+	if _, offline := errors.AsType[*share.UnreachableError](err); !offline {
 		return err
 	}
 
-	// A single survey could overlap with an operation of this run.
+	// Read the nodes twice, because one read could mistake an operation of this run for a change from elsewhere.
 	changed := r.changedElsewhere(ctx)
 	if len(changed) > 0 {
 		changed = r.changedElsewhere(ctx)

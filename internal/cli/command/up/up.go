@@ -346,7 +346,7 @@ func (r *run) noteLeft(c *changes) {
 	}
 }
 
-// converge starts the managers afresh and without a plan. The next plan therefore reflects everything that was stored.
+// converge restarts the managers and follows the cluster. It deletes the plan, so the next reflects all stored edits.
 func (r *run) converge(ctx context.Context, forever bool) error {
 	plan := disruption.NewConfigMap(r.Folder.Cluster, disruption.PlanName(r.Folder.Cluster.Name))
 	if err := errors.Join(r.server.StopManagers(), client.IgnoreNotFound(r.client.Delete(ctx, plan))); err != nil {
@@ -358,7 +358,7 @@ func (r *run) converge(ctx context.Context, forever bool) error {
 		return err
 	}
 
-	// The preview has rendered every config, and following needs little.
+	// Rendering the preview has grown the heap, and following the cluster needs little memory.
 	debug.FreeOSMemory()
 
 	if err := r.server.StartManagers(ctx, r.managerFlags()); err != nil {

@@ -48,7 +48,6 @@ type Folder struct {
 	Incomplete []string
 }
 
-// manifests returns all objects as one stream.
 func (f *Folder) manifests() []byte {
 	stream := slices.Clone(f.Secrets)
 

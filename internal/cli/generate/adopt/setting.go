@@ -190,7 +190,6 @@ func (s setting) identifiesNode() bool {
 		(s.under(hostSpecific...) && staticAddressField.MatchString(s.documents))
 }
 
-// joined is the content of a patch.
 type joined struct {
 	documents       []map[string]any
 	deletions       []bootstrapv1.PatchDeletion

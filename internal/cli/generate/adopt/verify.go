@@ -41,7 +41,7 @@ func (model *Model) newVerifier(manifests []byte, schemas *admission.Rules) (*ve
 		return nil, err
 	}
 
-	// Only new nodes get the endpoints in their certificates, so those are no difference to an adopted one.
+	// Ignore the endpoints: only new nodes get them in their certificates, so an adopted node would not change.
 	for _, config := range set.TalosClusterConfigs {
 		config.Spec.TalosAPI.Endpoints = nil
 	}

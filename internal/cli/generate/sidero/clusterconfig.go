@@ -67,7 +67,7 @@ func (c *conversion) planImages() {
 	}
 }
 
-// newGroup ignores errors, which the conversion of the object reports.
+// newGroup finds the image and contract of an owner's machines. It ignores errors, which convertObject reports.
 func (c *conversion) newGroup(owner, config *object) group {
 	g := group{cluster: c.clusterOf(owner), owner: owner, config: config}
 

@@ -102,9 +102,9 @@ func (t *translation) settleClusterValues() error {
 	return errors.Join(errs...)
 }
 
-// settleNetwork returns the generated value unless the patches differ from the Cluster.
+// settleNetwork returns the base config's value if the patches agree with the Cluster, and else theirs with a warning.
 func (t *translation) settleNetwork(field string, own, generated []string, preset string) []string {
-	// A JSON patch may have appended to the generated list.
+	// A JSON patch may have appended to the generated list, so only its placeholder becomes the Cluster's value.
 	ofCluster := cmp.Or(strings.Join(t.network(field), ","), preset)
 	effective := strings.ReplaceAll(cmp.Or(strings.Join(own, ","), preset), generated[0], ofCluster)
 

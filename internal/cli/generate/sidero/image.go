@@ -82,7 +82,7 @@ func (t *translation) imageOf(o *object) (bootstrapv1.TalosSpec, error) {
 	return talos, err
 }
 
-// factoryImage follows the fork, which sorts the extensions and always uses the installer for metal.
+// factoryImage converts the community fork's imageFactory. Like the fork, it sorts the extensions and assumes metal.
 func factoryImage(factory *yaml.Node, release string) (bootstrapv1.TalosSpec, error) {
 	talos := bootstrapv1.TalosSpec{Version: "v" + strings.TrimPrefix(release, "v"), Installer: bootstrapv1.InstallerSpec{Platform: "metal"}}
 

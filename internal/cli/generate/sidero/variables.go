@@ -78,7 +78,7 @@ func (v *variables) tree(generated any) (*yaml.Node, error) {
 	return parsed[0].Content[0], nil
 }
 
-// quote leaves a variable alone whose default value has quotes of its own.
+// quote puts a scalar with a variable in single quotes, unless the variable's default value has quotes of its own.
 func (v *variables) quote(node *yaml.Node) {
 	hasQuotes := strings.ContainsAny(v.restore(strings.Join(placeholder.FindAllString(node.Value, -1), "")), `"'`)
 

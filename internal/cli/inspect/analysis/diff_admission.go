@@ -80,7 +80,7 @@ func (c *fileComparison) unusedEdits(compared []*inventory.Subject) (diffs []Mac
 	return diffs
 }
 
-// dependsOn counts every template of the machine's ClusterClass.
+// dependsOn reports whether a machine uses a template. Every template of its ClusterClass counts.
 func dependsOn(subject *inventory.Subject, template manifest.Ref) bool {
 	if class := subject.Resolution.Class; class != nil && topology.Uses(class, template.Kind, template.Namespace, template.Name) {
 		return true

@@ -19,7 +19,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
-// apiRemovalOf is the zero value for a worker.
+// apiRemovalOf returns the API removals of a control-plane machine's upgrade, or the zero value for a worker.
 func apiRemovalOf(subject *inventory.Subject, running string) controlplane.APIRemoval {
 	if subject.ControlPlane == nil || !subject.Machine.ControlPlane {
 		return controlplane.APIRemoval{}

@@ -60,7 +60,7 @@ func (m *MachineDiff) noteChangedDefaults(rendered []byte) {
 
 func isControlPlane(c config.Config) bool { return c.Machine().Type().IsControlPlane() }
 
-// hasNameserversOfOneFamily holds only in a dual-stack cluster.
+// hasNameserversOfOneFamily reports whether a dual-stack config has only IPv4 or only IPv6 nameservers.
 func hasNameserversOfOneFamily(c config.Config) bool {
 	families := xslices.ToSetFunc(c.NetworkResolverConfig().Resolvers(), func(r config.NetworkResolver) bool { return r.Addr.Is4() })
 	network := c.K8sNetworkConfig()

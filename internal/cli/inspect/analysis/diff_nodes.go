@@ -102,7 +102,7 @@ type nodeStorage struct {
 
 func (s *nodeStorage) readDisks() []volumes.Disk { return s.disks }
 
-// diffFromNode does not export the old values, because any value of a running node may be a secret.
+// diffFromNode compares with a running node. Its old values may be secrets, so they go only to the unexported running.
 func (s diffSide) diffFromNode(object manifest.Ref, running assess.Subject) MachineDiff {
 	diff := s.diffFrom(object, running, configchange.Config{})
 	if len(diff.Changes) == 0 {

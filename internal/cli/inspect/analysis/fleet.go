@@ -114,7 +114,7 @@ func ReadFleet(ctx context.Context, c client.Reader, namespace string, now time.
 	return fleet, nil
 }
 
-// readRow accepts a nil control plane.
+// readRow returns the summary of a Cluster. tcp is nil if its TalosControlPlane does not exist.
 func readRow(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster, tcp *controlplanev1.TalosControlPlane) FleetRow {
 	row := FleetRow{Namespace: cluster.Namespace, Cluster: cluster.Name}
 
@@ -175,7 +175,7 @@ func (r FleetRow) with(state reasons.Class, reason, message string) FleetRow {
 	return r
 }
 
-// markStale reads the Lease of each manager once.
+// markStale marks the Clusters whose manager no longer runs. It reads each manager's Lease once.
 func (f *Fleet) markStale(ctx context.Context, c client.Reader, now time.Time) {
 	type result struct {
 		stale string

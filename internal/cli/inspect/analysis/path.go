@@ -101,7 +101,7 @@ func followsHops(set *manifest.Set, subject *inventory.Subject) bool {
 	})
 }
 
-// specifiedVersions leaves out what is invalid, which rendering reports.
+// specifiedVersions returns a machine's target versions. An invalid version is left zero, and rendering reports it.
 func specifiedVersions(set *manifest.Set, subject *inventory.Subject) upgradepath.Versions {
 	settings, _ := machineconfig.TalosFor(set.ClusterConfigOf(subject.Cluster), subject.Machine.Labels)
 	talos, _ := version.ParseTalos(settings.Version)

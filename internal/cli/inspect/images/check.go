@@ -104,7 +104,7 @@ func (c *Checker) Run(ctx context.Context) []Unavailable {
 	return results
 }
 
-// problem returns "" if any mirror has the image.
+// problem returns why no mirror serves the image, or "" if one does.
 func (l lookup) problem(ctx context.Context) string {
 	image, err := name.ParseReference(l.image)
 	if err != nil {

@@ -62,7 +62,7 @@ func (f *fragment) parse() (any, error) {
 // anchorStart also matches inside strings, which only costs time.
 var anchorStart = regexp.MustCompile(`(?:^|[^\w&])&[\w-]`)
 
-// rejectAnchors keeps aliases from expanding without limit. Neither kubectl nor a support bundle writes them.
+// rejectAnchors rejects YAML anchors, whose aliases can expand without limit. No kubectl or support bundle has them.
 func (f *fragment) rejectAnchors() error {
 	if !bytes.ContainsRune(f.text, '&') || !anchorStart.Match(f.text) {
 		return nil

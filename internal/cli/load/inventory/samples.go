@@ -85,8 +85,8 @@ func (s *Subject) openClaims() []bootstrapv1.AddressClaim {
 }
 
 // sampleAddresses gives the subject a copy of its TalosConfig with addresses from the ranges for benchmarks. The bits
-// of ipv6 select each claim's family.
-func (s *Subject) sampleAddresses(ipv6 int) []Sample {
+// of ipv6Mask select each claim's family.
+func (s *Subject) sampleAddresses(ipv6Mask int) []Sample {
 	var samples []Sample
 
 	allocated := values.Set{}
@@ -94,7 +94,7 @@ func (s *Subject) sampleAddresses(ipv6 int) []Sample {
 	for i, claim := range s.openClaims() {
 		form := "198.18.%d.1"
 		prefix := int32(24)
-		if ipv6>>(i%maxMixedClaims)&1 == 1 {
+		if ipv6Mask>>(i%maxMixedClaims)&1 == 1 {
 			form = "2001:2:0:%x::1"
 			prefix = 64
 		}

@@ -68,7 +68,7 @@ func (f file) objects(namespace string) ([]*Object, error) {
 	return objects, err
 }
 
-// decrypt accepts only Secrets, because commands print the values of all other kinds.
+// decrypt returns a SOPS file's objects. It accepts only Secrets, because commands print the values of other kinds.
 func (f file) decrypt(namespace string) ([]*Object, error) {
 	plaintext, err := sops.Decrypt(f.data)
 	if err != nil {

@@ -38,7 +38,7 @@ func (e *expansion) blueprint() *scope.ClusterBlueprint {
 	return blueprint
 }
 
-// template returns a placeholder for a missing template. Its spec holds the name, so that another name is a change.
+// template returns a template, or a placeholder if it is missing. That has the name in its spec, so a rename shows.
 func (e *expansion) template(ref clusterv1.ClusterClassTemplateReference) *unstructured.Unstructured {
 	if found := e.lookup(ref); found != nil {
 		return found

@@ -56,7 +56,7 @@ func (n *naming) rename(object client.Object, identity string) {
 	n.pairs = append(n.pairs, name, name[:len(name)-len(SampleSuffix)]+digest[:len(SampleSuffix)])
 }
 
-// add is for an object with a naming template. Cluster API gives it a random end if it has to shorten the name.
+// add adds an object with a naming template. A name of maximum length was shortened with a random end, and is replaced.
 func (n *naming) add(object client.Object, group string) {
 	if len(object.GetName()) == validation.DNS1123LabelMaxLength {
 		n.rename(object, group)

@@ -96,7 +96,7 @@ func (h *History) Compare(f Folder, git Relation) Missing {
 	}
 }
 
-// lastEditSeenBy relies on each edit including the ones before it. Every folder descends from the first.
+// lastEditSeenBy returns the number of the latest edit that a folder has, at least 1. It then has all earlier edits.
 func (h *History) lastEditSeenBy(f Folder) int {
 	if slices.Contains(h.SeenBy, f.ID) {
 		return h.Edits

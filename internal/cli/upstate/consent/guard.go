@@ -84,7 +84,7 @@ func (g *Guard) needs(before, after runtime.Object) Set {
 	return needed
 }
 
-// addCall adds the call that a host's new record announces.
+// addCall adds the install or reset that a controller is about to send, as a new LastCall in the host's record shows.
 func (s Set) addCall(before, after *infrastructurev1.TalosHost) {
 	previous, _ := hosts.RecordOf(before) // No call is made from an invalid record.
 	record, _ := hosts.RecordOf(after)

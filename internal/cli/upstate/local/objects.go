@@ -83,7 +83,7 @@ func (s *State) Replace(a *Archive) error {
 		return err
 	}
 
-	// The only way back is by hand, so one earlier generation is enough.
+	// Keep one earlier etcd directory for manual recovery. If an import is already pending, that is the one to keep.
 	if _, err := os.Stat(s.Path(importFile)); errors.Is(err, fs.ErrNotExist) && s.Created {
 		if err := os.RemoveAll(s.Path(etcdDirectory + ".previous")); err != nil {
 			return err

@@ -211,7 +211,7 @@ func (s *Session) Release(ctx context.Context) {
 	}
 }
 
-// push retries because the control-plane manager writes the record too.
+// push calls write, and retries a conflict with the control-plane manager. If another holder appears, it calls lose.
 func (s *Session) push(ctx context.Context, active bool) error {
 	if s.lost != nil {
 		return s.lost
@@ -299,7 +299,7 @@ func (s *Session) store(ctx context.Context, c client.Writer, held *workload.Hol
 	return s.position.save(s.State)
 }
 
-// awaitsFirstAPIServer spares a new cluster the timeout of each write.
+// awaitsFirstAPIServer reports whether a new cluster has no API server yet, so that a write would only time out.
 func (s *Session) awaitsFirstAPIServer(ctx context.Context, archive *local.Archive, cluster *clusterv1.Cluster) bool {
 	reader := local.Reader{Objects: archive.Objects, Scheme: s.Scheme}
 	tcp := &controlplanev1.TalosControlPlane{}
@@ -394,7 +394,7 @@ func (s *Session) announced(stored local.Objects) local.Objects {
 	return pending
 }
 
-// seal returns no copy of a state without a Cluster, or of one too large. The record then keeps other computers out.
+// seal encrypts the state. It returns nil if the Cluster is gone or the result is too large for a Secret.
 func (s *Session) seal(archive *local.Archive) ([]byte, error) {
 	encoded, err := archive.Encode()
 	if err != nil || s.gone {

@@ -57,7 +57,7 @@ func (s *Session) readSecret(ctx context.Context, objects client.Reader, name st
 	return stored, objects.Get(ctx, client.ObjectKey{Namespace: s.Cluster.Namespace, Name: name}, stored)
 }
 
-// readCA returns the Kubernetes CA that issues. In a rotation, the bundle has it before <cluster>-ca does.
+// readCA returns the issuing Kubernetes CA. In a rotation, the bundle has the new CA before Secret <cluster>-ca does.
 func (s *Session) readCA(ctx context.Context, objects client.Reader) (statekey.CA, secrets.CARotation, error) {
 	if bundle, rotation, err := analysis.ReadBundle(ctx, objects, s.Cluster); err == nil && rotation.KubernetesRequest != "" {
 		return *bundle.Certs.K8s, rotation, nil

@@ -72,7 +72,7 @@ func CAOf(secret *corev1.Secret) CA {
 	return CA{Crt: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
 }
 
-// FromSecret returns an error that quotes no value.
+// FromSecret reads and validates a Key. Its errors quote no value.
 func FromSecret(secret *corev1.Secret) (*Key, error) {
 	key := &Key{CA: CAOf(secret), aes: secret.Data[DataKey]}
 
@@ -126,9 +126,9 @@ func (k *Key) Generations(now time.Time) iter.Seq[CA] {
 	}
 }
 
-// After returns the key for a cluster whose newest Kubernetes CA has a private key. If the holder of this Key can
-// compute that CA, it is this Key. Otherwise it derives from the private key, so that all runs of a rotation agree on
-// it and no earlier secrets file reveals it.
+// After returns the key to use once the Kubernetes CA has the private key newest. If k can compute that CA, it is k.
+// Otherwise the key derives from newest, so that all runs of a rotation agree on it and no earlier secrets file reveals
+// it.
 func (k *Key) After(newest []byte, now time.Time) *Key {
 	for ca := range k.Generations(now) {
 		if bytes.Equal(bytes.TrimSpace(ca.Key), bytes.TrimSpace(newest)) {
