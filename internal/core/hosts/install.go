@@ -134,7 +134,7 @@ func (s Snapshot) unconfirmed() Status {
 	return s.status(s.Install.Unconfirmed.Reason, "gets no config for Machine %s, because %s", s.Record.Claim.MachineName, s.Install.Unconfirmed.Message)
 }
 
-// awaitedSchematic returns the config's schematic ID while it may be unregistered. A fix leaves the config as is.
+// awaitedSchematic returns the ID of the installer's schematic while its registration has a problem, or "".
 func (i Install) awaitedSchematic() string {
 	for _, id := range i.ToRegister {
 		if i.SchematicProblem != "" && strings.Contains(i.Config.Installer, id) {

@@ -107,7 +107,7 @@ func (s Snapshot) claimed() Decision {
 	return s.install()
 }
 
-// install sends the config, unless it may predate an edit, such as a corrected install disk.
+// install sends the config. It first discards bootstrap data that may predate an edit, such as a corrected disk.
 func (s Snapshot) install() Decision {
 	waiting := s.waitingForData()
 	if s.Record.Problem != "" {
@@ -201,10 +201,10 @@ func (s Snapshot) notConfigurable() Status {
 }
 
 func (s Snapshot) duplicate() Status {
-	// A node that has proved its identity with its cluster's certificate is this host's, whoever else names its address.
-	proved := s.Node.Mode == Member && s.Record.Phase != infrastructurev1.HostClaimed
+	// A node with its cluster's certificate is certainly this host, even if another TalosHost has the same address.
+	authenticated := s.Node.Mode == Member && s.Record.Phase != infrastructurev1.HostClaimed
 
-	if s.Duplicate == "" || proved {
+	if s.Duplicate == "" || authenticated {
 		return Status{}
 	}
 

@@ -109,7 +109,7 @@ func (s Snapshot) stopping() Status {
 	return s.status(infrastructurev1.ReleasingReason, "is being shut down")
 }
 
-// reset takes the config from a host that responds as its Machine's node.
+// reset returns the call that ends the node: a reset, a container's shutdown, or a reboot if nothing is installed.
 func (s Snapshot) reset(status Status) Decision {
 	// A host that is released while it is still provisioning may register a Node before the reset.
 	s.Record.NodeName = cmp.Or(s.Node.NodeName, s.Record.NodeName)

@@ -40,7 +40,7 @@ func answerable(patches []*Patch, source Source) []*Patch {
 	return xslices.Filter(patches, func(patch *Patch) bool { return patch.object.Name == source.Name })
 }
 
-// acceptedAsRunning trusts the user's word that nodes already run a setting, but only if no node can show otherwise.
+// acceptedAsRunning reports whether a patch declares that nodes already run the finding, and no node can disprove it.
 func (r *render) acceptedAsRunning(found rules.Finding, cause ObjectKey) bool {
 	switch {
 	case !found.Enforced, found.Rule == rules.DuplicateHostname, r.in.Running != nil:

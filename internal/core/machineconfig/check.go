@@ -118,8 +118,8 @@ func (r *render) blocking(findings []rules.Finding) []rules.Finding {
 	return r.dropFindingsInUse(blocking)
 }
 
-// allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. The
-// culprit is another patch if that one adds the virtual IP and is merged later.
+// allowedWithPort reports whether the patch that sets the API server's port allows the mismatch with the endpoint. That
+// needs its own check, because the finding is blamed on a later patch if that one adds the virtual IP.
 func (r *render) allowedWithPort(found rules.Finding) bool {
 	if found.Rule != rules.EndpointPort {
 		return false

@@ -48,7 +48,7 @@ func (r *render) warnOfDeletedSettings() {
 	}
 }
 
-// lastDeletionAfterAnotherPatch returns the index of that edit, or -1. It saves most renders the replay.
+// lastDeletionAfterAnotherPatch returns the index of the last deletion that follows another patch's edit, or -1.
 func (r *render) lastDeletionAfterAnotherPatch() int {
 	for i, each := range slices.Backward(r.edits) {
 		losesValues := func(earlier edit) bool { return !earlier.deletes && each.deletesFrom(earlier.source) }

@@ -133,7 +133,7 @@ func (r *render) intentionallyIneffective() (sources []Source) {
 	return sources
 }
 
-// settleDocuments lets a patch for all roles keep the control-plane settings that it had in the legacy document.
+// settleDocuments drops control-plane documents on a worker, which ignored those settings in the legacy document.
 func (r *render) settleDocuments(merged *merge.Config) error {
 	if r.documents.IsZero() {
 		return nil

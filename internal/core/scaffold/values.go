@@ -4,7 +4,7 @@ package scaffold
 
 import "slices"
 
-// chooseShared determines which settings one object gives to all hosts.
+// chooseShared decides whether all hosts can share one TalosStorage, and one field for their install disk.
 func (c *cluster) chooseShared(hosts []host) {
 	c.SharedStorage = c.Longhorn && !slices.ContainsFunc(hosts, func(h host) bool { return h.LonghornDisk != nil })
 

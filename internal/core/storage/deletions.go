@@ -202,7 +202,8 @@ func (q *deletionQueue) exhausted(d Deletion) bool {
 	return used >= d.Request.Policy.MaxConcurrentDisruptions && (!d.ControlPlane || q.guards(d).HoldsData(d.Request.Node))
 }
 
-// blocked evaluates the deletion without the lease entries, to tell a real obstacle from one that ends with their disruptions.
+// blocked decides on a blocked deletion. It checks again without other disruptions, and queues it if they are the
+// cause.
 func (q *deletionQueue) blocked(d Deletion) DeletionDecision {
 	switch alone := q.guards(d).Delete(d.Request); {
 	case alone.Eviction != EvictionInfeasible, q.awaitsEvacuation(d, alone):

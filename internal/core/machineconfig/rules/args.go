@@ -93,7 +93,7 @@ func managedFlagError(flag string, inContainer bool) error {
 	}
 }
 
-// misspelledRule keeps an override of ComponentFlag from admitting a protected flag in another spelling.
+// misspelledRule returns the rule for a misspelled flag. A protected flag keeps its own, stricter rule.
 func (a arguments) misspelledRule(flag string) ID {
 	switch name := canonicalFlag(flag); {
 	case slices.Contains(a.denied, name):

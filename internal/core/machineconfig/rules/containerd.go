@@ -55,7 +55,7 @@ func (m *Machine) badContainerdParts(documents []config.Document) []Finding {
 	return append(findings, xslices.FlatMap(parts, containerdPart.findings)...)
 }
 
-// repeatedCustomization does not merge the entries: that would change containerd on Talos 1.14 nodes that have them.
+// repeatedCustomization reports each entry after the first. Merging them would change Talos 1.14 nodes that have them.
 func (m *Machine) repeatedCustomization(files []containerdPart) []Finding {
 	if len(files) < 2 {
 		return nil

@@ -109,7 +109,7 @@ func (m *Machine) lostVIP(documents []config.Document) []Finding {
 		"Cluster's endpoint: keep it, or allow this rule once something else serves the address", host)}}
 }
 
-// lostNamedVIP only warns, because the endpoint's name may resolve to another address.
+// lostNamedVIP warns of a lost virtual IP if the endpoint is a DNS name, which may or may not resolve to that IP.
 func (m *Machine) lostNamedVIP(documents []config.Document) []Finding {
 	var findings []Finding
 

@@ -19,7 +19,7 @@ type tokenSettings struct {
 	issuersAt, audiencesAt address
 }
 
-// tokenSettingsOf follows Talos: both default to the endpoint's URL, and a flag in extraArgs replaces the default.
+// tokenSettingsOf returns the token issuers and audiences. Both default to the endpoint's URL, unless extraArgs differ.
 func tokenSettingsOf(documents []config.Document) tokenSettings {
 	endpoint := []string{endpointURL(documents)}
 	at := address{legacyID, "/cluster/controlPlane/endpoint"}

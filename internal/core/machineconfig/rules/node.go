@@ -86,7 +86,7 @@ func forbiddenToKubelet(key string) bool {
 const maxEntries = 100
 
 // badEntries validates each entry separately to identify the invalid ones.
-func badEntries(settings nodeSettings, sort string, entries map[string]string, check func(map[string]string) error) []Finding {
+func badEntries(settings nodeSettings, section string, entries map[string]string, check func(map[string]string) error) []Finding {
 	if check(entries) == nil {
 		return nil
 	}
@@ -99,7 +99,7 @@ func badEntries(settings nodeSettings, sort string, entries map[string]string, c
 		}
 
 		for _, err := range flatten(check(map[string]string{key: entries[key]})) {
-			findings = append(findings, settings.finding(sort, key, err))
+			findings = append(findings, settings.finding(section, key, err))
 		}
 	}
 

@@ -48,7 +48,7 @@ func CheckRegistries(documents []config.Document, listed []string) []Finding {
 	return tag(RegistryPull, c.findings)
 }
 
-// failingPulls enforces a finding only if the node could not pull the kubelet or etcd. With any other, it still runs.
+// failingPulls finds registry settings that break pulls. It enforces only those that affect the kubelet or etcd image.
 func (m *Machine) failingPulls(documents []config.Document) []Finding {
 	c := &registryChecker{Settings: registries.Of(documents), documents: documents, listed: m.Registries}
 	if len(c.Mirrors)+len(c.Auth)+len(c.TLS) == 0 {
@@ -144,7 +144,7 @@ func (c *registryChecker) mirror(mirror string) {
 	}
 }
 
-// path only warns, because a proxy may serve the registry API at any path.
+// path warns of a missing or doubled /v2. That is no error, because a proxy may serve the registry API at any path.
 func (c *registryChecker) path(at address, endpoint registries.Endpoint) {
 	root := endpoint.Root().Path
 	continuesBelowV2 := strings.Contains(root, "/v2/")

@@ -92,7 +92,7 @@ func (m *Machine) otherClockDevices(documents []config.Document) []Finding {
 // noWebhookFilesMinor is the Talos minor from which the API server's documents cannot name a webhook's kubeconfig file.
 const noWebhookFilesMinor = 15
 
-// webhookFiles finds those settings (Talos 1.15 release notes). The legacy document can mount a file, and keeps them.
+// webhookFiles finds the file-based webhook settings that Talos 1.15 rejects, except in the legacy document.
 func (m *Machine) webhookFiles(documents []config.Document) []Finding {
 	if m.Talos.Minor() < noWebhookFilesMinor {
 		return nil
@@ -114,7 +114,7 @@ func (m *Machine) webhookFiles(documents []config.Document) []Finding {
 	return findings
 }
 
-// hiddenKubeconfigs finds the same authorizers on an earlier release, if the API server's pod cannot mount their file.
+// hiddenKubeconfigs finds KubeConfigFile authorizers before Talos 1.15, if the API server cannot mount their file.
 func (m *Machine) hiddenKubeconfigs(documents []config.Document) []Finding {
 	if _, ok := merge.Find[*k8s.KubeAPIServerConfigV1Alpha1](documents); !ok || m.Talos.Minor() >= noWebhookFilesMinor {
 		return nil

@@ -98,21 +98,21 @@ var (
 )
 
 // parameters validates names under /proc/sys and /sys, and finds conflicting values for two spellings of one name.
-func (s *valueChecker) parameters(pointer string, parameters map[string]string, wrong error) {
+func (s *valueChecker) parameters(pointer string, parameters map[string]string, invalidName error) {
 	spellings := map[string]string{}
 
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
 		at := pointer + "/" + jsonpointer.Escape(name)
-		one := kernelParameter(name)
+		canonical := kernelParameter(name)
 
-		switch other, twice := spellings[one]; {
-		case slices.ContainsFunc(strings.Split(one, "/"), notFile):
-			s.add(at, wrong)
+		switch other, twice := spellings[canonical]; {
+		case slices.ContainsFunc(strings.Split(canonical, "/"), notFile):
+			s.add(at, invalidName)
 		case twice && parameters[other] != parameters[name]:
 			s.add(at, withRule(IneffectiveValue, fmt.Errorf("is the same parameter as %s, with another value: remove one of the two", other)))
 		}
 
-		spellings[one] = name
+		spellings[canonical] = name
 	}
 }
 

@@ -104,7 +104,7 @@ func (c *cluster) commandLine(arguments []string) []string {
 	return append([]string{"ceph", fmt.Sprintf("--conf=/var/lib/rook/%[1]s/%[1]s.config", c.namespace)}, arguments...)
 }
 
-// run runs a command once. After one has failed, it runs no other, because each could take until its timeout.
+// run runs a command and caches its result. After any failure it runs no more, because each could take a timeout.
 func (c *cluster) run(arguments ...string) answer {
 	key := strings.Join(arguments, " ")
 	if known, found := c.answers[key]; found {

@@ -170,7 +170,7 @@ func (r *removal) usedVolume(v *volumeState) storage.VolumeVerdict {
 	return result
 }
 
-// unreachable requires only one other copy, because keeping a node that is down protects nothing more.
+// unreachable evaluates a volume on a node that is down. One other copy suffices: keeping the node protects no more.
 func (r *removal) unreachable(v *volumeState) storage.VolumeVerdict {
 	if v.sharded() {
 		return r.state.hosts.tolerates(v, r.request)

@@ -59,7 +59,7 @@ func (h *host) reachable() bool { return h.kubernetes != nil && h.kubernetes.Sta
 
 func (h *host) ready() bool { return h.reportedReady() && h.manager != managerDown }
 
-// reportedReady stays true when all managers are down, because only they update a Longhorn node.
+// reportedReady trusts the Longhorn node's Ready condition, which stays true while all Longhorn managers are down.
 func (h *host) reportedReady() bool {
 	if !h.reachable() || h.longhorn == nil {
 		return false
