@@ -3,7 +3,6 @@
 package merge
 
 import (
-	"cmp"
 	"reflect"
 
 	"github.com/siderolabs/talos/pkg/machinery/config/config"
@@ -43,7 +42,16 @@ func Legacy(documents []config.Document) (*v1alpha1.MachineConfig, *v1alpha1.Clu
 		document = &v1alpha1.Config{}
 	}
 
-	return cmp.Or(document.MachineConfig, &v1alpha1.MachineConfig{}), cmp.Or(document.ClusterConfig, &v1alpha1.ClusterConfig{})
+	return orEmpty(document.MachineConfig), orEmpty(document.ClusterConfig)
+}
+
+// orEmpty allocates only for a missing section, unlike cmp.Or. A render calls Legacy dozens of times.
+func orEmpty[T any](section *T) *T {
+	if section == nil {
+		return new(T)
+	}
+
+	return section
 }
 
 // Replaces reports whether a patch replaces the field at the path as a whole instead of merging into it.
