@@ -127,7 +127,6 @@ func forTarget(command *cobra.Command) func(message string) string {
 	}
 }
 
-// givenFlags returns those of the named flags that are set, as a command line has them.
 func givenFlags(command *cobra.Command, names ...string) []string {
 	var words []string
 

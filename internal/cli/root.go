@@ -61,7 +61,6 @@ func exitCode(err error) int {
 	}
 }
 
-// printErrors prints each of the joined errors on its own line.
 func printErrors(stderr io.Writer, err error) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, each := range joined.Unwrap() {

@@ -31,7 +31,6 @@ import (
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=patch
 
 const (
-	// maxReported limits the number of clusters whose last reported error is remembered.
 	maxReported = 1024
 
 	// maxRequeueDelay caps the requeue delay, because a six-month timer would miss clock changes.

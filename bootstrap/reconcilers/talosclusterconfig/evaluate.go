@@ -32,7 +32,6 @@ type evaluation struct {
 	notices prose.Findings
 }
 
-// objectEvaluation is the result of validating the object and its registry Secrets.
 type objectEvaluation struct {
 	// warnings and registries are the warnings and errors in spec.registries.
 	warnings, registries []string

@@ -118,7 +118,6 @@ func (r *Reconciler) observe(ctx context.Context, config *bootstrapv1.TalosClust
 	return seen, r.observeSecrets(ctx, &seen)
 }
 
-// observeSecrets records the versions of all Secrets to validate.
 func (r *Reconciler) observeSecrets(ctx context.Context, seen *observation) error {
 	config := seen.config
 	seen.object.config = inputs.Version{UID: config.UID, Generation: config.Generation}

@@ -84,7 +84,6 @@ const cacheDelay = 200 * time.Millisecond
 // noticeDelay is the requeue delay while the bundle has a warning.
 const noticeDelay = time.Minute
 
-// maxReported limits the number of remembered errors.
 const maxReported = 4096
 
 // Reconcile advances one TalosConfig. It polls only for a stale cache, an address, or a bundle that is not valid yet.

@@ -87,7 +87,6 @@ func (r *Reconciler) keep(ctx context.Context, seen observation, secret *corev1.
 // isEmpty reports whether the Secret has no config. The cache stores a placeholder for non-empty values.
 func isEmpty(secret *corev1.Secret) bool { return len(secret.Data[dataKey]) == 0 }
 
-// kept is the outcome for an existing Secret.
 func kept(secret *corev1.Secret) outcome {
 	if isEmpty(secret) {
 		return damaged(secret.Name)

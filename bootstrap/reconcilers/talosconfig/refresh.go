@@ -24,7 +24,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// maxRefreshed limits the number of cached MachinePool results.
 const maxRefreshed = 4096
 
 // refreshed is a MachinePool's last render result, valid until its inputs or Secret change.

@@ -271,7 +271,6 @@ func rootCauses(config *bootstrapv1.TalosConfig) []string {
 	return relevant
 }
 
-// faultMessage joins the errors into a deterministic message of limited length.
 func faultMessage(faults []*machineconfig.Error) string {
 	return prose.Named(xslices.Map(faults, (*machineconfig.Error).Error))
 }

@@ -71,7 +71,6 @@ var evaluatedConditions = []string{
 	bootstrapv1.TalosConfigPatchValidCondition, bootstrapv1.TalosConfigPatchEffectiveCondition, bootstrapv1.TalosConfigPatchReadyCondition,
 }
 
-// maxResults limits the cached results for machine groups.
 const maxResults = 4096
 
 // maxPlaceholders exceeds the number of config contracts.

@@ -50,7 +50,6 @@ func (s *survey) lifetime(settle time.Duration) time.Duration {
 	return maxAge
 }
 
-// has reports whether the survey covers the current version of the patch.
 func (s *survey) has(patch *bootstrapv1.TalosConfigPatch) bool {
 	found, ok := s.patches[patch.Name]
 
@@ -180,7 +179,6 @@ func (p *pass) evaluateGroup(ctx context.Context, made *survey, group inputs.Gro
 	return nil
 }
 
-// recordReadFailure records a read failure for the patches that apply to these machines.
 func (s *survey) recordReadFailure(applied []*findings, why error) {
 	s.unread = true
 
@@ -271,7 +269,6 @@ func (p *pass) runningGenerations(ctx context.Context, owner metav1.Object) (map
 	return generations(config.Status.Inputs), nil
 }
 
-// parseRunningInputs parses the annotation, caching by value.
 func (p *pass) parseRunningInputs(text string) map[string]int64 {
 	if known, ok := p.running[text]; ok {
 		return known

@@ -104,7 +104,6 @@ func deletingCondition(tcp *controlplanev1.TalosControlPlane, decision controlpl
 	return trueCondition(controlplanev1.DeletingCondition, controlplanev1.DeletingReason, decision.Message)
 }
 
-// withUpToDateCondition returns the Machines that already have an UpToDate condition.
 func withUpToDateCondition(machines []*clusterv1.Machine) []*clusterv1.Machine {
 	return slices.DeleteFunc(slices.Clone(machines), func(m *clusterv1.Machine) bool {
 		return !conditions.Has(m, controlplanev1.MachineUpToDateCondition)

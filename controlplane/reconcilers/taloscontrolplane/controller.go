@@ -93,7 +93,6 @@ type Reconciler struct {
 	DefaultSnapshots controlplanev1.EtcdSnapshotSpec
 }
 
-// conflictDelay is the requeue delay after a write conflict.
 const conflictDelay = time.Second
 
 // Reconcile performs at most one action on a control plane.

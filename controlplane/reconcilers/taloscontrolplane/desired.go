@@ -95,7 +95,6 @@ func deletionFor(timeouts controlplanev1.MachineDeletionTimeouts) clusterv1.Mach
 	}
 }
 
-// gatesFor merges Ichor's readiness gates with the user's.
 func gatesFor(own []clusterv1.MachineReadinessGate) []clusterv1.MachineReadinessGate {
 	out := slices.Clone(readinessGates)
 
@@ -120,7 +119,6 @@ func newConfig(tcp *controlplanev1.TalosControlPlane, cluster, name string) *boo
 	}
 }
 
-// referenceTo returns a non-controller owner reference to the control plane.
 func referenceTo(tcp *controlplanev1.TalosControlPlane) metav1.OwnerReference {
 	return metav1.OwnerReference{
 		APIVersion: controlplanev1.GroupVersion.String(), Kind: talosControlPlaneKind, Name: tcp.Name, UID: tcp.UID,

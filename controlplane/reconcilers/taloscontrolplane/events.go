@@ -98,13 +98,11 @@ const (
 
 // Values of the action label for the other phases of a reconcile. Only failures are counted.
 const (
-	// actionObserve is reading the current state.
 	actionObserve = "Observe"
 
 	// actionSettle is routine maintenance.
 	actionSettle = "Settle"
 
-	// actionReport is writing conditions and status.
 	actionReport = "Report"
 )
 

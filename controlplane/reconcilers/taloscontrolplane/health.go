@@ -23,7 +23,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// machineConditions are the Machine conditions that this controller owns.
 var machineConditions = []string{
 	controlplanev1.MachineUpToDateCondition,
 	controlplanev1.MachineAPIServerPodHealthyCondition,
@@ -306,7 +305,6 @@ func hostnameMismatch(spec *bootstrapv1.TalosConfigSpec, machine string, node ta
 		"platform overrides it. This does not block any operation", node.Hostname)
 }
 
-// noteHostname adds a note to TalosHealthy.
 func noteHostname(all []metav1.Condition, note string) {
 	for i := range all {
 		if all[i].Type == controlplanev1.MachineTalosHealthyCondition && note != "" {

@@ -41,7 +41,6 @@ type nodes interface {
 	ResetUnjoined(ctx context.Context, machine string, disks []string, checked time.Time) error
 }
 
-// inspection is what a probe has found.
 type inspection struct {
 	// fresh and checked are those of the observation.
 	fresh   bool
@@ -288,7 +287,6 @@ func (o *observation) etcdMatters() bool {
 }
 
 const (
-	// minProbeInterval is the shortest probe interval for a starting node.
 	minProbeInterval = time.Second
 
 	// ageToIntervalRatio divides a Machine's age to give its probe interval: two seconds after five minutes, and the poll

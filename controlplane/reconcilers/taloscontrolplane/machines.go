@@ -245,7 +245,6 @@ func controlPlaneIsLive(ctx context.Context, live client.Reader, cached *control
 	return tcp.UID == cached.UID && tcp.DeletionTimestamp.IsZero(), nil
 }
 
-// setHook adds or removes a Machine's etcd pre-terminate hook.
 func (r actor) setHook(ctx context.Context, seen *observation, name string, on bool) error {
 	if on {
 		return r.annotateMachine(ctx, seen, name, controlplanev1.PreTerminateHookAnnotation, new(""))

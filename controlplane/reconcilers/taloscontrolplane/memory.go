@@ -151,7 +151,6 @@ func (p *plane) bundle(secret *corev1.Secret, read func(*corev1.Secret) (*secret
 	return opened, nil
 }
 
-// forget drops a deleted control plane's state and connections.
 func (r *Reconciler) forget(key types.NamespacedName) {
 	if cluster := r.memory.forget(key); cluster.Name != "" {
 		r.Talos.Forget(cluster)

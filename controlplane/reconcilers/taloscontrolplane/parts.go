@@ -60,7 +60,6 @@ func (r *Reconciler) actor() actor {
 	return actor{client: r.Client, live: r.APIReader, deletions: r.deletions, deferrer: r.deferrer, clock: r.Clock}
 }
 
-// creator creates a Machine with its objects.
 type creator struct {
 	client   client.Client
 	live     client.Reader
@@ -86,7 +85,6 @@ func (r *Reconciler) maintainer() maintainer {
 	}
 }
 
-// reporter writes conditions and status.
 type reporter struct {
 	client    client.Client
 	deferrer  capicontroller.Controller

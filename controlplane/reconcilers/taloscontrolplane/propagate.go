@@ -168,7 +168,6 @@ func (r maintainer) applyOnce(
 	return after, nil
 }
 
-// apply performs a server-side apply and updates the object.
 func apply(ctx context.Context, c client.Writer, manager string, object *unstructured.Unstructured) error {
 	return c.Apply(ctx, client.ApplyConfigurationFromUnstructured(object), client.ForceOwnership, client.FieldOwner(manager))
 }
@@ -194,7 +193,6 @@ func (r creator) applyNew(ctx context.Context, seen *observation, object *unstru
 	return nil
 }
 
-// takeoverBackoff limits conflict retries.
 var takeoverBackoff = wait.Backoff{Steps: 10, Duration: 10 * time.Millisecond, Factor: 1.5, Jitter: 0.1}
 
 // takeOver splits field ownership between the two managers, without restoring an owner reference that was removed.

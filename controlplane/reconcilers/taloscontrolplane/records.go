@@ -198,7 +198,6 @@ func (r actor) stopNode(ctx context.Context, seen *observation, m *machine) erro
 	return seen.nodes.ShutDown(ctx, m.object.Name, seen.checked)
 }
 
-// release removes the finalizer.
 func (r actor) release(ctx context.Context, seen *observation) error {
 	err := r.changeControlPlane(ctx, seen, func(tcp *controlplanev1.TalosControlPlane) {
 		controllerutil.RemoveFinalizer(tcp, controlplanev1.TalosControlPlaneFinalizer)

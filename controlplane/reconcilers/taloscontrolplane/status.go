@@ -34,7 +34,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
-// afterAction is the requeue delay after an action.
 const afterAction = time.Second
 
 // report patches the changed status of the Machines and the control plane, and returns the requeue delay.
@@ -311,7 +310,6 @@ func (r reporter) reportHealth(ctx context.Context, seen *observation, m *machin
 	return nil
 }
 
-// ownedConditions returns the Machine conditions that only this controller writes.
 func ownedConditions(machine *clusterv1.Machine) []metav1.Condition {
 	return slices.DeleteFunc(slices.Clone(machine.Status.Conditions), func(c metav1.Condition) bool { return !slices.Contains(machineConditions, c.Type) })
 }

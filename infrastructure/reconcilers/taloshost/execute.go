@@ -70,7 +70,6 @@ func (e executor) execute(ctx context.Context, s *scope, decision hosts.Decision
 	return e.save(ctx, s, decision.After(rejection))
 }
 
-// save stores the record, unless the host has changed since it was read.
 func (e executor) save(ctx context.Context, s *scope, record hosts.Record) error {
 	changed := s.host.DeepCopy()
 

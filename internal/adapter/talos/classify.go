@@ -47,7 +47,6 @@ func codeOf(err error) codes.Code {
 	return status.Code(err)
 }
 
-// classifyResponse classifies an error returned by the node itself.
 func classifyResponse(code codes.Code, responseText string, where candidate) *nodeError {
 	switch code {
 	case codes.PermissionDenied, codes.Unauthenticated:

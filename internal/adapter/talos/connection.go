@@ -159,7 +159,6 @@ func (t *trace) recordHandshake(err error) {
 	}
 }
 
-// tracedCredentials records handshake errors in a trace.
 type tracedCredentials struct {
 	credentials.TransportCredentials
 

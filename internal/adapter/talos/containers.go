@@ -90,7 +90,6 @@ func (s *session) restarts(ctx context.Context, pod, container *machineapi.Conta
 	return restarts, err
 }
 
-// list passes each file of a listing to take.
 func (s *session) list(ctx context.Context, request *machineapi.ListRequest, take func(*machineapi.FileInfo)) error {
 	return s.query(ctx, func(ctx context.Context) error {
 		files, err := s.conn.machine.List(ctx, request)
@@ -102,7 +101,6 @@ func (s *session) list(ctx context.Context, request *machineapi.ListRequest, tak
 	})
 }
 
-// receiveEach passes each message of a stream to take, until the stream ends.
 func receiveEach[T any](next func() (T, error), take func(T)) error {
 	for {
 		switch message, err := next(); {

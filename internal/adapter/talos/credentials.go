@@ -53,7 +53,6 @@ func (c Credentials) fingerprint() ([sha256.Size]byte, error) {
 	return [sha256.Size]byte(hash.Sum(nil)), nil
 }
 
-// authority issues a cluster's client certificates.
 type authority struct {
 	cluster string
 	bundle  *secrets.Bundle
@@ -128,27 +127,27 @@ func (a *authority) issue(of role.Role) (issued, error) {
 }
 
 // config returns a mutual TLS config. The node's certificate must come from a trusted CA, and cover the dialed host or
-// one of the addresses behind it. A node that is older than its load balancer does not have that name, and could be
-// given it only over this connection.
-func (a *authority) config(own issued, host string, behind []string) *tls.Config {
+// one of the backends: the addresses of the control-plane nodes to which the host may forward as a load balancer.
+// The certificate of a node that predates the load balancer lacks the host, and adding the host needs this connection.
+func (a *authority) config(own issued, host string, backends []string) *tls.Config {
 	config := &tls.Config{
 		MinVersion: tls.VersionTLS13, RootCAs: a.roots, Certificates: []tls.Certificate{*own.certificate}, Time: a.clock.Now,
 	}
 
-	if len(behind) > 0 {
+	if len(backends) > 0 {
 		config.InsecureSkipVerify = true // crypto/tls verifies only one name, so VerifyConnection takes its place
-		config.VerifyConnection = func(state tls.ConnectionState) error { return a.verify(state.PeerCertificates, host, behind) }
+		config.VerifyConnection = func(state tls.ConnectionState) error { return a.verify(state.PeerCertificates, host, backends) }
 	}
 
 	return config
 }
 
 // verify checks a server's chain as crypto/tls does, which has already rejected an empty one.
-func (a *authority) verify(chain []*stdx509.Certificate, host string, behind []string) error {
+func (a *authority) verify(chain []*stdx509.Certificate, host string, backends []string) error {
 	options := stdx509.VerifyOptions{DNSName: host, Roots: a.roots, Intermediates: stdx509.NewCertPool(), CurrentTime: a.clock.Now()}
 
-	if i := slices.IndexFunc(behind, func(address string) bool { return chain[0].VerifyHostname(address) == nil }); i >= 0 {
-		options.DNSName = behind[i]
+	if i := slices.IndexFunc(backends, func(address string) bool { return chain[0].VerifyHostname(address) == nil }); i >= 0 {
+		options.DNSName = backends[i]
 	}
 
 	for _, intermediate := range chain[1:] {

@@ -124,7 +124,6 @@ func (p *nodeError) Error() string { return p.message }
 
 func (p *nodeError) Unwrap() error { return p.class }
 
-// of attributes the error to a Machine.
 func (p *nodeError) of(machine string) *Error {
 	return &Error{Machine: machine, Class: p.class, Message: p.message}
 }

@@ -67,7 +67,6 @@ func (e earlierInstall) obstacle(s *session, target string) error {
 	}
 }
 
-// serviceLog returns what a service of Talos has logged in this boot.
 func (s *session) serviceLog(ctx context.Context, service string) (string, error) {
 	var log strings.Builder
 

@@ -17,7 +17,6 @@ import (
 )
 
 const (
-	// operationTimeout is the timeout for calls that normally return immediately.
 	operationTimeout = 15 * time.Second
 
 	// leaveTimeout limits leaving etcd. Talos keeps trying for minutes on an unhealthy cluster, so the caller retries

@@ -23,7 +23,6 @@ type Reach struct {
 	Endpoint string
 }
 
-// candidate is a route to a node.
 type candidate struct {
 	// dial is the address with its port.
 	dial string

@@ -104,7 +104,6 @@ func (r DrainRules) treatmentOf(pod *corev1.Pod, namespace labels.Set) treatment
 	return treatment{behavior: evict}
 }
 
-// selectNamespaces reports whether any rule depends on the labels of a Namespace.
 func (r DrainRules) selectNamespaces() bool {
 	return slices.ContainsFunc(r, func(rule drainRule) bool {
 		return slices.ContainsFunc(rule.pods, func(pair selectorPair) bool { return !pair.parent.Empty() })

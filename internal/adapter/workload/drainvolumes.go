@@ -37,7 +37,6 @@ func (d *Drain) pendingVolumes(ctx context.Context) (Pending, error) {
 	return Pending{Message: "waiting for volumes to detach: " + prose.Names(detaching)}, nil
 }
 
-// attachment is a CSI volume that is attached to the Node.
 type attachment struct {
 	// claim is the namespace and name of the PersistentVolumeClaim, or the name of an unbound PersistentVolume.
 	claim  string

@@ -13,7 +13,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/bounded"
 )
 
-// maxClients is the number of clusters whose clients are reused.
 const maxClients = 1024
 
 // Limited applies bounded.Transport to the configs and uncached clients of Cluster API's cache, which has no option for that.

@@ -51,7 +51,6 @@ func (a Availability) InManifests(ctx context.Context, objects []map[string]any,
 // lacking counts the pods that are missing or unavailable, including those of a surge.
 func (c controller) lacking() int32 { return max(c.desired, c.created, c.available) - c.available }
 
-// rolloutStatus returns what kstatus computes for a controller of a kind.
 func (c controller) rolloutStatus(kind string) (*status.Result, error) {
 	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(c.object)
 	if err != nil {

@@ -64,7 +64,6 @@ func Read(ctx context.Context, from Source) (*Release, error) {
 	return release, nil
 }
 
-// read reads every kind that is registered below documentsDir.
 func (r *Release) read(dir string) error {
 	s := &source{dir: dir, module: r.Module, fset: token.NewFileSet(), packages: map[string]*pkg{}}
 
@@ -92,7 +91,6 @@ func (r *Release) read(dir string) error {
 	return err
 }
 
-// registered adds the documents that a package registers.
 func (r *Release) registered(s *source, p *pkg) error {
 	var errs []error
 

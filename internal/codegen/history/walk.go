@@ -59,7 +59,6 @@ func (p place) at(pkg *pkg, file *ast.File) place {
 	return p
 }
 
-// element returns the place of p's list items or map values.
 func (p place) element() place {
 	p.pointer += "/*"
 	p.field = Field{}
@@ -254,7 +253,6 @@ func embeds(st *ast.StructType) bool {
 	})
 }
 
-// basicTypes are the predeclared types that a document may have.
 var basicTypes = []string{
 	"string", "bool", "int", "int8", "int16", "int32", "int64", "uint", "uint8", "uint16", "uint32", "uint64", "float32", "float64", "any", "byte", "rune",
 }

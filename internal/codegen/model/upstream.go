@@ -91,7 +91,6 @@ func (t Tables) UpstreamTypes() []string {
 	return slices.Compact(out)
 }
 
-// upstreamForm sets a field to the upstream type that its override names.
 func (b *builder) upstreamForm(f *Field, name, at string) {
 	if row, merged := lookup[MergedRow](b.rows, inMerged, name); merged {
 		f.Type = Type{Shape: StructRef, Struct: b.merge(row, at)}

@@ -13,7 +13,6 @@ import (
 	"github.com/siderolabs/talos/pkg/machinery/cel/celenv"
 )
 
-// environment describes the CEL environment of a group of fields.
 type environment struct {
 	// Title names what the expressions select, and Fields lists where they are used.
 	Title, Fields string

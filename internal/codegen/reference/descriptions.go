@@ -15,7 +15,6 @@ import (
 // formsPage documents the scalars with a custom format.
 const formsPage = "forms.md"
 
-// form describes the values that a field accepts.
 func form(f *model.Field) string {
 	switch f.Type.Shape {
 	case model.List:

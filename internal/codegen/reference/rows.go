@@ -126,7 +126,6 @@ func minor(m int) string { return fmt.Sprintf("1.%d", m) }
 
 func sharedPage(s *model.Struct) string { return "type-" + s.Name + ".md" }
 
-// cell escapes text for a Markdown table cell.
 func cell(text string) string {
 	return strings.NewReplacer("|", `\|`, "\n", " ", "<", "&lt;", ">", "&gt;").Replace(text)
 }

@@ -254,7 +254,6 @@ func userBundle(config *bootstrapv1.TalosClusterConfig) string {
 	return config.Spec.SecretsRef.Name
 }
 
-// secretsRefError attributes an error to spec.secretsRef.
 func secretsRefError(config *bootstrapv1.TalosClusterConfig, err error) error {
 	return fmt.Errorf("TalosClusterConfig %s: spec.secretsRef: %w", config.Name, err)
 }

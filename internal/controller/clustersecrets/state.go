@@ -14,7 +14,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// maxStates limits the number of clusters whose result is cached.
 const maxStates = 4096
 
 // State describes a cluster's secrets.

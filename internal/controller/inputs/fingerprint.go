@@ -88,7 +88,6 @@ func (r *Reader) Fingerprint(ctx context.Context, seen Observed, bundle Version,
 	return known.sum()
 }
 
-// facts collects the observed inputs except the TalosConfig.
 func (r *Reader) facts(ctx context.Context, seen Observed) (facts, error) {
 	known := facts{
 		Cluster: clusterFacts{seen.Cluster.UID, seen.Cluster.Name, seen.Cluster.Spec.ControlPlaneEndpoint, seen.Cluster.Spec.ClusterNetwork},

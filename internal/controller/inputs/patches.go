@@ -8,7 +8,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// maxPatchNamespaces bounds the namespaces whose parsed patches are kept.
 const maxPatchNamespaces = 4096
 
 // patchCache parses each TalosConfigPatch once per version, whatever the number of machines. It keeps only the last

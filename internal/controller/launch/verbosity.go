@@ -18,7 +18,6 @@ const maxVerbosity = 7
 // verbosityPath is where the diagnostics endpoint takes a new log level.
 const verbosityPath = "/debug/flags/v"
 
-// checkVerbosity rejects a log level above maxVerbosity.
 func checkVerbosity(flag string, level uint64) error {
 	if level <= maxVerbosity {
 		return nil
@@ -27,7 +26,6 @@ func checkVerbosity(flag string, level uint64) error {
 	return fmt.Errorf("%s is %d: set at most %d, because level %d and above log request bodies, including the values of Secrets", flag, level, maxVerbosity, maxVerbosity+1)
 }
 
-// checkVerbosities checks the log level of the process and those of single files.
 func checkVerbosities(options *logs.Options) []error {
 	faults := []error{checkVerbosity("--v", uint64(options.Verbosity))}
 

@@ -24,7 +24,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
-// pointerTo is the pointer type of an API type T.
 type pointerTo[T any] interface {
 	*T
 	client.Object

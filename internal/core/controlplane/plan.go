@@ -154,7 +154,6 @@ func (p *planner) machine(name string) *Machine {
 	return nil
 }
 
-// finishPlan adds the held waits and the requeue delay.
 func finishPlan(p *planner, d Decision) Decision {
 	if !Acts(d.Action) && len(p.held) > 0 {
 		d = heldWaits(p, d)
@@ -342,7 +341,6 @@ func (p *planner) untilRollout() time.Duration {
 	return restInterval
 }
 
-// replicas returns spec.replicas, which defaults to 1.
 func (p *planner) replicas() int {
 	return int(ptr.Deref(p.ControlPlane.Spec.Replicas, 1))
 }

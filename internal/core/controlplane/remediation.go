@@ -137,7 +137,6 @@ func (p *planner) replaces() *RemediationRecord {
 	return record
 }
 
-// hasReplacement is true once the replacement Machine exists.
 func hasReplacement(p *planner, record *RemediationRecord) bool {
 	return slices.ContainsFunc(p.ours, func(m *Machine) bool {
 		return m.RemediationFor != nil && m.RemediationFor.Machine == record.Machine

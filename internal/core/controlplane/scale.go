@@ -78,7 +78,6 @@ func (p *planner) outdated() []*Machine {
 	return replace
 }
 
-// strategy returns the rollout strategy, applying the default.
 func (p *planner) strategy() controlplanev1.RolloutStrategy {
 	strategy := p.ControlPlane.Spec.Rollout.Strategy
 	strategy.Type = StrategyOf(&p.ControlPlane.Spec)
@@ -96,7 +95,6 @@ func (p *planner) surge() int {
 	return 1
 }
 
-// planScaling creates or deletes a Machine to match spec.replicas.
 func planScaling(p *planner) *Decision {
 	have := len(p.live)
 	want := p.replicas()

@@ -240,7 +240,6 @@ func (m *Machine) ShowsAPIServer() bool {
 	return m.NodeName != "" && (m.Deletion == nil || m.Hook)
 }
 
-// host converts the Machine for package etcd.
 func (m *Machine) host() etcd.Host {
 	return etcd.Host{Name: m.Name, Addresses: m.Addresses, NodeName: m.NodeName, Recorded: m.RecordedMembers, View: m.Etcd}
 }

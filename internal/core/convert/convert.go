@@ -149,7 +149,6 @@ func Convert(documents []Document, options Options) (*Result, error) {
 	return c.result()
 }
 
-// converter is one run of Convert.
 type converter struct {
 	out       *Result
 	options   Options
@@ -165,7 +164,6 @@ type converter struct {
 	// exact is set if the patch keeps the installer image and the values that belong on the Cluster.
 	exact bool
 
-	// values counts the values read so far.
 	values int
 }
 
@@ -229,7 +227,6 @@ func (c *converter) add(s *source) {
 	c.collect(s)
 }
 
-// collect records the errors and warnings of a document.
 func (c *converter) collect(s *source) {
 	slices.SortStableFunc(s.faults, func(a, b Fault) int { return cmp.Compare(a.Line, b.Line) })
 

@@ -23,7 +23,6 @@ type removal struct {
 
 func (r removal) pointer() string { return merge.JoinPointer(r.Tokens) }
 
-// at returns the location of the deletion in the input.
 func (r removal) at() Place {
 	return Place{File: r.place.File, Index: r.place.Index, Line: r.Line, Document: r.id.String(), Pointer: r.pointer()}
 }

@@ -39,7 +39,6 @@ func unknownFieldMessage(name string, known fields) string {
 	}
 }
 
-// maxNamed limits how many valid fields a message lists.
 const maxNamed = 12
 
 // rejectionOf returns the reason why patches cannot set a field, or "".

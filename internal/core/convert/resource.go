@@ -129,7 +129,6 @@ func (c *converter) unwrap(resources []resource) []*source {
 	return c.documentsOf(chosen)
 }
 
-// nodesOf returns the sorted names of the nodes.
 func nodesOf(resources []resource) []string {
 	return sets.List(sets.New(xslices.Map(resources, func(r resource) string { return r.node })...))
 }

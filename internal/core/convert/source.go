@@ -18,10 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/yamlsyntax"
 )
 
-// maxFaults limits the number of errors reported per document.
 const maxFaults = 50
 
-// source is one document of the input.
 type source struct {
 	place Place
 	id    merge.ID
@@ -34,7 +32,6 @@ type source struct {
 	document config.Document
 	removed  []removal
 
-	// order is the document's position in the input.
 	order  int
 	faults []Fault
 
@@ -70,7 +67,6 @@ func (s *source) addError(pointer string, line int, message string) {
 	}
 }
 
-// addErrorAt records an error at the line of a field's key.
 func (s *source) addErrorAt(pointer, message string) {
 	s.addError(pointer, s.at(pointer).Line, message)
 }

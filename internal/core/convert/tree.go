@@ -24,7 +24,6 @@ const (
 	bytesPerNode = 64
 )
 
-// expander copies a YAML tree, expanding aliases and merge keys.
 type expander struct {
 	nodes int
 	line  int // the line of the error, if any

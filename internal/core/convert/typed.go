@@ -190,7 +190,9 @@ var sizeTypes = []reflect.Type{
 
 var unmarshaler = reflect.TypeFor[json.Unmarshaler]()
 
-// customValue handles types with a custom JSON unmarshaler: quantities, named numbers and arguments.
+// customValue returns the JSON value for a type with a custom unmarshaler. The slice type is a command-line argument,
+// which takes a list or a string. The struct types are numbers and quantities, which take an integer or a string.
+// Any other scalar becomes a string, and null becomes the empty string.
 func (w *walker) customValue(node *yaml.Node, t reflect.Type, pointer string) any {
 	switch {
 	case node.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
@@ -201,8 +203,6 @@ func (w *walker) customValue(node *yaml.Node, t reflect.Type, pointer string) an
 		return w.items(node, t, pointer)
 	case node.Kind != yaml.ScalarNode:
 		return freeForm(node)
-	case yamlsyntax.IsNull(node) && t.Kind() == reflect.Slice:
-		return ""
 	case node.ShortTag() == "!!int" && t.Kind() == reflect.Struct:
 		return w.scalar(node, reflect.TypeFor[int64](), pointer)
 	default:
@@ -239,7 +239,6 @@ func (w *walker) scalar(node *yaml.Node, t reflect.Type, pointer string) any {
 	return value.Elem().Interface()
 }
 
-// typeMismatchMessage describes the values that a primitive type accepts.
 func typeMismatchMessage(node *yaml.Node, kind reflect.Kind) string {
 	want := "a whole number"
 

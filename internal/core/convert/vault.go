@@ -21,7 +21,6 @@ const maxKey = 240
 
 var notInKey = regexp.MustCompile(`[^\w.-]`)
 
-// valueStore collects the Secret's data.
 type valueStore struct {
 	allowed, running bool
 	name, namespace  string
@@ -29,7 +28,6 @@ type valueStore struct {
 	// committed is set if the input comes from a repository.
 	committed bool
 
-	// public holds the ConfigMap's data.
 	public map[string]string
 }
 

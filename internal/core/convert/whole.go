@@ -150,7 +150,6 @@ func decodeAll(sources []*source) ([]config.Document, bool) {
 	return documents, len(documents) == len(sources)
 }
 
-// oldMachineTypes maps deprecated machine types to their replacements.
 var oldMachineTypes = map[string]string{"init": "controlplane", "join": "worker"}
 
 func (c *converter) reduce(legacy *source, file []*source, documents []config.Document, order int) error {

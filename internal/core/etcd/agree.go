@@ -24,7 +24,6 @@ func same(a, b []Member) bool {
 	return slices.EqualFunc(a, b, func(a, b Member) bool { return a.ID == b.ID && a.Learner == b.Learner })
 }
 
-// ordered returns the members sorted by ID, without modifying the input.
 func ordered(members []Member) []Member {
 	if slices.IsSortedFunc(members, byID) {
 		return members

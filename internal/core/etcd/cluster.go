@@ -165,7 +165,6 @@ func (c Cluster) Voters() int {
 // Healthy is how many voters are healthy.
 func (c Cluster) Healthy() int { return c.healthyBeside(0) }
 
-// healthyBeside counts the healthy voters other than id.
 func (c Cluster) healthyBeside(id MemberID) int {
 	return count(c.Members, func(m MemberState) bool { return !m.Learner && m.ID != id && m.Healthy() })
 }

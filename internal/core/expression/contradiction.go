@@ -40,7 +40,6 @@ type contradictions struct {
 	constants map[string]any
 }
 
-// demand is a constraint on a field.
 type demand struct {
 	// values are the boundary values to test.
 	values []any

@@ -54,7 +54,6 @@ var bareWord = regexp.MustCompile(`^(?:["'][^"']*["']|[A-Za-z0-9/_:-]+)$`)
 // ErrNeverTrue is returned for a selector that Talos accepts but that can never match.
 var ErrNeverTrue = errors.New(`is always false and selects nothing: compare an unquoted field with a single value, such as disk.transport == "nvme", or remove the document`)
 
-// maxCost limits the evaluation cost of neverTrue.
 const maxCost = 10000
 
 // neverTrue reports whether an expression evaluates to false regardless of its input.

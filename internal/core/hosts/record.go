@@ -96,7 +96,6 @@ func (r Record) MayBeNode() bool {
 	return r.ClaimedBy() != "" && (r.Adopted || r.Phase != infrastructurev1.HostClaimed)
 }
 
-// freed returns the record without its claim.
 func (r Record) freed() Record {
 	return Record{Phase: infrastructurev1.HostAvailable, SystemUUID: r.SystemUUID}
 }

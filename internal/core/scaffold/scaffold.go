@@ -70,7 +70,6 @@ type Erasure struct {
 	Purpose string
 }
 
-// cluster holds the values of the templates.
 type cluster struct {
 	Options
 
@@ -100,7 +99,6 @@ type cluster struct {
 	erased []Erasure
 }
 
-// host holds the values of the template of one host.
 type host struct {
 	Host
 

@@ -113,7 +113,6 @@ func (r *Report) warn(path *field.Path, message string) {
 	r.Warnings = append(r.Warnings, Warning{path.String(), message})
 }
 
-// addErrors adds Kubernetes validation errors, omitting their values.
 func (r *Report) addErrors(errs field.ErrorList) {
 	for _, err := range errs {
 		r.Faults = append(r.Faults, Fault{Field: err.Field, Message: cmp.Or(err.Detail, strings.ToLower(err.Type.String()))})

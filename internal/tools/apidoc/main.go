@@ -98,7 +98,6 @@ func run() error {
 	return os.WriteFile("docs/api.md", []byte(header+index.String()+body.String()), 0o600)
 }
 
-// writeFields writes one table row for each field of an object, recursively.
 func writeFields(out *strings.Builder, kind, prefix string, object *schema) {
 	for _, name := range slices.Sorted(maps.Keys(object.Properties)) {
 		field := object.Properties[name]

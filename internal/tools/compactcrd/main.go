@@ -21,7 +21,6 @@ const (
 	descriptionsFile = "config/bootstrap/crd/descriptions.json"
 )
 
-// manifest is a CRD without its status.
 type manifest struct {
 	APIVersion string                                       `json:"apiVersion"`
 	Kind       string                                       `json:"kind"`

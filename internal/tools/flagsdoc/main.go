@@ -79,7 +79,6 @@ func section(title string, rows []string) string {
 
 var escapeCell = strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", "<br>")
 
-// rows returns a table row for each flag that --help shows, sorted by name.
 func rows(set *pflag.FlagSet) []string {
 	var rows []string
 

@@ -45,7 +45,6 @@ type Provider struct {
 	RepositoryOnly bool
 }
 
-// addTemplates adds the provider's templates to the files of a release.
 func (p Provider) addTemplates(root string, files map[string][]byte) error {
 	if p.Templates == "" {
 		return nil
@@ -69,7 +68,6 @@ func (p Provider) addTemplates(root string, files map[string][]byte) error {
 	return nil
 }
 
-// providers lists all known providers.
 var providers = []Provider{
 	{
 		Label: "bootstrap-ichor", Name: "ichor", Type: "BootstrapProvider",

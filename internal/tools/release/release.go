@@ -204,7 +204,6 @@ func (o Options) files(ctx context.Context, wanted func(Provider) bool) (map[str
 	return files, nil
 }
 
-// checkVersion rejects versions that clusterctl would reject.
 func checkVersion(version string, metadata []byte) error {
 	number, ok := strings.CutPrefix(version, "v")
 	parsed, err := semver.Parse(number)

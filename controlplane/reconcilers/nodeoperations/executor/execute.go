@@ -19,7 +19,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// actor performs the action of a decision, and stores the state that follows.
 type actor struct {
 	scope  *scope.Scope
 	inputs *inputs.Reader
@@ -104,7 +103,6 @@ func (a *actor) inBackground(ctx context.Context, decision steps.Decision) {
 	})
 }
 
-// act performs a decision's action, and stores the state that follows its result.
 func (a *actor) act(ctx context.Context, decision steps.Decision) error {
 	err := a.perform(ctx, decision)
 

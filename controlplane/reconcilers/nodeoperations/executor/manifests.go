@@ -60,7 +60,6 @@ func (m manifestContent) requireDownloaded(selects func(configchange.Manifest) b
 		prose.Names(names), prose.Talosctl(m.address, "logs", "controller-runtime"))
 }
 
-// manifestReader reads the manifests of a polled node.
 type manifestReader struct {
 	nodes   *talos.Nodes
 	machine string
@@ -160,7 +159,6 @@ func manifestClient(ctx context.Context, s *scope.Scope, machine string, endpoin
 	return workload.ConnectToNode(ctx, s.Client, s.Key, node.APIServerAddress())
 }
 
-// manifestSyncer applies one pending sync to the workload cluster.
 type manifestSyncer struct {
 	scope *scope.Scope
 	live  client.Client

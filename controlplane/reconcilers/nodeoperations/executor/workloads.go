@@ -20,7 +20,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
-// workloadsTimeout limits the requests for all workloads of a node.
 const workloadsTimeout = 30 * time.Second
 
 // readWorkloads lists the workloads that the operation may affect. In later steps, it finds those of them that have yet
@@ -45,7 +44,6 @@ func readWorkloads(ctx context.Context, s *scope.Scope, machine *clusterv1.Machi
 	return steps.WorkloadFacts{}
 }
 
-// workloadReader reads the workloads of a polled node.
 type workloadReader struct {
 	scope   *scope.Scope
 	machine *clusterv1.Machine

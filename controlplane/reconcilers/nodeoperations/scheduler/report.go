@@ -45,7 +45,6 @@ var (
 
 func init() { ctrlmetrics.Registry.MustRegister(nodesGauge, endpointGauge) }
 
-// reporter publishes the plan of a Cluster.
 type reporter struct {
 	*scope.Scope
 

@@ -264,17 +264,19 @@ func (s *pass) admit(ctx context.Context, v *clusterView) ([]schedule.Admission,
 	return admissions, nil
 }
 
-// readFacts reads what safety.Rules need for the work that waits.
+// readFacts reads the facts that safety.Rules need for the pending work of Machines without the lease. If the rules
+// need the control plane's state, it also marks the holders of a virtual IP in v, which affects the order of the work.
 func (s *pass) readFacts(ctx context.Context, v *clusterView) (*scope.Safety, error) {
-	read := &scope.Safety{Lease: v.lease, NeverServed: v.NeverServed}
+	facts := &scope.Safety{Lease: v.lease, NeverServed: v.NeverServed}
 	needed := sets.New[safety.Fact]()
 
 	for i := range v.Machines {
 		if m := &v.Machines[i]; m.Work().Pending() && !m.Leased {
 			needed.Insert(safety.Needs(m.ControlPlane, m.Work())...)
 
-			if read.Machine == nil && m.Work().Reboots() {
-				read.Machine = v.objects[m.Name]
+			// Any one Machine suffices, because it only leads to the namespace of the cluster's Longhorn.
+			if facts.Machine == nil && m.Work().Reboots() {
+				facts.Machine = v.objects[m.Name]
 			}
 		}
 	}
@@ -283,7 +285,7 @@ func (s *pass) readFacts(ctx context.Context, v *clusterView) (*scope.Safety, er
 		s.markVIPHolders(ctx, v)
 	}
 
-	return read, read.Read(ctx, s.Scope, needed.UnsortedList()...)
+	return facts, facts.Read(ctx, s.Scope, needed.UnsortedList()...)
 }
 
 func grantsOf(admissions []schedule.Admission) map[string]disruption.Entry {

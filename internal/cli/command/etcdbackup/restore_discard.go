@@ -20,7 +20,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
-// holdTimeout is how long the controller has to report the hold.
 const holdTimeout = 2 * time.Minute
 
 // discardControlPlane stops the controller from creating Machines, deletes them, and waits for the API server to stop.

@@ -39,7 +39,6 @@ func (e *Etcd) target(ctx context.Context) (snapshot.Store, error) {
 	return snapshot.OpenStore(ctx, e.Client, spec, spec.Directory, client.ObjectKeyFromObject(e.Cluster))
 }
 
-// describe returns the Info of a snapshot that would be taken now.
 func (e *Etcd) describe(ctx context.Context) (snapshot.Info, error) {
 	bundle, _, bundleErr := analysis.ReadBundle(ctx, e.Client, e.Cluster)
 	record, err := e.bootstrapRecord(ctx)
@@ -117,7 +116,6 @@ func relation(origin, own snapshot.Origin) string {
 	}
 }
 
-// source is where the snapshot to restore comes from.
 type source struct {
 	// name is what the user has passed, and path the file that has the content.
 	name, path string

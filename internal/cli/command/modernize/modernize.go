@@ -43,7 +43,6 @@ type Result struct {
 // Loader reads the objects of a folder whose files have the given content.
 type Loader func(Files) (*manifest.Set, error)
 
-// verifier compares edited files with the original ones.
 type verifier struct {
 	load     Loader
 	original *inventory.Renderer

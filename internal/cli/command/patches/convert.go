@@ -251,7 +251,6 @@ func (o *ConvertOptions) applyDetectedRole(result *convert.Result) error {
 	return nil
 }
 
-// printConversionErrors prints each distinct error, and returns console.ErrFindings.
 func (o *ConvertOptions) printConversionErrors(errs []convert.Fault) error {
 	found := analysis.NewFindings(&manifest.Set{})
 
@@ -329,7 +328,6 @@ func (o *ConvertOptions) noteLegacySettings(result *convert.Result) {
 	}
 }
 
-// admit checks the patch as the API server does.
 func (o *ConvertOptions) admit(result *convert.Result, found *analysis.Findings) error {
 	if result.Empty() {
 		return nil

@@ -224,7 +224,6 @@ func addRenderErrors(result *convert.Result, found *analysis.Findings, subject *
 	}
 }
 
-// findingFromError converts a render error to a finding at its input location.
 func findingFromError(result *convert.Result, fault *machineconfig.Error) analysis.Finding {
 	finding := analysis.Finding{Severity: analysis.SeverityError, Document: fault.Document, Field: fault.Field, Reason: fault.Reason, Message: fault.Err.Error()}
 

@@ -111,7 +111,6 @@ func effectTable(machines []analysis.MachineDiff) string {
 	return strings.Join(rows, "\n")
 }
 
-// groupSection describes machines that have the same changes and notes.
 func groupSection(group []analysis.MachineDiff) string {
 	names := objectNames(group)
 

@@ -111,7 +111,6 @@ func (o *ImagesOptions) Run(ctx context.Context) error {
 	return o.print(ImagesResult{Images: sets.List(list.Images), Warnings: sets.List(list.Warnings), Unknown: unknown, Unavailable: checker.Run(ctx)})
 }
 
-// unknownWarnings returns a warning with the remedy for each release.
 func unknownWarnings(unknown []images.Unknown) []string {
 	names := map[string][]string{}
 	for _, each := range unknown {

@@ -37,7 +37,6 @@ func (o *ImagesOptions) defaultImages(ctx context.Context, set *manifest.Set) (f
 	}, err
 }
 
-// readReleaseImages reads the files of --release-images, by release.
 func readReleaseImages(arguments []string) (map[string]version.Images, error) {
 	listed := map[string]version.Images{}
 

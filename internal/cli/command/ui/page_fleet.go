@@ -40,7 +40,6 @@ type fleetView struct {
 	Validation *validationView
 }
 
-// clusterSummary is the state of a Cluster in one row.
 type clusterSummary struct {
 	Name, Namespace, URL string
 	Talos, Kubernetes    change

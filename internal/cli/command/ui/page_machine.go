@@ -178,7 +178,6 @@ func conditionRows(object string, all []metav1.Condition) []conditionRow {
 	})
 }
 
-// diffView is what a change does to a machine.
 type diffView struct {
 	Effect  status
 	Meaning string

@@ -106,7 +106,6 @@ func (r *request) wait(limit time.Duration) (context.Context, context.CancelFunc
 
 func (r *request) query(name string) string { return strings.TrimSpace(r.URL.Query().Get(name)) }
 
-// page is a template with its data.
 type page struct {
 	Template string
 	View     any

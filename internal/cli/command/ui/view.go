@@ -70,7 +70,6 @@ type pager struct {
 	Param string
 }
 
-// paginate returns the page of the items that a query parameter selects.
 func paginate[T any](r *request, param string, items []T, size int) ([]T, pager) {
 	number, _ := strconv.Atoi(r.query(param)) // Anything else is the first page.
 	number = max(1, min(number, (len(items)+size-1)/size))
@@ -89,7 +88,6 @@ func paginate[T any](r *request, param string, items []T, size int) ([]T, pager)
 	return items[start:p.To], p
 }
 
-// with returns the URL of the request with one parameter changed.
 func (r *request) with(param, value string) string {
 	query := r.URL.Query()
 	query.Set(param, value)
@@ -97,14 +95,12 @@ func (r *request) with(param, value string) string {
 	return (&url.URL{Path: r.URL.Path, RawQuery: query.Encode()}).String()
 }
 
-// matches reports whether any of the texts contains the search, ignoring case.
 func matches(search string, texts ...string) bool {
 	search = strings.ToLower(search)
 
 	return search == "" || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), search) })
 }
 
-// fact is a labeled value in the header of a page.
 type fact struct{ Label, Value string }
 
 func knownFacts(facts ...fact) []fact {

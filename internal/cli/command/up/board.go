@@ -39,7 +39,6 @@ type board struct {
 	reported progress
 }
 
-// row is a line as it is shown.
 type row struct {
 	line
 

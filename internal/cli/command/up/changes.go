@@ -28,7 +28,6 @@ const fieldOwner = client.FieldOwner("ichor-up")
 
 var errUnserved = errors.New("a local management cluster has no kind")
 
-// changes compares a folder with the management cluster.
 type changes struct {
 	// stored holds the existing objects of the folder and earlier runs, and accepted the dry-run results of changed ones.
 	stored, accepted map[manifest.Ref]*unstructured.Unstructured

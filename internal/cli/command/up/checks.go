@@ -65,7 +65,6 @@ func (o Options) lostStateRemedy() string {
 		": check the secrets file and the Kubernetes API, use the computer that ran the command last, " + others
 }
 
-// inspectAll queries the hosts in maintenance mode, all at once.
 func inspectAll(ctx context.Context, inspect Inspector, all []*infrastructurev1.TalosHost) []hosts.Node {
 	found := make([]hosts.Node, len(all))
 

@@ -34,7 +34,6 @@ const (
 // errStopped is followed by the failure of the process, which Server.Stop returns.
 var errStopped = errors.New("the management cluster stopped: run the command again to resume")
 
-// follower prints the progress of a cluster.
 type follower struct {
 	run *run
 

@@ -44,7 +44,6 @@ const (
 	blocked
 )
 
-// line is the status of a node or pool.
 type line struct {
 	name, step string
 

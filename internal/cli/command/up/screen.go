@@ -20,7 +20,6 @@ const maxRows = 20
 
 var marks = map[activity]string{done: "✓", waiting: "·", working: "▸", down: "!", blocked: "!"}
 
-// frame is what the terminal shows at one time.
 type frame struct {
 	rows        []string
 	done, total int

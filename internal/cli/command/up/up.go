@@ -87,7 +87,6 @@ type RefusalError struct{ error }
 
 func refusef(format string, args ...any) error { return &RefusalError{fmt.Errorf(format, args...)} }
 
-// managers starts and stops the managers of a management cluster.
 type managers interface {
 	StartWebhooks(ctx context.Context) error
 	StartManagers(ctx context.Context, flags local.ManagerFlags) error
@@ -96,7 +95,6 @@ type managers interface {
 	Export(ctx context.Context) (local.Objects, error)
 }
 
-// run is one invocation with its management cluster.
 type run struct {
 	Options
 
@@ -117,10 +115,8 @@ type run struct {
 	// warned has the warnings of the plan that were printed.
 	warned []string
 
-	// began is when the run was started.
 	began time.Time
 
-	// latest is the last snapshot of the cluster.
 	latest snapshot
 }
 

@@ -86,7 +86,6 @@ func (m *Member) errorf(format string, args ...any) error {
 	return fmt.Errorf("%s: "+format, append([]any{m.Source}, args...)...)
 }
 
-// load parses a node's config, and determines its Talos version.
 func load(node Node, options Options) (*Member, error) {
 	m := &Member{Node: node, values: map[string]string{}}
 

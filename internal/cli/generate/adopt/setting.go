@@ -50,7 +50,6 @@ var splitMaps = []string{"Config/machine/kubelet/extraArgs", "KubeletConfig/extr
 // orderedKinds are evaluated in the order of their documents, which therefore stay together.
 var orderedKinds = []string{"KubeAuthorizerConfig", "LinkAliasConfig"}
 
-// settingsOf splits the patch of a conversion.
 func settingsOf(result *convert.Result) ([]setting, error) {
 	var documents []map[string]any
 

@@ -79,7 +79,6 @@ func (m *MachineDiff) checkRequestedAPIs(ctx context.Context, c client.Reader, c
 	m.rejectFor(removal.Requested(apis, nil))
 }
 
-// rejectFor makes the change impossible, unless the problem is empty.
 func (m *MachineDiff) rejectFor(problem string) {
 	if problem != "" {
 		m.raise(EffectImpossible, problem)

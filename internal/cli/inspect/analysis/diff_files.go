@@ -246,7 +246,6 @@ func (m *MachineDiff) noteGaps(before, after inventory.Result) {
 	}
 }
 
-// noteUnseen records that the comparison lacks a part of the change.
 func (m *MachineDiff) noteUnseen(note string) {
 	m.Notes = append(m.Notes, note)
 

@@ -15,7 +15,6 @@ import (
 )
 
 const (
-	// contextLines is the number of unchanged lines around a changed one.
 	contextLines = 3
 
 	// maxValueLines limits the diff of one field, which may hold a whole manifest.

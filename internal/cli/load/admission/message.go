@@ -97,7 +97,6 @@ func stringAt(value any, path string) string {
 	return text
 }
 
-// stringRemedy returns the remedy for a string in place of a number or a boolean.
 func stringRemedy(text string) string {
 	switch {
 	case len(values.In(text)) > 0:
@@ -159,7 +158,6 @@ func quote(value any) string {
 	return fmt.Sprint(value)
 }
 
-// unknownField returns the message for an unknown field, with a suggestion if possible.
 func unknownField(root *structuralschema.Structural, path string) string {
 	const message = "unknown field"
 

@@ -30,7 +30,6 @@ type document struct {
 	// first is true for the first document of a file.
 	first bool
 
-	// items is the number of items so far.
 	items int
 
 	// untyped holds the JSON of items without apiVersion and kind, as in the API server's NodeList. The list has both.

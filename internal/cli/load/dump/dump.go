@@ -39,7 +39,6 @@ type loader struct {
 
 	objects longhornapi.Dump
 
-	// remaining is the number of bytes that may still be decoded.
 	remaining int64
 
 	// uncollected names a resource that a support bundle failed to collect.

@@ -12,7 +12,6 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// jsonReader reads one JSON document from a stream.
 type jsonReader struct {
 	stream  *stream
 	decoder kjson.Decoder
@@ -115,7 +114,6 @@ func (r *jsonReader) readItems(d *document) error {
 	return err
 }
 
-// explain adds the position and the remedy to a syntax error.
 func (r *jsonReader) explain(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the JSON is truncated; check that it is the complete output of kubectl get -o json")

@@ -29,7 +29,6 @@ var (
 	jsonStart     = regexp.MustCompile(`^\s*\{\s*"`)
 )
 
-// stream is the content of one file.
 type stream struct {
 	in *bufio.Reader
 

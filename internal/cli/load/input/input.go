@@ -94,7 +94,8 @@ func (o *Options) PrintVerbose(message string) {
 	}
 }
 
-// SelectMachines loads the input and returns the machines to render.
+// SelectMachines loads the input and returns the machines to render. Unless one machine was requested, it also reports
+// each Cluster in the files that has no machine to render, which would otherwise pass without any check.
 func (o *Options) SelectMachines(ctx context.Context) (*analysis.Findings, []*inventory.Subject, error) {
 	found, subjects, err := o.selectMachines(ctx)
 	if err == nil && o.Machine == "" {

@@ -15,7 +15,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
-// bundle holds a cluster's secrets.
 type bundle struct {
 	cluster manifest.Ref
 

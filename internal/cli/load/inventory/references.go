@@ -98,7 +98,6 @@ func (r *Renderer) resolve(observed inputs.Observed, bundle *bundle, result *Res
 	return input, refs, err
 }
 
-// content returns the data of a Secret or ConfigMap.
 func content(set *manifest.Set, namespace string, object machineconfig.ObjectKey) (machineconfig.Object, bool) {
 	switch {
 	case set == nil:

@@ -24,7 +24,6 @@ var (
 // listing holds the files to read, the skipped subdirectories, the manifests with uppercase extensions, and the rest.
 type listing struct{ files, skipped, misnamed, others []string }
 
-// expand resolves a file or directory name to a list of files.
 func (f Files) expand(name string) (listing, error) {
 	if name == Stdin {
 		return listing{files: []string{Stdin}}, nil

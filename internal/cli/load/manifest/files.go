@@ -90,7 +90,6 @@ func (f Files) Read() ([]Document, error) {
 	return documents, errors.Join(buildErr, err)
 }
 
-// file is the content of one input.
 type file struct {
 	name string
 	data []byte

@@ -245,7 +245,6 @@ func (s *Set) add(object *Object, rules *admission.Rules) error {
 	return nil
 }
 
-// kind describes how the objects of one kind are read.
 type kind struct {
 	empty  func() metav1.Object
 	decode decoder

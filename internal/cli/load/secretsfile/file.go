@@ -103,7 +103,6 @@ func (f *File) Write(namespace, cluster string, ca statekey.CA, secrets []byte) 
 	return setIgnored(f.Name, false)
 }
 
-// read returns the objects of the file, if it exists.
 func (f *File) read(namespace string) ([]*manifest.Object, error) {
 	set, err := manifest.Load(manifest.Files{Names: []string{f.Name}}, namespace, admission.Embedded())
 

@@ -108,7 +108,6 @@ func Uses(class *clusterv1.ClusterClass, kind, namespace, name string) bool {
 	})
 }
 
-// configTemplates returns a class's control-plane and bootstrap templates.
 func configTemplates(class *clusterv1.ClusterClass) []clusterv1.ClusterClassTemplateReference {
 	refs := []clusterv1.ClusterClassTemplateReference{class.Spec.ControlPlane.TemplateRef}
 

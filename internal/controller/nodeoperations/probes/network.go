@@ -211,7 +211,6 @@ func (p *Prober) routesTo(ctx context.Context, from, namespace, fields string) (
 	return routes, err
 }
 
-// respondingRoutes returns the routes on which the pod responds.
 func (p *Prober) respondingRoutes(ctx context.Context, routes []podRoute) []podRoute {
 	var requests sync.WaitGroup
 

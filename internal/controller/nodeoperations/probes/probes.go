@@ -55,7 +55,6 @@ var probeFuncs = map[string]func(*Prober, context.Context) (health.Check, error)
 type Baseline struct {
 	operation string
 
-	// ran holds the probes that could run.
 	ran map[string]bool
 
 	// passed holds the probes that passed against an outside server. It may limit its rate, so they are not repeated.

@@ -84,7 +84,6 @@ func (m *Memory) Verdict() rolloutwatch.Verdict {
 	return ptr.Deref(m.LastVerdict.Load(), rolloutwatch.Verdict{})
 }
 
-// decodedState is the state of one version of a Machine.
 type decodedState struct {
 	nodeops.State
 

@@ -92,8 +92,8 @@ func unlessIn(problems []nodeops.Blocker, warnings []string) []string {
 	})
 }
 
-// checkStops checks that the node's config and installer suit each intermediate version of its upgrade path, and
-// returns the first problem.
+// checkStops returns the first problem of the node's config or installer at a stop, which is the Talos and Kubernetes
+// versions that the node has after one hop of its upgrade path. The caller checks the last stop as the target.
 func (a *assessor) checkStops() nodeops.Blocker {
 	if a.InputErr != nil || len(a.Stops) == 0 {
 		return nodeops.Blocker{}
@@ -102,6 +102,7 @@ func (a *assessor) checkStops() nodeops.Blocker {
 	settings, _ := machineconfig.TalosFor(a.Input.ClusterConfig, a.Input.Machine.Labels) // the upgrade reports invalid settings
 
 	for _, stop := range a.Stops[:len(a.Stops)-1] {
+		// A version that the stop leaves unspecified is empty, and falls back to the Machine's or the node's version.
 		at := *a
 		at.running, _ = version.ParseTalos(a.Current.Version)
 		at.Input.Machine.KubernetesVersion = cmp.Or(stop.Kubernetes.String(), a.Input.Machine.KubernetesVersion)
@@ -115,6 +116,7 @@ func (a *assessor) checkStops() nodeops.Blocker {
 			return nodeops.Blocked(controlplanev1.ConfigInvalidReason, "the upgrade path stops before Talos %s with Kubernetes %s: %v", stop.Talos, stop.Kubernetes, err)
 		}
 
+		// Several stops can have the target's Talos version, whose defects assessor.upgrade already reports.
 		if harm := at.knownHarm(settings, stop.Talos); harm.Blocks() && stop.Talos.String() != a.Target.Version {
 			return harm
 		}

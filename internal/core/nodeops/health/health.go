@@ -75,7 +75,6 @@ type Check struct {
 // Checks is the result of all checks of a node, with causes before their symptoms.
 type Checks []Check
 
-// collect returns the results of field that are not empty.
 func (h Checks) collect(field func(Check) string) []string {
 	var values []string
 
@@ -88,7 +87,6 @@ func (h Checks) collect(field func(Check) string) []string {
 	return values
 }
 
-// problems returns the checks that do not pass.
 func (h Checks) problems() Checks {
 	return slices.DeleteFunc(slices.Clone(h), func(check Check) bool { return check.Problem == "" })
 }

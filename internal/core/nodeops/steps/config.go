@@ -16,7 +16,6 @@ import (
 // Every live change goes through Talos' try mode. The node itself then undoes a change that is not confirmed, whether
 // or not the manager runs and can reach it.
 
-// runsNewConfig reports whether the work's config is active.
 func (o *Operation) runsNewConfig() bool {
 	return o.Unreachable == "" && nodeops.Hash(o.Node.Active) == o.State.Record.Work.ConfigHash
 }

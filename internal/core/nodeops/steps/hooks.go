@@ -29,7 +29,6 @@ var (
 	}}
 )
 
-// awaitedJob returns the Job whose result the running step needs.
 func awaitedJob(o *Operation) nodeops.Job {
 	if o.State.Record.Step == nodeops.StepBeforeHook {
 		return o.Jobs[nodeops.HookBeforeDrain]

@@ -29,7 +29,6 @@ func (o *Operation) VerifiesEtcdUpgrade() bool {
 	return o.Disruption.ControlPlane && record.Work.Kind == nodeops.KindUpgrade && record.Step == nodeops.StepVerify
 }
 
-// rollbackStep waits until the node has rebooted after the Rollback call.
 func rollbackStep(o *Operation) Decision {
 	if o.rebooted() {
 		// The reboot shows that the call has switched the default entry, unless the user may have rebooted a stuck node.
@@ -199,7 +198,6 @@ func adviceIfDefaultUnknown(o *Operation) string {
 		prose.Talosctl(o.Node.Address, "rollback") + ". In any other case, that command switches to Talos " + o.State.Record.Work.Target.String() + " again"
 }
 
-// consoleHint tells the user how to start a node that does not respond.
 func consoleHint(o *Operation) string {
 	const powerCycle = "Check its console, and power-cycle it"
 

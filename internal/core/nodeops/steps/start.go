@@ -47,7 +47,6 @@ func rolledBackLater(o *Operation) bool {
 	return goal != "" && goal == o.Assessment.Goals[nodeops.KindUpgrade] && o.Assessment.Outdated()
 }
 
-// decideWhileIdle decides for a Machine on which no operation runs.
 func decideWhileIdle(o *Operation) Decision {
 	// If an earlier change of the node is to be taken back, its trial replaces the current one. The assessment was made
 	// for the replaced trial, so nothing else is decided until the next poll.
@@ -103,7 +102,6 @@ func takeGrant(o *Operation, s nodeops.State) Decision {
 	return store(o.State)
 }
 
-// startOperation returns the state at the first step of some work.
 func startOperation(o *Operation, s nodeops.State, work nodeops.Work) nodeops.State {
 	provenHarmless := work.Light() && o.Proven
 	if work.Urgent() || provenHarmless || o.Verdict.Insisted {

@@ -35,7 +35,6 @@ func unknown(format string, arguments ...any) *obstacle {
 	return blocked(storage.ReasonCephUnknown, format, arguments...)
 }
 
-// query evaluates one request against one cluster.
 type query struct {
 	*cluster
 

@@ -32,7 +32,6 @@ func (d *disk) verified() bool { return d.ready() && d.host.checkDisks().Result 
 
 func (d *disk) evicting() bool { return d.EvictionRequested || d.host.longhorn.Spec.EvictionRequested }
 
-// enabled reports whether the user allows new replicas on the disk.
 func (d *disk) enabled() bool {
 	return d.AllowScheduling && d.host.longhorn.Spec.AllowScheduling && !d.evicting()
 }

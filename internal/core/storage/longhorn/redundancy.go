@@ -125,7 +125,6 @@ func (n redundancy) usable(v *volumeState, r *Replica) storage.VolumeVerdict {
 	return pass()
 }
 
-// required returns how many other nodes must have a healthy replica.
 func (n redundancy) required(v *volumeState) int {
 	if minimum := n.request.Policy.Reboot.MinHealthyElsewhere; minimum != nil && minimum.Type == intstr.Int {
 		return int(minimum.IntVal)

@@ -77,7 +77,6 @@ func (s *scheduler) hasSpace(size int64) bool {
 	return slices.ContainsFunc(s.targets, func(d disk) bool { return d.Conditions.schedulable() && d.StorageAvailable > size })
 }
 
-// placement holds the scheduling constraints of one volume.
 type placement struct {
 	volume *volumeState
 

@@ -85,7 +85,6 @@ func find(binaries, platforms, binary string) ([]string, error) {
 	return found, err
 }
 
-// entry is a file in an archive.
 type entry struct {
 	name, source string
 	mode         int64

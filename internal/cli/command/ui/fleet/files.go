@@ -18,7 +18,6 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// filesInterval is how often the files are checked for changes.
 const filesInterval = time.Second
 
 // FilesOptions are the inputs of Files.
