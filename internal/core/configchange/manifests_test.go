@@ -75,6 +75,8 @@ func TestManifestIsAppliedAndNotedOnlyIfItsObjectsOrItsURLChange(t *testing.T) {
 	}
 }
 
+// The 16 MiB limit on expanded YAML aliases applies to all manifests together. Each of the two manifests expands to
+// about 10 MB, so the first is read and the second is rejected.
 func TestManifestsShareTheLimitOfAliases(t *testing.T) {
 	content := "{apiVersion: v1, kind: ConfigMap, a: [&a " + strings.Repeat("x", 100_000) + strings.Repeat(", *a", 100) + "]}"
 	config := must(configchange.Parse(fmt.Appendf(nil, "cluster: {inlineManifests: [{name: a, contents: %q}, {name: b, contents: %[1]q}]}", content)))

@@ -7,6 +7,8 @@ import (
 	"testing"
 )
 
+// A storage change gets a note for the user if its effect is surprising, such as an annotation that Longhorn does not
+// read again. want is part of the note, or empty if the change must have none.
 func TestStorageChangeThatDoesLessOrMoreThanItSeemsGetsANote(t *testing.T) {
 	const volume = "---{kind: UserVolumeConfig, name: v, provisioning: {%s}}"
 

@@ -43,6 +43,8 @@ func TestRevertedConfigKeepsIrreversibleChanges(t *testing.T) {
 	}
 }
 
+// An edit counts as a restore only if each of its changes returns a setting to what the previous config had. Each case
+// has three configs in time order: previous, edit.from (running) and edit.to (desired).
 func TestChangesThatOnlyRestoreThePreviousConfigAreRecognized(t *testing.T) {
 	const (
 		rule   = "---{kind: NetworkRuleConfig, name: x}"

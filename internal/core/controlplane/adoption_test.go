@@ -15,6 +15,8 @@ func originAdopted(s *controlplane.Snapshot) {
 	s.ControlPlane.Spec.Origin = controlplanev1.OriginAdopted
 }
 
+// While the adoption of an existing cluster is incomplete, the plan only waits and reports why. Each case breaks one
+// requirement of a healthy adopted control plane, and its key is part of the expected message.
 func TestAdoptionWaitsUntilEveryEtcdMemberHasAMachine(t *testing.T) {
 	t.Parallel()
 

@@ -170,6 +170,9 @@ func TestNothingIsDoneWhileUpToDatePausedOrWithoutACluster(t *testing.T) {
 	})
 }
 
+// If a Machine lacks its owner, its etcd hook, or the record of its etcd member or address, the plan restores it. Each
+// case has a starting snapshot, an edit of it, and the expected decision.
+//
 // contract: orphans are adopted, and the hook is restored.
 func TestMachineRegainsAMissingOwnerHookOrRecord(t *testing.T) {
 	checkDecisions(t, map[string]planCase{
@@ -228,6 +231,9 @@ func TestDeletedControlPlaneReleasesMachinesThatItNoLongerOwns(t *testing.T) {
 	})
 }
 
+// The etcd bootstrap is recorded twice: on the control plane and on the Secret of the secrets bundle. A missing record
+// is copied from the other. Unreadable or conflicting records are reported, but do not stop an initialized cluster from
+// scaling.
 func TestMissingBootstrapRecordIsCopiedAndAnInvalidOneIsReported(t *testing.T) {
 	records := func(onControlPlane, onSecret controlplane.BootstrapMark) edit {
 		return func(s *controlplane.Snapshot) {
@@ -260,6 +266,8 @@ func TestMissingBootstrapRecordIsCopiedAndAnInvalidOneIsReported(t *testing.T) {
 	})
 }
 
+// Bootstrapping etcd while a node has etcd data would create a second cluster. The plan therefore waits for each
+// Machine that ever had an address to report that it has no data. It also waits for the secrets bundle.
 func TestEtcdBootstrapWaitsForSecretsAndForEveryMachineThatMayHaveData(t *testing.T) {
 	checkDecisions(t, map[string]planCase{
 		"cp01 had an address before a move, so it may have data": {

@@ -248,6 +248,8 @@ func annotatedMachine(key, value string) *clusterv1.Machine {
 	return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{key: value}}}
 }
 
+// A Machine that once had an address may have etcd data, even if its status is lost. Any field that only a provisioned
+// Machine has must therefore set HadAddress. Rendered bootstrap data is not such a field.
 func TestAnyTraceOfProvisioningShowsThatAMachineHadAnAddress(t *testing.T) {
 	for name, tc := range map[string]struct {
 		machine    *clusterv1.Machine

@@ -99,6 +99,8 @@ func TestPlanSuggestsRecreatingAMissingClusterToFinishMachineDeletion(t *testing
 	plansAction(t, edited(s, noMachines), controlplane.ReleaseControlPlane{})
 }
 
+// The plan reports a lost etcd quorum, and advises a snapshot, only if most members are unreachable and a reachable one
+// has no leader. Unreachable nodes are not enough, because the manager's own network may be the cause.
 func TestPlanSaysThatQuorumIsLostOnlyIfASurvivorShowsIt(t *testing.T) {
 	t.Parallel()
 

@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
+// An upgrade from Kubernetes 1.31 to 1.33 must be checked for the APIs that 1.32 and 1.33 remove, except up to the
+// minor version in acceptRemovedAPIsOf. Each case maps that field to the minor versions that remain to be checked.
 func TestAcceptedMinorCoversTheRemovalsUpToIt(t *testing.T) {
 	for accepted, want := range map[string][]uint64{"": {32, 33}, "v1.30": {32, 33}, "v1.32": {33}, "v1.33": nil, "v1.34": nil} {
 		t.Run(accepted, func(t *testing.T) {

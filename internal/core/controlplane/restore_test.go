@@ -10,6 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
+// During an etcd restore, the plan waits instead of creating, protecting or removing Machines. Only a pause, a deletion
+// of the control plane, or a missing input of the restore gives another decision.
 func TestEtcdRestoreSuspendsTheRollout(t *testing.T) {
 	t.Parallel()
 

@@ -13,6 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
+// Switching to an infrastructure template with another name but equal content must not replace a Machine. record is the
+// Machine's annotation, as template name/digest. kind, template and digest describe the template that the spec names
+// now, and recorded is the record that MatchedTemplate returns, if any.
 func TestInfrastructureTemplatesAreComparedByContent(t *testing.T) {
 	t.Parallel()
 

@@ -9,6 +9,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
+// A closed maintenance window delays the start of a replacement, but not scaling or remediation. Those must not start
+// the Kubernetes upgrade either: scalesUp(old) expects a new Machine at the running version, and scalesUp("") one at
+// the spec's version.
 func TestClosedWindowHoldsOnlyTheReplacementOfOutdatedMachines(t *testing.T) {
 	t.Parallel()
 

@@ -280,6 +280,8 @@ func faultsOf(t *testing.T, err error) []string {
 	return lines
 }
 
+// Each input in the faulty table must fail to convert, with the errors in testdata/faults.txt. No error may quote a
+// secret, which in these inputs starts with "hunter".
 func TestUnconvertibleDocumentsAreExplained(t *testing.T) {
 	t.Parallel()
 

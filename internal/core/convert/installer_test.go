@@ -47,6 +47,8 @@ func imageOf(g Gomega, settings string) string {
 	return image
 }
 
+// A known installer image is removed from the patch and becomes Talos settings, which want gives as JSON. If want is
+// empty, settings cannot express the image, so it stays in the patch with a note.
 func TestKnownInstallerImagesConvertToVersionSchematicAndPlatform(t *testing.T) {
 	t.Parallel()
 

@@ -111,6 +111,8 @@ func TestDumpYieldsTheActiveConfigOfTheSelectedNode(t *testing.T) {
 	}
 }
 
+// A dump from `talosctl get machineconfig` converts to the same patch as the plain config inside it, in each form that
+// a dump can have. note is a pattern for a note that the user must get about that form.
 func TestMachineConfigResourceDumpsInEveryFormatYieldTheSamePatch(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

@@ -69,6 +69,8 @@ func TestDefectIsReportedOnlyToTheMachinesThatItAffects(t *testing.T) {
 	}
 }
 
+// Each defect ID that a Talos release lists needs an entry in catalog.go and a row in docs/talos-releases.md. The test
+// tries patch releases 0 to 49 of each minor version.
 func TestEveryDefectOfAReleaseIsDescribedAndDocumented(t *testing.T) {
 	g := NewWithT(t)
 	page := string(nodeopstest.Must(os.ReadFile("../../../docs/talos-releases.md")))

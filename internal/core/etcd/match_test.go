@@ -109,6 +109,9 @@ func TestMemberIsMatchedToAMachineByTheStrongestEvidence(t *testing.T) {
 	}
 }
 
+// An etcd member is an orphan only if no Machine can be running it: none matches it, or the matching node has lost its
+// etcd data. A member that was just added has no data yet, and is pending instead. Each case examines the member of
+// cp3.
 func TestEtcdMemberThatMayBelongToAMachineIsNotAnOrphan(t *testing.T) {
 	t.Parallel()
 
@@ -139,6 +142,9 @@ func TestEtcdMemberThatMatchesTwoMachinesHasBothAsCandidates(t *testing.T) {
 	check.Equal(t, []string{"cp3", "twin"}, m.Candidates)
 }
 
+// Accounted reports whether it is certain which etcd member a machine has, if any. That needs a matching member, a
+// recorded member ID, or a response that the node has no data. An unmatched member with the machine's name makes it
+// uncertain again.
 func TestEtcdMembershipIsKnownOnlyFromAMatchARecordOrAbsentData(t *testing.T) {
 	t.Parallel()
 

@@ -266,6 +266,8 @@ func TestLeaderCandidatesAreHealthyVotersByPreferenceThenAppliedIndex(t *testing
 	}
 }
 
+// cp1 may reboot only if all other etcd members are healthy and form a quorum. One unreachable member of five therefore
+// blocks the reboot. Each case's key is the expected reason.
 func TestRebootNeedsAQuorumOfOtherMembersThatAreAllHealthy(t *testing.T) {
 	for want, hosts := range map[etcd.Reason][]etcd.Host{
 		etcd.OK:             healthyNodes(3),

@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/expiry"
 )
 
+// A decision may be acted on for 20 seconds after its inputs were read. It counts as expired if the time of that read
+// is missing.
 func TestVerdictHoldsUpToTheLimitAndNotWithoutATime(t *testing.T) {
 	g := NewWithT(t)
 	read := time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)

@@ -16,6 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/former"
 )
 
+// A former member is an etcd member that no longer belongs to the cluster, but whose node may return with its old data.
+// Each case is one observation of that node. Ichor stops the node if it is certainly that member, forgets the record if
+// it is obsolete, and otherwise keeps watching.
 func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 	member := former.Member{Machine: "old", Host: "h", NodeName: "node", IDs: []string{"a"}, Restore: true}
 	running := etcd.View{Answered: true, Self: 0xa, Data: etcd.DataPresent}
@@ -53,6 +56,8 @@ func TestOnlyANodeThatIsCertainToBeTheFormerMemberIsStopped(t *testing.T) {
 	NewWithT(t).Expect(member.Next(former.Sighting{Etcd: booting, Machines: unplaced})).To(Equal(former.Watch), "it may be the new Machine's node")
 }
 
+// The user permits erasing a former member by naming its Machine in an annotation. Storing the list of former members
+// drops each name that is not in the list, so that an old permission cannot apply to a later member.
 func TestConsentEndsWithItsMember(t *testing.T) {
 	g := NewWithT(t)
 	first := former.Member{Machine: "a", Host: "h"}
@@ -68,6 +73,8 @@ func TestConsentEndsWithItsMember(t *testing.T) {
 	g.Expect(object.Annotations).To(BeEmpty())
 }
 
+// The advice for a former etcd member is to erase its host. If the host is a container, the advice is to delete the
+// container instead.
 func TestAContainerIsCreatedAgainInsteadOfErased(t *testing.T) {
 	g := NewWithT(t)
 

@@ -29,6 +29,9 @@ func paused(r Record) Record {
 	return r
 }
 
+// Only one manager, the holder, may change a cluster. Another may replace it after a move or restore from a paused
+// holder, after a release, or if the user names the current term to take over. heldInTurn lists the holders from oldest
+// to current, and want is whether the manager may become or stay the holder.
 func TestAdmits(t *testing.T) {
 	for name, test := range map[string]struct {
 		record   Record
@@ -59,6 +62,8 @@ func TestAdmits(t *testing.T) {
 	}
 }
 
+// A manager that was rejected once must not become the holder again by itself, even if the record is empty or released.
+// The user must request a take-over that names the record's current term.
 func TestRefusedManagerReturnsOnlyByATakeOver(t *testing.T) {
 	released := heldInTurn(first, adopter)
 	released.Released = true
@@ -70,6 +75,8 @@ func TestRefusedManagerReturnsOnlyByATakeOver(t *testing.T) {
 	}
 }
 
+// The holder record also describes a run of the up command. HeldBy keeps that for the same holder. For a new holder it
+// drops the run, and lists the previous holder in Earlier.
 func TestOnlyANewHolderDropsTheRunOfUp(t *testing.T) {
 	record := Record{Manager: first, Run: Run{Version: Version{Number: 7}}}
 

@@ -9,6 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
+// An adopted host already runs a node, so Ichor sends it no config, and resets it only if the release policy explicitly
+// says Reset. Each case edits a host in the given phase. A step without a call expects no Talos call.
 func TestAdoptedHostIsNotModifiedUnlessReleasedWithTheResetPolicy(t *testing.T) {
 	nodeOfThisCluster := func(s *hosts.Snapshot) { s.Node.Mode = hosts.Member }
 	adopted := func(s *hosts.Snapshot) { s.Record.Adopted = true }

@@ -116,7 +116,9 @@ func TestResetEndsOnlyWhenItsDisksAreBlank(t *testing.T) {
 	}
 }
 
-// Wipes fail at random, and each reboot shuffles the device paths.
+// A host must not become available while EPHEMERAL (sda4) or the drive "listed" has data, and the drive "kept" must
+// never be wiped. Three of four wipes fail, and the device paths are shuffled before each reconcile, as a reboot may
+// do.
 func TestFailedResetNeverFreesAHostWithDataOrErasesAnotherDisk(t *testing.T) {
 	ends := map[infrastructurev1.HostPhase]int{}
 

@@ -9,6 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/hosts"
 )
 
+// A host in maintenance mode gets a config only from current bootstrap data. Old data is discarded and missing data is
+// awaited, and neither changes the host's record.
 func TestBootstrapDataThatMayPredateAnEditIsNeverSent(t *testing.T) {
 	for _, phase := range []infrastructurev1.HostPhase{infrastructurev1.HostClaimed, infrastructurev1.HostProvisioning} {
 		for data, want := range map[hosts.Data]hosts.Call{hosts.DataOld: hosts.DiscardData, hosts.DataMissing: "", hosts.DataCurrent: hosts.ApplyConfig} {

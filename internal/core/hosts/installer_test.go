@@ -88,7 +88,8 @@ func TestHostIsNotErasedForAnInstallerThatDiffersFromWhatItBooted(t *testing.T) 
 	}
 }
 
-// up adds the command that replaces the Machine to every reason that advises a deletion.
+// A host that boots a Talos too new for Ichor gets no config, and the user is told to boot an older Talos or upgrade
+// Ichor. The reason must not advise deleting the Machine, or up would print a command that replaces it.
 func TestHostWithANewerTalosKeepsItsMachine(t *testing.T) {
 	for talos, disks := range map[string][]infrastructurev1.HostDisk{"v1.99.0": nil, "v2.0.0-alpha.1": {{Use: infrastructurev1.DiskSystem}}} {
 		boots := func(s *hosts.Snapshot) {
@@ -105,7 +106,9 @@ func TestHostWithANewerTalosKeepsItsMachine(t *testing.T) {
 	check.Equal(t, false, reasons.Of(infrastructurev1.TalosTooNewReason).AdvisesDeletion)
 }
 
-// The host returns to maintenance mode in a new boot ten seconds after each config.
+// After each failed install, the delay before the next config doubles, from 1 minute up to 32. A successful install
+// clears the count. To simulate a failure, the host is back in maintenance mode with a new boot ID ten seconds after
+// each config.
 func TestFailingInstallIsReportedAndRetriedWithAGrowingDelay(t *testing.T) {
 	s := hostIn(infrastructurev1.HostClaimed)
 

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/volumes"
 )
 
+// A retained host that the user resets by hand becomes available only once its ETCD partition and all disks in
+// wipeDisks are blank too. Until then, Ichor wipes nothing itself, and its message names what remains.
 func TestRetainedHostIsAvailableOnlyOnceAllThatAResetErasesIsBlank(t *testing.T) {
 	g := NewWithT(t)
 	s := hostIn(infrastructurev1.HostReleasing)

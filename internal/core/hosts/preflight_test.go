@@ -38,6 +38,8 @@ func TestDefaultServiceSubnetIsIPv4Only(t *testing.T) {
 	g.Expect(hosts.HasServiceFamily(cluster, "2001:db8::1")).To(BeFalse())
 }
 
+// Some firmware reports the same placeholder UUID on every machine, so such a UUID cannot identify a host. true marks a
+// placeholder. The last two cases lie on either side of the threshold.
 func TestEmptyOrLowEntropyUUIDsAreDetectedAsPlaceholders(t *testing.T) {
 	t.Parallel()
 
@@ -54,6 +56,8 @@ func TestEmptyOrLowEntropyUUIDsAreDetectedAsPlaceholders(t *testing.T) {
 	}
 }
 
+// Host b duplicates a's address as its maintenance address, and a's UUID in uppercase: both are reported. Hosts c and d
+// share only a firmware placeholder UUID, which is no duplicate.
 func TestDuplicateHostAddressesAndUUIDsAreFound(t *testing.T) {
 	t.Parallel()
 

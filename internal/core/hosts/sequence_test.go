@@ -168,6 +168,8 @@ func (m *model) deleteMachine(teardown bool) {
 	}
 }
 
+// A model of one host goes through random events and failed calls. Each decision must respect the invariants in verify,
+// whose map values are true if the invariant is broken. Afterward, deleting the Machine must complete.
 func TestRandomHostEventsNeverCauseAnUnsafeInstallOrResetOrBlockDeletion(t *testing.T) {
 	var configs, resets int
 

@@ -25,6 +25,8 @@ func legacySpec(content string) string {
 	return "documents: [{kind: Config, config: {" + content + "}}]"
 }
 
+// The allow annotation turns the errors of the listed rules into warnings, but only for the patch that has it. Patch a
+// allows two rules and an unknown one. Patch b allows none, so it fails on a rule that a allows.
 func TestAllowAnnotationCoversOnlyItsOwnPatch(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -75,6 +77,8 @@ func TestDangerousEtcdFlagsAreRejectedEvenIfComponentFlagsAreAllowed(t *testing.
 	}
 }
 
+// A rule that was added later must not break a stored patch, so worker-taint only warns unless the render is strict.
+// The rule does not apply on the newest Talos.
 func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -94,6 +98,8 @@ func TestNewValidationRuleOnlyWarnsOnStoredObjects(t *testing.T) {
 	g.Expect(machineconfig.Render(in)).Error().NotTo(HaveOccurred())
 }
 
+// Deleting a required document is rejected unless the same patch configures the component in the legacy Config
+// document. want is a generated value, such as the image, that the config must then still contain.
 func TestRequiredDocumentMayBeDeletedIfThePatchSetsItsLegacyEquivalent(t *testing.T) {
 	t.Parallel()
 

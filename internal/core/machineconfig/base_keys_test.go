@@ -27,6 +27,9 @@ func withKeyDocuments(t *testing.T, contract string, controlPlane bool, document
 	return in
 }
 
+// The documents from spec.keyDocumentsSecretRef replace the generated etcd encryption settings, here adding key3. They
+// are masked, count toward the fingerprint, and never reach a worker. The boolean argument selects a control-plane
+// machine.
 func TestKeyDocumentsReplaceTheGeneratedOnesOnTheControlPlane(t *testing.T) {
 	g := NewWithT(t)
 	documents := fmt.Sprintf(twoKeys, testBundle(t).Secrets.SecretboxEncryptionSecret)

@@ -10,6 +10,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// BootNeeds lists the images and the time server without which a node cannot finish booting. Images that the config
+// does not name, such as etcd and pause, are those of the Talos version. Each case's key is added to the config's
+// machine section.
 func TestBootNeedsFollowTheTalosVersionAndTheConfig(t *testing.T) {
 	const (
 		cluster = "cluster: {etcd: {}, apiServer: {image: api}, controllerManager: {image: controllers}, scheduler: {image: scheduler}}"

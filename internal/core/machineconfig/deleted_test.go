@@ -10,6 +10,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
+// The user is warned if a later patch deletes what an earlier patch sets, because the setting then has no effect. Patch
+// first is applied before patch second. field is the setting that the warning names, or empty if there must be no
+// warning.
 func TestSettingThatAnotherPatchDeletesIsReported(t *testing.T) {
 	t.Parallel()
 

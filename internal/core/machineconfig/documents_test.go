@@ -32,7 +32,9 @@ func parsedConfig(t *testing.T, in machineconfig.Input) configchange.Config {
 	return parsed
 }
 
-// configchange compares what Talos' own accessors read from the two forms.
+// Moving a node on Talos 1.14 from the legacy settings of any contract to the v1.14 documents must need no reboot, and
+// may restart only the components in restarted. onTalos114's second argument selects the documents. The diff compares
+// what Talos' own accessors read from the two forms.
 func TestConfigDocumentsRestartOnlyWhatTalosRunsDifferently(t *testing.T) {
 	t.Parallel()
 
@@ -60,6 +62,8 @@ func TestConfigDocumentsRestartOnlyWhatTalosRunsDifferently(t *testing.T) {
 	}
 }
 
+// When a config moves to the v1.14 documents, a legacy section that a patch sets or deletes from stays in the legacy
+// form, so that the patch keeps working. Here the kubelet stays, while the API server moves to its document.
 func TestConfigDocumentsLeaveASectionThatAPatchUses(t *testing.T) {
 	t.Parallel()
 
@@ -74,6 +78,8 @@ func TestConfigDocumentsLeaveASectionThatAPatchUses(t *testing.T) {
 	}
 }
 
+// A running node cannot move to the v1.14 documents and upgrade Kubernetes in one change, but it can do one after the
+// other. onNode(t, desired, running) renders desired for a node that has running's config.
 func TestConfigDocumentsAndAKubernetesUpgradeGoOneAfterTheOther(t *testing.T) {
 	t.Parallel()
 

@@ -48,6 +48,8 @@ func TestAFeatureGateIsRejectedFromTheVersionThatRemovesOrLocksIt(t *testing.T) 
 	}
 }
 
+// Each case sets a feature gate that is locked or removed in some Kubernetes version, in a way that need not stop the
+// component. The render must succeed. It warns only if the component's version is unknown, which the last field marks.
 func TestAFeatureGateIsAcceptedUnlessItIsCertainToStopItsComponent(t *testing.T) {
 	t.Parallel()
 

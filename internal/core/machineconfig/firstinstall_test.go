@@ -77,6 +77,9 @@ func TestInstallChecksBlockOnlyAMachinesFirstInstall(t *testing.T) {
 	}
 }
 
+// A patch that leaves a new host without an IP address only causes a warning if a running node works with the same
+// patch. Once that node gets an address from a patch of its own, it no longer shows that the config works, and the
+// render fails.
 func TestConfigWithoutAnIPAddressOnlyWarnsIfARunningNodesConfigHasNone(t *testing.T) {
 	t.Parallel()
 
@@ -143,6 +146,9 @@ func TestSmallPodSubnetWorksWithASmallerNodeMask(t *testing.T) {
 	NewWithT(t).Expect(renderWarnings(t, in)).NotTo(ContainSubstring("cluster-subnets"))
 }
 
+// A rule added by an Ichor upgrade must not block a new worker whose patch may predate the rule. It only warns, unless
+// the patch is known to be new: the cluster already knew the rule, a comparable worker runs without the patch, or there
+// is no node yet. joined lists the nodes of the cluster.
 func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
 	t.Parallel()
 
@@ -187,6 +193,9 @@ func TestNewerRuleOnlyWarnsIfNoNodeCanShowThatASettingIsNew(t *testing.T) {
 	}
 }
 
+// A patch breaks the rule kubelet-sysctl, but its accept annotation lists that rule. A new worker may use it unless an
+// existing worker runs without this patch, or the nodes have not been read. joined lists the nodes, and inUse the
+// patches that they run (nil if unknown).
 func TestAcceptedOutageRulePassesANewMachineOnlyIfNoNodeCanShowOtherwise(t *testing.T) {
 	t.Parallel()
 

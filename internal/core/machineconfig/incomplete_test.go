@@ -26,6 +26,8 @@ func TestAPIServerDocumentNeedsItsAuthenticationAndAuthorizers(t *testing.T) {
 		"{kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {name: node, type: Node}}, {kind: KubeAuthorizerConfig, kubeAuthorizerConfig: {name: rbac, type: RBAC}}]"))
 }
 
+// A digest overrides an image's tag, so changing only the tag would install the same image again, and is rejected.
+// onNode(t, desired, running) renders desired for a node that has running's config.
 func TestNewTagNeedsANewDigest(t *testing.T) {
 	t.Parallel()
 

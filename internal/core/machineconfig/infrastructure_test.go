@@ -10,6 +10,8 @@ import (
 	bootstrapv1 "github.com/maesh-dev/ichor/api/bootstrap/v1alpha1"
 )
 
+// The render warns if the Cluster sets an API server port that is not applied, or if the config exceeds the provider's
+// user data limit. names is the number of registries that pad the config. An empty want expects no warning.
 func TestIgnoredAPIServerPortAndOversizedUserDataCauseWarnings(t *testing.T) {
 	for name, test := range map[string]struct {
 		port  int32

@@ -129,6 +129,8 @@ func TestPlaceholdersStayTextUnlessThePatchEnablesValues(t *testing.T) {
 	g.Expect(rendered.Warnings).To(ContainElement(HaveSuffix("$(host.name) stays as it is written: to replace it, set spec.values to Enabled [rule: unfilled-variable]")))
 }
 
+// A value that looks like YAML syntax or another placeholder must not change the config's structure. The render with a
+// placeholder must equal that of a patch which contains the value as a literal string.
 func TestValueStaysOneString(t *testing.T) {
 	t.Parallel()
 
@@ -218,6 +220,9 @@ func TestFingerprintCoversOnlyTheValuesInUse(t *testing.T) {
 	g.Expect(machineconfig.Fingerprint(in)).NotTo(Equal(before))
 }
 
+// A Machine has no host and no allocated address yet. WithoutAwaited sets aside the documents that need those values,
+// because they will arrive. A value from an address claim that is not declared never will, so it still fails the
+// render.
 func TestOnlyValuesThatAreYetToComeAreAwaited(t *testing.T) {
 	t.Parallel()
 
@@ -237,6 +242,8 @@ func TestOnlyValuesThatAreYetToComeAreAwaited(t *testing.T) {
 	g.Expect(machineconfig.Errors(err)).To(HaveExactElements(MatchError(ContainSubstring("ipam.typo.address is missing"))))
 }
 
+// A new machine is rejected if its hostname placeholder resolves to the same name as for another machine, w2. It
+// renders once w2 has a different value.
 func TestHostnameFromAValueMustNotBeShared(t *testing.T) {
 	t.Parallel()
 

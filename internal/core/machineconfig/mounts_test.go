@@ -37,6 +37,8 @@ func withMounts(t *testing.T, talos, mounts string) machineconfig.Input {
 	return in
 }
 
+// An extra kubelet mount causes a warning if mounts accumulate, the kubelet cannot start, or a volume is hidden from
+// it. mounts is a space-separated list of source:destination[:options]. An empty want expects no warning.
 func TestKubeletMountWarnsOnlyIfItIsHarmful(t *testing.T) {
 	t.Parallel()
 
@@ -73,6 +75,9 @@ func TestKubeletMountWarnsOnlyIfItIsHarmful(t *testing.T) {
 	}
 }
 
+// Kubelet mounts that hide a volume for the whole node are an error for a first install, and for a running node that
+// does not have them yet (changed). They only cause a warning if the node already runs them, or if the config is only
+// proposed (files).
 func TestKubeletMountThatHidesAVolumeOnTheHostIsAnErrorUnlessTheNodeRunsIt(t *testing.T) {
 	t.Parallel()
 

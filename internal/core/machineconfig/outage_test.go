@@ -172,6 +172,8 @@ func TestChangesThatCauseNoOutageAreAccepted(t *testing.T) {
 	}
 }
 
+// The first issuer in the list signs new tokens. Issuer a may be removed from a node where it is second, but not from
+// one where it is first. onNode takes the desired config, then the running one.
 func TestOldServiceAccountIssuerCanBeRemovedOnceItNoLongerSigns(t *testing.T) {
 	t.Parallel()
 
@@ -184,6 +186,8 @@ func TestOldServiceAccountIssuerCanBeRemovedOnceItNoLongerSigns(t *testing.T) {
 	g.Expect(machineconfig.Render(onNode(t, issuers("'https://b'"), issuers("'https://a', 'https://b'")))).Error().To(MatchError(ofRule("token-issuer")))
 }
 
+// The patch with the endpoint's virtual IP is narrowed to the machines in rack b. That is rejected while no
+// control-plane machine is in that rack, and accepted once cp2 is.
 func TestAtLeastOneControlPlaneMachineMustKeepTheEndpointVIP(t *testing.T) {
 	t.Parallel()
 
@@ -221,6 +225,8 @@ func TestChangingTheAPIServerPortBehindAnExternalEndpointOnlyWarns(t *testing.T)
 	g.Expect(renderWarnings(t, onNode(t, after, before))).To(ofRule("endpoint-port"))
 }
 
+// Only the control plane's config shows that Cilium replaces Flannel and kube-proxy. A worker is still checked for what
+// Cilium needs: its firewall must open UDP port 8472, and it should keep KubePrism.
 func TestWorkerValidationUsesTheControlPlanesCNI(t *testing.T) {
 	t.Parallel()
 
@@ -256,6 +262,8 @@ func TestContractThatPredatesKubePrismGetsNoKubePrismWarning(t *testing.T) {
 	NewWithT(t).Expect(renderWarnings(t, in)).NotTo(ContainSubstring("KubePrism"))
 }
 
+// In a cluster of one node, a firewall that opens only the Kubernetes and Talos APIs causes just a warning. With a
+// worker it is an error, because the worker needs trustd. The etcd ports are still not needed by any other node.
 func TestFirewallMayClosePortsThatOnlyTheNodeItselfUses(t *testing.T) {
 	t.Parallel()
 

@@ -12,7 +12,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig"
 )
 
-// No case has an install disk, and spec.talos has the installer for metal by default.
+// Before contract v1.14, Talos rejects a config without an install disk on the metal platform. Ichor must reject it too
+// for a new machine whose provider implies that platform. No case has an install disk, and the installer is for metal
+// by default. provider and machine are the kinds of the infrastructure objects.
 func TestConfigForAMetalDiskImageIsValidatedAsTalosDoes(t *testing.T) {
 	t.Parallel()
 

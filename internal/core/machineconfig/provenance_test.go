@@ -57,6 +57,9 @@ func layered(t *testing.T, in *machineconfig.Input) {
 	in.Provenance = true
 }
 
+// Provenance names the source that set each value (SetBy), the sources that it overrode, latest first (Covered), and
+// the patch entries that changed nothing (Ineffective). layered adds patches in several layers that set the same
+// fields.
 func TestProvenanceNamesTheSourceOfEachValue(t *testing.T) {
 	t.Parallel()
 

@@ -34,6 +34,8 @@ func objectOf(kind, name, key, value string) map[machineconfig.ObjectKey]machine
 	return map[machineconfig.ObjectKey]machineconfig.Object{{Kind: kind, Name: name}: secretWith(map[string][]byte{key: []byte(value)})}
 }
 
+// The patch tunnel refers to a WireGuard key in Secret wg. Only that Secret is requested, not the one of another
+// cluster's patch. Once it is supplied, the key is in the config, but in no masked or printed form.
 func TestReferencesAreResolvedIntoTheConfig(t *testing.T) {
 	t.Parallel()
 
@@ -135,6 +137,8 @@ func TestErrorsHideReferencedValues(t *testing.T) {
 	}
 }
 
+// Without drops only the documents that refer to the given Secret, and returns their paths. Here the WireGuard document
+// is dropped, and the sysctl of the same patch is still rendered.
 func TestOnlyUnavailableReferencesAreOmittedFromAPatch(t *testing.T) {
 	t.Parallel()
 

@@ -194,6 +194,8 @@ func TestRegistryTLSIsReportedForTheReleasesThatCannotApplyIt(t *testing.T) {
 	}
 }
 
+// A registry's authSecretRef may name an image pull Secret, of which Ichor uses only the entry for that registry's
+// host. auths is the Secret's content, and want the resulting auth string or token. No error may quote the password.
 func TestImagePullSecretSuppliesTheEntryOfItsHost(t *testing.T) {
 	t.Parallel()
 

@@ -82,6 +82,9 @@ func TestStorageErrorsNameTheObjectAndField(t *testing.T) {
 	}
 }
 
+// Talos cannot evaluate system_disk in the selector of a whole-disk volume. Such a selector is an error, except on a
+// node that already runs it, where it causes a warning until it is corrected. onNode takes the desired config, then the
+// running one.
 func TestWholeDiskSelectorWithSystemDiskIsAnErrorUnlessTheNodeRunsIt(t *testing.T) {
 	t.Parallel()
 

@@ -155,6 +155,8 @@ func zeroText(t reflect.Type) *yaml.Node {
 	}
 }
 
+// A patch that explicitly sets a field to its zero value, such as false or 0, must overwrite the base's value, for
+// every field of every kind. Only the types listed in noZero have no zero value that a patch can express.
 func TestEveryFieldCanBeSetToZero(t *testing.T) {
 	count := 0
 	without := map[string]bool{}

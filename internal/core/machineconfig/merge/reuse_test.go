@@ -17,6 +17,8 @@ const (
 	ruleWithProtocol    = "{apiVersion: v1alpha1, kind: NetworkRuleConfig, name: web, portSelector: {ports: [80], protocol: tcp}}"
 )
 
+// Reuse takes cached encoding and decoding results from an earlier config. For every pair of configs, the later one
+// must give the same bytes and decoding error with that cache as without it.
 func TestReuseNeverChangesTheResult(t *testing.T) {
 	var variants []func() *Config
 
@@ -47,6 +49,8 @@ func TestReuseNeverChangesTheResult(t *testing.T) {
 	}
 }
 
+// A document that equals the one in the earlier config inherits its cached decoding result. Deleting a required field
+// must clear that result, so that the next decode reports the error.
 func TestReusedDocumentIsDecodedAgainOnlyAfterAChange(t *testing.T) {
 	base := generated(t, machine.TypeWorker)
 	id := ID{Kind: "NetworkRuleConfig", Name: "web"}

@@ -77,6 +77,8 @@ func (n *secretNode) list(path string, out *[]string) {
 	n.any.list(path+"/*", out)
 }
 
+// Ichor detects secret fields from what Talos' Redact method changes. The result for each kind must match the redacted
+// table, so that a change in Talos machinery is noticed.
 func TestSecretFieldsMatchTalosRedaction(t *testing.T) {
 	got := map[string][]string{}
 

@@ -79,6 +79,8 @@ func expressionsIn(of reflect.Type, above []reflect.Type) []string {
 	return pointers
 }
 
+// The CEL expressions of a patch share a budget of characters. This patch has two, of 4 and 3 characters. Each case
+// maps a budget to the number of expressions that are rejected for exceeding it.
 func TestExpressionParsingPerPatchIsBounded(t *testing.T) {
 	t.Parallel()
 

@@ -11,6 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/machineconfig/rules"
 )
 
+// Credentials for a registry are not sent to its mirror. That needs no warning if pulls can fall back to the registry,
+// which uses them. The last field marks the cases in which the settings were probably meant for the mirror, so that the
+// check warns.
 func TestAMirrorNeedsNoCredentialsOfTheRegistryThatPullsFallBackTo(t *testing.T) {
 	t.Parallel()
 
