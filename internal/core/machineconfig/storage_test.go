@@ -116,6 +116,8 @@ func TestWholeDiskSelectorWithSystemDiskIsAnErrorUnlessTheNodeRunsIt(t *testing.
 	}
 }
 
+// A storage setting that Talos accepts but that probably will not work, such as a Longhorn disk on no volume, causes a
+// warning. Each case maps a patch to part of that warning, or to "" if there must be none.
 func TestStorageThatMayNotWorkIsAWarning(t *testing.T) {
 	t.Parallel()
 
@@ -147,6 +149,9 @@ func TestStorageThatMayNotWorkIsAWarning(t *testing.T) {
 	}
 }
 
+// Longhorn disks on the instances of a MachinePool risk data loss, whether a TalosStorage or a patch's node label adds
+// them. The render fails unless a patch allows the rule data-loss (withPatch's third argument), or the TalosStorage
+// stops selecting the pool.
 func TestLonghornDisksOnAMachinePoolAreAnError(t *testing.T) {
 	t.Parallel()
 

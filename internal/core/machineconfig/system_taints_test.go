@@ -23,6 +23,9 @@ func tainted(in machineconfig.Input, keys ...string) machineconfig.Input {
 	return in
 }
 
+// The kubelet applies registerWithTaints only when it registers a Node, so a new taint must not change a running
+// worker's config. running lists the taints in the node's config, specified those of its Machine, and want those that
+// the render keeps.
 func TestARunningWorkerRegistersOnlyThePermanentTaintsThatItHadAndStillHas(t *testing.T) {
 	t.Parallel()
 
@@ -44,6 +47,8 @@ func TestARunningWorkerRegistersOnlyThePermanentTaintsThatItHadAndStillHas(t *te
 	}
 }
 
+// The Machine has the taints gpu and ssd, and a patch already lists gpu in registerWithTaints. A new node's config must
+// list each once. A node that already runs the patch must keep its config.
 func TestPermanentTaintsJoinThoseOfAPatchWithoutRepeatingThem(t *testing.T) {
 	t.Parallel()
 

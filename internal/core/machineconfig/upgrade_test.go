@@ -70,6 +70,8 @@ func TestAnUpgradeIsRejectedIfItBreaksASettingThatNodesRun(t *testing.T) {
 	}
 }
 
+// A setting that Kubernetes has removed fails the render only if the machine runs the component that no longer accepts
+// it. found marks the cases that must be rejected on Kubernetes v1.35.
 func TestRemovedSettingsCountOnlyForTheComponentThatLostThem(t *testing.T) {
 	t.Parallel()
 

@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// If a manifest sync is still pending when the next one is due, Including merges the two, so that nothing is lost.
+// syncOf builds a sync with the given names in each of its lists.
 func TestManifestSyncIncludesWhatAnEarlierOneHasLeftPending(t *testing.T) {
 	g := NewWithT(t)
 	earlier, later := time.Unix(1, 0), time.Unix(2, 0)

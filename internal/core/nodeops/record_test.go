@@ -50,6 +50,8 @@ func TestRunningOperationSuspendsRemediationAndLeavesTheUsersAnnotationAsItWas(t
 	}
 }
 
+// Earlier releases stored the step Recover as Verify with a reverted flag. Such a record must decode to Recover, and
+// the flag must not affect other steps.
 func TestRevertedFlagOfEarlierReleasesTurnsVerifyIntoRecover(t *testing.T) {
 	for stored, want := range map[string]nodeops.Step{
 		`{"step": "Verify", "reverted": true}`:  nodeops.StepRecover,
@@ -83,6 +85,8 @@ func TestNodeIsCordonedForARebootThatIsNotUrgentOrIfItInheritsACordon(t *testing
 	}
 }
 
+// One fault often fails several probes in turn. The first failed probe therefore stays the recorded cause when a
+// different probe fails later, unless that one is more severe. This does not apply to service checks.
 func TestFailedProbeExplainsLaterProbesThatAreNoWorse(t *testing.T) {
 	resolver := health.Check{Name: health.ProbeResolver, Probe: true}
 	pull := health.Check{Name: health.ProbeImagePull, Probe: true}

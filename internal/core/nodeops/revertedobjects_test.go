@@ -10,6 +10,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// A take-back removes some objects of a manifest, and leaves others in the cluster (Left). When the results of two
+// nodes are merged, each object is named once: as removed, or in a kubectl command that deletes it.
 func TestRevertedObjectsAreNamedOnceWithACommandForThoseLeft(t *testing.T) {
 	agent := nodeops.ObjectRef{APIVersion: "apps/v1", Kind: "DaemonSet", Namespace: "shop", Name: "agent"}
 	database := nodeops.ObjectRef{APIVersion: "apps/v1", Kind: "StatefulSet", Namespace: "shop", Name: "db"}

@@ -111,6 +111,8 @@ func TestPoolOverridesClusterSettings(t *testing.T) {
 	}
 }
 
+// held is whether the Machine's operations are blocked now, and applies whether Ichor is to apply config changes to it
+// at all. Nothing is applied before the annotation that enables node operations is set.
 func TestLockOnlyDelaysConfigChangesWhilePlanOnlyAndReportNeverApplyThem(t *testing.T) {
 	for name, test := range map[string]struct {
 		spec          controlplanev1.NodeOperationsSpec

@@ -28,7 +28,9 @@ func TestChangeThatCannotHarmWorkloadsIsWatchedOnlyIfTheUserSetsThePeriod(t *tes
 	check.Equal(t, time.Minute, timing.WatchPeriod(contained))
 }
 
-// An investigation tests whether a change has caused a symptom. It undoes the change, and then applies it again (phase Repeated).
+// An investigation tests whether a change has caused a symptom. It undoes the change, and then applies it again (phase
+// Repeated). For each phase, raised is the expected result of Started, untested that of AwaitsComparison, and repeats
+// that of Repeats. An investigation without a key concerns the node, and never repeats work.
 func TestInvestigationAwaitsItsComparisonUntilTheChangeIsUndoneAndThenRepeatsOnlyItsOwnWork(t *testing.T) {
 	for phase, want := range map[nodeops.InvestigationPhase]struct{ raised, untested, repeats bool }{
 		"":                              {},
@@ -110,6 +112,8 @@ func TestFirstStalledOutageIsTheWorst(t *testing.T) {
 	}
 }
 
+// Busy is true at the steps in which an operation checks the node's health itself, such as Try and Recover. It is false
+// at the later steps, and for a stuck or idle Machine.
 func TestMachineIsBusyWhileItsOperationEvaluatesItsHealth(t *testing.T) {
 	for step, want := range map[nodeops.Step]bool{
 		nodeops.StepTry: true, nodeops.StepRecover: true, nodeops.StepSync: false, nodeops.StepRestore: false, nodeops.StepAfterHook: false,

@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops"
 )
 
+// Earlier releases stored the impact and purpose of work as boolean JSON fields, and that format must not change. Every
+// combination must encode to those flags, and decode back to the same work.
 func TestWorkIsStoredWithTheFlagsOfEarlierReleases(t *testing.T) {
 	impacts := map[nodeops.Impact]string{
 		nodeops.ImpactRestart:       "",

@@ -70,6 +70,9 @@ func outcome(options scaffold.Options, found ...scaffold.Host) string {
 
 func choice(value string) map[string]string { return map[string]string{address: value} }
 
+// The install disk is chosen automatically only if Talos is already on it, or if it is the only internal candidate.
+// Otherwise the user must pass --install-disk (the second field). outcome returns the generated files, or "error: " and
+// the message, of which want is a part. stick is the boot medium.
 func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
 	for name, test := range map[string]struct {
 		disks disks
@@ -94,6 +97,8 @@ func TestInstallDiskIsSelectedOrTheErrorSaysWhyNot(t *testing.T) {
 	}
 }
 
+// Longhorn gets a second disk automatically only if it is the only one and is empty. Without one, it gets a directory
+// on the system disk. The second field is the user's choice, and want is part of the generated files or of the error.
 func TestLonghornDiskIsSelectedOrTheErrorAsksForAChoice(t *testing.T) {
 	installed := with(nvme, infrastructurev1.DiskSystem)
 
@@ -114,6 +119,8 @@ func TestLonghornDiskIsSelectedOrTheErrorAsksForAChoice(t *testing.T) {
 	}
 }
 
+// A disk without a serial number or WWID is selected by its bus path, if that identifies it, and otherwise by its
+// device path. busPath belongs to the chosen disk /dev/vda, and other to /dev/vdb.
 func TestDiskWithoutSerialNumberIsSelectedByBusPath(t *testing.T) {
 	const port = "/pci0000:00/0000:00:05.0/virtio2"
 
@@ -133,6 +140,9 @@ func TestDiskWithoutSerialNumberIsSelectedByBusPath(t *testing.T) {
 	}
 }
 
+// Files lists the disks whose data the generated manifests would erase. The install disk is listed unless Talos is
+// already on it. The Longhorn disk (sata) has data, and is listed unless its format is GPT, where only free space is
+// used.
 func TestDisksToBeErasedAreListed(t *testing.T) {
 	for name, test := range map[string]struct {
 		install disk
@@ -248,6 +258,8 @@ func TestClusterSettingsAreCheckedAgainstTheHosts(t *testing.T) {
 	}
 }
 
+// The generated pod and service subnets (want) are the defaults, unless those overlap a network of a host. Each case
+// has the host's address and an address of one of its links. Hosts of different IP families are rejected.
 func TestSubnetsAvoidTheNetworksOfTheHosts(t *testing.T) {
 	for name, test := range map[string]struct{ address, link, want string }{
 		"the defaults are free":  {address, "192.0.2.11/24", "10.244.0.0/16 10.96.0.0/12"},
@@ -292,6 +304,9 @@ func TestSystemUUIDSharedByTwoHostsIsWarnedAboutAndLeftOutOfManifests(t *testing
 	g.Expect(outcome(scaffold.Options{}, first, second)).NotTo(ContainSubstring("systemUUID"))
 }
 
+// Hosts share one set of patches, with placeholders for what differs between them. A worker gets objects of its own
+// (own) only if its disks need a different structure than those of the control-plane host. shared is part of the
+// cluster's file, files[0], and files[2] is the worker's.
 func TestHostHasOwnObjectsOnlyForWhatValuesCannotExpress(t *testing.T) {
 	for name, test := range map[string]struct {
 		version string

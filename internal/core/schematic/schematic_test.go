@@ -54,6 +54,8 @@ customization:
 	check.Equal(t, want, string(got))
 }
 
+// Each schematic that the spec defines is registered with the Image Factory for every Talos version that uses it. A
+// pool adds no entry if it repeats the cluster's schematic and version (same), or only gives a schematic ID (by-id).
 func TestSchematicsInUseAreListedForRegistration(t *testing.T) {
 	zfs := bootstrapv1.Schematic{Extensions: []string{"siderolabs/zfs"}}
 	spec := &bootstrapv1.TalosSpec{Version: "v1.14.1", Schematic: zfs, Pools: []bootstrapv1.TalosPool{

@@ -229,6 +229,9 @@ func TestAdoptRejectsIncompleteExpiredOrMalformedCASecrets(t *testing.T) {
 	}
 }
 
+// A CA or service account Secret that the user supplies must agree with the secrets bundle, whatever its PEM
+// formatting. mismatch is the part that a MismatchError must name, and want any other error. A case with neither is
+// accepted.
 func TestSuppliedCAOrKeyThatDiffersFromTheBundleIsAMismatch(t *testing.T) {
 	t.Parallel()
 

@@ -157,6 +157,9 @@ func rename(c *clientconfig.Config) {
 	c.Context = "admin"
 }
 
+// Renewing a talosconfig replaces only the client certificate and key of the cluster's context, whose name each case
+// gives. The user's edits stay, and the next renewal is due halfway through the new lifetime. An unreadable talosconfig
+// is replaced.
 func TestRenewalReplacesTheCertificateAndKeepsUserAdditions(t *testing.T) {
 	t.Parallel()
 

@@ -159,6 +159,8 @@ func TestNodeThatDiffersFromItsSpecGetsWorkOrAProblemThatNamesTheObstacle(t *tes
 	}
 }
 
+// Each case changes the desired state of an up-to-date node. The resulting work must have the right impact, from light
+// (nothing restarts) to a reboot, because the impact determines its steps and checks.
 func TestImpactOfWorkFollowsFromWhatChanges(t *testing.T) {
 	raiseWithKernelArguments := func(s *assess.Subject) { addKernelArgs(s); bootWithDesiredConfig(s); raiseTalos(s) }
 	requestReboot := func(s *assess.Subject) { s.Annotations = map[string]string{controlplanev1.RebootAnnotation: "once"} }

@@ -36,6 +36,8 @@ func nodeRunningBundle(secret *corev1.Secret, controlPlane bool) *assess.Subject
 	return s
 }
 
+// Each of the three phases of a Talos CA rotation reaches a node in one operation that interrupts nothing. Even if a
+// phase's config equals one that the node ran before (Kept), it must not be treated as a revert.
 func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 	for _, controlPlane := range []bool{true, false} {
 		secret := nodeopstest.NewBundleSecret()
@@ -60,6 +62,8 @@ func TestEachCAPhaseIsOneLightOperationThatIsNeverARevert(t *testing.T) {
 	}
 }
 
+// A node must first trust a new Talos CA before it issues certificates from it. If the secrets bundle is two phases
+// ahead of the node, the config is reported as not applicable, and no work starts.
 func TestIssuingCAIsNotReplacedWithoutThePhaseBefore(t *testing.T) {
 	secret := nodeopstest.NewBundleSecret()
 	s := nodeRunningBundle(secret, onControlPlane)
@@ -89,6 +93,8 @@ func TestPendingConfigChangeIsAnOperationOfItsOwnBeforeACAPhase(t *testing.T) {
 	check.EqualIn(t, "the second work", nodeops.PurposeRotateCA, assess.Assess(*s).Work.Purpose)
 }
 
+// The node's last good config predates the current phase of a CA rotation. A take-back must restore only the other
+// setting (debug), and keep the new CA key.
 func TestTakingAChangeBackKeepsTheCurrentCAs(t *testing.T) {
 	accepting := nodeopstest.NextCAPhase(nodeopstest.NewBundleSecret(), request)
 	lastGood := withDebug(nodeRunningBundle(accepting, onControlPlane).Node.Active)
@@ -118,6 +124,9 @@ func kubernetesPhases() []*corev1.Secret {
 	return []*corev1.Secret{first, accept, issue, next(next(issue))}
 }
 
+// A Kubernetes CA rotation has three phases: accept the new CA, issue from it, and drop the old one. Each reaches a
+// node in one operation with a restart, none can be skipped, and a take-back keeps the current CAs. between(a, b) is a
+// node that runs phase a while phase b is desired.
 func TestKubernetesCAPhasesAreSingleRestartsThatCannotBeSkippedOrTakenBack(t *testing.T) {
 	const initial, accept, issue, drop = 0, 1, 2, 3
 

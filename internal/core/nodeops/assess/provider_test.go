@@ -66,6 +66,8 @@ func TestMovingAVirtualMachineChangesNoNode(t *testing.T) {
 	g.Expect(assess.Assess(*s).Work.Summary).To(And(ContainSubstring("apply config changes"), Not(ContainSubstring("esxi-host"))))
 }
 
+// Ichor no longer renders vSphere's host label, but upgrading Ichor must not reconfigure a node that has it. The label
+// is removed only once the VM moves to another host, and does not return if the VM moves back.
 func TestHostLabelOfAnEarlierReleaseStaysUntilItIsWrong(t *testing.T) {
 	for _, talos := range []string{before.Version, target.Version} {
 		t.Run(talos, func(t *testing.T) {
@@ -177,6 +179,8 @@ func TestUpgradeThatIsKnownToDropAnExtensionThatTheProviderNeedsStartsOnlyIfAllo
 	}
 }
 
+// The hosts of spec.talosAPI.endpoints become certificate SANs of a new node, each listed once. A running node that
+// lacks them must not be reconfigured for that. bootWithDesiredConfig makes the node run the config of a new node.
 func TestOnlyNewNodesGetTheEndpointsInTheirCertificates(t *testing.T) {
 	for _, talos := range []string{before.Version, target.Version} {
 		t.Run(talos, func(t *testing.T) {

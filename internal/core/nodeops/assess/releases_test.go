@@ -54,6 +54,8 @@ func TestUpgradeWaitsForAKnownDefectThatAffectsTheNodeUntilItIsAccepted(t *testi
 	}
 }
 
+// A known defect of the target release does not block an upgrade if the node lacks the affected extension, or if its
+// current release has the defect too. upgrading takes the running version, the target version and the node's extension.
 func TestDefectDoesNotHoldANodeThatItSparesOrThatAlreadyHasIt(t *testing.T) {
 	newSchematic := upgrading("v1.13.8", "v1.13.8", "iscsi-tools")
 	newSchematic.Input.ClusterConfig.Spec.Talos.Schematic.Extensions = []string{"siderolabs/iscsi-tools"}
@@ -73,6 +75,8 @@ func TestDefectDoesNotHoldANodeThatItSparesOrThatAlreadyHasIt(t *testing.T) {
 	}
 }
 
+// An upgrade from Talos 1.13 to 1.15 passes through a 1.14 release, which is a hop. If the user chooses one with a DRBD
+// defect, a node with DRBD gets a warning before the hop starts, and the forecast lists it as a problem.
 func TestDefectOfALaterHopIsReportedInAdvance(t *testing.T) {
 	g := NewWithT(t)
 	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.13.9", "v1.35.4"), nodeopstest.Versions("v1.15.0", "v1.35.4"))
@@ -103,6 +107,8 @@ func TestNodeOnTheNextMinorIsManagedOnlyWhileThatIsAllowed(t *testing.T) {
 	g.Expect(got.Warnings).To(ConsistOf(ContainSubstring("has not checked which settings"), ContainSubstring("which etcd and pause images")))
 }
 
+// The schematic gains a kernel argument for a GRUB node whose config has no install section. Talos v1.14.0-rc.1 would
+// ignore the argument (true), so the work is blocked. A final 1.14 release applies it.
 func TestGRUBTakesTheImagesArgumentsWithoutAnInstallSectionFromTalos114On(t *testing.T) {
 	for release, ignored := range map[string]bool{"v1.14.0-rc.1": true, "v1.14.7": false} {
 		t.Run(release, func(t *testing.T) {

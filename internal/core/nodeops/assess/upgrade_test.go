@@ -68,6 +68,9 @@ func TestConfigChangeThatOnlyUpdatesTheInstallerImageIsNotRecordedForATakeBack(t
 	}
 }
 
+// An installer image other than the one that Ichor renders counts as pinned by the user. Its version and schematic are
+// read from its name, and CheckVersion passes only if it installs the desired Talos version. Each key is the image in
+// the config.
 func TestPinnedInstallerImageDeterminesWhatAnUpgradeInstalls(t *testing.T) {
 	schematic := strings.Repeat("a", 64)
 	settings := machineconfig.Talos{Version: "v1.13.9", Installer: bootstrapv1.InstallerSpec{Platform: "metal"}}

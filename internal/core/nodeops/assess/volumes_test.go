@@ -116,6 +116,8 @@ func TestVolumeChangeIsClassifiedByWhatTheNodeHas(t *testing.T) {
 	}
 }
 
+// A new volume selects the disk with ID S1, which holds data. The change starts only if the overwrite annotation lists
+// that ID. Each case maps the annotation's value to whether the work starts.
 func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
 	g := NewWithT(t)
 	s := upToDate(bundle)
@@ -137,6 +139,8 @@ func TestNewVolumeOverwritesDataOnlyWithConsentForThatDisk(t *testing.T) {
 	g.Expect(assess.ForecastOf(*s).Remarks).To(ContainElement(HavePrefix("u-longhorn OVERWRITES the data on /dev/nvme0n1, 500 GB")))
 }
 
+// A whole-disk volume matches two disks, of which the first (S1) holds data. Talos before 1.12.5 would overwrite that
+// one, so the change is blocked, and the message asks for consent for S1.
 func TestWholeDiskVolumeWithSeveralMatchesNeedsConsentForTheFirst(t *testing.T) {
 	g := NewWithT(t)
 	s := upToDate(bundle)

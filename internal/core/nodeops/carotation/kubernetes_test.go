@@ -51,6 +51,8 @@ func (k *rotation) decide() carotation.Decision {
 	return carotation.Decide(&k.Input, &k.Rotation)
 }
 
+// Each case adds one obstacle to a Kubernetes CA rotation that could otherwise advance from the given phase. The
+// rotation must then wait, with a message that contains the case's key.
 func TestKubernetesCARotationNamesWhatHoldsIt(t *testing.T) {
 	for message, test := range map[string]struct {
 		phase  secrets.CAPhase // empty before the first
@@ -116,6 +118,8 @@ func TestRequestsForBothCAsAreServedOneAfterTheOther(t *testing.T) {
 	check.EqualIn(t, "none is next once both are served", true, carotation.Next(secrets.CARotation{Request: "t", KubernetesRequest: "k"}, both) == nil)
 }
 
+// A Kubernetes CA rotation restarts the workloads in kube-system. If the request to restart one keeps failing, it is
+// retried until restartTimeout, and the rotation then advances without it.
 func TestRejectedRestartOnlyDelaysTheRotation(t *testing.T) {
 	dns := nodeops.Workload{Name: "coredns"}
 	rejected := nodeops.Workload{Name: "agent"}

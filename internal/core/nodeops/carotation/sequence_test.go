@@ -193,6 +193,8 @@ func (w *caWorld) lockedOut() string {
 
 func (w *caWorld) finished() bool { return !w.rotation.Running() && w.rotation.Request == w.request }
 
+// A model of a cluster rotates its Talos CA, with random faults during the first 2000 steps. Ichor must have access to
+// every node after each step. In the end, every node must use the new CA, and the old one must no longer be trusted.
 func TestCARotationNeverLosesAccessToANodeAndFinishes(t *testing.T) {
 	const faultySteps, maxSteps = 2000, 50000
 

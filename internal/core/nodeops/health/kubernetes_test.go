@@ -14,6 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Talos annotates a static pod with the versions of its config and secrets. A ready mirror pod is outdated if any of
+// those annotations has an old value. withStale gives one annotation such a value.
 func TestMirrorPodMustHaveTheCurrentConfigVersions(t *testing.T) {
 	wanted := health.StaticPod{
 		Image:    "kube-apiserver:v1.35.4",
@@ -97,6 +99,8 @@ func TestReadyNodeUnderPressureHasAProblem(t *testing.T) {
 	}
 }
 
+// Except drops the named checks. It keeps that of a pod with an outdated config while the kubelet runs, because the
+// kubelet can still replace that pod.
 func TestOutdatedPodCannotBeExcludedFromTheChecksWhileTheKubeletRuns(t *testing.T) {
 	kubelet := health.Check{Name: health.CheckKubelet}
 	node := health.Check{Name: "Node", Problem: "not ready"}
@@ -112,6 +116,8 @@ func TestOutdatedPodCannotBeExcludedFromTheChecksWhileTheKubeletRuns(t *testing.
 	check.EqualIn(t, "without a kubelet, it is excluded", []string{kubelet.Name}, checks.Except(excluded).Failing())
 }
 
+// The manager may have no route to individual API servers. A timeout of /readyz on cp1 therefore counts as a problem
+// only if the manager had a route before, or if another API server responds now.
 func TestReadyzFailsAnAPIServerOnlyIfTheManagerHasOrHadARouteToIt(t *testing.T) {
 	const hadRoute, hadNoRoute = true, false
 

@@ -87,6 +87,8 @@ func TestChangeNamesTheLeaderElectedComponentsThatItAffects(t *testing.T) {
 	}
 }
 
+// On Talos v1.14.0-rc.1, a change to the scheduler also restarts the API server (true), while a change to kube-proxy
+// does not. On v1.14.0, neither does. Only the kube-proxy change counts as certain to spare the API server.
 func TestSchedulerChangeRestartsTheAPIServerAndProxyChangeSparesIt(t *testing.T) {
 	for kind, restarts := range map[string]bool{"KubeSchedulerConfig": true, "KubeProxyConfig": false} {
 		t.Run(kind, func(t *testing.T) {

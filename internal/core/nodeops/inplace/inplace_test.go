@@ -13,6 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/inplace"
 )
 
+// Declining an in-place update makes Cluster API replace the whole group of workers. Ichor therefore accepts it if any
+// worker is in a PlanOnly pool (planned), even if another worker needs a replacement. template is the pool that the
+// group's new labels select.
 func TestWorkerWhoseChangesAreOnlyReportedKeepsItsWholeGroup(t *testing.T) {
 	in := func(pool string) map[string]string { return map[string]string{"pool": pool} }
 
@@ -66,6 +69,8 @@ func TestOnlyTheInstallerImageOfATalosConfigChangesInPlace(t *testing.T) {
 	}
 }
 
+// A pool has the strategy Replace, but its selector is invalid. The update must be accepted in place, because declining
+// it would replace workers that may not belong to that pool.
 func TestPoolWithAnInvalidSelectorGetsNoWorkerReplaced(t *testing.T) {
 	invalid := &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{Key: "pool", Operator: "Is"}}}
 	tcp := &controlplanev1.TalosControlPlane{}

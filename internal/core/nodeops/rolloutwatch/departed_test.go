@@ -26,6 +26,9 @@ func pass(c *nodeops.Cluster, machines ...nodeops.Machine) (successor string) {
 	return rolloutwatch.Watch(*c, nil).BlamedMachine
 }
 
+// Deleting w1 must not resume a rollout whose change failed on it, so the failure moves to w2. pass evaluates the
+// cluster with the given Machines, and returns the one that inherits a failure. successor is empty if w1's state says
+// nothing against the current change.
 func TestOnlyAFailedImageOrConfigOutlivesItsMachine(t *testing.T) {
 	stuckAt := func(step nodeops.Step) nodeops.State {
 		return nodeops.State{Record: nodeops.Record{ID: "id", Work: wanting("", "a").Assessment.Work, Step: step, Stuck: true}}
@@ -55,6 +58,9 @@ func TestOnlyAFailedImageOrConfigOutlivesItsMachine(t *testing.T) {
 	}
 }
 
+// A change has failed on w1, which is then deleted. The failure passes to another Machine until the user edits the
+// change or retries it. pass returns the Machine that inherits the failure, and wanting(name, goal) is a Machine that
+// awaits that change.
 func TestFailureOfADeletedMachineEndsOnlyWithARetryOrAnEdit(t *testing.T) {
 	g := NewWithT(t)
 	failed := wanting("w1", "a")

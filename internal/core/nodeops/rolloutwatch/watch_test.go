@@ -24,6 +24,8 @@ func afterAMinute(c nodeops.Cluster) rolloutwatch.Verdict {
 	return rolloutwatch.Watch(c, first.Symptoms)
 }
 
+// A control-plane node becomes unreachable after a config change. The change is blamed and taken back, unless nothing
+// in the cluster responds, because then the manager's own network may be down.
 func TestOutageOfTheManagersNetworkTakesNoChangeBack(t *testing.T) {
 	for nothingResponds, blamed := range map[bool]string{false: "cp", true: ""} { // the blamed Machine has its change taken back
 		t.Run(fmt.Sprint(nothingResponds), func(t *testing.T) {
@@ -127,6 +129,8 @@ func TestUnhealthyNodeIsBlamedOnAChangeUnlessTheChangeIsContainedOrTheNodeInterr
 	}
 }
 
+// A manifest applied through cp1 can harm any node. The change on cp1 is therefore blamed for the unhealthy worker w1,
+// but only if it changed a manifest, and w1 existed and was healthy before.
 func TestManifestChangeIsBlamedOnlyForAWorkerThatWasHealthyBefore(t *testing.T) {
 	for name, test := range map[string]struct {
 		manifests nodeops.ManifestTrial // of the change on cp1

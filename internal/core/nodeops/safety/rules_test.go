@@ -64,6 +64,8 @@ func TestEachRuleBlocksTheRebootThatItMust(t *testing.T) {
 	}
 }
 
+// A fact is an input of the safety rules, such as the state of etcd or Longhorn. A reboot is blocked if a fact that it
+// needs was not read or its read failed, but not if the check for that fact is turned off.
 func TestUnreadFactBlocksAndOneThatIsOffDoesNot(t *testing.T) {
 	g := NewWithT(t)
 	needed := map[safety.Fact]bool{}
@@ -89,6 +91,8 @@ func TestUnreadFactBlocksAndOneThatIsOffDoesNot(t *testing.T) {
 	}
 }
 
+// A failed read of a safety fact normally blocks a reboot. The exception is the repair of a control-plane node whose
+// own API server is down, because the read may not succeed until that repair is done.
 func TestFailedReadLetsOnlyTheRepairOfANodeWithoutAnAPIServerPass(t *testing.T) {
 	g := NewWithT(t)
 	d := rebootOf("cp0")
@@ -103,6 +107,8 @@ func TestFailedReadLetsOnlyTheRepairOfANodeWithoutAnAPIServerPass(t *testing.T) 
 	g.Expect(d.Check().Blocks()).To(BeTrue(), "the read must at least be tried")
 }
 
+// The age of a safety decision is that of its oldest input. Checks that are turned off and reads that failed do not
+// count, so the oldest one here is that of the manager, a minute ago.
 func TestVerdictIsAsOldAsItsOldestFactThatIsRead(t *testing.T) {
 	now := nodeopstest.Now
 	readings := safety.Readings{

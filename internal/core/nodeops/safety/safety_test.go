@@ -22,6 +22,9 @@ type states = []nodeopstest.Health
 
 const up, down = nodeopstest.Up, nodeopstest.Down
 
+// A change that restarts a healthy API server (own) waits until all others are healthy. One that is down may restart at
+// any time, and a degraded one unless it is the last to serve. If the manager has no route to any of them, the
+// readiness of their pods decides.
 func TestRestartOfAWorkingAPIServerWaitsForOtherAPIServersToBeReady(t *testing.T) {
 	var (
 		serving  = health.APIServer{Responded: true, PodReady: true}
@@ -122,6 +125,9 @@ func (unreadableSystem) Repair(storage.Request) storage.Verdict {
 	return storage.Verdict{Result: storage.ResultUnknown}
 }
 
+// A node does not reboot while the state of its storage is unknown. The exception is an urgent revert on a
+// control-plane node whose API server is down, since storage is read through the API. disrupted lists the nodes under
+// disruption. Urgent cases also get a second, unreadable storage system.
 func TestUnreadableStorageHoldsARebootExceptAnUrgentRevertOfAControlPlaneNodeWithoutAPI(t *testing.T) {
 	const unsafe, urgent = controlplanev1.StorageUnsafeReason, nodeops.PurposeUrgentRevert
 

@@ -135,6 +135,9 @@ func TestGatesSnapshotsAndSchematicsHoldOnlyTheWorkThatNeedsThem(t *testing.T) {
 	}.check(t, workersNeed(upgrade))
 }
 
+// While the Kubernetes API is unreachable, nodes cannot be checked or drained, so work waits. A broken control-plane
+// node or a worker that never joined still gets work that needs no drain, because that may fix it. granted lists the
+// Machines that may start.
 func TestWithoutTheKubernetesAPIOnlyABrokenControlPlaneOrUnjoinedNodeGetsWorkThatNeedsNoDrain(t *testing.T) {
 	grants{
 		"disconnected": {given: func(f *fleet) { f.Disconnected = true }, granted: nil, message: "API server is unreachable"},

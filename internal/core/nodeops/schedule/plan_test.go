@@ -46,6 +46,9 @@ func TestPlanShowsTheLastKnownTalosVersionWhileANodeIsDown(t *testing.T) {
 	}
 }
 
+// On an upgrade path, the plan shows a warning that several Machines share only once. It also explains how to replace
+// an unavailable worker while the target Kubernetes version is too new for the control plane. WithPath's last argument
+// is whether the upgrade waits.
 func TestPlanWarnsOfABadReleaseAheadAndOfALostWorker(t *testing.T) {
 	g := NewWithT(t)
 	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.37.0"))
@@ -160,6 +163,9 @@ func TestPlanCountsDeletedMachinesAsNotUpToDateAndReportsABlockedDeletionFirst(t
 	check.Equal(t, "Machine a2 is being deleted: a volume blocks it", plan.Message)
 }
 
+// The plan is checked as the state of cp1 changes: a manifest sync is pending, then the change fails, then the node is
+// recovering. The plan must report the cause, the aftermath and the recovery in separate fields, and a long cause must
+// not displace the advice to retry.
 func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	const pending = "its manifests are still to be applied: no response"
 
@@ -187,6 +193,8 @@ func TestPlanReportsAPendingSyncAndThePartsOfAFailure(t *testing.T) {
 	g.Expect(plan().Nodes).To(ConsistOf(HaveField("Recovery", "Waiting for the node to recover: no response")))
 }
 
+// The cleanup after a1's last operation is deferred, so its Node stays cordoned. The plan reports that (true) if a1 has
+// no work or awaits an upgrade, but not if it awaits a reboot, which may repair it.
 func TestPlanReportsANodeThatStaysCordonedUnlessARepairIsPending(t *testing.T) {
 	for work, reported := range map[*nodeops.Work]bool{{}: true, &upgrade: true, &reboot: false} {
 		t.Run("pending: "+string(work.Kind), func(t *testing.T) {

@@ -87,6 +87,9 @@ func TestClosedGateLetsOnlyTheNodeRevertThatMayHaveClosedIt(t *testing.T) {
 	}
 }
 
+// All workers may be unavailable at once, but each pool first upgrades one node, which tests the change with a canary
+// pod. a2 therefore waits for a1 until that has passed, or runs without a canary. Pool b is independent. granted lists
+// the Machines that may start.
 func TestFirstNodeOfEachPoolRunsTheCanaryAlone(t *testing.T) {
 	a1Drains := func(canary nodeops.CanaryRecord) func(*fleet) {
 		return func(f *fleet) {
@@ -182,6 +185,8 @@ func TestOldEtcdDoesNotHoldTheUpgradeOfAWorker(t *testing.T) {
 	check.Equal(t, []string{"a1"}, f.granted())
 }
 
+// The Kubernetes API is down while the only control-plane node, cp2, reboots, so a config change on worker a1 could not
+// be checked. The two never overlap, unless the reboot is stuck or locked. granted lists the Machines that may start.
 func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testing.T) {
 	grants{
 		"neither has started":    {given: unchanged, granted: []string{"cp2"}},
@@ -196,6 +201,8 @@ func TestRebootOfTheOnlyControlPlaneNodeExcludesConfigChangesOnWorkers(t *testin
 	})
 }
 
+// A config change may close one of the user's gates. AwaitsOpenGates is therefore true from the change until the gates
+// are next seen open, provided that the cluster has any.
 func TestGatesAreRecheckedAfterAConfigChangeUntilTheyAreRecordedAsOpen(t *testing.T) {
 	f := newFleet()
 	f.Get("a1").State.History.Changed = now

@@ -122,6 +122,8 @@ func TestQueueGrantsWhatAFullPassWould(t *testing.T) {
 	}
 }
 
+// MaxLightOperations workers run a light change, and twice as many wait in the queue. Each time one finishes, exactly
+// the next waiting worker is granted its slot.
 func TestQueueFillsEachFreedSlotUntilItIsEmpty(t *testing.T) {
 	const waiting = 2 * schedule.MaxLightOperations
 

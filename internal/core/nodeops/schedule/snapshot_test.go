@@ -33,6 +33,8 @@ func TestEtcdSnapshotIsDueAccordingToItsSchedule(t *testing.T) {
 	}
 }
 
+// The record pins the first and the latest snapshot taken for the current upgrade, so that they are kept. Scheduled
+// snapshots do not change the pins, and a new upgrade replaces them. The rows are applied in order to one record.
 func TestFirstAndLatestEtcdSnapshotOfTheCurrentUpgradeArePinned(t *testing.T) {
 	var record schedule.SnapshotRecord
 
@@ -56,6 +58,9 @@ func TestFirstAndLatestEtcdSnapshotOfTheCurrentUpgradeArePinned(t *testing.T) {
 	}
 }
 
+// The condition reports a failed snapshot, and a scheduled one that is 20 minutes late, but not yet one that is 10
+// minutes late. Each case has the record, the schedule, the time of etcd's initialization, the time that has passed
+// since noon, and the expected reason.
 func TestFailedOrOverdueEtcdSnapshotIsReported(t *testing.T) {
 	const hourly = "0 * * * *"
 

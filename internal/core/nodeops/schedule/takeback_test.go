@@ -93,6 +93,8 @@ func TestPlanReportsATakeBackOnlyForAFailedRollout(t *testing.T) {
 	check.Equal(t, true, schedule.Plan{}.WithHealth(&f.Input).TakingBack)
 }
 
+// Worker a1 awaits a revert. A failed config change on b1 blocks it, unless that change has made b1 unreachable and was
+// not itself a revert. A failed upgrade does not block it. granted lists the Machines that may start.
 func TestFailedConfigChangeStopsTheRevertsOfOtherNodesUnlessItHasCutItsNodeOff(t *testing.T) {
 	changeFailedOnB1 := func(f *fleet) { f.Get("b1").State.Failure.Kind = nodeops.KindConfig }
 	revertFailedOnB1 := func(f *fleet) { changeFailedOnB1(f); f.Get("b1").State.History.Trial.Reverts = true }

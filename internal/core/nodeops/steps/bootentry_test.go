@@ -21,6 +21,9 @@ func backOnTheOldImage(entry nodeops.DefaultEntry) event {
 	}
 }
 
+// After a bad upgrade, the user may start the previous image from the boot menu (rescued), which leaves the bad image
+// as the default. Ichor must make the running image the default with a Rollback call before it installs or reboots. The
+// argument of backOnTheOldImage is the default entry that the node reports.
 func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
 	rescued := backOnTheOldImage(nodeops.DefaultIsOther)
 	rescuedAgain := all(backOnTheOldImage(nodeops.DefaultUnknown), func(o *steps.Operation) { o.State.History.Replaced.NotDefault = true })
@@ -44,6 +47,9 @@ func TestRunningImageBecomesTheDefaultBeforeAnyInstallOrReboot(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// Talos returns to its previous image if an upgraded node does not finish booting. Once the new etcd has converted its
+// data, the old one cannot read it, so Ichor drops that fallback when the boot is slow. If Talos has already gone back,
+// the message tells the user how to return to the new image.
 func TestTalosDoesNotFallBackToAnImageThatCannotReadEtcd(t *testing.T) {
 	converted := all(upgraded, downtimeAllowed, ownAndPeerEtcd(up), func(o *steps.Operation) {
 		o.Node.NotReady = "Talos is in stage booting"
@@ -68,7 +74,9 @@ func TestTalosDoesNotFallBackToAnImageThatCannotReadEtcd(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
-// With GRUB, a rollback leaves the traces of a start from the menu.
+// With GRUB, a node that was rolled back looks like one that was started from the boot menu, for which Ichor would call
+// Rollback. A second rollback would return to the failed image. After a rollback by the user or by Ichor, the operation
+// must therefore only wait for the node to recover.
 func TestRollbackIsNotUndone(t *testing.T) {
 	byHand := upgradeAt(nodeops.StepVerify, backOnTheOldImage(nodeops.DefaultUnread), upgraded, nodeNotReady)
 	byHand.State = steps.Next(*byHand).State

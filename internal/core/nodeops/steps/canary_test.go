@@ -196,6 +196,9 @@ func TestCanaryCountsOnlyWhatWorkedBeforeTheChange(t *testing.T) {
 	}
 }
 
+// Longhorn attaches no volume on a Node that the user has cordoned, so the canary's volume check would fail the upgrade
+// wrongly. The canary after the upgrade is then skipped with a warning. On an uncordoned Node, it runs three times and
+// fails the upgrade.
 func TestCanaryAfterAnUpgradeIsSkippedWithAWarningOnACordonedLonghornNode(t *testing.T) {
 	beforeUpgrade := passes
 	afterUpgrade := fails("volume")
@@ -220,6 +223,8 @@ func TestCanaryAfterAnUpgradeIsSkippedWithAWarningOnACordonedLonghornNode(t *tes
 	}
 }
 
+// The canary pod is skipped, without a warning, if it is disabled, if the pool has already passed it, or if its result
+// could not stop the change. It is also skipped in an operation that an earlier release started.
 func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 	for name, change := range map[string]func(*canaryNode){
 		"disabled": func(n *canaryNode) {
@@ -246,6 +251,8 @@ func TestCanaryDoesNotRunWhereItCouldDecideNothing(t *testing.T) {
 	}
 }
 
+// If the canary pod cannot be read before a change, the change proceeds with a warning. If that happens only after it,
+// the operation is stuck. The table maps each outcome to the user action that causes it.
 func TestUnreadableCanaryIsSkippedBeforeAChangeAndStuckAfterItUntilTheUserActs(t *testing.T) {
 	g := NewWithT(t)
 	unreadableAt := func(step nodeops.Step) *canaryNode {
@@ -283,6 +290,9 @@ func TestUnreadableCanaryIsSkippedBeforeAChangeAndStuckAfterItUntilTheUserActs(t
 	}
 }
 
+// A changed kube-scheduler has no effect until its node is the leader, so a canary that passed on another node does not
+// prove the change. Each changed node runs the canary, and the change fails if the pod is not scheduled. Ichor only
+// warns if the canary failed before any node had the change, or if no changed node leads.
 func TestChangeToALeaderElectedComponentRunsTheCanaryEvenIfItsPoolHasPassed(t *testing.T) {
 	unscheduled := fails(nodeops.CanaryPlacement, nodeops.CanaryStart)
 
@@ -318,6 +328,8 @@ func TestChangeToALeaderElectedComponentRunsTheCanaryEvenIfItsPoolHasPassed(t *t
 	}
 }
 
+// The manager returns after an hour's outage during the canary, and its first requests fail. The outage must not count
+// toward the time limit: 2 failed requests are tolerated, while 100 fail the change.
 func TestFailingCanaryRequestsAfterAManagerOutageFailASchedulerChangeOnlyIfTheyPersist(t *testing.T) {
 	work := kubeletChange
 	work.Elected = []string{"kube-scheduler"} // any other change would get stuck instead
@@ -347,6 +359,8 @@ func TestFailingCanaryRequestsAfterAManagerOutageFailASchedulerChangeOnlyIfTheyP
 	}
 }
 
+// In try mode, the virtual IP probe fails first, and a different probe fails from then on. The failure must name the
+// first one, which is the likely cause, and the canary must not run afterward.
 func TestFirstFailingProbeIsTheStoredCause(t *testing.T) {
 	g := NewWithT(t)
 	n := newCanaryNode(kubeletChange, passes)

@@ -321,6 +321,8 @@ func TestFailedLiveChangeIsUndoneAndItsCauseIsReported(t *testing.T) {
 	}.check(t)
 }
 
+// Each case is a call made at step from, with its result, and the step that must follow. A call that timed out is
+// retried or postponed, while one that Talos rejected usually fails the operation. An empty result is a success.
 func TestFailedActionIsRetriedPostponedOrStopsTheRollout(t *testing.T) {
 	legacy := impact(nodeops.ImpactLegacyUpgrade)
 	impossible := steps.Result{Error: "no", Rejected: true, Permanent: true}

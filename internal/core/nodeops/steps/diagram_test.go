@@ -95,6 +95,9 @@ func (l *life) goesBack() {
 	l.Assessment.TakenBack = false
 }
 
+// The state diagram in docs/config-change.md must match the code. Five scenarios drive a config change through the real
+// steps, and collect each transition in made. Those must be exactly the diagram's arrows, and each step that the page
+// names must exist.
 func TestDiagramOfAConfigChangeHasExactlyTheTransitionsThatTheCodeMakes(t *testing.T) {
 	g := NewWithT(t)
 	made := sets.New[string]()

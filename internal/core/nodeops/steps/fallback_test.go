@@ -13,6 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
+// After etcd has converted its data, Ichor drops Talos' fallback to the previous image. Here that call fails for 66
+// minutes. A denied call is made only once, and a temporary failure is retried with a backoff. In both cases, the
+// message warns that Talos will go back after 70 minutes.
 func TestFallbackThatRemainsIsReportedAndRetriedOnlyIfThatCanHelp(t *testing.T) {
 	for name, test := range map[string]struct {
 		result steps.Result
@@ -48,6 +51,8 @@ func TestFallbackThatRemainsIsReportedAndRetriedOnlyIfThatCanHelp(t *testing.T) 
 	}
 }
 
+// An upgraded node with etcd 3.7 is slow to boot. Talos' fallback to the previous image is dropped (true) only if the
+// data is already in the 3.7 format, which the old etcd cannot read.
 func TestPreviousImageIsKeptWhileEtcdHasNotConvertedItsData(t *testing.T) {
 	for storage, drops := range map[string]bool{"3.6.0": false, "3.7.0": true} {
 		t.Run(storage, func(t *testing.T) {

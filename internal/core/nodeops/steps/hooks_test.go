@@ -11,6 +11,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// A reboot hook is a Job, which needs the Kubernetes API. If the API server has never been up, the operation skips the
+// hook instead of waiting for it forever.
 func TestClusterThatHasNeverServedRunsNoHooks(t *testing.T) {
 	o := upgradeAt(nodeops.StepBeforeHook)
 	o.Settings.Hooks.BeforeDrain = controlplanev1.CronJobReference{Namespace: "ops", Name: "before"}

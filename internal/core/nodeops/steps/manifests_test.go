@@ -45,6 +45,9 @@ func attemptsSync(o *steps.Operation, result steps.Result) bool {
 	return attempted
 }
 
+// A bad manifest, such as a CNI, may be why the node is unhealthy. A take-back therefore syncs the old manifests
+// whatever the node's health, and does so only once. attemptsSync makes one decision, and reports whether it was a
+// sync.
 func TestTakeBackRestoresManifestsOnceWithoutWaitingForAHealthyNode(t *testing.T) {
 	for _, result := range []health.Check{{}, {Problem: "its Node is not ready"}, {Problem: "no endpoint", Severity: health.Unreadable}} { // healthy, unhealthy and unknown
 		g := NewWithT(t)
@@ -63,6 +66,8 @@ func TestTakeBackRestoresManifestsOnceWithoutWaitingForAHealthyNode(t *testing.T
 	}
 }
 
+// If every manifest sync of a take-back fails, the operation ends, but the sync stays in the Machine's history. It is
+// retried without a new operation, and cleared once it succeeds.
 func TestFailingManifestSyncOutlivesItsOperationAndIsRetried(t *testing.T) {
 	g := NewWithT(t)
 	o := manifestWorkAt(nodeops.StepRecover, nodeops.PurposeUrgentTakeBack)
@@ -148,6 +153,8 @@ func TestTakeBackRemovesManifestObjectsButARevertDoesNot(t *testing.T) {
 	g.Expect(manifestWorkAt(nodeops.StepVerify, nodeops.PurposeTakeBack).PendingSync()).To(And(HaveField("Before.Objects", BeEmpty()), HaveField("ToRevert", cniObjects)))
 }
 
+// Talos creates a manifest's objects even in try mode, and they outlast the undo. Ichor syncs nothing during the try,
+// and schedules those objects for a revert after the undo. It keeps them if another node is healthy with the change.
 func TestUndoneTryAppliesNoManifestsAndRevertsItsObjectsUnlessAnotherNodeHasPassed(t *testing.T) {
 	for name, test := range map[string]struct {
 		objects []nodeops.ObjectRef  // those that the tried config adds
@@ -181,6 +188,8 @@ func TestUndoneTryAppliesNoManifestsAndRevertsItsObjectsUnlessAnotherNodeHasPass
 	}
 }
 
+// The workloads are recorded as the baseline for later checks. A rejected sync may already have changed some, so a
+// retry must keep the baseline of the first attempt (generation 1).
 func TestWorkloadsOfManifestsAreRecordedOnlyBeforeTheFirstSyncAttempt(t *testing.T) {
 	g := NewWithT(t)
 	o := manifestWorkAt(nodeops.StepTry, nodeops.PurposeUpdate)

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// An idle Machine starts an upgrade only with an unused grant from the scheduler for exactly that work. If the node
+// completed this upgrade earlier but runs the old Talos again, Ichor records a failure instead of repeating it.
 func TestUpgradeStartsOnlyWithAnUnusedGrantAndNotAgainAfterARollback(t *testing.T) {
 	grantUsed := func(o *steps.Operation) { o.State.History.Last = o.Granted } // a grant is an entry in the disruption lease
 	upgradedEarlier := func(o *steps.Operation) { o.State.History.Upgraded = upgrade.Goal }
@@ -27,6 +29,9 @@ func TestUpgradeStartsOnlyWithAnUnusedGrantAndNotAgainAfterARollback(t *testing.
 	}.check(t, upgradeAt)
 }
 
+// An upgrade goes to step Restore, which uncordons the Node, if its target changes, its lease is lost, its Machine is
+// deleted, or the user aborts it. Only an abort counts as a failure. A node that was rebooted into the new image after
+// the install is verified as usual.
 func TestUpgradeStopsAndUncordonsTheNodeOnceItIsNoLongerWantedOrNeeded(t *testing.T) {
 	failedEarlier := func(o *steps.Operation) { o.State = o.State.WithFailure("the first cause") }
 
@@ -43,6 +48,8 @@ func TestUpgradeStopsAndUncordonsTheNodeOnceItIsNoLongerWantedOrNeeded(t *testin
 	}.check(t, upgradeAt)
 }
 
+// The new image is installed only after all pods are gone and storage is known to be safe. If that takes past the
+// deadline, the upgrade is postponed, never forced. Each case makes one decision at step from, and expects the step to.
 func TestUpgradeIsInstalledOnlyAfterASafeAndCompleteDrain(t *testing.T) {
 	transitions{
 		"Longhorn unreadable":         {from: "Prepare", given: longhornUnreadable, to: idle, postponed: true, message: "forbidden"},
@@ -69,6 +76,8 @@ func TestUpgradeWaitsWhileItsInstallOrRebootMayStillRun(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// Step Recheck repeats the safety checks right before the reboot, and stays there while they fail. ownAndPeerEtcd lists
+// the health of the etcd members, with the node's own first.
 func TestNodeRebootsOnlyIfTheLastCheckFindsThatSafe(t *testing.T) {
 	unassessed := func(o *steps.Operation) {
 		o.Unassessed = "forbidden"
@@ -89,6 +98,8 @@ func TestNodeRebootsOnlyIfTheLastCheckFindsThatSafe(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// Step Verify ends with Restore, which uncordons the Node, once the node is healthy on the new image. It goes to
+// Recover if the node booted the old image, and is stuck once the ready timeout passes.
 func TestUpgradePassesOnlyIfTheNodeIsHealthyOnTheNewImageInTime(t *testing.T) {
 	readyTimeout := upgradeAt(idle).Settings.ReadyTimeout
 
@@ -103,6 +114,9 @@ func TestUpgradePassesOnlyIfTheNodeIsHealthyOnTheNewImageInTime(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// Ichor rolls an upgrade back if the node runs the target image and is still unhealthy at the deadline, or when the
+// user changes the target. If its health is unknown or it runs another image, the operation is stuck instead. The call
+// is never repeated, because a second rollback would boot the new image again.
 func TestUpgradeIsRolledBackOnceAndOnlyIfItsImageIsKnownToStayUnhealthy(t *testing.T) {
 	healthUnreadable := func(o *steps.Operation) { o.Health = health.Checks{{Problem: "x", Severity: health.Unreadable}} }
 	otherSchematic := func(o *steps.Operation) { o.State.Record.Work.Target.Schematic = "own" }
@@ -118,6 +132,8 @@ func TestUpgradeIsRolledBackOnceAndOnlyIfItsImageIsKnownToStayUnhealthy(t *testi
 	}.check(t, upgradeAt)
 }
 
+// After the uncordon, an operation waits in step Heal until Longhorn is healthy. Past its deadline it is stuck, unless
+// a Machine deletion waits for it: then it ends as failed, so that the deletion can proceed.
 func TestUncordonedNodeWaitsForStorageToHealUnlessThatHoldsADeletionForLong(t *testing.T) {
 	transitions{
 		"uncordon before healing":     {from: "Restore", given: hadLonghorn, to: "Restore", calls: steps.Restore{}},
@@ -182,6 +198,8 @@ func TestEndTimeIsRecordedForAChangeThatReachedTheNodeUnlessItIsALiveRevert(t *t
 	}
 }
 
+// While the manager itself has no network, an unreachable node says nothing about the work. The operation must stay at
+// its step even past the deadline, and forget the problem that it had blamed on the work.
 func TestNoDeadlineRunsWhileTheManagerIsOffline(t *testing.T) {
 	harmRecorded := func(o *steps.Operation) { o.State.Record.Harm.Problem = "unreachable" } // a problem that is blamed on the work
 
@@ -195,6 +213,8 @@ func TestNoDeadlineRunsWhileTheManagerIsOffline(t *testing.T) {
 	}
 }
 
+// A config change has failed on this Machine, which now has a grant for more work. It stays idle unless the user has
+// insisted on or corrected the change, or the work is a revert that is urgent or repairs failing nodes.
 func TestFailedConfigStopsGrantedWorkUnlessItIsCorrectedInsistedOnOrRepaired(t *testing.T) {
 	failed := failedCheck(health.CheckTalos)
 

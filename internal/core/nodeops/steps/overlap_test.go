@@ -14,6 +14,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/steps"
 )
 
+// If the Node object is deleted during an operation, Ichor restarts the kubelet up to three times, so that it registers
+// again. After that, the operation continues without a Node, provided that no pods remain. missing(n) is a missing Node
+// after n restarts.
 func TestDeletedNodeIsRegisteredAgainOrLeftOnceItHasNoPods(t *testing.T) {
 	missing := func(restarts int) event {
 		return func(o *steps.Operation) {
@@ -38,6 +41,8 @@ func TestDeletedNodeIsRegisteredAgainOrLeftOnceItHasNoPods(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// A disruptive call is not sent if the facts that it was decided on have become too old. The operation then stays at
+// its step to decide again. A reboot whose calls keep expiring is postponed at the deadline.
 func TestExpiredCallIsDecidedAgainUntilTheDeadlineOfItsStep(t *testing.T) {
 	expired := steps.Result{Error: "too old", Expired: true}
 
@@ -48,6 +53,9 @@ func TestExpiredCallIsDecidedAgainUntilTheDeadlineOfItsStep(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// Disrupts marks the calls that may only be sent while the safety checks are recent: those that install, reboot or
+// reconfigure a node, move the virtual IP, or evict storage pods. An ordinary drain and an uncordon are not among them.
+// The boolean argument is whether pods remain to be evicted.
 func TestOnlyCallsThatRestOnTheSafetyRulesNeedRecentFacts(t *testing.T) {
 	g := NewWithT(t)
 	disrupts := func(step nodeops.Step, action steps.Action, evictsPods bool) bool {
@@ -64,6 +72,8 @@ func TestOnlyCallsThatRestOnTheSafetyRulesNeedRecentFacts(t *testing.T) {
 	g.Expect(disrupts(nodeops.StepRestore, steps.Restore{}, false)).To(BeFalse())
 }
 
+// The last check before a reboot must request every fact that the safety rules need, on a worker (nil) and on the
+// control plane. If any one is missing, the operation stays at Recheck and names it.
 func TestRebootWaitsWhileAnyOfItsFactsIsUnread(t *testing.T) {
 	for _, role := range []event{nil, onControlPlane} {
 		o := upgradeAt(nodeops.StepRecheck, role)

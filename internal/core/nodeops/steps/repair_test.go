@@ -19,6 +19,9 @@ func nextIs(kind nodeops.Kind, p nodeops.Purpose) event {
 	return func(o *steps.Operation) { o.Assessment.Work = nodeops.Work{Kind: kind, Key: "next", Purpose: p} }
 }
 
+// Once an upgraded node is still unready at the deadline, the user can repair it: a requested reboot runs within the
+// operation (step RebootAgain), and a config change ends the operation so that it can start. nextIs sets the kind of
+// the pending work.
 func TestNodeThatIsStuckAfterItsBootRebootsOnRequestOrGivesWayToAChange(t *testing.T) {
 	// A node that was not ready before its upgrade is not rolled back.
 	unready := all(upgraded, nodeNotReady, func(o *steps.Operation) { o.State.Record.Before.Ready = false })
@@ -37,6 +40,8 @@ func TestNodeThatIsStuckAfterItsBootRebootsOnRequestOrGivesWayToAChange(t *testi
 	}.check(t, upgradeAt)
 }
 
+// The cleanup of an operation, such as the uncordon, needs the Kubernetes API. While that is down, the cleanup is
+// deferred only if it blocks an abort, or a patch for an unready control-plane node. It resumes once the API is back.
 func TestCleanupIsDeferredOnlyWhileTheAPIIsDownAndHoldsUpAnAbortOrARepair(t *testing.T) {
 	apiDown := func(o *steps.Operation) {
 		o.Verdict.EndpointFails = true

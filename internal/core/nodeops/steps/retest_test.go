@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// After a failed change is undone, step Retest repeats the failed check, to show whether the change was the cause. The
+// retest ends early if the user retries, corrects or insists on the change.
 func TestFailedCheckIsRepeatedAfterTheUndoWhileItsResultMatters(t *testing.T) {
 	failed := failedCheck(health.CheckTalos)
 
@@ -35,6 +37,8 @@ func TestFailureNamesAWorkloadOnlyIfThatIsItsCause(t *testing.T) {
 	check.EqualIn(t, "none if the API server crashes too", nodeops.Workload{}, namedWorkload(suffers(cannotStartOnNode(cniDaemonSet)), apiServerCrashes))
 }
 
+// The operation has recorded webApp as a workload to check. The retest must also check the workload that failed the
+// change (the key), without listing any twice.
 func TestRetestIncludesTheFailedWorkloadOnce(t *testing.T) {
 	var none nodeops.Workload
 

@@ -105,6 +105,8 @@ func TestOperationYieldsToATakeBackOrAnUrgentRevert(t *testing.T) {
 	}.check(t, changeAt)
 }
 
+// An urgent revert is recorded as having repaired the node only if this node was failing before, and is healthy with
+// the reverted config. changePersisted means that the revert reached the node.
 func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 	for name, test := range map[string]struct {
 		events   []event
@@ -124,6 +126,8 @@ func TestUrgentRevertCountsAsARepairIfTheNodeWasFailing(t *testing.T) {
 	}
 }
 
+// A take-back needs the config from before the change. It is saved before a call that applies the change (true), but
+// not in a later stage, when the node already runs a part of the change.
 func TestActiveConfigIsSavedAsLastGoodOnlyBeforeTheFirstStageOfAChangeIsApplied(t *testing.T) {
 	for action, keepsConfig := range map[steps.Action]bool{steps.Try{}: true, steps.Reboot{}: true, steps.Drain{}: false} {
 		t.Run(fmt.Sprint(action), func(t *testing.T) {

@@ -76,6 +76,9 @@ func TestUpgradeDoesNotWaitOutItsTimeoutForAFailedService(t *testing.T) {
 	}.check(t, upgradeAt)
 }
 
+// An upgrade is stuck on an unready control-plane node. A reboot that the user requests is made once, unless the
+// Machine is locked or etcd needs the node for its quorum. ownAndPeerEtcd lists the members' health, with the node's
+// own first.
 func TestStuckUpgradeRebootsOnRequestUnlessThatIsUnsafe(t *testing.T) {
 	stuck := all(newImageNeverReady, ownAndPeerEtcd(down, up, up)) // no rollback, because the old etcd may not read the data
 	rebootRequested := func(o *steps.Operation) { o.Assessment.Goals[nodeops.KindReboot] = "request" }

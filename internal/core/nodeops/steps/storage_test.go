@@ -15,7 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
-// Each case is a decision to go from one step to another with an action, made from a cached or a fresh state of Longhorn.
+// A cached state of Longhorn is enough to keep waiting. A decision to cordon, evict storage pods, install, reboot or
+// end the operation needs a fresh read (readsAgain). Each case is a decision to go from one step to another with an
+// action.
 func TestDisruptiveStepsRequireALiveStorageRead(t *testing.T) {
 	cached := longhorn.NewState(&longhorn.Objects{Cached: true})
 	fresh := longhorn.NewState(&longhorn.Objects{})

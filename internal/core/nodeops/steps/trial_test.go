@@ -19,6 +19,9 @@ func stillWatched(o *steps.Operation) {
 	o.Verdict = rolloutwatch.Watch(nodeops.Cluster{Now: now, Timing: o.Timing, Machines: []nodeops.Machine{{State: o.State}}}, nil)
 }
 
+// A new change starts while an earlier one can still be taken back. The earlier one stays watched, in Trial.Earlier,
+// except if the new one may be a fix for it, or if it had manifests or is no longer on the node. A contained change,
+// which cannot harm workloads, does not end the watch.
 func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T) {
 	contained := func(o *steps.Operation) { o.Assessment.Work.Contained = true }
 	hadManifests := func(o *steps.Operation) { o.State.History.Trial.Manifests.Since = now }
@@ -43,6 +46,9 @@ func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T)
 	}
 }
 
+// The user edits the desired config while the node's last change is still watched. The record of that change is carried
+// over to the new goal, so that the watch continues. Nothing is carried over without an edit, or after the watch has
+// ended.
 func TestWatchedChangeAdoptsTheGoalOfAnEditUnlessItIsInDispute(t *testing.T) {
 	for name, test := range map[string]struct {
 		given   event
@@ -59,6 +65,8 @@ func TestWatchedChangeAdoptsTheGoalOfAnEditUnlessItIsInDispute(t *testing.T) {
 	}
 }
 
+// The change adds the volume u-new, and waits until that is ready. Other volumes are ignored, except that a failed one
+// is named while u-new waits, since it may be the cause. Only a failed volume counts as conclusive harm (Harm.Probe).
 func TestChangeWaitsForItsOwnVolumesAndNamesThoseThatHoldThemUp(t *testing.T) {
 	adds := func(statuses ...volumes.Status) event {
 		return func(o *steps.Operation) {
@@ -82,6 +90,8 @@ func TestChangeWaitsForItsOwnVolumesAndNamesThoseThatHoldThemUp(t *testing.T) {
 	g.Expect(next(waiting, failed)).To(And(HaveField("Message", ContainSubstring("u-old is in phase failed")), HaveField("Harm.Probe", true)))
 }
 
+// After its operation, a Machine keeps checking the workloads that it still awaits. A workload that is new (true) is
+// checked only after it has had time to start, here two minutes.
 func TestIdleMachineChecksAnAwaitedWorkloadOnceItHasHadTimeToStart(t *testing.T) {
 	awaits := func(isNew bool) event {
 		return func(o *steps.Operation) {

@@ -31,6 +31,8 @@ func TestTriedConfigIsUndoneOnlyForItsOwnHarm(t *testing.T) {
 	}.check(t, changeAt)
 }
 
+// A probe that has failed for the tolerance period undoes a change in try mode. Ichor keeps waiting if the probe may
+// only be failing because the Node or the API server is not ready yet.
 func TestProbeThatKeepsFailingUndoesAChangeUnlessAnotherProblemExplainsIt(t *testing.T) {
 	keepsFailing := func(probe string) event {
 		return func(o *steps.Operation) {
@@ -81,6 +83,9 @@ func TestSecondHandoverOfAVirtualIPAlsoMovesEtcdLeadership(t *testing.T) {
 	check.Contains(t, o.State.Failure.Message, "no other control-plane node took over the virtual IP")
 }
 
+// When the API server restarts together with the kubelet, it may crash because its predecessor still holds the port.
+// That crash must neither undo the change nor be reported as the cause of a later failure. Any other crash undoes the
+// change at once.
 func TestUpgradeOfSeveralKubernetesComponentsExcusesAPortInUseAndBlamesTheOneThatFails(t *testing.T) {
 	inUse := health.Check{Name: health.CheckAPIServer, Problem: "bind: address already in use", Severity: health.Crashing}
 	o := changeAt(nodeops.StepTry, onControlPlane, changeInTryMode, reports(inUse))

@@ -23,6 +23,9 @@ func TestNodeWithStaticPodsMustStayHealthyForLongerExceptInAnUrgentRevert(t *tes
 	}.check(t, changeAt)
 }
 
+// A node that is not ready after a change normally gets 20 minutes. The change already fails after 5 if a component
+// crashes, or if the endpoint is down after a control-plane change. The operation also ends as soon as the user
+// corrects the change.
 func TestVerificationEndsEarlyForSevereHarmOrACorrection(t *testing.T) {
 	notReady := all(changePersisted, nodeNotReady, after(6*time.Minute)) // between the restart timeout (5m) and the ready timeout (20m)
 	noEndpoint := func(o *steps.Operation) { o.Verdict.EndpointFails = true }

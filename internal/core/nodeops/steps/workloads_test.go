@@ -104,6 +104,8 @@ func TestFailedWorkloadCheckIsRepeatedAfterTheUndoUntilItPassesOrTimesOut(t *tes
 	}
 }
 
+// The pod traffic probe fails in try mode. After the undo, only that probe is repeated, to show whether the change was
+// the cause. Each case maps the expected retest record to the result of the repeated probe.
 func TestFailedProbeIsRepeatedWithThePreviousConfig(t *testing.T) {
 	for want, repeatedProbe := range map[nodeops.Retest]health.Check{
 		{Passed: true}:                      {}, // the probe passes
@@ -163,6 +165,8 @@ func TestFailedCanaryIsRepeatedAfterTheTakeBack(t *testing.T) {
 	}
 }
 
+// After a change, the CNI's pod cannot start on the node (lost). The operation waits for it, and fails at the deadline.
+// It ends without a failure if the user corrects or insists on the change, or if the work is itself a take-back.
 func TestLostWorkloadFailsAChangeAtTheDeadlineUnlessItIsCorrectedInsistedOnOrATakeBack(t *testing.T) {
 	lost := all(changePersisted, suffers(cannotStartOnNode(cniDaemonSet)))
 	takeBack := purpose(nodeops.PurposeTakeBack) // Ichor reverses a failed change

@@ -72,6 +72,8 @@ func TestPathOrdersTheHopsWithinBothSupportMatrices(t *testing.T) {
 	}
 }
 
+// The target has a newer Talos and Kubernetes, and the first hop of the upgrade path changes only Talos. Until that is
+// done, existing and new Machines get the running Kubernetes version, v1.34.3, instead of the spec's.
 func TestMachinesKeepTheirKubernetesVersionDuringATalosHop(t *testing.T) {
 	g := NewWithT(t)
 	j := nodeopstest.NewJourney(nodeopstest.Versions("v1.12.11", "v1.34.3"), nodeopstest.Versions("v1.14.1", "v1.37.0"))

@@ -175,6 +175,8 @@ func TestUrgentRebootIsBlockedOnlyIfCephNeedsADaemonThatRunsOnTheNode(t *testing
 	}.run(t, storage.System.Repair)
 }
 
+// A node may be deleted or erased only if its OSDs hold no data, are portable, or are given up by the user
+// (lossAccepted), and the other monitors keep a quorum. Each case replays a recording of Ceph's responses.
 func TestNodeIsDeletedOrErasedOnlyOnceItsOSDsAreEmptyOrGivenUpAndTheMonitorsKeepQuorum(t *testing.T) {
 	// Each node runs the OSD of its number, and the nodes 0 to 2 run a monitor.
 	both := cases{

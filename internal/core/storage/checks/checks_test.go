@@ -24,6 +24,8 @@ func controlPlaneWith(g Gomega, nodeOperations string) *controlplanev1.TalosCont
 	return tcp
 }
 
+// All storage checks are enforced by default, and each is relaxed only by its own explicit setting, or by storageSafety
+// Off. Each case maps the settings to the checks that remain enforced.
 func TestOnlyAWrittenValueRelaxesACheck(t *testing.T) {
 	for settings, want := range map[string][]string{
 		"": {"localVolumes", "ceph", "pooledReboots"},
@@ -46,6 +48,8 @@ func TestOnlyAWrittenValueRelaxesACheck(t *testing.T) {
 	}
 }
 
+// Ichor cannot tell when Mayastor or LINSTOR has rebuilt its replicas, so their volumes block reboots. The user must
+// add a gate or hook that waits for the rebuild, or accept the risk. A repair is never blocked.
 func TestPooledVolumesHoldRebootsUntilSomethingWaitsForThem(t *testing.T) {
 	const mayastor, linstor = "io.openebs.csi-mayastor", "linstor.csi.linbit.com"
 
