@@ -12,6 +12,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// Each case edits a valid TalosStorage that has one additional disk. field is the only field that must then be
+// rejected, or empty if the spec stays valid.
 func TestInvalidAdditionalDisksAndGrowthAreRejected(t *testing.T) {
 	type spec = bootstrapv1.TalosStorageSpec
 

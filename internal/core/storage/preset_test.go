@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/version"
 )
 
+// With the V2 preset, Longhorn's disks annotation can describe only one block disk, and none with a reservation. listed
+// is the number of devices in the generated annotation.
 func TestAnnotationListsOnlyTheBlockDisksThatLonghornAccepts(t *testing.T) {
 	volume := bootstrapv1.StorageVolume{Type: bootstrapv1.StorageVolumePartition, DiskSelector: nvme}
 
@@ -35,6 +37,8 @@ func TestAnnotationListsOnlyTheBlockDisksThatLonghornAccepts(t *testing.T) {
 	}
 }
 
+// Two Longhorn disks with the same selector could become partitions of one physical disk if the first does not fill it.
+// Each case maps their maxSize to the number of warnings, which is one for each disk.
 func TestDisksWithOneSelectorWarnIfTheyLeaveRoomForEachOther(t *testing.T) {
 	for maxSize, warnings := range map[string]int{"": 0, "100%": 0, "90%": 2} {
 		t.Run(maxSize, func(t *testing.T) {

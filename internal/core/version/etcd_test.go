@@ -39,6 +39,8 @@ func TestEtcdVersionMustSuitTheTalosVersion(t *testing.T) {
 	check.NoError(t, version.CheckEtcd(version.Talos{}, 5))
 }
 
+// The etcd of Talos v1.13.0 and its pre-releases is too old to run beside that of v1.14.1, so that upgrade is rejected
+// (true). An upgrade to v1.13.9 is never rejected by this check.
 func TestEtcdUpgradeIsRejectedOnlyFromATooOldPatchRelease(t *testing.T) {
 	t.Parallel()
 

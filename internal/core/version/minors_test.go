@@ -38,6 +38,8 @@ func TestEveryTalosMinorStatesEveryFact(t *testing.T) {
 	}
 }
 
+// This verifies the helper missingFacts, which TestEveryTalosMinorStatesEveryFact relies on. For an empty row, it must
+// list every field, each with a hint on where to find the fact.
 func TestEmptyRowLacksEveryFact(t *testing.T) {
 	g := NewWithT(t)
 	g.Expect(missingFacts(facts{})).To(HaveLen(reflect.TypeFor[facts]().NumField()))
@@ -56,6 +58,8 @@ func TestNewestRowMatchesMachinery(t *testing.T) {
 	}), "add the images of Talos %s to releases.go", gendata.VersionTag)
 }
 
+// An upgrade path cannot skip a minor version. Each Talos and Kubernetes minor version between the oldest and the
+// newest known one therefore needs a built-in release to pass through.
 func TestEveryMinorVersionOnTheWayHasAnIntermediateRelease(t *testing.T) {
 	g := NewWithT(t)
 	known := Minors()
@@ -134,6 +138,9 @@ func TestNodeMayBeNewerThanEveryContract(t *testing.T) {
 	g.Expect(CheckEtcdUpgrade(mustTalos("v1.14.0-rc.1"), mustTalos("v1.15.0-alpha.0"))).To(Succeed())
 }
 
+// allowUnknownMinor (the second argument) can admit only the Talos minor version that follows the newest known one.
+// Ichor has no facts about that version, so it reports no etcd version or defects, and its etcd and Kubernetes checks
+// pass.
 func TestOnlyTheNextMinorCanBeAllowedAndNothingIsAssumedAboutIt(t *testing.T) {
 	g := NewWithT(t)
 	next := NextMinor() + ".0"

@@ -20,8 +20,8 @@ func stillWatched(o *steps.Operation) {
 }
 
 // A new change starts while an earlier one can still be taken back. The earlier one stays watched, in Trial.Earlier,
-// except if the new one may be a fix for it, or if it had manifests or is no longer on the node. A contained change,
-// which cannot harm workloads, does not end the watch.
+// unless the new one may be a fix, or the earlier one had manifests or is no longer on the node. A contained change,
+// which cannot harm workloads, keeps the watch even if it is a revert or follows manifests.
 func TestEarlierChangeStaysWatchedUnlessTheNextOneMayRepairTheNode(t *testing.T) {
 	contained := func(o *steps.Operation) { o.Assessment.Work.Contained = true }
 	hadManifests := func(o *steps.Operation) { o.State.History.Trial.Manifests.Since = now }

@@ -11,6 +11,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
+// Longhorn reads the disks annotation only when it first registers a node. If a registered node lacks a disk of the
+// TalosStorage, the message gives the kubectl command that adds it. checkProblem's last argument is part of the
+// message, or empty if there must be none.
 func TestDiskThatLonghornDoesNotAddGetsACommand(t *testing.T) {
 	one := &bootstrapv1.TalosStorageSpec{}
 	two := &bootstrapv1.TalosStorageSpec{AdditionalDisks: []bootstrapv1.StorageDisk{{Name: "hdd", DiskTags: []string{"slow"}, StorageReserved: new(resource.MustParse("1Ki"))}}}

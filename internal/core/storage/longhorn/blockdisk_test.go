@@ -26,6 +26,9 @@ func onV2(c *cluster) {
 
 func blockDiskClosed(on string) change { return diskConditions(on, notReady("NoDiskInfo")) }
 
+// Longhorn cannot open the wiped V2 block disk of a reinstalled node while it expects the old UUID. Ichor clears that
+// UUID (ForgetsDisk) without waiting for Longhorn to start, unless the disk had a volume's last replica. volumeOn lists
+// the nodes with a replica.
 func TestReinstalledNodeForgetsItsBlockDiskBeforeItsInstanceManagerOpensIt(t *testing.T) {
 	forgets := recovery{ForgetsDisk: "a/disk", Pending: true}
 	waits := recovery{Pending: true}
@@ -49,6 +52,8 @@ func TestReinstalledNodeForgetsItsBlockDiskBeforeItsInstanceManagerOpensIt(t *te
 	}
 }
 
+// A V2 block disk that is still closed after its instance manager has been ready for five minutes is reported, with the
+// commands that fix it (want). Such a disk on another node also blocks the reboot of node a.
 func TestBlockDiskCountsAsLostOnceItsInstanceManagerHasHadTimeToOpenIt(t *testing.T) {
 	const restart = "kubectl -n longhorn-system delete pod manager-a"
 
@@ -88,6 +93,9 @@ func TestBlockDiskCountsAsLostOnceItsInstanceManagerHasHadTimeToOpenIt(t *testin
 	})
 }
 
+// While a V2 volume purges snapshots, a node with one of its replicas is neither rebooted nor deleted, even urgently or
+// under the strategy None. Those two proceed only if the purge status may be outdated, because its Longhorn manager is
+// down. V1 volumes are not affected.
 func TestNoV2NodeStopsDuringASnapshotPurge(t *testing.T) {
 	waits := blocked(storage.ReasonVolumeBusy).endsByItself().reporting("snapshot purge")
 

@@ -72,6 +72,8 @@ func TestDeleteWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	})
 }
 
+// A volume that was never attached holds no data. Its replica is evicted from the deleted node a if that is possible.
+// Any obstacle to the eviction causes only a warning, instead of blocking the deletion.
 func TestNeverAttachedVolumeOnlyWarnsOnDeletionIfItsReplicaCannotMove(t *testing.T) {
 	const warning = "was never attached and loses an empty replica"
 
@@ -118,6 +120,9 @@ func TestDeleteWithoutEvictionNeedsEnoughReplicas(t *testing.T) {
 	})
 }
 
+// Node a may be deleted only if each backing image on it has a ready copy on another usable node, or its loss is
+// accepted. Otherwise the deletion waits for an eviction to copy the image (copied), or for the user if none can
+// (stuck).
 func TestDeletionProtectsTheLastCopyOfABackingImage(t *testing.T) {
 	copied := blocked(storage.ReasonBackingImageOnNode).evictable()
 	stuck := blocked(storage.ReasonBackingImageOnNode).notEvictable()

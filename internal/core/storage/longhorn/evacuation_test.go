@@ -111,6 +111,9 @@ func TestDeletionsRespectTheLimitOnConcurrentStorageDisruptions(t *testing.T) {
 	}
 }
 
+// A cached state of Longhorn is enough to continue what a deletion is already doing. Starting or undoing an evacuation,
+// starting the drain and terminating the Machine need a fresh read. A replica on each of the three nodes blocks the
+// deletion, because it has nowhere to move.
 func TestEachNewStepOfAMachineDeletionRequiresUncachedLonghornState(t *testing.T) {
 	leaseHeldByA := entries{"a": {Node: "a", Evacuating: true}}
 
@@ -146,6 +149,8 @@ func TestWaitingDeletionReportsItsQueuePosition(t *testing.T) {
 	check.Equal(t, "Waiting for the disruption lease held by other (position 2 in the queue)", decisions[1].Message)
 }
 
+// A deleted Machine without a Node reference may still have had a Node with data. If so, it waits while Longhorn is
+// unreadable. It is terminated if it was never provisioned, or if Longhorn shows that it holds nothing.
 func TestMachineWithoutANodeRefWaitsForUnreadableStorageOnlyIfItMayHaveANode(t *testing.T) {
 	unreadable := longhorn.Unreadable(errors.New("timeout"))
 

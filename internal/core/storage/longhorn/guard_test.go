@@ -53,6 +53,8 @@ func TestRecoveryKeepsTheReplicasOfAMovedDisk(t *testing.T) {
 	}
 }
 
+// Right after a node reboots, Longhorn's status of its disks may predate the reboot. Ichor must not rely on it to clean
+// up after a reinstall, which stays pending, or to count a replica there as a copy.
 func TestDiskStatusFromBeforeARebootPermitsNoRecoveryOrDeletion(t *testing.T) {
 	for name, given := range map[string]given{
 		"a reinstalled disk does not count as intact": {volumeOn("a b"), reinstalled("a"), justRebooted("a")},
@@ -68,6 +70,8 @@ func TestDiskStatusFromBeforeARebootPermitsNoRecoveryOrDeletion(t *testing.T) {
 	})
 }
 
+// The disk of node a is wiped. Ichor prints the command that deletes its replicas only if a fresh, current status shows
+// another copy of every volume. In all other cases that command could destroy data, so the advice differs.
 func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *testing.T) {
 	lost := all(volumeOn("a b"), diskWiped("a"))
 
@@ -93,6 +97,8 @@ func TestDeletingReplicasOfALostDiskIsAdvisedOnlyIfLiveStateShowsAnotherCopy(t *
 	}
 }
 
+// Node a may be erased only if each of its volumes has a complete replica on another node's ready disk, holds no data,
+// or has its loss accepted. In swapped, both a and b have an unrecognized disk, so b's only replica may now be in a.
 func TestHostResetNeedsOneCopyOfEachVolumeOnAnotherNode(t *testing.T) {
 	lastReplica := blocked(storage.ReasonNoHealthyReplicaElsewhere)
 
@@ -117,6 +123,8 @@ func TestHostResetNeedsOneCopyOfEachVolumeOnAnotherNode(t *testing.T) {
 	})
 }
 
+// Longhorn salvages a failed replica by clearing its failure, although its data may be stale. The replica on b permits
+// deleting or erasing node a only if it was healthy after its last failure, or an engine uses it now.
 func TestSalvagedReplicaIsNoCopyUntilItHasServed(t *testing.T) {
 	lastHealthyAndFailedAt := func(healthy, failed string) change {
 		return replica("b", func(r *longhorn.Replica) {

@@ -77,6 +77,9 @@ func TestRebootNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testing.
 	})
 }
 
+// A volume's status is updated by the Longhorn manager of its owner node. While that manager is down, the status may be
+// outdated, so the deletion of node a waits. It proceeds once a running manager owns the volume, or the user accepts
+// the loss.
 func TestDeletionNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testing.T) {
 	heldAsOutdated := statusOutdated.notEvictable()
 
@@ -93,6 +96,9 @@ func TestDeletionNeedsTheLonghornManagersThatKeepAVolumesStatusCurrent(t *testin
 	})
 }
 
+// Upgraded Longhorn managers wait until no pod with the old image remains, and update no status meanwhile. An old pod
+// that is stuck terminating on the dead node c therefore blocks reboots and deletions, and the message says how to
+// remove it.
 func TestLonghornStatusCountsAsOutdatedWhileAnOldManagerPodBlocksLonghornsUpgrade(t *testing.T) {
 	managerImage := func(node, version string) change {
 		return managerPod(node, func(p *longhorn.ManagerPod) {
@@ -119,6 +125,8 @@ func TestUrgentRebootDoesNotWaitForLonghornManagersThatTheChangeMayHaveStopped(t
 	})
 }
 
+// Even an urgent revert does not reboot a node that has the last replica of an attached volume. Unreadable storage
+// blocks it too, unless the node's own API server is down, because the revert may be what restores the API.
 func TestUrgentRevertKeepsAKnownLastReplicaAndIgnoresUnreadableStorageOnlyToRestoreTheAPI(t *testing.T) {
 	apiDown := health.APIServers{{Machine: "cp0", Responded: true, NotReady: "/readyz returned 500"}}
 	apiServes := health.APIServers{{Machine: "cp0", Responded: true}}
@@ -161,6 +169,8 @@ func TestOverviewShowsNothingAsHealthyWithoutLonghornManagers(t *testing.T) {
 	}
 }
 
+// While a volume is attaching, its engine reports no replicas yet, so node a is neither rebooted nor deleted. The
+// verdict must still let an eviction start (evictable), provided that another node can take the replica.
 func TestAttachmentInProgressBlocksARebootOrDeletionButNotAnEviction(t *testing.T) {
 	attaching := all(attachedTo("b"), engine(func(e *longhorn.Engine) { e.Status.ReplicaModeMap = nil }))
 

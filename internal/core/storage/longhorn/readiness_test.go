@@ -23,6 +23,9 @@ func checkProblem(t *testing.T, name, got, want string) {
 	}
 }
 
+// Longhorn uses the disk that a TalosStorage prepares only if it is set to create disks on labeled nodes only, or if
+// its default disk is equivalent. Each case has Longhorn's settings, the TalosStorage spec, and part of the expected
+// problem, if any.
 func TestConflictingLonghornSettingsAreReported(t *testing.T) {
 	type spec = bootstrapv1.TalosStorageSpec
 

@@ -226,6 +226,9 @@ func TestRebootIsBlockedIfAnErasureCodedVolumeWouldLoseTooManyShards(t *testing.
 	})
 }
 
+// With the reboot strategy Evict, node a reboots only after its replicas with data have moved away. Nothing can be
+// evicted from a node that is down, so that needs enough healthy replicas elsewhere instead. volumeOn lists the nodes
+// with a replica.
 func TestRebootWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	evict := strategy(bootstrapv1.StorageStrategyEvict)
 
@@ -242,6 +245,9 @@ func TestRebootWithEvictionWaitsForReplicasToMove(t *testing.T) {
 	})
 }
 
+// A drain normally evicts Longhorn's instance manager pods. It leaves them running if the policy says so, or if
+// Longhorn would never release their PodDisruptionBudget: the user lets a last replica stop, or a volume on this node
+// has a healthy replica on a deleted Node.
 func TestDrainSkipsInstanceManagerPodsOnlyByPolicyConsentOrADeletedNode(t *testing.T) {
 	skip := func(c *cluster) { c.request.Policy.Reboot.InstanceManagerPods = bootstrapv1.InstanceManagerPodsSkip }
 

@@ -13,6 +13,8 @@ import (
 // byDefault leaves offline rebuilding to Longhorn's setting, as a new volume does.
 var byDefault = offlineRebuilding("ignored")
 
+// By default, Longhorn does not rebuild a detached volume. Ichor starts that rebuild if a replica is lost and both a
+// source and a destination exist. It does not if the user has opted out, or if Longhorn is set to do it.
 func TestDegradedVolumeGetsAnOfflineRebuildUnlessItOptsOut(t *testing.T) {
 	starts := recovery{StartsRebuildOf: "data", Pending: true}
 	nothing := recovery{}
@@ -46,6 +48,8 @@ func TestDegradedVolumeGetsAnOfflineRebuildUnlessItOptsOut(t *testing.T) {
 	}
 }
 
+// A replica of a detached volume fails during the reboot of node a. The operation waits for its rebuild, unless the
+// volume's offline rebuilding setting (the key) is disabled: then it ends with a warning.
 func TestRebootEndsOnlyAfterTheOfflineRebuildOfAReplicaThatItFailed(t *testing.T) {
 	for value, want := range map[string]outcome{
 		"ignored":  blocked(storage.ReasonWaitingForRebuild),

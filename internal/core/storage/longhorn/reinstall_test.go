@@ -113,6 +113,9 @@ func TestRecoveryOfAReinstalledNodeDeletesALostReplicaOnlyIfAnotherCopyExists(t 
 	}
 }
 
+// A replica on a wiped or replaced disk is no copy, so node a must wait if it relies on one. The message gives the
+// commands that delete such replicas and clear the disk's UUID. If the disk had a volume's last replica, it names that
+// volume instead.
 func TestReplicaOnAWipedOrReplacedDiskBlocksARebootOrDeletionAndNamesTheRemedy(t *testing.T) {
 	var (
 		changed        = blocked(storage.ReasonDiskChanged)

@@ -19,6 +19,8 @@ func noVolumes(c *cluster)  { c.Volumes = nil }
 func noReplicas(c *cluster) { c.Replicas = nil }
 func noEngines(c *cluster)  { c.Engines = nil }
 
+// Without Longhorn, reboots and deletions are allowed. If Longhorn is unreadable or has an unknown version, the verdict
+// is unknown, and any node may hold data. Each verdict must include the message that says why.
 func TestStorageChecksExplainAbsentOrUnreadableLonghorn(t *testing.T) {
 	for name, test := range map[string]struct {
 		state       *longhorn.State
@@ -44,6 +46,8 @@ func TestStorageChecksExplainAbsentOrUnreadableLonghorn(t *testing.T) {
 	}
 }
 
+// If a Longhorn object that concerns node a is missing, such as the engine of an attached volume, safety cannot be
+// evaluated. The verdict must then be unknown and name the missing object, which is also the case's name.
 func TestMissingLonghornObjectsMakeTheStorageCheckUnknown(t *testing.T) {
 	noShardGroups := func(c *cluster) { c.ShardGroups = nil }
 
@@ -105,6 +109,8 @@ func TestNodeWithAReplicaHoldsDataEvenAfterItsDeletion(t *testing.T) {
 	check.EqualIn(t, "an unknown node", false, state.HoldsData("z"))
 }
 
+// Three volumes use node a, but only the first has a replica there. The verdict on a's deletion must name that volume
+// with its claim, and report only its rebuild progress, while it still lists all three.
 func TestStorageVerdictNamesTheBlockingVolumeAndItsPVC(t *testing.T) {
 	claimed := editVolume(func(v *longhorn.Volume) {
 		v.Status.KubernetesStatus.Namespace = "db"

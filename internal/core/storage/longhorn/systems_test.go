@@ -46,6 +46,8 @@ func TestWorstVerdictOfAllSystemsDecidesADeletion(t *testing.T) {
 	}
 }
 
+// A rebuild ends by itself. A deletion that waits for one must therefore have the reason StorageUnsafe, and not a
+// reason that asks the user to act.
 func TestDeletionDuringARebuildWaitsAsUnsafeAndNotAsBlocked(t *testing.T) {
 	c := given{volumeOn("a b c"), attachedTo("b"), rebuildingOn("c"), strategy(bootstrapv1.StorageStrategyWaitHealthy)}.build()
 

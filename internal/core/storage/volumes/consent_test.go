@@ -71,6 +71,8 @@ func TestPlacementsThatNeedConsent(t *testing.T) {
 	}
 }
 
+// A new volume selects /dev/md0, which the node does not have. It is predicted to fail, unless the same change adds a
+// RAID array, which may become that device.
 func TestVolumeOnANewArrayIsNotCertainToFail(t *testing.T) {
 	const (
 		running = "version: v1alpha1\nmachine: {type: worker}\n"

@@ -24,6 +24,8 @@ func TestCommandsGetTheCredentialsOfTheWorkloadCluster(t *testing.T) {
 	}
 }
 
+// A command in a message must work when pasted. ForCluster adds --namespace and --cluster without repeating flags that
+// the command has. WithFlags adds the user's own flags, and --dir replaces both of the others.
 func TestCommandsNameTheirClusterOnce(t *testing.T) {
 	g := NewWithT(t)
 	message := "run " + prose.Command("retry", "it's") + ", or " + prose.Command("etcd", "list", "--cluster", "c", "-n", "team")

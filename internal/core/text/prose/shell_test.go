@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/text/prose"
 )
 
+// Users paste the commands that Ichor prints, so quoting must keep a shell from interpreting them. Each string goes
+// through a real sh, as a word and as a key in a JSON patch, and must come out unchanged.
 func TestShellPassesTheArgumentsOfACommandOnUnchanged(t *testing.T) {
 	for _, text := range []string{"plain", "two words", "it's", `"quoted"`, "x'$(echo ran)'", "`echo ran`; echo", `back\slash`, "*", "", `{"a": "$(echo ran)"}`, `{"a'$(echo ran)`} {
 		t.Run(text, func(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/mutants"
 )
 
+// YAML aliases may expand to at most 16 MiB over all documents, however they are nested or encoded. repeated(n) has n
+// aliases of a 1 MiB string. A plain syntax error is left for the parser to report.
 func TestAliasesAreLimitedByWhatTheyExpandTo(t *testing.T) {
 	repeated := func(times int) string {
 		return "a: &a " + strings.Repeat("x", 1<<20) + "\nb: [" + strings.Repeat("*a,", times) + "]\n"
@@ -67,6 +69,8 @@ func FuzzCheckAliases(f *testing.F) {
 	})
 }
 
+// One AliasBudget limits the expanded aliases of several texts to 16 MiB in total, so the second text of 10 MiB is
+// rejected. Invalid YAML is an error only if it may contain aliases.
 func TestTextsShareABudget(t *testing.T) {
 	g := NewWithT(t)
 	budget := yamlsyntax.AliasBudget{}

@@ -36,6 +36,8 @@ spec:
 `))
 }
 
+// Whitespace is easily lost in YAML block and flow styles. Every string of up to four characters from a set of such
+// characters must be read back unchanged, in both data and labels.
 func TestMarshalReadablePreservesEveryShortText(t *testing.T) {
 	g := NewWithT(t)
 	texts := []string{""}
