@@ -151,6 +151,8 @@ var badInputs = map[string]struct {
 	"machine: another cluster's namespace":     {old: "metadata: {name: edge}", new: "metadata: {name: edge, namespace: fleet}"},
 }
 
+// Each case in badInputs breaks a valid cluster by replacing a string or adding a document. The command must exit with
+// the expected code, never print the secret "hunter2", and print the message in the golden file.
 func TestBadInputGetsAHelpfulError(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)
@@ -218,6 +220,8 @@ var badPatches = map[string]struct {
 	"a secret with a wrong value": {patch: "machine:\n  ca: {crt: hunter2-hunter2}\n"},
 }
 
+// Each case in badPatches passes a broken patch or base config on standard input. The command must fail, write no
+// config, never print the secret "hunter2", and print the message in the golden file.
 func TestPatchCommandExplainsBadInput(t *testing.T) {
 	t.Parallel()
 	g := NewWithT(t)

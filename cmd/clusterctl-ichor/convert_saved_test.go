@@ -86,6 +86,8 @@ func TestConvertReportsAMissingSeparatorBetweenTwoConfigs(t *testing.T) {
 	NewWithT(t).Expect(got.errOut).To(MatchRegexp(`-:7: .*another config starts here`))
 }
 
+// The convert command accepts the generated config of every role for Talos v1.0 to v1.11, and tells the user to set the
+// oldest supported config contract, v1.12.
 func TestConvertAcceptsConfigsOfOldReleases(t *testing.T) {
 	t.Parallel()
 

@@ -107,6 +107,9 @@ const wholeCluster = `---
 {apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: m}, spec: {patchRefs: [{name: %s}]}}
 `
 
+// Converting a complete machine config to manifests and rendering those must yield the original config, for every
+// contract and role. The conversion requires --secrets-file, and keeps secrets and the Kubernetes version out of the
+// manifests.
 func TestCompleteMachineConfigSurvivesConvertAndRender(t *testing.T) {
 	t.Parallel()
 

@@ -133,6 +133,9 @@ func TestExtensionDeclinesOnlyUpdatesThatNeedNewMachines(t *testing.T) {
 	}
 }
 
+// In PlanOnly mode an in-place update is never applied, so the UpdateMachine hook keeps waiting. It stops only when the
+// Machine's current status shows that a newer spec has superseded the update, which is the base case. The field wait is
+// part of the expected message, or empty if the hook must not ask for a retry.
 func TestUpdateThatIsOnlyReportedWaitsUntilItIsSuperseded(t *testing.T) {
 	const reported, pending = "only report the changes", "Waiting for the node"
 
@@ -169,6 +172,9 @@ func TestUpdateThatIsOnlyReportedWaitsUntilItIsSuperseded(t *testing.T) {
 	}
 }
 
+// While a worker's maintenance window is closed, the UpdateMachine hook ends the update instead of asking for a retry
+// (updating). A pool's windows override the cluster's. The hook still asks for a retry if the cache lacks the Machine's
+// new spec.
 func TestWorkerThatWaitsForItsWindowIsNotKeptUpdating(t *testing.T) {
 	never := []controlplanev1.MaintenanceWindow{{Name: "never", Cron: "0 0 30 2 *", DurationMinutes: 1}}
 	always := []controlplanev1.MaintenanceWindow{{Name: "always", Cron: "* * * * *", DurationMinutes: 60}}

@@ -22,6 +22,8 @@ func (a *adoption) laterPatch(spec string) string {
 	return file
 }
 
+// The adopted configs lack some of Talos' defaults, so adopt writes patches that delete those. The deletions must
+// remove only the defaults: values that a later patch sets in the same sections must be rendered.
 func TestDeletionsOfAnAdoptedClusterSpareLaterPatches(t *testing.T) {
 	t.Parallel()
 
@@ -63,6 +65,8 @@ func TestDiffNamesThePatchThatOverridesAnEdit(t *testing.T) {
 	g.Expect(out).NotTo(ContainSubstring("overrides"), "the change is the override itself")
 }
 
+// For a Talos minor upgrade, diff names each changed default that affects the node, and omits those that the node's own
+// settings (legacy) make irrelevant. The field want lists exactly the topics that must appear.
 func TestDiffNamesTheDefaultsThatAMinorUpgradeChanges(t *testing.T) {
 	t.Parallel()
 
@@ -107,6 +111,8 @@ func TestAdoptNotesThatAFileDoesNotShowLonghorn(t *testing.T) {
 	a.Expect(a.succeeds()).NotTo(ContainSubstring(note))
 }
 
+// Adoption accepts a risky setting that the cluster already runs. That must not disable the rule: after the string old
+// is replaced with changed in the adopted files, diff must fail with the same rule.
 func TestOutageRulesGuardTheLaterChangesOfAnAdoptedSetting(t *testing.T) {
 	t.Parallel()
 
@@ -141,6 +147,8 @@ func TestOutageRulesGuardTheLaterChangesOfAnAdoptedSetting(t *testing.T) {
 	}
 }
 
+// The patch breaks the rule kubelet-mount. Strict validation passes and omits the finding only if the patch's
+// annotation accepts or allows that very rule.
 func TestStrictValidationFailsOnlyOnFindingsThatAreNotAccepted(t *testing.T) {
 	t.Parallel()
 

@@ -100,6 +100,8 @@ func inPatch(name string, parts ...string) string {
 	return inObject("TalosConfigPatch", name, parts...)
 }
 
+// For configs from several talosctl versions, adopt puts shared settings into cluster.yaml, each node's own settings
+// into its host file, and each secret exactly once into a private secrets file.
 func TestAdoptFactorsSettingsIntoLayers(t *testing.T) {
 	t.Parallel()
 
@@ -213,6 +215,8 @@ func TestAdoptSharesTheKubeletArgumentsThatAllNodesHave(t *testing.T) {
 	a.Expect(a.file("cluster.yaml")).To(And(MatchRegexp(inPatch("lab-cluster", "layer: Cluster", "cloud-provider")), Not(ContainSubstring("id=worker"))))
 }
 
+// Credentials that can move to a Secret (hunter2, hunter3) always go to the secrets file. One that cannot (hunter4)
+// fails the adoption, and is written to a manifest only with --allow possible-secret.
 func TestAdoptWritesAPossibleSecretToAManifestOnlyWithTheAllowFlag(t *testing.T) {
 	t.Parallel()
 

@@ -17,6 +17,9 @@ func (a *adoption) addHosts(patch string) {
 	}
 }
 
+// If the nodes' configs differ only in values, adopt writes one shared patch with placeholders (shared) and stores the
+// values on each TalosHost. In patch, NAME and # stand for each host's name and number; values is what worker2 must
+// get.
 func TestAdoptMovesWhatDiffersByHostToValues(t *testing.T) {
 	t.Parallel()
 

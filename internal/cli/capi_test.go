@@ -167,6 +167,9 @@ func TestDiffPredictsRollouts(t *testing.T) {
 	})
 }
 
+// For a Kubernetes upgrade, diff predicts an in-place update of the workers only if the input has a Namespace whose
+// label enables the runtime extension. Otherwise it predicts a replacement, which resets their hosts. The output must
+// match want and must not match not.
 func TestDiffKeepsWorkerHostsOnlyIfItKnowsOfTheExtension(t *testing.T) {
 	const (
 		extension = "{apiVersion: v1, kind: Namespace, metadata: {name: default, labels: {controlplane.ichor.maesh.dev/in-place-updates: Enabled}}}"

@@ -172,6 +172,8 @@ func TestDiffOmitsExistingWarnings(t *testing.T) {
 	NewWithT(t).Expect(errOut).To(BeEmpty())
 }
 
+// The diff command cannot read SOPS-encrypted values. A machine's effect is Unknown if ciphertext that it may use has
+// changed, and Unchanged if the ciphertext is the same or the Secret is unrelated.
 func TestDiffReportsAnUnknownEffectForEncryptedValues(t *testing.T) {
 	t.Parallel()
 

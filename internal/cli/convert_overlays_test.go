@@ -29,6 +29,9 @@ func overlaid(base, fields, patch string) tree {
 	}
 }
 
+// The convert command rewrites a repository only if its overlays keep their meaning. Otherwise it fails, changes no
+// file, and suggests converting the built output. Each case has the overlay's kustomization fields and patch file, and
+// then the expected exit code and message.
 func TestConvertComparesWhatKustomizationsBuild(t *testing.T) {
 	t.Parallel()
 
@@ -126,6 +129,8 @@ func randomOverlays(t *testing.T, random *rand.Rand) (files tree, harmless bool)
 	return files, harmless
 }
 
+// Converting a repository in place must render the same configs as converting its built output. The command may instead
+// reject the repository and leave it unchanged, but not if randomOverlays marks the overlays as harmless.
 func TestRandomOverlaysKeepTheirMeaningOrAreRefused(t *testing.T) {
 	t.Parallel()
 

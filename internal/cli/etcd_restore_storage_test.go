@@ -73,6 +73,9 @@ func TestEtcdRestoreNeedsConsentIfALonghornVolumeHasNoReplicaOnAWorker(t *testin
 	}
 }
 
+// A restore replaces the control-plane node "old", so it needs AcceptVolumeLoss if the snapshot shows data on that
+// node, or cannot be read. Each case maps the expected error to the snapshot's keys. The error "--confirm=" means that
+// the storage check has passed.
 func TestEtcdRestoreNeedsConsentIfTheControlPlaneStoresOtherData(t *testing.T) {
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
 	codec := protobuf.NewSerializer(clientgoscheme.Scheme, clientgoscheme.Scheme)

@@ -183,6 +183,9 @@ func TestEtcdRestoreAcceptsASnapshotFromBeforeAKubernetesCARotation(t *testing.T
 	r.Expect(r.output.String()).To(ContainSubstring("predates a rotation"))
 }
 
+// Each r.run stops where the restore has to wait, and the next run must continue from there. The test plays the
+// controllers in between: it deletes the old Machine, creates a new one and records the bootstrap. The restore removes
+// only Ichor's own deletion hooks.
 func TestInterruptedEtcdRestoreResumes(t *testing.T) {
 	const foreignHook = clusterv1.PreTerminateDeleteHookAnnotationPrefix + "/other"
 
@@ -253,6 +256,8 @@ func TestEtcdRestoreWaitsUntilTheOldAPIServerStops(t *testing.T) {
 	r.Expect(r.controlPlane().Annotations).To(HaveKeyWithValue(controlplanev1.EtcdLostAnnotation, "old"))
 }
 
+// A restore sets the skip-remediation annotation on every worker. It takes over a value that a node operation has set,
+// but keeps one that the user has set.
 func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 	r := newRestoreTest(t, newSimulatedCluster(NewWithT(t)).Bundle())
 
@@ -278,6 +283,9 @@ func TestRestoreSuspendsTheRemediationOfWorkers(t *testing.T) {
 	r.Expect(skipped).To(Equal(map[string]string{"idle": "ichor-etcd-restore", "operating": "ichor-etcd-restore", "pinned": "by the user"}))
 }
 
+// A Cluster that is recreated from its manifests lacks the annotations that Ichor had set. The restore marks it as
+// restored, and as adopted if its origin is Adopted. It enables node operations (activated) only if the cluster is not
+// adopted and no worker has a Node yet.
 func TestEtcdRestoreAddsWhatTheManifestsOfAClusterLack(t *testing.T) {
 	bundle := newSimulatedCluster(NewWithT(t)).Bundle()
 

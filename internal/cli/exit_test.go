@@ -64,6 +64,8 @@ func TestUnreachableRegistryMirrorYieldsTheExpectedExitCode(t *testing.T) {
 	g.Expect(out).To(ContainSubstring("cannot be queried"))
 }
 
+// If a node is unreachable, init and an etcd snapshot cannot run, so they exit with ExitUsage. A comparison with the
+// nodes reports the node as a finding and exits with ExitFindings.
 func TestUnreachableTalosNodeYieldsTheExpectedExitCodes(t *testing.T) {
 	g := NewWithT(t)
 

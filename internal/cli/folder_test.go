@@ -113,6 +113,8 @@ func TestAKustomizationFetchesAndRunsNothing(t *testing.T) {
 	}
 }
 
+// A command must fail if it can check no machine config of one of Ichor's Clusters, so that a missing file does not
+// pass as valid. Another provider's Cluster is only noted, unless the input has no other Cluster.
 func TestAClusterOfWhichNothingIsCheckedIsNoSuccess(t *testing.T) {
 	const second = "{apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: second}, spec: {controlPlaneRef: {name: absent, %s}}}"
 

@@ -100,6 +100,8 @@ func TestImagesCheckTrustsTheConfiguredRootCAs(t *testing.T) {
 	g.Expect(out).To(And(ContainSubstring("3 images checked, 2 unavailable"), Not(ContainSubstring("kubelet"))))
 }
 
+// Ichor does not know the default images of Talos v1.15.99. The images command omits them with a warning, and --check
+// fails until --release-images lists them all and the mirror has them. The mirror lacks only etcd v3.7.98.
 func TestImagesOfAnUnknownReleaseAreCheckedOnlyWithTheUsersList(t *testing.T) {
 	g := NewWithT(t)
 	mirror := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {

@@ -43,6 +43,8 @@ func TestModernizeRewritesLegacySettingsAndKeepsComments(t *testing.T) {
 	}
 }
 
+// If moving a legacy section to documents would lose or change a value, modernize leaves the patch unchanged and
+// explains why (note).
 func TestModernizeLeavesASectionThatWouldNotKeepItsValues(t *testing.T) {
 	t.Parallel()
 

@@ -56,6 +56,8 @@ func TestAlternatingErrorsDoNotRewriteTheStatus(t *testing.T) {
 	}
 }
 
+// A stale cache counts as brief, and is not reported, until ReportDelay has passed. The three tries are just over half
+// that delay apart, so only the last one is no longer brief. Other errors never count as a stale cache.
 func TestStaleCacheIsReportedOnlyIfItPersists(t *testing.T) {
 	clock := clocktesting.NewFakePassiveClock(time.Now())
 	r := &Reconciler{failing: reporting.NewFailing(clock)}

@@ -50,6 +50,8 @@ func TestErrorMessagesAreFormattedForConditions(t *testing.T) {
 	}
 }
 
+// An error that the user must fix is reported in the conditions and is terminal, so it is not retried. A rejected write
+// of the bundle is reported and retried. Any other API server error is only retried.
 func TestUserErrorsAreDistinguishedFromTransientErrors(t *testing.T) {
 	tests := map[string]struct {
 		err          error

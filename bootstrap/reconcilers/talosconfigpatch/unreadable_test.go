@@ -109,6 +109,8 @@ func TestUnreadableSecretAffectsOnlyPatchesOfMachinesThatNeedIt(t *testing.T) {
 	w.Expect(again.patches["everywhere"].rendered).To(BeEquivalentTo(3))
 }
 
+// If a patch is invalid for one Machine while other inputs cannot be read, the Valid condition reports both: the read
+// failure must not hide the known error.
 func TestPatchErrorIsReportedDespiteUnreadableInputs(t *testing.T) {
 	found := &findings{parsed: machineconfig.ParsePatch(sysctl("a", "kernel.a")), selected: 2, rendered: 1, failed: 1, groups: 1, unread: errors.New("down")}
 	found.own.Add("Machine w-1", "it is wrong")

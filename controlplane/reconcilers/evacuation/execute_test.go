@@ -117,6 +117,9 @@ func TestFailureToDisableSchedulingHoldsADeletionUnlessItIsHarmless(t *testing.T
 	}
 }
 
+// A deletion acquires a lease entry, with the control-plane slot if it disrupts etcd. If the Machine already has an
+// entry, the deletion takes it over and leaves the slot as it was. Executing the decision twice with the same reason
+// records one event.
 func TestDeletionTakesOverALeaseEntryAndKeepsItsRole(t *testing.T) {
 	for name, test := range map[string]struct {
 		held                           *disruption.Entry // the Machine's earlier lease entry, if any
@@ -170,6 +173,9 @@ func TestControlPlaneDeletionUsesTheStorageBudgetOnlyWhileItHasAHook(t *testing.
 	}))
 }
 
+// A deletion derives three facts from its Machine. It may have a Node if it was provisioned or has bootstrap data, and
+// the Cluster is initialized. It disrupts etcd if it is a control-plane Machine whose member is not already unhealthy.
+// It is terminating once it waits for a pre-terminate hook.
 func TestMachineShowsWhetherItsDeletionMayHaveANodeDisruptsEtcdOrIsTerminating(t *testing.T) {
 	const controlPlane = "metadata: {labels: {" + clusterv1.MachineControlPlaneLabel + `: ""}}`
 

@@ -93,6 +93,8 @@ func TestDeletionPrecheckReadsStorageOnceAndBlocksIfItIsUnreadable(t *testing.T)
 	g.Expect(message).To(ContainSubstring(errUnreachable.Error()))
 }
 
+// After an operation stops waiting for rebuilds, the reconciler must search for degraded volumes once more. The
+// workload API is unreachable for the last call, so the error shows that the search ran.
 func TestSearchForDegradedVolumesRepeatsWhileAnOperationAwaitsRebuildsAndOnceMore(t *testing.T) {
 	g := NewWithT(t)
 	cache := &connectedCache{remote: newClient()}

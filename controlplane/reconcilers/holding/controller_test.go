@@ -165,6 +165,8 @@ func TestTakeOverWorksWhileTheAPIIsDown(t *testing.T) {
 	m.Expect(m.pauses()).To(BeTrue(), "an outage does not revive the earlier take-over")
 }
 
+// A manager pauses a Cluster whose record names another holder. Once the user sets the take-over annotation, it manages
+// the Cluster whatever the record contains, even if the record is invalid or the manager cannot write it (readOnly).
 func TestOwnerOverrulesAnyRecord(t *testing.T) {
 	for _, readOnly := range []bool{false, true} {
 		m := newHolder(t)
@@ -195,6 +197,8 @@ func TestOwnerStopsItsCopyBeforeItActs(t *testing.T) {
 	m.Expect(copied.cluster().Annotations[controlplanev1.HeldElsewhereAnnotation]).To(HaveSuffix(`with UID own"`))
 }
 
+// A deleted Cluster that another holder manages is paused, whether or not it was paused before the deletion. Only the
+// user's take-over annotation lets the deletion proceed.
 func TestDeletionOfAnotherHoldersClusterWaitsUntilTheOwnerOverrules(t *testing.T) {
 	for _, pausedFirst := range []bool{false, true} {
 		m := newHolder(t)

@@ -19,6 +19,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/controlplane"
 )
 
+// A Cluster with a ClusterClass gets the RolledOut condition of its live control plane, never of a stale cached one. It
+// gets no condition (an empty reason) if it is paused, has no class, or has an edit that the topology controller has
+// not seen.
 func TestClusterWithAClassReportsOnlyACurrentRollout(t *testing.T) {
 	type (
 		cluster = clusterv1.Cluster

@@ -13,6 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
+// RollingOut is True while node operations are blocked, failed or running, even if no Machine needs replacing. It is
+// not True if the nodes are unknown, or if a gate holds a deletion. Each key is the reason of the operations' plan; an
+// empty message means that the condition is not True.
 func TestRollingOutCoversNodesThatLackTheirSettings(t *testing.T) {
 	for reason, test := range map[string]struct {
 		deleting bool

@@ -369,6 +369,8 @@ func TestUpToDateConditionListsEachDifference(t *testing.T) {
 	}
 }
 
+// The RolledOut condition combines the plan reason of the control plane (own) with that of the node operations (nodes).
+// The rollout is complete if both are up to date, stopped if either needs the user to act, and otherwise in progress.
 func TestRolledOutCoversTheControlPlaneAndAllNodes(t *testing.T) {
 	const upToDate, inProgress, stopped = controlplanev1.PlanUpToDateReason, controlplanev1.RolloutInProgressReason, controlplanev1.RolloutStoppedReason
 

@@ -351,6 +351,8 @@ func TestLostConnectionMakesConditionsUnknownAfterTheGracePeriod(t *testing.T) {
 	}
 }
 
+// If the TalosConfig asks for the Machine's name as the hostname and the node has another one, the health condition
+// stays True but reports the difference. Case and the domain are ignored. An empty want means no message.
 func TestUnexpectedHostnameIsReportedButHealthy(t *testing.T) {
 	tests := map[string]struct {
 		source              bootstrapv1.HostnameSource

@@ -148,6 +148,8 @@ func TestOrphanedObjectsAreNotReadopted(t *testing.T) {
 	}
 }
 
+// A provider may write to a new object while the control plane is still applying it. Here a finalizer is added after
+// each of the first three applies. The object must end up with its owner and all three finalizers.
 func TestApplyingANewObjectToleratesConcurrentWritesByItsProvider(t *testing.T) {
 	t.Parallel()
 

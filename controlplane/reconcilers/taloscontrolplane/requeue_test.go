@@ -23,6 +23,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/check"
 )
 
+// After a failure the retry delay doubles from one second, up to the poll period or the requested requeue delay. Each
+// want lists the delays of consecutive reconciles; plain numbers are seconds. Each control plane has its own backoff,
+// and a success resets it.
 func TestFailuresDoNotBackOffBeyondThePollPeriod(t *testing.T) {
 	const poll, health = 20 * time.Second, time.Minute
 

@@ -97,6 +97,8 @@ func TestKindsWithoutRBACPermissionsAreReportedPromptly(t *testing.T) {
 	})
 }
 
+// Each case tries to read a kind twice in one reconcile. A failure is reported (want) and the second read is skipped,
+// so reads is 1. A missing object or a canceled context is no failure of the kind.
 func TestUnreadableInfrastructureKindIsReportedAndNotReadAgain(t *testing.T) {
 	kind := schema.GroupKind{Group: "infrastructure.example.com", Kind: "FooMachine"}
 	resource := schema.GroupResource{Group: kind.Group, Resource: "foomachines"}

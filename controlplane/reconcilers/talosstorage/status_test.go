@@ -27,6 +27,9 @@ func TestStorageIsReadyWithoutMachines(t *testing.T) {
 		HaveField("Status", metav1.ConditionTrue), HaveField("Reason", bootstrapv1.TalosStorageNoMachinesSelectedReason)))
 }
 
+// The node has four problems, and each must fail its own condition: it does not run the current settings, it lacks
+// util-linux-tools, Longhorn's namespace and settings differ from the TalosStorage, and its Longhorn disk has the size
+// of the EPHEMERAL partition.
 func TestMisconfiguredNodeIsReported(t *testing.T) {
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "w1", Labels: map[string]string{"extensions.talos.dev/iscsi-tools": "v0.2.0"}}}
 	node.Status.Capacity = corev1.ResourceList{corev1.ResourceEphemeralStorage: resource.MustParse("20Gi")}
@@ -111,6 +114,8 @@ func TestStorageSafeConditionFollowsTheRebootStrategy(t *testing.T) {
 	}
 }
 
+// A node runs generation "running" of an object that is now at generation "current", and want is whether that is still
+// the same content. A move to another management cluster resets the generation to 1, which is no edit.
 func TestGenerationChangeCountsAsAnEditUnlessAMoveResetItToOne(t *testing.T) {
 	for name, test := range map[string]struct {
 		running, current int64
@@ -127,6 +132,9 @@ func TestGenerationChangeCountsAsAnEditUnlessAMoveResetItToOne(t *testing.T) {
 	}
 }
 
+// A TalosStorage is not ready if one of its own volumes has failed or is unmounted, or if the change that adds them has
+// failed. Volumes from patches do not count. The fields unready and failure are annotations of the Machine; reason and
+// message describe the expected condition.
 func TestStorageIsReadyOnlyWithItsVolumes(t *testing.T) {
 	const (
 		failed     = `[{"id":"u-longhorn-hdd","phase":"failed","error":"no disks matched"}]`

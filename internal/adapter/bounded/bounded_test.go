@@ -47,6 +47,8 @@ func serve(t *testing.T, node corev1.Node, count int) corev1client.NodeInterface
 	return corev1client.NewForConfigOrDie(&rest.Config{Host: server.URL, QPS: -1, WrapTransport: bounded.Transport}).Nodes()
 }
 
+// The server has count copies of a Node. List returns them all in order, unless one response or the total that it keeps
+// exceeds a limit (want). Unused fields, such as a Node's images, are dropped and do not count toward the total.
 func TestListKeepsOnlyWhatFitsTheLimits(t *testing.T) {
 	megabyte := strings.Repeat("x", 1<<20)
 	used := func(value string) corev1.Node { return corev1.Node{Spec: corev1.NodeSpec{ProviderID: value}} }

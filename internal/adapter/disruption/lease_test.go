@@ -37,6 +37,8 @@ func TestNewlyGrantedLeaseEntriesAreListed(t *testing.T) {
 	}
 }
 
+// Acquiring or releasing a lease entry counts as a change of only worker operations (the map's value) if the entry is
+// valid, is not a deletion and does not hold the control-plane slot.
 func TestOperationsOfWorkersAreToldFromOtherChangesOfTheLease(t *testing.T) {
 	cluster := &clusterv1.Cluster{}
 	cluster.Name = "c"

@@ -86,6 +86,8 @@ func TestOnlyCurrentCopyIsKeptWhileTheManagersAreDown(t *testing.T) {
 	w.Expect(action()).To(Equal(storage.ActionWait), "the managers are back, but the engine's status stays frozen")
 }
 
+// While Longhorn moves the replicas of detached volumes off node a, the decision must stay ActionEvict at every second.
+// The first other decision must allow the drain, with no replica remaining on the node.
 func TestEvictionOfDetachedVolumesIsNeverCanceled(t *testing.T) {
 	w := newWorld(t, []string{"a", "b", "c", "d"},
 		longhornsim.NewVolume("one").On("a"), longhornsim.NewVolume("three").On("a", "b", "c"), longhornsim.NewVolume("new").On("a", "b").NeverUsed())
@@ -152,6 +154,9 @@ func (w world) recover(recovery longhorn.Recovery, succeeds func() bool) {
 	}
 }
 
+// Node a crashes, and for three of four seeds loses its disk. For the first 15 rounds, Longhorn's managers and recovery
+// steps fail at random. Recovery must keep the single replica of the volume "only" until that volume is deleted, and
+// finally restore three replicas of every other volume.
 func TestRandomRecoveriesKeepLastReplicasAndRestoreAllOthers(t *testing.T) {
 	for seed := range uint64(15) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

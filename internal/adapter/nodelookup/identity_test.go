@@ -39,6 +39,9 @@ func parse[T any](t *testing.T, text string) (parsed T) {
 	return parsed
 }
 
+// A Machine's Node is found by its link, provider ID, name, address or hostname, or by what its TalosHost records. A
+// Node that belongs to another Machine or to other hardware must not match. Each case has YAML for the Machine, its
+// host and the other Machines; want is the Node's name, or empty for no match.
 func TestNodeIsFoundByEveryIdentity(t *testing.T) {
 	const atB = `status: {addresses: [{type: InternalIP, address: "2001:DB8:0::2"}]}`
 
@@ -78,6 +81,8 @@ func TestNodeIsFoundByEveryIdentity(t *testing.T) {
 	}
 }
 
+// A Machine counts as configured (the map's value) once it has a provider ID or bootstrap data. On a TalosHost,
+// bootstrap data is not enough: the host's record must show that the config was sent.
 func TestOnlyAMachineThatCannotHaveBootedIsUnconfigured(t *testing.T) {
 	const onHost = "spec: {bootstrap: {dataSecretName: m}, infrastructureRef: {apiGroup: infrastructure.ichor.maesh.dev}}"
 

@@ -16,6 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/snapshot"
 )
 
+// Without a configured region, the client queries the bucket's location. It falls back to us-east-1 if the server
+// denies the query (mayQuery is false) or does not support it. Listing succeeds only with the right region.
 func TestS3RegionIsDetectedOrConfigured(t *testing.T) {
 	for name, test := range map[string]struct {
 		// configured is the region in the spec, and actual the only one that the server accepts.

@@ -160,6 +160,9 @@ func joined[T any](items []T, describe func(T) string) string {
 	return strings.Join(texts, "; ")
 }
 
+// Before a host gets its first config, the user is told which disks it writes to and whether data is overwritten. The
+// host has a system disk (vda), a disk with data (vdc) and a blank disk (vdd). Each config maps to a pattern for that
+// description.
 func TestDisksThatAFirstConfigWritesToAreNamed(t *testing.T) {
 	const (
 		system = "machine: {install: {disk: /dev/vda}}\n---\n"
@@ -184,6 +187,8 @@ func TestDisksThatAFirstConfigWritesToAreNamed(t *testing.T) {
 	}
 }
 
+// A reset that stops after the STATE partition leaves data on the disks. In maintenance mode that data must be visible,
+// and wiping it must succeed only if the disks are not busy and the host has not rebooted since it was inspected.
 func TestWhatAFailedResetLeavesCanBeSeenAndWiped(t *testing.T) {
 	w := newWorld(t, talos.Options{})
 	config := w.config(machine.TypeControlPlane, partition("a", "!system_disk", "maxSize: 1GB"))

@@ -16,6 +16,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// Each disruptive call takes the time at which its safety checks ran. If that is longer ago than expiry.Limit, the call
+// must fail with ErrExpired, without being recorded and without changing any node.
 func TestNoDisruptiveCallIsSentOnceItsVerdictHasExpired(t *testing.T) {
 	t.Parallel()
 

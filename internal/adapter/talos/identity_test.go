@@ -80,6 +80,9 @@ func TestNodeIdentityIsVerified(t *testing.T) {
 	}
 }
 
+// If one node, identified by its boot ID, responds for several Machines, only a Machine whose identity is verified
+// keeps it, and the others get an error. Without a boot ID, nodes with different addresses count as different. The
+// field want maps each Machine to its error, or to "" for none.
 func TestSameNodeAnsweringAtSeveralMachinesAddressesIsDetected(t *testing.T) {
 	t.Parallel()
 

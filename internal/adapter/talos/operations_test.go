@@ -63,6 +63,8 @@ func TestBootstrapIsNotCalledOnTheWrongNode(t *testing.T) {
 	w.Expect(w.nodes[0].CallCount("Bootstrap")).To(BeZero())
 }
 
+// ShutDown rejects an etcd member, which must leave etcd first. A node that has not joined is shut down with force,
+// because a graceful shutdown would wait for Kubernetes.
 func TestShutdownSkipsNodesThatAreEtcdMembers(t *testing.T) {
 	t.Parallel()
 

@@ -93,6 +93,8 @@ func TestFirewallDecidesBySourceSubnetDestinationPortAndDefaultAction(t *testing
 	}
 }
 
+// The pull probe samples one image per registry. It must contact the registry even though the node has the image: after
+// a change to a dead mirror, that registry's image fails, and the image stays on the node.
 func TestPullProbeContactsTheRegistryEveryTime(t *testing.T) {
 	t.Parallel()
 

@@ -106,6 +106,8 @@ var recordedSteps = []struct {
 	},
 }
 
+// The simulator must behave like real Talos. The test replays the config changes in recordedSteps, and compares the
+// volumes and disks after each with those that were recorded.
 func TestSimulatorGivesTheVolumesOfARealMachine(t *testing.T) {
 	t.Parallel()
 

@@ -312,6 +312,9 @@ func TestSystemPodsReportWhatTheyWaitFor(t *testing.T) {
 	}
 }
 
+// After a disruption, an operator's pod is an outage until the operator has a ready replacement, under any name and on
+// any node. A Job's pod is not awaited. The steps build on each other; "blamed" marks an outage that is attributed to
+// the change.
 func TestPodOfAnOperatorIsAwaitedOnAnyNode(t *testing.T) {
 	g := NewWithT(t)
 	w := newWorkloads()

@@ -90,6 +90,8 @@ func TestCanaryJobsAreRestrictedAndExpire(t *testing.T) {
 	g.Expect(run.Observe(ctx)).To(And(HaveField("Exists", false), HaveField("Unreleased", HaveSuffix("PersistentVolume pv"))))
 }
 
+// Each case gives the canary pod a node and a status. The fields done and want are whether the run has ended, and its
+// checks in order. check(name, "") expects a check to pass; otherwise the second argument matches its problem.
 func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 	container := func(phase corev1.PodPhase, state corev1.ContainerState) corev1.PodStatus {
 		return corev1.PodStatus{Phase: phase, ContainerStatuses: []corev1.ContainerStatus{{Image: "busybox", State: state}}}
@@ -136,6 +138,9 @@ func TestCanaryReportsWhatItsPodHasFound(t *testing.T) {
 	}
 }
 
+// The canary tests a volume only if the node has the CSI driver of the StorageClass; otherwise the class is empty. The
+// last argument is the configured class, and Longhorn's is the default. A class that retains volumes is an error,
+// because each run would leave one behind.
 func TestCanaryVolumeNeedsADriverOnTheNodeAndAClassThatDeletesIt(t *testing.T) {
 	g := NewWithT(t)
 	ctx := t.Context()

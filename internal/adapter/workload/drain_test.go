@@ -156,6 +156,8 @@ func testDrains(t *testing.T, cases map[string]drainCase) {
 	}
 }
 
+// A drain evicts ordinary pods. It skips Longhorn's pods, the manager's own pod, pods that match the skip selector, and
+// pods without a volume that were created after the cordon. A case without want expects the drain to be complete.
 func TestDrainEvictsWorkloadPodsAndSkipsExemptPods(t *testing.T) {
 	testDrains(t, map[string]drainCase{
 		"workload":                {workload: objects{newPod("a", "")}, want: evictsA},
@@ -182,6 +184,9 @@ func TestDrainLabelOnAPodSkipsItOrWaitsForItsCompletion(t *testing.T) {
 	})
 }
 
+// A drain follows Cluster API's MachineDrainRules: the first rule by name that matches the Machine, Cluster and pod
+// applies, and a lower order is evicted first. The field want is what the drain waits for; a case without it expects
+// every pod to be skipped.
 func TestDrainRespectsMachineDrainRules(t *testing.T) {
 	a := objects{newPod("a", "app=a")}
 	ab := objects{newPod("a", "app=a"), newPod("b", "app=b")}
@@ -204,6 +209,9 @@ func TestDrainRespectsMachineDrainRules(t *testing.T) {
 	})
 }
 
+// Longhorn's pods serve the volumes of other pods, so they are evicted last. The instance manager stays if a skipped
+// pod still needs it, and the drain does not wait for that pod's volume to detach. A case without want expects the
+// drain to be complete.
 func TestDrainEvictsLonghornPodsLastUnlessSkippedPodsNeedThem(t *testing.T) {
 	const (
 		shares        = longhornapi.ComponentLabel + "=share-manager"

@@ -48,6 +48,9 @@ func checkUpdates(t *testing.T, initial *workloads, cases map[string]outageCase)
 	}
 }
 
+// After a manifest updates a workload, that workload is an outage until its update finishes or enough updated pods are
+// ready. Each case has a change and the expected outage, or "" for none. The suffix "blamed" marks an outage that is
+// attributed to the update.
 func TestWorkloadsOfManifestsMustSurviveTheirUpdate(t *testing.T) {
 	checkUpdates(t, newWorkloads(), map[string]outageCase{
 		"no update":                  {func(w *workloads) { w.crash("proxy", "w2") }, ""},

@@ -13,6 +13,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/configchange"
 )
 
+// A workload is stranded (want) if no Node can run it once all nodes have their new labels and taints. The field own is
+// the change to this node (w1), and other and otherLabels describe w2. DaemonSet proxy needs the label proxy=on, and db
+// tolerates the taint.
 func TestWorkloadsThatLoseTheirLastNodeAreNamed(t *testing.T) {
 	type change = configchange.PlacementChange
 

@@ -26,6 +26,9 @@ import (
 
 const controlPlaneNode = "c-cp-1"
 
+// The Longhorn steps of the real-machine suite must also pass on five simulated machines with a simulated Longhorn, so
+// that a broken step is found without hardware. Each step has its own assertions. Only the long tier runs all steps;
+// otherwise the test runs those in inCI.
 func TestLonghornStepsPassOnTheSimulator(t *testing.T) {
 	if *hostsFlag != "" {
 		t.Skip("the managers run with the timing for real machines")

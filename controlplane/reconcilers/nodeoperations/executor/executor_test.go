@@ -58,6 +58,8 @@ func assessorOf(f *scopetest.Fixture) assessor {
 
 func storeOf(f *scopetest.Fixture) *stateStore { return newStateStore(f.Scope, storedOf(f)) }
 
+// While a light change is in try mode, the node is assessed as if it still ran the stored config, "old". In any other
+// situation the active config is assessed. Want is the assessed config.
 func TestUnconfirmedLightChangeIsLeftOutOfTheAssessment(t *testing.T) {
 	scopetest.Variants[string]{
 		"trying":              {Want: "old"},
@@ -105,6 +107,10 @@ func TestRunningInputsDescribeTheConfigOfAnIdleNode(t *testing.T) {
 	})
 }
 
+// A hop is one Kubernetes version of an upgrade path. A control-plane Machine gets the hop annotation when the upgrade
+// of a component begins, because nothing else shows that it has begun. The annotation stays until the node is in sync,
+// no operation runs and the Machine's spec is updated. Each case starts with the annotation set, and Want is its value
+// afterward.
 func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 	onPath := func(f *scopetest.Fixture) {
 		f.TCP.Spec.NodeOperations.UpgradePath.Mode = controlplanev1.StepwiseUpgradePath
@@ -126,6 +132,8 @@ func TestKubernetesHopIsRecordedUntilTheMachineIsUpdated(t *testing.T) {
 	})
 }
 
+// The Machine specifies v1.36.1 while its kubelet runs v1.35.4. An upgrade path that has not reached v1.36.1 keeps a
+// worker at the running version, but not a control-plane node. Want is the version that the node is assessed against.
 func TestUpgradePathHoldsOnlyAWorkerBelowTheKubernetesVersionOfItsMachine(t *testing.T) {
 	onPath := func(f *scopetest.Fixture) {
 		f.Path = *nodeopstest.NewJourney(nodeopstest.Versions("v1.14.1", "v1.35.4"), nodeopstest.Versions("v1.14.1", "v1.36.1")).Path() // its nodes still run v1.35.4
@@ -142,6 +150,8 @@ func TestUpgradePathHoldsOnlyAWorkerBelowTheKubernetesVersionOfItsMachine(t *tes
 	}, func(f *scopetest.Fixture) string { return assessorOf(f).ownKubernetesVersion(f.Facts.Node) })
 }
 
+// Each case changes the stored Machine after it was read, so saving the operation's state conflicts. The save is
+// retried and succeeds (Want) only if the change cannot affect the decision that is being saved.
 func TestSaveRetriesOnlyAfterAnUnrelatedWrite(t *testing.T) {
 	meanwhile := func(change func(*clusterv1.Machine)) func(*scopetest.Fixture) {
 		return func(f *scopetest.Fixture) {
@@ -177,6 +187,9 @@ func TestEarlierConfigsOfANodeAreKeptUpToASizeLimit(t *testing.T) {
 
 const noRemoteReads = 0
 
+// A node that holds the lease counts as disrupted if its operation is about to start or reboots it, or if its Machine
+// is deleted. A live change or a finished operation does not count. A Machine that is deleted or awaits remediation
+// without the lease is reported as a waiting deletion instead.
 func TestDisruptedNodesAreThoseThatRebootOrAreDeleted(t *testing.T) {
 	type seen struct {
 		disrupted     []string
@@ -218,6 +231,9 @@ func TestStorageCheckCountsANodeAsDrainedOnlyOnceTheDrainStepHasEnded(t *testing
 	})
 }
 
+// The end of an operation uncordons the Node, unless the Machine is deleted and Cluster API is going to drain it. If a
+// hook holds the deletion before its drain, the Node is uncordoned. An unknown Node is an error only for a Machine that
+// is not deleted.
 func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 	const leavesCordon = ""
 
@@ -246,6 +262,8 @@ func TestRestoreLeavesTheCordonToADeletionThatDrains(t *testing.T) {
 	})
 }
 
+// Skipped health checks cause exactly one event (Want), when the operation leaves a step that runs checks: Try or
+// Verify. Given sets the step that the operation leaves.
 func TestSkippedChecksAreAnnouncedOnceTheChecksEnd(t *testing.T) {
 	scopetest.Variants[bool]{
 		"leaves Try":      {Given: scopetest.At(nodeops.StepTry, scopetest.ServiceRestart), Want: true},
@@ -346,6 +364,9 @@ func TestProvenLightChangeInspectsOnlyAReachableNodeThatHasLostReadiness(t *test
 	})
 }
 
+// Every node rejects the connection here. A control-plane node that cannot be queried is assumed to hold the virtual IP
+// (Want), which is the safe assumption. Workers, light work and nodes that are known to be down are not queried, and
+// count as not holding it.
 func TestControlPlaneNodeIsAssumedToHoldTheVirtualIPIfTheQueryFails(t *testing.T) {
 	scopetest.Variants[bool]{
 		"control plane":                {Given: scopetest.OnControlPlane, Want: true},
@@ -385,6 +406,8 @@ func TestStepReadsNothingThatIsTurnedOffOrThatItDoesNotNeed(t *testing.T) {
 	g.Expect(seen.facts).To(And(HaveField("DrainWaitsFor", ""), HaveField("Canary", BeZero())))
 }
 
+// A drain evicts all pods, but on a cluster's only node just the pods with volumes. A missing Node fails the drain,
+// unless the Machine never had a Node, in which case there is nothing to evict.
 func TestDrainEvictsAllPodsUnlessTheNodeIsTheOnlyOneOrHasNeverJoined(t *testing.T) {
 	nodeNotFound := func(f *scopetest.Fixture) { f.ClusterCache = scopetest.WorkloadAPI{Status: http.StatusNotFound} }
 

@@ -22,6 +22,9 @@ import (
 	"github.com/maesh-dev/ichor/test/framework/scopetest"
 )
 
+// Want is the delay until the next poll. It is shortest right after a step begins, and a quarter of the settle time
+// while the node must stay healthy. Otherwise a ready node is polled at the health interval, and any other at the poll
+// interval.
 func TestNodeIsPolledMoreOftenWhileAStepIsNewOrRequiresItToStayHealthy(t *testing.T) {
 	anHourOld := func(f *scopetest.Fixture) { f.Facts.Now = scopetest.Now.Add(time.Hour) }
 	r := scopetest.New()
@@ -51,6 +54,8 @@ func TestOnlyRunningOrGrantedWorkCountsAsLight(t *testing.T) {
 	}.Check(t, scopetest.IdleWorker, func(f *scopetest.Fixture) bool { return storedOf(f).hasLightWork(f.Memory) })
 }
 
+// The executor may use the cached Machine (Want) only if it is idle, or runs light work that holds the lease and is not
+// at a canary step. Otherwise it must read the live Machine.
 func TestCachedStateIsTrustedOnlyWhenIdleOrForGrantedLightWork(t *testing.T) {
 	scopetest.Variants[bool]{
 		"idle":                 {Want: true},
@@ -97,6 +102,8 @@ func TestFinalPollIsReusedOnlyBrieflyAndWhileNothingMayStart(t *testing.T) {
 	})
 }
 
+// The live Cluster is paused, but the cached one is not. Light work on a worker whose Machine is unchanged trusts the
+// cache, so it misses the pause and proceeds (Want). Every other case must notice the pause before it calls the node.
 func TestOnlyLightWorkOnAnUnchangedWorkerCanMissAPauseThroughAStaleCache(t *testing.T) {
 	var cached *clusterv1.Cluster
 

@@ -42,6 +42,8 @@ func own(f *scopetest.Fixture) *memory {
 
 func passOf(f *scopetest.Fixture) *pass { return newPass(f.Scope, Dependencies{}, own(f)) }
 
+// The cache may lack a recent pause, so the scheduler reads the live Cluster before it grants work. It must yield for
+// light and disruptive work, on workers and control-plane nodes.
 func TestNoWorkIsGrantedIfOnlyTheLiveClusterIsPaused(t *testing.T) {
 	g := NewWithT(t)
 	f := scopetest.New()
@@ -61,6 +63,9 @@ func TestNoWorkIsGrantedIfOnlyTheLiveClusterIsPaused(t *testing.T) {
 	}
 }
 
+// If a gate holds deletions, every Machine gets a deletion hook in advance, and a deleted Machine keeps it while
+// another node (w2) reboots. The hook is removed if the Machine was never provisioned, no gate holds deletions, or the
+// Cluster is deleted. Want is whether the Machine has the hook afterward.
 func TestGatesHoldTheDeletionOfProvisionedMachines(t *testing.T) {
 	hasHookAndIsReady := scopetest.All(scopetest.Annotated(controlplanev1.GatesHookAnnotation), scopetest.HasCondition(clusterv1.MachineNodeReadyCondition, metav1.ConditionTrue, ""))
 
@@ -125,6 +130,8 @@ func TestControlPlaneIsChangingWhileMachinesAreToBeAddedOrRemoved(t *testing.T) 
 	})
 }
 
+// A Machine is unavailable if Talos is not ready or its Node is missing. Talos is ignored during a deletion, which
+// stops it, and the Node is ignored if Nodes cannot be read. The field unavailable is the expected result.
 func TestMachineIsUnavailableIfTalosOrKubernetesReportsIt(t *testing.T) {
 	ready := &corev1.Node{Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}}}
 
@@ -327,6 +334,8 @@ func TestVirtualIPIsLookedUpOnlyForLiveChangesThatInterruptAControlPlaneNode(t *
 	})
 }
 
+// The control plane records when its gates were first found open, and later passes keep that time. Want is the recorded
+// time, or zero if nothing is recorded.
 func TestOpenGatesAreRecordedAtTheirFirstUse(t *testing.T) {
 	gate := func(expression string) func(*scopetest.Fixture) {
 		return func(f *scopetest.Fixture) {

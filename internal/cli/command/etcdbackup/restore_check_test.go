@@ -15,6 +15,8 @@ import (
 	controlplanev1 "github.com/maesh-dev/ichor/api/controlplane/v1alpha1"
 )
 
+// A restore replaces the control-plane Machines, so it is rejected if the Cluster's TalosClusterConfig no longer
+// exists: no new Machine could get a config.
 func TestRestoreIsRejectedWhileNoMachineCanBeCreated(t *testing.T) {
 	g := NewWithT(t)
 	scheme := runtime.NewScheme()

@@ -28,6 +28,9 @@ func TestSideroMetalClustersAreRejectedByName(t *testing.T) {
 	g.Expect(Prepare(t.Context(), nil, cluster, Options{})).Error().To(And(BeAssignableToTypeOf(&UnfitError{}), MatchError(ContainSubstring("Sidero Metal"))))
 }
 
+// Both the control plane and a MachineDeployment have outdated Machines. With RollingUpdate, migrate tells the user to
+// wait for both rollouts. With OnDelete no rollout will come, so it accepts the control plane and asks the user to
+// restore the MachineDeployment's template.
 func TestMigrationDoesNotWaitForARolloutWithStrategyOnDelete(t *testing.T) {
 	t.Parallel()
 

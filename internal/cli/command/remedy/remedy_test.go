@@ -51,6 +51,8 @@ func TestInsistAcceptsOnlyTheIDOfTheClustersFailedChange(t *testing.T) {
 	g.Expect(target.ControlPlane.Annotations).To(HaveKeyWithValue(controlplanev1.InsistAnnotation, "1f"))
 }
 
+// A UUID is accepted only if the Machine has recorded it or the Machine's row in the plan offers it. Machine w2 has
+// neither, so every request for it is rejected.
 func TestAcceptDisksAcceptsOnlyVolumesOfTheMachine(t *testing.T) {
 	machine := func(name string, annotations map[string]string) *clusterv1.Machine {
 		return &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{

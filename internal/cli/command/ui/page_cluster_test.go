@@ -35,6 +35,8 @@ func requestFor(target string, clusters ...string) *request {
 	return &request{Request: httptest.NewRequest(http.MethodGet, target, nil), Snapshot: fleet.Snapshot{Objects: objects}, cluster: objects.Set.Clusters[0]}
 }
 
+// The page of Cluster a lists the newest events first. The arguments of shown are the Clusters in the namespace. An
+// event of the unknown Machine b is shown only if a is the only Cluster, because it could otherwise belong to another.
 func TestClusterPageOmitsEventsOfOtherClusters(t *testing.T) {
 	shown := func(clusters ...string) (objects []string) {
 		var events []*corev1.Event
@@ -75,6 +77,9 @@ func TestPaginatedNodeListStaysGroupedByPool(t *testing.T) {
 	g.Expect(second[0].Nodes[0].Order).To(Equal(52))
 }
 
+// The page features the running node and the next one. Overshadows reports that the plan's summary is about another
+// node, so that its failure must be shown too. The helper takes the summary's reason, and then each node's reason in
+// order.
 func TestClusterPageReportsAFailedNodeThatIsNeitherRunningNorNext(t *testing.T) {
 	overshadows := func(summary string, reasons ...string) bool {
 		s := clusterSummary{Plan: schedule.Plan{Summary: schedule.Summary{Reason: summary}}}

@@ -25,6 +25,8 @@ const workerManifest = `---
 {apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: %[1]s}, spec: {hostname: {source: MachineName}}}
 `
 
+// To save time, the preview compares one machine of each group of identical machines. For every patch, the diffs and
+// findings must equal those from comparing all eight machines individually.
 func TestGroupingIdenticalMachinesDoesNotChangeTheDiff(t *testing.T) {
 	g := NewWithT(t)
 

@@ -43,6 +43,8 @@ func withWorkerHost(reason, message string) snapshot {
 	return s
 }
 
+// While a worker is adopted, claimed, joined and removed, the controllers briefly report messages that advise a reset
+// or a repair. These states are normal, so the log must show only the progress.
 func TestTransientStatesShowNoAdvice(t *testing.T) {
 	g := NewWithT(t)
 	c := newClock()
@@ -134,6 +136,8 @@ func TestAClosedTerminalDoesNotEndTheRun(t *testing.T) {
 	g.Expect(terminal.Close()).To(Succeed())
 }
 
+// When a failed operation blocks the cluster, the run ends with the cause and the commands that resolve it, using the
+// host's name. The progress output shows the cause once, with or without the live display.
 func TestLastLinesHaveTheCauseAndTheRemedies(t *testing.T) {
 	g := NewWithT(t)
 	s := healthy()
@@ -178,6 +182,8 @@ Do one of the following, and then run 'clusterctl-ichor up lab' again:
 	}
 }
 
+// A failure in the plan's summary alone does not end the run, because it may be from an earlier run. The run ends as
+// blocked once the node's own row reports the failure and the node has released the lease.
 func TestRunEndsRightAfterItsOwnTakeBack(t *testing.T) {
 	g := NewWithT(t)
 	s := healthy()

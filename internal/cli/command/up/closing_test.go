@@ -22,6 +22,8 @@ const runningWorker = `---
 {apiVersion: bootstrap.ichor.maesh.dev/v1alpha1, kind: TalosConfig, metadata: {name: on-worker, namespace: ns}, spec: {install: {disk: /dev/sda}}}
 `
 
+// After a failure, the run names the object and file that the change comes from. For a config change it is the patch
+// that the node's previous config lacks, and for an upgrade it is the TalosClusterConfig.
 func TestLastLinesNameTheEditedObjectAndItsFile(t *testing.T) {
 	w := newWorld(t, 1, nil)
 	objects := objectsOf(w, stored+runningWorker)

@@ -104,6 +104,8 @@ func (s *site) convergesFrom(c *computer) {
 	}
 }
 
+// While the Kubernetes API is down, only the computer that ran up last (B) may change nodes, and A is rejected. Once
+// the API is back, A is warned that it may overwrite B's repair.
 func TestLastHolderRepairsWithoutTheKubernetesAPI(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 1, map[string]int{})
@@ -208,6 +210,9 @@ func TestSuspendedRunStopsOnceAnotherComputerHasTakenOver(t *testing.T) {
 	})
 }
 
+// Computer B ran last, so the cluster holds a newer copy of the state than computer A, and A normally continues from
+// that copy. But if A wrote a TalosHost record while the Kubernetes API was down, as a reinstall does, A must keep its
+// own state, because the copy lacks that record. The call to announce simulates that write.
 func TestStateThatHasReinstalledAHostAloneReplacesANewerCopy(t *testing.T) {
 	for _, reinstalls := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
@@ -233,6 +238,8 @@ func TestStateThatHasReinstalledAHostAloneReplacesANewerCopy(t *testing.T) {
 	}
 }
 
+// If computer B has separately adopted the nodes that A manages, it needs --take-over, whether or not both use the same
+// state key. After the take-over, A is rejected.
 func TestSecondAdoptionNeedsATakeOver(t *testing.T) {
 	for _, sameKey := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

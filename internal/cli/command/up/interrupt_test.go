@@ -69,6 +69,9 @@ func TestInterruptionNamesWhatStaysInEffect(t *testing.T) {
 	}
 }
 
+// A cluster that up has just created (starting) is not done until its system pods run, and the wait fails after the
+// timeout. Adopted and existing clusters do not wait. The fields awaited and err are the result of the pod check; want
+// is the pending line, or empty if the run is done.
 func TestNewClusterIsDoneOnlyOnceItsSystemPodsRun(t *testing.T) {
 	const unschedulable = "Deployment coredns: Pod coredns-1 is unschedulable"
 

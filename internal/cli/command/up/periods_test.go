@@ -38,6 +38,8 @@ func TestRunWatchesALabelOnlyOnRequest(t *testing.T) {
 	check.Equal(t, trial.Time.Add(time.Minute), Options{WatchPeriod: time.Minute, WatchAll: true}.watchEnds(s))
 }
 
+// A failed node may still recover through a pending cleanup or a requested reboot. In those cases up must wait for the
+// longer stuckPeriod before it reports the cluster as blocked.
 func TestStoppedRolloutLeavesTimeForARepairAndForDeferredCleanup(t *testing.T) {
 	failed := nodeops.Failure{Kind: nodeops.KindUpgrade}
 

@@ -20,6 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
+// The Machine still records an earlier run's failure of the config "harmful". That failure is printed only if this
+// config is still the desired one, and a warning only if it was raised during this run.
 func TestRunAfterAFailedOnePrintsNothingOfItOnceItsCauseIsGone(t *testing.T) {
 	g := NewWithT(t)
 	began := time.Now()

@@ -85,6 +85,8 @@ func named(p *preview) names {
 	return all
 }
 
+// Each case replaces old with replacement in the stored manifests, or has work pending from an earlier run. The field
+// want lists the kinds of disruption that the user must confirm; a case without it needs no confirmation.
 func TestDisruptiveChangesNeedConfirmation(t *testing.T) {
 	const volume = `{kind: UserVolumeConfig, userVolumeConfig: {name: data, provisioning: {diskSelector: {match: "!system_disk"}, minSize: 1GiB}}}, `
 
@@ -184,6 +186,9 @@ func TestScaleDownThatRemovesAnOccupiedHostNeedsPrune(t *testing.T) {
 	g.Expect(newPreview(c, true, healthy(), nil)).NotTo(BeNil())
 }
 
+// The preview rejects two edits, with or without --prune: renaming a TalosHost that has a Machine, and removing every
+// control-plane host. Each key is the host whose manifest was removed from the folder (changes.left). The worker's
+// address reappears under the name "renamed", which makes its removal a rename.
 func TestRenamingAnOccupiedHostOrRemovingTheControlPlaneIsRejected(t *testing.T) {
 	for left, want := range map[string]string{"worker": "cannot be renamed", "cp": "every control-plane host has left"} {
 		t.Run(left, func(t *testing.T) {
@@ -230,6 +235,9 @@ func TestTheOnlyControlPlaneHostCanBeReplacedWithASpare(t *testing.T) {
 	g.Expect(named(p)).To(Equal(names{consent.Deletes: {"cp (on-cp)"}, consent.Installs: {"new"}}))
 }
 
+// A Kubernetes upgrade deletes a worker only if its pool uses Replace, its rollout surges, or its node cannot take the
+// change. Any edit of the rotation token rotates the CA. The field edits holds pairs of old and new strings; deleted
+// and rotated are what the user must confirm.
 func TestPreviewNamesRotationsAndWorkersThatAreNotUpdatedInPlace(t *testing.T) {
 	manifests := withControlPlane(activeControlPlane)
 
@@ -334,6 +342,8 @@ spare, worker: Immediate
     + "8"`))
 }
 
+// Swapping the addresses of two TalosHosts is rejected while a node still responds at its old address, because the
+// other host would then point to that node.
 func TestSwappedAddressesAreRejectedOnlyWhileTheNodesRespondAtTheOldOnes(t *testing.T) {
 	g := NewWithT(t)
 	c, now := withTwoWorkers(g, ".21", ".22", ".22", ".21")

@@ -132,6 +132,8 @@ func TestBlockerMessageSuggestsACommandForTheFolder(t *testing.T) {
 	}
 }
 
+// A control-plane Machine that has joined may hold the only copy of etcd's data. The progress lines may suggest
+// replacing it as a last resort only if it never joined.
 func TestNoLineAdvisesReplacingWhatMayBeTheLastEtcdMember(t *testing.T) {
 	for _, joined := range []bool{false, true} {
 		tcp := &controlplanev1.TalosControlPlane{}
@@ -164,6 +166,8 @@ func TestNodeOperationsAreEnabledOnlyIfTheOfferIsAccepted(t *testing.T) {
 	}
 }
 
+// While a storage hook holds a deleted Machine, the progress shows the message of its StorageEvacuated condition. Only
+// a blocked evacuation counts as a blocker, and only while the hook exists.
 func TestDeletionShowsWhyStorageHoldsIt(t *testing.T) {
 	for reason, test := range map[string]struct {
 		status   metav1.ConditionStatus

@@ -13,6 +13,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/adapter/disruption"
 )
 
+// A cluster is at rest (want) only if up has nothing to do: no Machine holds the lease, every node is assessed, node
+// operations are already enabled, and no rollout or snapshot is due.
 func TestOnlyAClusterWithoutWorkIsAtRest(t *testing.T) {
 	for name, test := range map[string]struct {
 		change func(*snapshot)

@@ -76,6 +76,8 @@ func outcome(files Files) string {
 	return strings.Join(append(lines, strings.TrimSpace(string(verdict.Result)+" "+verdict.Detail)), "\n")
 }
 
+// A support bundle must give the same result as a folder and as a zip file. Each case adds files (more) to a valid
+// bundle, and want matches the notes and the outcome. Broken files that the check does not need are ignored.
 func TestFolderAndZipAreBothRead(t *testing.T) {
 	const (
 		log    = "bundle/" + bundleErrorLog

@@ -227,6 +227,9 @@ func secret(name, data string) string {
 	return "apiVersion: v1\nkind: Secret\nmetadata: {name: " + name + "}\nstringData: " + data + "\n---\n"
 }
 
+// An invalid Secret or a missing user-supplied bundle is an error (want) that names its object. If the input has no
+// bundle, the render uses a throwaway one. The field allowMissing also permits that for a
+// missing user-supplied bundle.
 func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 	t.Parallel()
 
@@ -236,16 +239,16 @@ func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 	base := cluster + config + machine("m", machineSpec("TalosConfig", "c"))
 
 	for name, tc := range map[string]struct {
-		in              string
-		missingEndpoint bool
-		want            string
+		in           string
+		allowMissing bool
+		want         string
 	}{
 		"none":                              {in: base},
 		"no key":                            {base + secret("edge-talos", "{a: b}"), false, `secret edge-talos: key "bundle" is missing`},
 		"no bundle":                         {base + secret("edge-talos", "{bundle: 'a: b'}"), false, `secret edge-talos: key "bundle": secrets bundle: line 1: unknown field`},
 		"an incomplete bundle":              {base + secret("edge-talos", "{bundle: 'cluster: {id: a}'}"), false, "Secret edge-talos: secrets bundle: "},
 		"a user's that is absent":           {base + byReference, false, `TalosClusterConfig e spec.secretsRef: secret "mine" is not in the input`},
-		"a user's that is absent, stand-in": {in: base + byReference, missingEndpoint: true},
+		"a user's that is absent, stand-in": {in: base + byReference, allowMissing: true},
 		"a user's that is none":             {base + byReference + secret("mine", "{bundle: 'a: b'}"), false, "secret mine"},
 		"a certificate authority in halves": {base + secret("edge-ca", "{tls.crt: nonsense}"), false, "edge-ca"},
 	} {
@@ -256,7 +259,7 @@ func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 			set := load(t, tc.in)
 			subjects := subjectsOf(t, set)
 			renderer := inventory.NewRenderer(set)
-			renderer.AllowMissing = tc.missingEndpoint
+			renderer.AllowMissing = tc.allowMissing
 
 			result, err := renderer.Render(subjects[0], false)
 			if tc.want == "" {
@@ -295,6 +298,10 @@ func TestOutputIsStableWithAGeneratedSecretsBundle(t *testing.T) {
 	g.Expect(raw[0]).NotTo(Equal(raw[1]), "else there is nothing to make steady")
 }
 
+// The patch adds a volume for which the system disk has no room. Like the controller, the renderer rejects it for a
+// machine that is yet to be created (the MachineDeployment's template), unless a node already runs the patch. Existing
+// Machines get only a warning. So does everything read from files (live is false), because files do not show what the
+// nodes run.
 func TestNewMachineIsCheckedAsTheControllerWould(t *testing.T) {
 	t.Parallel()
 
@@ -312,11 +319,11 @@ func TestNewMachineIsCheckedAsTheControllerWould(t *testing.T) {
 		machines       string
 		live, rejected bool
 	}{
-		"a new cluster":                 {"", true, true},
-		"files of a cluster":            {"", false, false},
-		"a node runs the patch":         {joined(`[{"kind":"TalosConfigPatch","name":"volume"}]`), true, false},
-		"a node does not run the patch": {joined("[]"), true, true},
-		"files of an adopted cluster":   {adopted, false, false},
+		"a new cluster":                 {machines: "", live: true, rejected: true},
+		"files of a cluster":            {machines: "", live: false, rejected: false},
+		"a node runs the patch":         {machines: joined(`[{"kind":"TalosConfigPatch","name":"volume"}]`), live: true, rejected: false},
+		"a node does not run the patch": {machines: joined("[]"), live: true, rejected: true},
+		"files of an adopted cluster":   {machines: adopted, live: false, rejected: false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
