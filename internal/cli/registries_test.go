@@ -57,6 +57,9 @@ func certificates(t *testing.T) *strings.Replacer {
 	return strings.NewReplacer(pairs...)
 }
 
+// Each trial in the sample records whether Talos and a pod could pull from a registry on a real node with the given
+// settings. The validate command must report a finding for every failed pull, unless the settings cannot show the cause
+// (Unseen), and must never reject settings that worked.
 func TestValidateAgreesWithThePullsOfARealNode(t *testing.T) {
 	t.Parallel()
 

@@ -39,6 +39,9 @@ func TestDiffRejectsAnUpgradeOfAnEtcdThatIsTooOld(t *testing.T) {
 		And(ContainSubstring(": Upgrade"), Not(ContainSubstring("Impossible"))))
 }
 
+// The upgrade path goes from Kubernetes v1.33 to v1.37, and the MachineDeployment has two workers and no surge. With
+// maxUnavailable 1, a hop would leave a worker too far behind, so diff reports the path as blocked. With maxUnavailable
+// 2 the whole path is possible.
 func TestDiffRejectsAPathThatPooledWorkersWouldBlock(t *testing.T) {
 	g := NewWithT(t)
 	preview := func(maxUnavailable string) string {
@@ -53,6 +56,9 @@ func TestDiffRejectsAPathThatPooledWorkersWouldBlock(t *testing.T) {
 	g.Expect(preview("2")).To(And(ContainSubstring("-> Kubernetes v1.37.0\n"), Not(ContainSubstring("Impossible"))))
 }
 
+// Some settings are valid but break a specific Talos release: a number or plugins in the scheduler's config, or an
+// installer tag that is not published. Such a combination must be reported, and no other. The fields before and after
+// are string replacements in the manifests; a case without a command runs diff.
 func TestSettingsThatFailWithAReleaseGetAWarning(t *testing.T) {
 	const vip = "{kind: Layer2VIPConfig, layer2VIPConfig: {name: 192.0.2.10, link: eth0}}"
 
@@ -86,6 +92,9 @@ func withDocuments(talos string, documents ...string) []string {
 		"  documents: ["+strings.Join(documents, ", ")+"]\n")
 }
 
+// What Talos accepts can change in a patch release, so the checks use the exact version. The fields before and after
+// are string replacements in the manifests, and a case without a command runs diff. The output must match want and must
+// not match not.
 func TestSettingsAreCheckedAgainstThePatchRelease(t *testing.T) {
 	const (
 		directory = "{kind: UserVolumeConfig, userVolumeConfig: {name: cache, volumeType: directory}}"
@@ -141,6 +150,9 @@ func TestTalos115AndKubernetes138RunOnContract114(t *testing.T) {
 	})
 }
 
+// An upgrade fails the diff if the target release has a known defect that affects the cluster's settings, or removes an
+// API that its manifests use. It passes once the user accepts that or applies the remedy. A harmless defect is only a
+// note. The fields before and after are string replacements in the manifests.
 func TestKnownHarmFailsTheDiffUnlessItIsAccepted(t *testing.T) {
 	const (
 		verify   = `{kind: ImageVerificationConfig, imageVerificationConfig: {rules: [{image: "*", keyless: {issuer: "https://a.example", subject: b}}]}}`

@@ -34,6 +34,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/nodeops/schedule"
 )
 
+// Users of up have a folder instead of a management cluster, so every command that a message suggests must accept
+// --dir. The test finds those commands by searching the source for prose.Command. Commands that write must also carry
+// writesAnnotation.
 func TestEveryCommandSuggestedInAMessageHasTheDirFlag(t *testing.T) {
 	g := NewWithT(t)
 	root := NewCommand("clusterctl-ichor", "", genericiooptions.IOStreams{Out: io.Discard, ErrOut: io.Discard})
@@ -163,6 +166,8 @@ func TestRemedyCommandsAnnotateOrDeleteTheirTargets(t *testing.T) {
 	}
 }
 
+// The only control-plane Machine has no nodeRef, but it may still have joined. The replace command therefore lists the
+// Nodes, and is rejected (the map's value) if one has the Machine's name.
 func TestOnlyControlPlaneNodeIsNotReplacedEvenIfItIsNotLinked(t *testing.T) {
 	for nodeName, rejected := range map[string]bool{"cp": true, "other": false} {
 		t.Run(nodeName, func(t *testing.T) {

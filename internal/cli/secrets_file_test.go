@@ -131,6 +131,9 @@ func TestAdoptWritesNothingUnlessSOPSEncryptsEverySecret(t *testing.T) {
 	}
 }
 
+// If up cannot decrypt a file, it must fail with the reason (want) instead of applying ciphertext, and must not print
+// the secret. Each file is plaintext after encryption, followed by appended. The field variable names an environment
+// variable that the case points to a missing path.
 func TestUpRejectsWhatIsStillEncrypted(t *testing.T) {
 	const secret = "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: b}}"
 

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/cli/command/uninstall"
 )
 
+// All clusters share Ichor's ExtensionConfig, so only a real uninstall of every Cluster in all namespaces deletes it.
+// Another provider's ExtensionConfig always stays.
 func TestUninstallDeletesTheExtensionConfig(t *testing.T) {
 	for name, test := range map[string]struct {
 		command uninstall.Options

@@ -154,6 +154,8 @@ func TestForbiddenFieldsAreRejected(t *testing.T) {
 	}
 }
 
+// A user may put a secret into a forbidden field with the wrong JSON type. For every such field and type, the API
+// server must reject the document without quoting the value.
 func TestSecretOfTheWrongTypeIsRejectedWithoutItsValue(t *testing.T) {
 	server := newAPIServer(t)
 

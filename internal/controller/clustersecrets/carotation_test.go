@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
+// After each of the four steps of a Talos CA rotation, the talosconfig's certificate must come from the bundle's
+// issuing CA. The talosconfig trusts both CAs after the first two steps, and only the new one afterward.
 func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
 	d := settled(t)
 
@@ -37,6 +39,8 @@ func TestTalosconfigFollowsEachPhaseOfACARotation(t *testing.T) {
 	}
 }
 
+// After both CAs are rotated, the bundle differs from the user's source bundle. That is no mismatch if the rotation
+// record lists the replaced CAs, but it is one without the record.
 func TestSourceBundleWithAReplacedCAIsNoMismatch(t *testing.T) {
 	d := newKeeperFixture(t, nil)
 

@@ -311,6 +311,8 @@ func TestCopiedBundleIsComparedWithItsSourceWhileThatExists(t *testing.T) {
 	d.Expect(faults).To(BeEmpty())
 }
 
+// Two Clusters copy the same user-supplied bundle concurrently. Exactly one must get its bundle Secret, and the other
+// an error, because Clusters must not share secrets.
 func TestOnlyOneOfTwoClustersGetsASharedBundle(t *testing.T) {
 	config := copying("mine")
 	d := newKeeperFixture(t, nil)

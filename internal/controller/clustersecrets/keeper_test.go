@@ -183,6 +183,9 @@ func TestLeftoverSecretsAreAdoptedOnlyIfInUse(t *testing.T) {
 	})
 }
 
+// A new bundle would lock Ichor out of the existing nodes. So a missing bundle is created only if no machine has
+// bootstrap data and the Cluster is not initialized. Otherwise the error names what uses it (want), and nothing is
+// written.
 func TestLostBundleInUseIsNotRegenerated(t *testing.T) {
 	config, data := givenData()
 

@@ -73,6 +73,9 @@ func (w *workers) counts() map[string]int {
 	return maps.Clone(w.started)
 }
 
+// Reconciles in the namespaces "first" and "second" block until release is closed. Each must get only a share of the
+// workers, so that all 100 reconciles of "fast" still run. The method counts returns how many reconciles each namespace
+// has started.
 func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewWithT(t)
@@ -88,6 +91,9 @@ func TestSlowNamespacesLeaveWorkersForOthers(t *testing.T) {
 	})
 }
 
+// The arguments of add are the namespace, a name prefix, the number of requests and their priority. While one request
+// blocks the namespace, duplicates of waiting requests merge and keep the higher priority. So "edited" runs next, and
+// seven requests run in total.
 func TestWaitingRequestsKeepTheirPriorityAndRunOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewWithT(t)

@@ -152,6 +152,8 @@ func TestConcurrentCallersShareAFreshLiveRead(t *testing.T) {
 	g.Expect(count.Load()).To(And(BeNumerically(">=", 1), BeNumerically("<", many)), "a few may ask a moment after the others")
 }
 
+// Concurrent callers share one read. A caller uses the other caller's result ("theirs"), even an error, unless that
+// read ended with its own context. Then it reads again ("ours").
 func TestCallerRepeatsASharedReadThatTimedOutOrWasCanceled(t *testing.T) {
 	for name, test := range map[string]struct {
 		err  error

@@ -13,6 +13,9 @@ import (
 	"k8s.io/client-go/rest"
 )
 
+// A manager logs a Kubernetes or Cluster API version that is too old. It detects Cluster API 1.13 by the field
+// status.failureDomain in the Machine's schema; machineStatusField is the only status field that the fake server
+// publishes.
 func TestUnsupportedVersionsAreLogged(t *testing.T) {
 	for name, test := range map[string]struct {
 		kubernetes, machineStatusField string

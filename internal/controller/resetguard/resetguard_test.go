@@ -28,6 +28,9 @@ func parse[T any](t *testing.T, text string) *T {
 	return parsed
 }
 
+// A host's storage is checked before its reset. The check is waived if every storage check is turned off, or for a
+// control-plane Machine that an etcd restore or the control plane's deletion discards. Each case has the YAML of the
+// Machine, the control plane and the governing TalosStorage, if any.
 func TestStorageCheckBeforeAResetIsWaivedByPolicyOrForADiscardedControlPlaneMachine(t *testing.T) {
 	const (
 		member = "metadata: {labels: {" + clusterv1.MachineControlPlaneLabel + `: ""}}`

@@ -168,6 +168,8 @@ func TestStalledClientDoesNotHoldTheRequestBudget(t *testing.T) {
 	}
 }
 
+// An object over a size limit is rejected, unless it was already over that limit and has not grown, so that users can
+// still fix it. A spec is the number of JSON values and the length of a string; an empty before means a creation.
 func TestOversizedObjectMayShrinkButNotGrow(t *testing.T) {
 	object := func(values, letters int) []byte {
 		if values == 0 {

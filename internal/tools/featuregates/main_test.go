@@ -16,6 +16,8 @@ import (
 
 const root = "../../../"
 
+// The generated table of feature gates must match the source of the pinned Kubernetes release. In that minor's column,
+// every stated lock or removal must be true, and every gate that the release locks must be listed.
 func TestTheTableAgreesWithTheKubernetesThatWeBuild(t *testing.T) {
 	t.Parallel()
 
@@ -58,6 +60,9 @@ func TestTheTableAgreesWithTheKubernetesThatWeBuild(t *testing.T) {
 	}
 }
 
+// The table states that a gate is locked to a value, or removed, only if that holds in every patch release of the
+// minor. Otherwise the cell is "-" (noClaim), and a gate with no such statement has no row. Each minor lists the gates
+// of its releases.
 func TestAClaimHoldsForEveryReleaseOfItsMinor(t *testing.T) {
 	t.Parallel()
 
@@ -73,6 +78,8 @@ Old      removed removed -
 `))
 }
 
+// In Kubernetes 1.34, a gate counts as locked only if its latest spec up to that version locks it unconditionally. A
+// lock that was lifted, comes later or depends on the compatibility version does not count.
 func TestALockCountsOnlyOnceItAppliesToEveryComponent(t *testing.T) {
 	t.Parallel()
 

@@ -15,6 +15,9 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// A rotation of the Kubernetes CA needs confirmation and --revoke-secrets-file, and must finish although up is killed
+// twice. A colleague with the old state is told to get the new secrets file, and can then continue. The first argument
+// of l.up is the expected exit code.
 func TestKubernetesCARotationSurvivesKillsAndReplacesTheSecretsFile(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestKubernetesCARotationLocksNothingOutDespiteKillsAndOutages.
 	t.Parallel()

@@ -52,6 +52,8 @@ spec:
     userVolumeConfig: {name: data, provisioning: {diskSelector: {match: "!system_disk"}, minSize: 1GiB}}
 `
 
+// One cluster goes through its life with up: an interrupted run, a replaced patch, a Kubernetes upgrade, a Talos
+// upgrade during which up is killed, and its deletion. The first argument of l.up is the expected exit code.
 func TestUpAppliesEditsToTheManifestFolder(t *testing.T) {
 	t.Parallel()
 
@@ -147,6 +149,9 @@ func (l *lab) resumesAChangeThatTalosHasUndone() {
 	l.Expect(changed()).To(Equal(len(controlPlanes)))
 }
 
+// The up command must change no node for bad input, a declined request or a changed endpoint. After its state and
+// secrets file are lost, it must refuse to reinstall the hosts, and adopt must recover the cluster. The first argument
+// of l.up is the expected exit code, and l.follow runs a command that the output suggests.
 func TestUpRejectsBadInputAndRecoversFromLostState(t *testing.T) {
 	t.Parallel()
 

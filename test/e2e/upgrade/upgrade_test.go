@@ -33,6 +33,8 @@ var from = flag.String("from", "0cd6985,be2f60d,8162c0b,8af1c494,fbea7bf1,b5fc59
 
 const newerTalos = "v1.14.2"
 
+// For each earlier revision, the test creates a cluster with that release and upgrades the providers. The upgrade must
+// not replace, reboot or reconfigure a node, and the new release must then roll out a patch without a reboot.
 func TestProviderUpgradeLeavesNodesUnchangedAndResumesNodeOperations(t *testing.T) {
 	ctrl.SetLogger(harness.NewLogger(io.Discard))
 

@@ -38,6 +38,8 @@ var steps = map[string]func(*cluster){
 	"move":               (*cluster).move,
 }
 
+// The cluster template must work with the infrastructure provider that the flags select. The test creates a cluster
+// from it and runs the named steps in order.
 func TestTemplate(t *testing.T) {
 	names := []string{"scale", "patch", "longhorn", "kubernetes-upgrade", "talos-upgrade", "evacuation", "remediation", "move"}
 	if *providerName == "vsphere" {

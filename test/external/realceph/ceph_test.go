@@ -26,6 +26,8 @@ import (
 // is not among them.
 var inactive = regexp.MustCompile(`\b(peered|down|incomplete|unfound)\b`)
 
+// A real Ceph cluster goes through reboots, daemon failures and the removal of a host while a client keeps writing.
+// Every object that was written must be readable afterward.
 func TestCeph(t *testing.T) {
 	c := startCluster(t)
 	finish := c.keepWriting()

@@ -63,6 +63,8 @@ func TestMain(m *testing.M) {
 	scenario.Main(m, &suite, stage.Options{Hosts: true, DefaultTiming: *hostsFlag != "", Machines: machines.Options{Schematics: schematics}})
 }
 
+// The test erases the machines that HOSTS names, and runs the table of steps on them with real Talos. It runs the
+// Longhorn steps if requested, and only the creation and the upgrades if the cluster has a custom size.
 func TestRealTalos(t *testing.T) {
 	addresses := strings.Split(*hostsFlag, ",")
 

@@ -186,6 +186,8 @@ func deleteNode(c *Cluster) {
 	Must(c.Network.client.Delete(c.Ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "cp1"}}))
 }
 
+// An invariant that never fails would verify nothing. With the manager stopped, each offense plays a faulty controller,
+// and the audit must report the violations that it lists.
 func TestEachInvariantOfNodeOperationsCanFail(t *testing.T) {
 	t.Parallel()
 
@@ -206,6 +208,8 @@ func TestEachInvariantOfNodeOperationsCanFail(t *testing.T) {
 	}
 }
 
+// An invariant that never fails would verify nothing. With the manager stopped, each call of breaks commits one
+// offense, and checks that its violation is reported afterward but not before.
 func TestEachInvariantOfTheControlPlaneCanFail(t *testing.T) {
 	RunControlPlane(t, 3, func(p *ControlPlane) {
 		p.KillManager()

@@ -60,6 +60,9 @@ func TestNodeDeletionByIchorIsDetected(t *testing.T) {
 	}
 }
 
+// Deleting a Node is a violation unless its host has been reset, as that of cp3 has. An etcd restore may also delete a
+// Node whose host no longer exists. The helper deleteNode sends the request with a user agent, and returns the
+// violation.
 func TestIchorMayDeleteANodeOnlyWhileItsHostIsReset(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 	audit := &invariants.MemoryAudit{}

@@ -202,6 +202,9 @@ func TestTwoNodesDownAtOnceViolateTheQuorumAndDisturbancesInvariants(t *testing.
 		HaveKeyWithValue(invariants.Quorum, ContainSubstring("of 3 members with a vote too few run: cp2, cp3 do not"))))
 }
 
+// The second bootstrap happens during the test, and the two nodes lose power after its context has ended, as in a
+// teardown. Finish must report only the bootstrap. The cluster's own watch, whose context is still live, reports the
+// power loss.
 func TestFinishReportsTheViolationsOfTheTestButNotThoseOfItsTeardown(t *testing.T) {
 	c := newCluster(t, "cp1", "cp2", "cp3")
 	test, end := context.WithCancel(t.Context())

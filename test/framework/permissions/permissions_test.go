@@ -46,6 +46,8 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: here}
 subjects: [{kind: ServiceAccount, name: me, namespace: system}]
 `
 
+// Granted expands the roles of one account into single permissions, and reports any role with a wildcard. Compare then
+// reports each forbidden request as missing, and each permission that no request used as unused.
 func TestMissingUnusedAndWildcardRBACPermissionsAreFound(t *testing.T) {
 	g := NewWithT(t)
 

@@ -95,6 +95,8 @@ func TestWebhookCertificateWiringIsConsistent(t *testing.T) {
 	})
 }
 
+// Every CRD has exactly one validating webhook, which covers creations and updates and fails closed. Mutating webhooks
+// match only objects without a UID, such as a manifest that replaces a stored object.
 func TestEveryKindHasAValidatingWebhookAndOnlyReplacementsAreMutated(t *testing.T) {
 	forEach(t, func(t *testing.T, p *provider) {
 		g := NewWithT(t)
@@ -126,6 +128,8 @@ func TestEveryKindHasAValidatingWebhookAndOnlyReplacementsAreMutated(t *testing.
 	})
 }
 
+// The suite's managers run with their shipped RBAC roles, so a missing permission appears as a Forbidden error in their
+// logs.
 func TestManagerHasTheRBACPermissionsItNeeds(t *testing.T) {
 	NewWithT(t).Expect(string(logs.Contents())).NotTo(ContainSubstring("is forbidden: User "))
 }

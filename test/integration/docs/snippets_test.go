@@ -76,6 +76,8 @@ var (
 
 var snippetPattern = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 
+// Every Go snippet in snippetPages must compile. The deliberately broken snippets are compiled with them and must each
+// fail, which shows that the check works.
 func TestDocumentedSnippetsCompile(t *testing.T) {
 	sources := map[string]string{}
 

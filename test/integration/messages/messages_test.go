@@ -107,6 +107,9 @@ var (
 	offline = regexp.MustCompile(`/(core/convert|cli/generate|cli/load)/`)
 )
 
+// A user must be able to paste any command from a message in the source. Ichor's own commands must parse, and values
+// must be shell-quoted. Outside the offline commands, there must be no placeholders, talosctl must name its node, and
+// kubectl its cluster.
 func TestEveryCommandInAMessageWorksAsPrinted(t *testing.T) {
 	g := NewWithT(t)
 	found := 0

@@ -22,6 +22,8 @@ func (w *world) reports(name, conditionType, status, reason string, message ...t
 	w.Eventually(read[bootstrapv1.TalosClusterConfig](w, name)).Should(haveCurrentCondition(conditionType, status, reason, message))
 }
 
+// A TalosClusterConfig reports problems with its registries and its secrets bundle without needing a Machine, and never
+// quotes a secret. Each w.reports waits for a condition of the object "c": its type, status, reason and message.
 func TestClusterConfigReportsErrorsBeforeAnyMachineExists(t *testing.T) {
 	w := newWorld(t)
 	w.cluster()

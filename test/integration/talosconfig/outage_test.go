@@ -24,6 +24,8 @@ spec:
   documents: [{kind: Config, config: {machine: {sysctls: {vm.overcommit_memory: "2"}}}}]
 `
 
+// A patch that breaks an outage rule blocks the config of a new Machine (w-1). Once a joined node records that it runs
+// the patch, the patch is evidently survivable, so the next Machine (w-2) gets its config.
 func TestOutageCausingPatchBlocksNewMachinesUnlessANodeAlreadyRunsIt(t *testing.T) {
 	w := newClusterWithoutBundle(t)
 	w.machine("cp-1", controlPlane, "")
@@ -43,6 +45,8 @@ func TestOutageCausingPatchBlocksNewMachinesUnlessANodeAlreadyRunsIt(t *testing.
 	w.Expect(string(w.ready("w-2").Data["value"])).To(ContainSubstring("vm.overcommit_memory"))
 }
 
+// Upgrading Ichor must not block new machines because of a rule that is newer than the cluster. The patch is rejected
+// while the bundle records the rule as known, and accepted once the bundle looks like one from an earlier release.
 func TestNewerRuleDoesNotBlockTheOnlyWorkerOrAMachinePool(t *testing.T) {
 	w := newClusterWithoutBundle(t)
 	w.machine("cp-1", controlPlane, "")

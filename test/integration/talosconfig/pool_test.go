@@ -161,6 +161,8 @@ func TestMachineNameAsHostnameIsRejectedForAMachinePool(t *testing.T) {
 	w.Expect(w.stored("pool").ResourceVersion).To(Equal(before.ResourceVersion))
 }
 
+// A TalosStorage that selects a MachinePool breaks the rule data-loss, so the pool keeps its existing data Secret. Once
+// the selector excludes the pool, it is ready again with unchanged data.
 func TestLonghornDisksDoNotReachAMachinePool(t *testing.T) {
 	w := newCluster(t)
 

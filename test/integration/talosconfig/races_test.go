@@ -61,6 +61,8 @@ func unreported(text string) string {
 	return strings.Replace(text, "metadata: {", `metadata: {annotations: {cluster.x-k8s.io/paused: ""}, `, 1)
 }
 
+// The Cluster is paused in the middle of a render: traffic.before runs its function just before the manager reads the
+// Secret "registry". No data Secret may be written until the Cluster is unpaused.
 func TestPauseDuringARenderPreventsTheWrite(t *testing.T) {
 	w := newRegistryCluster(t, unreported(registryYAML))
 
@@ -154,6 +156,8 @@ func TestConcurrentRendersShareALiveListOfPatches(t *testing.T) {
 	w.Expect(traffic.count(w.patchList())-before).To(BeNumerically("<=", many/2), "lists of patches")
 }
 
+// The MachinePool is deleted in the middle of a render: traffic.before runs its function just before the manager reads
+// the Secret "registry". No data Secret may be written, and nothing may block the deletion.
 func TestPoolDeletedDuringARenderGetsNoSecret(t *testing.T) {
 	w := newRegistryCluster(t, unreported(registryYAML))
 	// Give the pool an infrastructure kind that Cluster API can query: it finishes deleting a MachinePool only after

@@ -16,6 +16,9 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/secrets"
 )
 
+// A CA Secret that conflicts with the bundle is reported and blocks new machines, until the user deletes it and Ichor
+// recreates it. Each w.reports waits for a condition of the TalosClusterConfig "c": its type, status, reason and
+// message.
 func TestClusterConfigReportsAndClearsSecretErrors(t *testing.T) {
 	w := newCluster(t)
 	w.machine("w-1", worker, "")

@@ -37,6 +37,8 @@ const folder = "../../../templates/"
 // settings are parts of the templates' patches, which have a form for each Talos minor.
 var settings = []string{"PROVIDER_ID", "os:reader", "registerWithFQDN: true", "ccm-1-config", "https://raw.githubusercontent.com/", "Layer2VIPConfig"}
 
+// For every cluster template and Talos minor, the rendered configs must pass that minor's own validation. Each string
+// in settings that the template contains must also reach a config.
 func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
 	files, err := filepath.Glob(folder + "cluster-template-*.yaml")
 	NewWithT(t).Expect(files, err).To(ContainElement(HaveSuffix("-tinkerbell.yaml")))
@@ -78,6 +80,8 @@ func TestEveryTemplatePassesTheValidationOfEveryTalosMinor(t *testing.T) {
 	}
 }
 
+// The metadata service serves the machine config with its secrets, so a routing rule must block pods from reaching it.
+// Configs for Talos v1.12 are not checked.
 func TestCloudTemplatesKeepPodsFromTheUserData(t *testing.T) {
 	for _, flavor := range []string{"hetzner", "openstack"} {
 		t.Run(flavor, func(t *testing.T) {

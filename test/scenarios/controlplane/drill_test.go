@@ -53,6 +53,9 @@ func TestByDefaultARestoredBackupLeavesTheClusterToItsLiveManager(t *testing.T) 
 	}).To(HaveEach(BeTrue()))
 }
 
+// A backup is restored into a second management cluster while the workload cluster names another holder. The restored
+// Cluster is paused at first. Because that holder never responds, the restored manager takes over by itself and then
+// applies a patch.
 func TestRestoredBackupSucceedsAManagerThatIsGone(t *testing.T) {
 	there := secondStage(t)
 	s := newScenario(t)

@@ -17,6 +17,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// Another holder takes over the workload cluster (loseCluster). This manager must pause the Cluster and apply no patch
+// until the user takes it back over. Deleting the Cluster then releases the holder record.
 func TestManagerThatHasLostItsClusterChangesNoNodeUntilItTakesOver(t *testing.T) {
 	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
 	node := s.Node(s.Settled(1)[0].Name)

@@ -20,6 +20,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// The invariants must still be checked after a cluster has moved. The test breaks two of them in the second management
+// cluster, and expects the watch to fail.
 func TestInvariantsCanFailInAnotherManagementCluster(t *testing.T) {
 	there := secondStage(t)
 	s := newScenario(t)

@@ -117,6 +117,8 @@ func TestPrunedClusterReturnsFromItsBucketAndANewOneLeavesItsSnapshots(t *testin
 	})
 }
 
+// A regular file in place of the snapshot directory makes the etcd snapshot fail. The rollout must replace no Machine
+// until that file is removed and one snapshot is saved.
 func TestRolloutReplacesNoMachineBeforeItsSnapshot(t *testing.T) {
 	s := parallel(t, clusterOf(infrav1.FidelityInMemory, 1))
 	old := names(s.Settled(1))

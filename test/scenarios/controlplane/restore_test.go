@@ -100,6 +100,8 @@ func TestRunningClusterIsRolledBackToAnEtcdSnapshot(t *testing.T) {
 	s.DeleteCluster()
 }
 
+// Two of three etcd members lose power. The user runs only the commands that Ichor prints: a snapshot of the survivor,
+// a restore, and its confirmation. The last ConfigMap written before the outage must exist afterward.
 func TestPrintedCommandsRestoreTheSurvivorOfALostQuorum(t *testing.T) {
 	tier.OnlyReal(t)
 

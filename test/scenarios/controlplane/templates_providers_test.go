@@ -99,6 +99,9 @@ func (p providerTemplate) generate(s *scenario) []*unstructured.Unstructured {
 	return s.generate(p.file(), variables)
 }
 
+// For each infrastructure provider's template, the shipped role must cover its kinds, validation must find nothing, and
+// the objects and configs must contain the strings that providerTemplates lists. Each config must also fit into the
+// provider's user data.
 func TestProviderTemplatesRenderWhatTheirProvidersNeed(t *testing.T) {
 	tier.OnlyReal(t)
 

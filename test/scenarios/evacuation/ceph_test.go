@@ -65,6 +65,8 @@ func TestDestroyedCephNodeIsReplacedWithoutTheUser(t *testing.T) {
 	}
 }
 
+// While Ceph's state is unknown, a dead control-plane Machine is not deleted, because its disks may hold data. It must
+// still leave etcd and get a replacement. Its deletion finishes once the machine is destroyed.
 func TestDeadControlPlaneNodeKeepsItsDisksButNotItsPlaceInEtcd(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

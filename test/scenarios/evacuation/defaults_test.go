@@ -195,6 +195,9 @@ func TestLonghornIsProtectedBeforeNodeOperationsAreActivated(t *testing.T) {
 	e.finish()
 }
 
+// A typo in a label makes the TalosClusterConfig stop selecting its Cluster. Falling back to the defaults would
+// reconfigure the nodes, so Ichor changes no node and creates no control-plane Machine. Removing the annotation that
+// the message names accepts the defaults.
 func TestClusterThatItsConfigNoLongerSelectsWaitsUntilTheDefaultsAreAccepted(t *testing.T) {
 	t.Parallel()
 	e := newEnv(t)

@@ -232,6 +232,8 @@ func (r *running) failsUnlessItReadsEveryNode() {
 	r.nodes[firstWorker].SetFaults(talossim.Faults{})
 }
 
+// The manifests of an adoption are applied piece by piece. Each call of holds applies some files, and expects the plan
+// to name what is still missing and the number of Machines to stay as given: Ichor must create none by itself.
 func TestAdoptionNeedsEveryNodeAndItsManifestsApplyInAnyOrder(t *testing.T) {
 	t.Parallel()
 

@@ -14,6 +14,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// Earlier releases created no TalosHostCluster, which the test simulates by dropping those requests. Once they pass,
+// the Cluster must become available without any change to a node, and stay so when its manifests are applied again.
 func TestClusterOfAnEarlierReleaseBecomesAvailableWithoutAChangeToANode(t *testing.T) {
 	l := newLab(t, infrav1.FidelityInMemory)
 	earlier := l.Intercept(installation.Infrastructure, func(request scenario.Request) scenario.Fate {

@@ -87,6 +87,8 @@ func TestUnusableHostsReceiveNoConfig(t *testing.T) {
 	})
 }
 
+// If a claimed host's address leads to a machine with another UUID, neither machine gets a config. If Talos then
+// rejects the config, deleting the Machine frees the host without a reset.
 func TestAnotherMachineAtAKnownAddressIsNotConfigured(t *testing.T) {
 	t.Parallel()
 

@@ -65,6 +65,8 @@ func (l *lab) expectExclusiveClaims() {
 	l.Expect(l.holders()).To(Equal(labeled))
 }
 
+// Two managers serve more Machines than there are hosts. Each host must have exactly one Machine, also after some hosts
+// are released and claimed again. Only released hosts are reset, and only once.
 func TestTwoManagersNeverClaimTheSameHost(t *testing.T) {
 	hosts, released := tier.Pick(4, 8), tier.Pick([]string{"h0"}, []string{"h0", "h1", "h2"})
 

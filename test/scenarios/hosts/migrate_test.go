@@ -224,6 +224,9 @@ func patchedSpecs(generator *talosctl.Cluster, role string) map[string]any {
 	}
 }
 
+// For every number of steps, a migration is interrupted after that many and rolled back. Each rollback must restore the
+// objects' original references (wiring) without disturbing a node. Finally, a migration that is interrupted after every
+// step must complete.
 func TestMigrationSurvivesAnInterruptionOrARollbackAtEachStep(t *testing.T) {
 	t.Parallel()
 
@@ -309,6 +312,8 @@ func TestMigrationRebuildsTheSecretsBundleFromUserSuppliedConfigs(t *testing.T) 
 	o.finish(1)
 }
 
+// The nodes run a newer Kubernetes than their Machines specify, as after talosctl upgrade-k8s. The migration must adopt
+// the running version, so that no node is downgraded, whether or not the old control plane's spec was updated too.
 func TestMigrationTakesTheKubernetesVersionFromNodesThatTalosctlHasUpgraded(t *testing.T) {
 	t.Parallel()
 

@@ -35,6 +35,8 @@ func TestNodeThatWasNeverLinkedIsEvacuatedBeforeItsReset(t *testing.T) {
 	l.Expect(state.UsableCopies("data")).To(ConsistOf(Not(Equal(firstWorker))))
 }
 
+// Even if the user removes the storage hooks from a deleted Machine, its host must be retained and not reset while it
+// holds the last replica of a volume.
 func TestHostWithALastReplicaIsRetainedIfNoHookHoldsItsMachine(t *testing.T) {
 	t.Parallel()
 

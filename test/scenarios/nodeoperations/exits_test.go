@@ -14,6 +14,8 @@ import (
 	infrav1 "github.com/maesh-dev/ichor/test/sim/infrastructure/api/v1alpha1"
 )
 
+// A worker is lost in the middle of an upgrade path. After the user sets the control plane's version back, deleting
+// that Machine must yield a replacement.
 func TestWorkerThatIsLostDuringAnUpgradePathCanBeReplaced(t *testing.T) {
 	t.Parallel()
 

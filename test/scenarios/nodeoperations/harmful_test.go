@@ -54,6 +54,8 @@ var harmfulPatches = []harmfulPatch{
 	{name: "api-port", rule: "endpoint-port", cause: "listens on port 7443"},
 }
 
+// Each patch in harmfulPatches must be tried on one node, never confirmed, and undone there, which stops the rollout.
+// The long tier also checks that a valid change still reaches all control-plane nodes afterward.
 func TestHarmfulChangesAreUndoneOnTheFirstNode(t *testing.T) {
 	tier.AlsoReal(t)
 

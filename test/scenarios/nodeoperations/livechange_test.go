@@ -27,6 +27,8 @@ func (c *cluster) patchControlPlane(name, document string) {
 	c.patchRole(bootstrapv1.MachineRoleControlPlane, name, document)
 }
 
+// Both nodes boot with a kubelet setting that keeps them from joining. The plan must quote the kubelet's error, and
+// correcting each patch must repair the node, the worker without a reboot.
 func TestLiveChangeRepairsANodeThatNeverJoined(t *testing.T) {
 	t.Parallel()
 

@@ -98,6 +98,9 @@ func TestTalosUpgradeKeepsLonghornVolumesReadable(t *testing.T) {
 	})
 }
 
+// A volume whose only replica is on w1 blocks that node's upgrade. With the strategy Evict, the upgrade proceeds and
+// leaves the Longhorn node schedulable. With AllowStopped, another detached volume with one replica does not block the
+// next upgrade.
 func TestSingleReplicaVolumeBlocksARebootUnlessThePolicyAllowsIt(t *testing.T) {
 	tier.AlsoReal(t)
 

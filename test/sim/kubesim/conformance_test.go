@@ -145,6 +145,8 @@ var cases = map[string]func(api){
 	},
 }
 
+// Every case runs against both a real kube-apiserver and the simulator, and must pass on both. Each run gets a new
+// custom resource, a.widget.
 func TestSimulatorBehavesLikeKubeAPIServer(t *testing.T) {
 	g := NewWithT(t)
 	crd := &apiextensionsv1.CustomResourceDefinition{}

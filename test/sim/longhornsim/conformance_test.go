@@ -123,6 +123,9 @@ var conformance = map[string][]claim{
 	"lifecycle": lifecycleClaims,
 }
 
+// Each conformance case describes one behavior of Longhorn, and cites its source or states its assumption. The
+// simulator must show that behavior. It may lose data only in a case that expects it (loses), and must never become
+// inconsistent.
 func TestSimulatorConformsToLonghorn(t *testing.T) {
 	for about, claims := range conformance {
 		for _, c := range claims {

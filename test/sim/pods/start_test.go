@@ -29,6 +29,9 @@ func manager() *corev1.Pod {
 	}
 }
 
+// Simulated pods share the host's network and file system, so flags are appended that move each pod's ports and
+// certificates to its own address and directory. If the binary has no flag for the lease's namespace, leader election
+// is turned off.
 func TestExtraFlagsFollowTheContainerArguments(t *testing.T) {
 	p := &pod{ip: "127.200.1.2", webhookPort: 10001, dir: "/d"}
 	moved := []string{

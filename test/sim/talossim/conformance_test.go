@@ -208,6 +208,8 @@ func (s *subject) voter(n *talossim.Node) bool {
 	return !response.GetMessages()[0].GetMemberStatus().GetIsLearner()
 }
 
+// Each conformance case describes one behavior of a Talos API call and cites its source. The simulator must show that
+// behavior.
 func TestSimulatorConformsToTalos(t *testing.T) {
 	for call, claims := range conformance {
 		for _, c := range claims {

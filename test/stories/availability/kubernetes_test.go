@@ -28,6 +28,8 @@ func awaitComponents(c *bubble.Cluster, version string) {
 	}
 }
 
+// A minor upgrade changes each node in two passes, and a patch upgrade in one. Throughout, at least two of the three
+// API servers must serve. No pass may repeat a config change, a move of the virtual IP or a canary run.
 func TestKubernetesUpgradeKeepsTheAPIAvailableAndDoesEachThingOnce(t *testing.T) {
 	for version, passes := range map[string]int{bubble.KubernetesNext: 2, "v1.35.5": 1} {
 		t.Run(version, func(t *testing.T) {

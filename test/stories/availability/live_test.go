@@ -101,6 +101,8 @@ func availabilityDuring(c *bubble.Cluster, change func()) availability {
 	return <-results
 }
 
+// At least two of three API servers must serve during any config change. A harmful patch may stop only the first node's
+// server before it is taken back. A valid one restarts all three in turn.
 func TestLiveChangesKeepTheAPIAvailable(t *testing.T) {
 	t.Parallel()
 
@@ -235,6 +237,8 @@ func probeAsTheCLI(c *bubble.Cluster) {
 	}
 }
 
+// The manager is killed whenever the bundle or a node's config changes. At each of these points the talosconfig and the
+// CLI must still reach the nodes. The rotation must pass through all three phases without a reboot.
 func TestCARotationSurvivesARestartAfterEachChange(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
 		bundle := func() *corev1.Secret { return bubble.Get(c, secrets.BundleName(bubble.ClusterName), &corev1.Secret{}) }

@@ -126,6 +126,9 @@ var manifestStories = map[string]bubble.Story{
 
 func TestManifestsStayCurrent(t *testing.T) { bubble.Tell(t, manifestStories) }
 
+// Each "name=value" is a ConfigMap in the manifest, and "a=bad" causes the harm. The take-back must restore a, and also
+// the ConfigMap named left, which an earlier edit had dropped from the manifest but not from the cluster. The new
+// ConfigMap stays, with a warning that tells how to delete it.
 func TestHarmfulManifestIsRestored(t *testing.T) {
 	for name, harm := range map[string]func(*bubble.Cluster, bool){
 		"it breaks the endpoint":  func(c *bubble.Cluster, on bool) { c.Network.EndpointDown.Store(on) },
@@ -151,6 +154,8 @@ func TestHarmfulManifestIsRestored(t *testing.T) {
 	}
 }
 
+// The manifest's URL changes but its content does not, which is also how a failed download looks. The ConfigMap "moves"
+// may have moved into the new download, so it must not be pruned.
 func TestNothingIsPrunedWhileADownloadMayHaveFailed(t *testing.T) {
 	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
 		// After a failed download, Talos keeps the old content.

@@ -18,6 +18,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/talossim"
 )
 
+// The user insists on a firewall that blocks etcd, and quorum is lost once two nodes reboot. Deleting the patch must
+// revert all three nodes although the Kubernetes API is down.
 func TestLostQuorumReturnsWhenThePatchIsDeleted(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		insistOn(c, "harm", bubble.BlockEtcd)
@@ -36,6 +38,8 @@ func TestLostQuorumReturnsWhenThePatchIsDeleted(t *testing.T) {
 	})
 }
 
+// Deleting a harmful patch must repair the cluster even while another change has stopped at its reboot. The test has no
+// final assertion, because Run requires the cluster to converge at the end.
 func TestHarmfulPatchIsRemovedFromNodesEvenWhileARebootIsPending(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		insistOn(c, "harm", bubble.BlockEtcd)
@@ -61,6 +65,8 @@ func TestUnreachableControlPlaneEndpointIsReportedInThePlan(t *testing.T) {
 	})
 }
 
+// On a healthy cluster, deleting a patch is an ordinary change and not an urgent revert. If it cuts the first node off,
+// it is undone there and the rollout stops, so both workers keep the firewall.
 func TestDeletingAPatchOnAHealthyClusterIsCheckedLikeAnyChange(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		c.Patch("firewall", "w", bubble.Firewall)
@@ -89,6 +95,8 @@ func TestDeletingAPatchOnAHealthyClusterIsCheckedLikeAnyChange(t *testing.T) {
 	})
 }
 
+// Worker w1 becomes unhealthy after a change, which is then taken back. Deleting w1 must not restart the rollout: the
+// failure moves to w2, and no worker runs the change.
 func TestRolloutStaysStoppedWhenTheFailedMachineIsDeleted(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		c.Patch("sysctl", "w", bubble.Sysctl)
@@ -104,6 +112,8 @@ func TestRolloutStaysStoppedWhenTheFailedMachineIsDeleted(t *testing.T) {
 	})
 }
 
+// The endpoint is expected to be down while the only API server restarts. The change must stay, so the cluster sees one
+// operation and no second one that takes it back.
 func TestBriefEndpointOutageAfterTheOnlyAPIServerRestartsTakesNothingBack(t *testing.T) {
 	bubble.Shape{}.Run(t, func(c *bubble.Cluster) {
 		c.Patch("flag", "cp", bubble.APIServerFlag)
@@ -138,6 +148,8 @@ var throughAPID = bubble.Shape{Workers: 1, Prepare: func(c *bubble.Cluster) {
 	})
 }}
 
+// Workers are reached through the only control-plane node here, so they are unreachable while it reboots. That must not
+// be blamed on a worker's change, whenever the reboot is requested: each node has one operation, and nothing is undone.
 func TestRebootOfTheOnlyControlPlaneNodeTakesNoWorkerChangeBack(t *testing.T) {
 	t.Parallel()
 
@@ -185,6 +197,8 @@ func TestHarmToWorkersIsNoticedWhileTheOnlyControlPlaneNodeDrains(t *testing.T) 
 	})
 }
 
+// Each seed picks a patch that breaks the control plane or the worker. The helper survives rolls it out among random
+// events and deletes it, after which the cluster must converge.
 func TestRandomSequencesRestoreTheClusterOnceAHarmfulPatchIsDeleted(t *testing.T) {
 	bubble.OneWorker.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
 		c.BreaksAtBoot("w1", bubble.EnvironmentMark)
@@ -195,6 +209,8 @@ func TestRandomSequencesRestoreTheClusterOnceAHarmfulPatchIsDeleted(t *testing.T
 	})
 }
 
+// Each seed picks a patch that breaks the API servers or etcd. The helper survives rolls it out among random events and
+// deletes it, after which the cluster must converge.
 func TestRandomSequencesRestoreQuorumOnceAHarmfulPatchIsDeleted(t *testing.T) {
 	bubble.ThreeControlPlanes.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
 		survives(c, random, bubble.Pick(random,

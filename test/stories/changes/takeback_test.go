@@ -76,6 +76,8 @@ var takeBackStories = map[string]bubble.Story{
 
 func TestHarmfulChangesAreTakenBack(t *testing.T) { bubble.Tell(t, takeBackStories) }
 
+// A change stays watched for its full period, whatever changes follow. After each kind of later change, w1 fails
+// because of the first one, which must still be taken back.
 func TestLaterChangeDoesNotShortenAWatch(t *testing.T) {
 	const label = "{kind: KubeNodeConfig, kubeNodeConfig: {labels: {rack: r1}}}"
 

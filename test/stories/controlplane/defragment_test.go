@@ -58,6 +58,9 @@ func closeWindow(spec *operations) {
 	spec.Windows = []controlplanev1.MaintenanceWindow{{Name: "later", Cron: "0 12 * * *", DurationMinutes: 60}} // the story starts at midnight
 }
 
+// Members are defragmented, the leader last, if the database is near its quota and enough space can be freed. A closed
+// window holds that unless the database is almost full. The only member needs allowDowntime, unless a NOSPACE alarm is
+// raised. The fields size and inUse are percentages of the quota, and defragmented is the expected number of members.
 func TestDatabasesAreDefragmentedOnlyIfThatIsNeededAndSafe(t *testing.T) {
 	for name, test := range map[string]struct {
 		replicas, defragmented int
@@ -101,6 +104,9 @@ func TestDatabasesAreDefragmentedOnlyIfThatIsNeededAndSafe(t *testing.T) {
 	}
 }
 
+// Defragmenting blocks a member, which would cost quorum while another is down. So it waits until a NOSPACE alarm shows
+// that etcd rejects writes anyway. The function defragmented lets time pass and returns the members defragmented so
+// far.
 func TestMemberThatIsDownHoldsDefragmentingUntilTheAlarm(t *testing.T) {
 	bubble.RunControlPlane(t, 3, func(p *bubble.ControlPlane) {
 		p.Watch.Pause(invariants.Quorum)

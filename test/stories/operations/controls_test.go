@@ -166,6 +166,8 @@ func TestMachineWithoutAConfigOrANodeIsReportedUntilItIsRepaired(t *testing.T) {
 	})
 }
 
+// An in-place Kubernetes upgrade must not start until its etcd snapshot is saved, which fails at first. It then checks
+// once for removed APIs, upgrades the control-plane components before the kubelets, and updates the Machine's version.
 func TestKubernetesIsUpgradedInPlaceAfterASnapshot(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		directory := c.T.TempDir()

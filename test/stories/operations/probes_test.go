@@ -78,6 +78,9 @@ func addWebPod(c *bubble.Cluster, node string) {
 	c.RunFor(2 * bubble.Tick)
 }
 
+// Each patch leaves the worker healthy but breaks something that a probe tests. The helper expectUndoneOnTheFirstNode
+// applies it, and expects it to be undone and reported with the cause. The fields deniedPath and faults simulate the
+// patch's effect.
 func TestChangeThatFailsAProbeOnAWorkerIsUndoneAndReportedWithItsCause(t *testing.T) {
 	bubble.OneWorker.Run(t, func(c *bubble.Cluster) {
 		allowTalosAPI := bubble.AllowPorts("tcp", "50000")
@@ -106,6 +109,9 @@ func TestChangeThatFailsAProbeOnAWorkerIsUndoneAndReportedWithItsCause(t *testin
 	})
 }
 
+// Each patch leaves cp2 healthy but breaks something that a probe tests. The helper expectUndoneOnTheFirstNode applies
+// it, and expects it to be undone and reported with the cause. The field deniedPath simulates the patch's effect on API
+// requests.
 func TestChangeThatFailsAProbeOnAControlPlaneNodeIsUndoneAndReportedWithItsCause(t *testing.T) {
 	bubble.ThreeControlPlanes.Run(t, func(c *bubble.Cluster) {
 		addWebPod(c, "cp3")

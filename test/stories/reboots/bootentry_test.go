@@ -34,6 +34,8 @@ func expectBootEntries(c *bubble.Cluster, node *talossim.Node, want ...string) {
 	c.Expect([]string{byDefault, other}).To(Equal(want))
 }
 
+// The new image hangs at boot, and the user boots the previous entry from the console, as the message says. Ichor must
+// make that entry the default, so that a crash and a retry never overwrite the only image that boots.
 func TestNodeThatIsRescuedAsPrintedKeepsAnImageThatBoots(t *testing.T) {
 	withEachBootLoader(t, func(c *bubble.Cluster, node *talossim.Node) {
 		node.SetFaults(talossim.Faults{BootHangs: onTarget})
@@ -56,6 +58,8 @@ func TestNodeThatIsRescuedAsPrintedKeepsAnImageThatBoots(t *testing.T) {
 	})
 }
 
+// The user aborts a hung upgrade and boots the previous entry while no manager runs, so the default entry is still the
+// broken image. The plan must warn, and the retry must keep the working image as the other entry.
 func TestDefaultEntryIsRestoredBeforeTheNextInstallIfTheRescueFollowsAnAbort(t *testing.T) {
 	withEachBootLoader(t, func(c *bubble.Cluster, node *talossim.Node) {
 		node.SetFaults(talossim.Faults{BootHangs: onTarget})
@@ -94,6 +98,9 @@ func TestTalosOwnFallbackLeavesTheDefaultEntryAlone(t *testing.T) {
 	})
 }
 
+// Once etcd has converted its data, the previous Talos minor cannot run it. So a node that never becomes ready must not
+// be rolled back, and Ichor must disable Talos' own fallback. Each release maps to the version expected in the other
+// boot entry.
 func TestTalosCannotFallBackOnceEtcdHasConvertedItsData(t *testing.T) {
 	t.Parallel()
 

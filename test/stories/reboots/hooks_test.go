@@ -249,6 +249,9 @@ var hookStories = map[string]bubble.Story{
 
 func TestHooks(t *testing.T) { bubble.Tell(t, hookStories) }
 
+// A reboot is disturbed by six random events, such as a failing hook, an abort or a manager restart. The disturbances
+// then end, and the cluster must converge. Whenever the hook before the drain has run, the hook after the reboot must
+// follow.
 func TestRandomSequencesAlwaysRunTheSecondHookAfterTheFirst(t *testing.T) {
 	bubble.OneWorker.RunSeeds(t, func(c *bubble.Cluster, random *rand.Rand) {
 		h := useHooks(c)

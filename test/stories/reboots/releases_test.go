@@ -53,6 +53,9 @@ func TestClusterWithLonghornGoesFromTalos114To115(t *testing.T) {
 	})
 }
 
+// Ichor cannot pull the images of an unknown Talos release in advance, so the first node finds a missing one only after
+// its reboot, and is rolled back. Once that node runs the release, its images are known, and the other nodes postpone
+// their upgrade without rebooting.
 func TestMissingImageOfAnUnknownReleaseRollsTheFirstNodeBackAndHoldsTheOthers(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Talos: talos114}.Run(t, func(c *bubble.Cluster) {
 		c.Node("cp1").SetFaults(talossim.Faults{ImageMissing: talossim.Etcd115})

@@ -153,6 +153,8 @@ var upgradeFailures = map[string]upgradeFailure{
 	}},
 }
 
+// Each entry of upgradeFailures makes one step of a Talos upgrade fail. Following the remedy in the plan's message must
+// resolve it, with one and with three control-plane nodes.
 func TestPrintedRemedyEndsAFailureAtEachStepOfAnUpgrade(t *testing.T) {
 	t.Parallel()
 

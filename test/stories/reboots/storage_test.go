@@ -145,6 +145,8 @@ var storageStories = map[string]bubble.Story{
 
 func TestRebootsWithLonghorn(t *testing.T) { bubble.Tell(t, storageStories) }
 
+// Talos 1.12 is upgraded with the legacy Upgrade call, which also reboots the node. The volume that w1 has mounted must
+// stay readable throughout, which InstallLonghorn checks when the test ends.
 func TestLegacyUpgradeKeepsVolumesReadable(t *testing.T) {
 	bubble.Shape{Workers: 1, Talos: "v1.12.11"}.Run(t, func(c *bubble.Cluster) {
 		mountVolume(c, c.InstallLonghorn(""), "w1", "cp1", "w1")

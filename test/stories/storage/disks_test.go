@@ -67,6 +67,9 @@ func TestRebootWithoutADiskEndsOnlyOnceTheDiskIsBack(t *testing.T) {
 	}
 }
 
+// If a disk is missing at boot, Talos recreates its volume on the other disk, and the reboot is stuck until the user
+// accepts that. When the old disk returns, the volume exists twice, which holds an upgrade until one copy is gone. Both
+// messages name both disks.
 func TestReplacedAndDuplicatedVolumesAreReportedWithBothDisks(t *testing.T) {
 	twoEqualDisks("90%").Run(t, func(c *bubble.Cluster) {
 		c.Node("w1").LoseDiskAtBoot("vdb")
@@ -115,6 +118,9 @@ func TestDiskThatIsLostInAnUpgradeStopsItUntilANewOneIsAccepted(t *testing.T) {
 	})
 }
 
+// Both volumes of each worker are on the first disk, which the plan reports as unsafe. A minSize that only the second
+// disk satisfies moves one of them, but only on a node where the user has named that volume for erasure. The other
+// volume keeps its identity.
 func TestVolumeOnTheWrongDiskMovesOnceItsDataIsGivenUp(t *testing.T) {
 	twoEqualDisks("90%").Run(t, func(c *bubble.Cluster) {
 		kept, misplaced := identityAt(c, "w1", firstDisk), identityAt(c, "w1", secondDisk)
@@ -174,6 +180,8 @@ func TestVolumeThatAPowerCutLosesHoldsARebootingChange(t *testing.T) {
 	})
 }
 
+// Even if the user asks to erase a volume, the node must not reboot to do so while it holds the only replica of a
+// Longhorn volume. The last edit withdraws the change, so that the cluster can converge.
 func TestVolumeWithALastReplicaIsNotErased(t *testing.T) {
 	twoEqualDisks("90%").Run(t, func(c *bubble.Cluster) {
 		c.LonghornSettings = map[string]string{model.SettingCreateDefaultDiskLabeled: "true"}

@@ -23,6 +23,9 @@ func warns(c *bubble.Cluster, pattern string) {
 	c.RunUntil("the plan warns of "+pattern, func() bool { return slices.ContainsFunc(c.Plan().Warnings, regexp.MustCompile(pattern).MatchString) })
 }
 
+// With the check set to Warn, local volumes cause only a warning. By default they hold the deletion of their Machine,
+// without taking the lease, until the user accepts the loss of that volume (w2) or declares its StorageClass disposable
+// (w1).
 func TestLocalVolumesWarnAndThenHoldDeletionsUntilTheirLossIsAccepted(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		for _, node := range []string{"w1", "w2"} {
@@ -62,6 +65,8 @@ func TestLocalVolumesWarnAndThenHoldDeletionsUntilTheirLossIsAccepted(t *testing
 	})
 }
 
+// Without a Rook operator pod, Ceph's state is unknown. By default that holds both the upgrade and the deletion of a
+// node with an OSD. With the check set to Warn, both proceed with a warning.
 func TestCephThatCannotBeAskedHoldsItsNodesOnlyIfEnforced(t *testing.T) {
 	bubble.TwoWorkers.Run(t, func(c *bubble.Cluster) {
 		for i, node := range []string{"w1", "w2"} {

@@ -9,6 +9,8 @@ import (
 	"github.com/maesh-dev/ichor/test/sim/longhornsim"
 )
 
+// All three control-plane nodes hold replicas and are upgraded. The simulated Longhorn's invariants fail the test if a
+// volume becomes unreadable at any time.
 func TestTalosUpgradeKeepsVolumesReadable(t *testing.T) {
 	bubble.Shape{ControlPlanes: 3, Workers: 1}.Run(t, func(c *bubble.Cluster) {
 		sim := c.InstallLonghorn("w1", []string{"cp1", "cp2", "cp3"})

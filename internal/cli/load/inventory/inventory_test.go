@@ -228,8 +228,7 @@ func secret(name, data string) string {
 }
 
 // An invalid Secret or a missing user-supplied bundle is an error (want) that names its object. If the input has no
-// bundle, the render uses a throwaway one. The field allowMissing also permits that for a
-// missing user-supplied bundle.
+// bundle, the render uses a throwaway one. The field allowMissing also permits that for a missing user-supplied bundle.
 func TestSecretsBundleIsLoadedOrItsProblemReported(t *testing.T) {
 	t.Parallel()
 

@@ -34,6 +34,8 @@ func withReplacedKey(t *testing.T, ca statekey.CA) *Session {
 	return s
 }
 
+// The cluster accepts only the next Kubernetes CA as an earlier release derived it, from the old state key. A computer
+// whose secrets predate both the new key and that rotation must still derive the CA and connect.
 func TestComputerThatMissedANewKeyAndARotationByAnEarlierReleaseReachesTheCluster(t *testing.T) {
 	g := NewWithT(t)
 	s := withReplacedKey(t, nodeopstest.Must(statekey.NewCA(time.Now())))

@@ -34,6 +34,8 @@ func proberOf(f *scopetest.Fixture, node talos.Node) *Prober {
 
 var w1 = client.ObjectKey{Name: "w1"}
 
+// The node's status cannot be read, so the probe cannot run. After the change, that is a failure if the probe could run
+// before the change (ranBefore). Otherwise, and in the steps before the change, the probe is skipped.
 func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 	var baselines Baselines
 
@@ -70,6 +72,8 @@ func TestProbeThatCannotRunFailsOnlyIfItCouldBeforeTheChange(t *testing.T) {
 	})
 }
 
+// Registries and time servers limit their request rate, so a probe of them that has passed is not repeated (Want).
+// Other probes are repeated, and a pass does not count until the new config is in effect.
 func TestOnlyARateLimitedProbeIsNotRepeatedOnceItHasPassed(t *testing.T) {
 	probe := func(name string) func(*scopetest.Fixture) {
 		return func(f *scopetest.Fixture) { f.Facts.State.Record.Work.Probes = []string{name} }
@@ -119,6 +123,8 @@ func TestProbesOfOutsideServersGetMoreTime(t *testing.T) {
 	})
 }
 
+// The node's API server refuses connections on ownPort. The endpoint probe fails (Want) only if that port differs from
+// both the peers' port and the endpoint's, which suggests that the change moved it.
 func TestUnreachableAPIServerFailsTheEndpointProbeOnlyAtAnUnusualPort(t *testing.T) {
 	const ownPort, otherPort = 7443, 6443
 	const kubeconfig = `{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}]}`
