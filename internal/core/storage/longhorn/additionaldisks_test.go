@@ -11,7 +11,7 @@ import (
 	"github.com/maesh-dev/ichor/internal/core/storage/longhorn"
 )
 
-// Longhorn reads the disks annotation only when it first registers a node. If a registered node lacks a disk of the
+// Longhorn reads the disks annotation only for a node that has no disk yet. If a node has one but lacks a disk of the
 // TalosStorage, the message gives the kubectl command that adds it. checkProblem's last argument is part of the
 // message, or empty if there must be none.
 func TestDiskThatLonghornDoesNotAddGetsACommand(t *testing.T) {
