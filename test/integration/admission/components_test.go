@@ -161,8 +161,8 @@ func TestAggregatedRoleGrantsClusterAPIAccessToTheReferencedKinds(t *testing.T) 
 }
 
 // contract: the status fields that Cluster API reads exist at the expected paths, without the terminal failures of
-// older contracts. contract: a template has metadata and a spec, and no defaults, because the topology controller
-// compares dry runs.
+// older contracts.
+// contract: a template has metadata and a spec, and no defaults, because the topology controller compares dry runs.
 func TestBootstrapCRDSchemasFollowTheClusterAPIContract(t *testing.T) {
 	g := NewWithT(t)
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
@@ -145,6 +146,9 @@ func TestConcurrentRendersShareALiveListOfPatches(t *testing.T) {
 		for i := 1; i < many; i++ {
 			w.machineOf(fmt.Sprintf("many-%d", i))
 		}
+
+		// The controller reconciles each object at most once a second, which would otherwise spread the renders out.
+		<-time.After(2 * time.Second)
 	})()
 
 	w.machineOf("many-0")

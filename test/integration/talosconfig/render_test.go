@@ -40,8 +40,8 @@ spec:
 `
 
 // End to end: a cluster with only Machines gets its secrets, each Machine gets its config, and Cluster API copies the
-// data Secret names. contract: the data Secret has the name, label, type, owner and key that the infrastructure
-// provider expects.
+// data Secret names.
+// contract: the data Secret has the name, label, type, owner and key that the infrastructure provider expects.
 func TestEachMachineGetsADataSecretWithItsRenderedConfig(t *testing.T) {
 	w := newWorld(t)
 	w.secret("registry", map[string]string{"password": registryPassword})

@@ -24,9 +24,10 @@ import (
 // The test runs with Cluster API's real core manager.
 //
 // contract: the Machine, TalosConfig and infrastructure machine share a name, and have the labels and owners that
-// Cluster API expects. contract: spec and metadata are applied by separate field managers, and the control plane's spec
-// is never written. contract: conditions and counters are where Cluster API reads them, and Available is mirrored to
-// the Cluster. contract: the infrastructure template is owned by the Cluster.
+// Cluster API expects.
+// contract: spec and metadata are applied by separate field managers, and the control plane's spec is never written.
+// contract: conditions and counters are where Cluster API reads them, and Available is mirrored to the Cluster.
+// contract: the infrastructure template is owned by the Cluster.
 func TestControlPlaneFollowsTheClusterAPIContract(t *testing.T) {
 	tier.OnlyReal(t)
 

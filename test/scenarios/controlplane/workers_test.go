@@ -31,7 +31,8 @@ func mapCountPatch() *builder.PatchBuilder {
 }
 
 // contract: the objects that Cluster API clones from a template yield bootstrap data, and are deleted with their
-// Machines. contract: a TalosConfig's Ready condition becomes its Machine's BootstrapConfigReady.
+// Machines.
+// contract: a TalosConfig's Ready condition becomes its Machine's BootstrapConfigReady.
 func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 	s := parallel(t)
 
@@ -81,8 +82,10 @@ func TestMachineDeploymentScalesAndRollsOut(t *testing.T) {
 	s.DeleteCluster()
 }
 
-// contract: a MachinePool has one TalosConfig for all instances, with its template's version, and Cluster API passes on its data.
-// contract: a MachinePool's Secret is updated in place when an input changes, so new instances boot with the current inputs.
+// contract: a MachinePool has one TalosConfig for all instances, with its template's version, and Cluster API passes on
+// its data.
+// contract: a MachinePool's Secret is updated in place when an input changes, so new instances boot with the current
+// inputs.
 func TestMachinePoolBootsFromOneConfig(t *testing.T) {
 	tier.OnlyLong(t) // CI has TestMachinePoolSecretIsUpdatedWhenItsInputsChange, and a pool in TestMovePreservesSecretsAndRestoresStatus.
 

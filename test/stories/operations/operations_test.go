@@ -40,7 +40,7 @@ func TestRequestedChangeReachesEachNodeInASafeOrder(t *testing.T) {
 			c.Expect(c.Metric("ichor_control_plane_endpoint_up")).To(ConsistOf(1.0))
 			c.Expect(c.Metric("ichor_nodes")).To(ConsistOf(3.0))
 			c.Expect(c.Machine("w1").Annotations).To(And(
-				HaveKeyWithValue(bootstrapv1.RunningHashAnnotation, nodeops.Hash(c.Node("w1").Config())),
+				HaveKeyWithValue(bootstrapv1.RunningHashAnnotation, string(nodeops.Hash(c.Node("w1").Config()))),
 				HaveKeyWithValue(bootstrapv1.RunningInputsAnnotation, ContainSubstring(`"name":"sysctl"`))))
 		}),
 		"api-server-change": bubble.ThreeControlPlanes.Story(func(c *bubble.Cluster) {
