@@ -67,7 +67,13 @@ func (e *Error) Error() string {
 		source = e.Source.String()
 	}
 
-	return prose.JoinNonEmpty(": ", source, prose.InLine(e.Document), prose.InLine(e.Field), prose.Printable(e.Err.Error()))
+	// The separator stays even before an empty message, because convert builds the prefix of a warning that way.
+	place := prose.JoinNonEmpty(": ", source, prose.InLine(e.Document), prose.InLine(e.Field))
+	if place != "" {
+		place += ": "
+	}
+
+	return place + prose.Printable(e.Err.Error())
 }
 
 // Unwrap returns the underlying error.
